@@ -91,7 +91,8 @@ function(compile_in_units target)
 endfunction()
 
 set(scripts acquire finalise release extend inspect admit open fire withdraw ended pause wait leave present
-  fenced_set)
+  share_acquire share_extend share_release share_resize want fenced_set)
+file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua)
 list(TRANSFORM scripts PREPEND ${PROJECT_SOURCE_DIR}/lib/lock/core/scripts/)
 list(TRANSFORM scripts APPEND .lua)
 list(JOIN scripts "," scripts_argument)
@@ -99,7 +100,7 @@ add_custom_command(
   OUTPUT ${PROJECT_BINARY_DIR}/scripts.cc
   COMMAND ${CMAKE_COMMAND} -DOUTPUT=${PROJECT_BINARY_DIR}/scripts.cc -DSCRIPTS=${scripts_argument}
           -P ${PROJECT_SOURCE_DIR}/lib/lock/core/scripts/embed.cmake
-  DEPENDS ${scripts} lib/lock/core/scripts/parts/hand_over.lua lib/lock/core/scripts/embed.cmake
+  DEPENDS ${scripts} ${script_parts} lib/lock/core/scripts/embed.cmake
   VERBATIM)
 
 # Before the core, since the compiler takes longest for it and so has to begin with it.

@@ -38,6 +38,9 @@ struct AtomizeLimits {
   std::chrono::milliseconds max_hold{0};
   std::chrono::milliseconds retry_delay = AcquireOptions{}.retry_delay;
   std::chrono::milliseconds retry_jitter = AcquireOptions{}.retry_jitter;
+  // As in AcquireOptions: calls run beside other readers, or up to so many at a time.
+  bool shared = false;
+  int max_holders = 0;
 };
 static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
@@ -51,6 +54,9 @@ struct AtomizeOptions {
   std::chrono::milliseconds max_hold{0};
   std::chrono::milliseconds retry_delay = AtomizeLimits{}.retry_delay;
   std::chrono::milliseconds retry_jitter = AtomizeLimits{}.retry_jitter;
+  // As in AcquireOptions: calls run beside other readers, or up to so many at a time.
+  bool shared = false;
+  int max_holders = 0;
 };
 
 // The result of Atomize. Copies are cheap and share the function. Several threads may call it at

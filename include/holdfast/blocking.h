@@ -37,8 +37,8 @@ class IoThread;
 }
 
 // `Lock` for threads that block. The members are described in Lock, with these differences:
-//   - Extend and Release block, for up to the client's command timeout.
-//   - In a callback of the client, such as one of `lost()`, Extend and Release fail at once with
+//   - Extend, Downgrade and Release block, for up to the client's command timeout.
+//   - In a callback of the client, such as one of `lost()`, these calls fail at once with
 //     kFailedPrecondition, and do nothing.
 //   - If no BlockingClient is left, the destructor of the last lock waits (see BlockingClient).
 class BlockingLock {
@@ -51,11 +51,14 @@ class BlockingLock {
   std::span<const std::string> names() const { return lock_.names(); }
   std::uint64_t fence() const { return lock_.fence(); }
   std::span<const std::uint64_t> fences() const { return lock_.fences(); }
+  int slot() const { return lock_.slot(); }
+  bool shared() const { return lock_.shared(); }
   std::string_view token() const { return lock_.token(); }
   std::chrono::nanoseconds valid_for() const { return lock_.valid_for(); }
   std::stop_token lost() const { return lock_.lost(); }
 
   absl::Status Extend(std::chrono::milliseconds ttl);
+  absl::Status Downgrade();
   absl::Status Release();
   void NotRun() noexcept { lock_.NotRun(); }
   void SetOutcome(std::string_view how) { lock_.SetOutcome(how); }
@@ -105,6 +108,7 @@ class BlockingClient {
 
   // These functions are described in `Client`.
   absl::StatusOr<BlockingLock> Attach(const Names& names, std::string_view token) const;
+  absl::Status Resize(std::string_view name, int max_holders) const;
   absl::StatusOr<Inspection> Inspect(std::string_view name) const;
   absl::StatusOr<Inspection> Inspect(std::initializer_list<const char*>) const = delete;
   absl::StatusOr<std::vector<NodeStatus>> Nodes() const;

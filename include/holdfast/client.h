@@ -90,6 +90,18 @@ class Client {
   // Errors: kInvalidArgument for an invalid name or a malformed token.
   absl::StatusOr<Lock> Attach(Names names, std::string_view token) const;
 
+  // Changes the number of permits that the nodes remember for `name`. From then on, callers with
+  // another `AcquireOptions::max_holders` fail with IsMisconfigured, also those that already wait.
+  // Holders keep and extend their permits. If the number is lowered, new callers wait until fewer
+  // permits than the new number are out.
+  // Signature: void(absl::Status). Succeeds if a quorum of nodes has the number. The other nodes
+  //   learn it from later holders.
+  // Errors: IsNoQuorum, IsUndecided, IsMisconfigured, kInvalidArgument, kPermissionDenied. Some
+  //   nodes may have the new number all the same, so repeat the call.
+  // Limits: 1 to kMaxPermits.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+  auto Resize(std::string_view name, int max_holders, CompletionToken&& completion_token) const;
+
   // Asks all nodes, or the seats of the name's group, who holds `name`.
   // Signature: void(absl::StatusOr<Inspection>). A node that does not answer is part of the result,
   //   not an error.
@@ -160,6 +172,7 @@ class Client {
   static void Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t ticket);
   void StartAcquire(std::uint64_t ticket, Names&& names, const AcquireOptions& options,
                     detail::Completion<absl::StatusOr<Lock>> done) const;
+  void StartResize(std::string name, int max_holders, detail::Completion<absl::Status> done) const;
   void StartInspect(std::string name, detail::Completion<absl::StatusOr<Inspection>> done) const;
   void StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const;
   void StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const;
@@ -185,6 +198,18 @@ auto Client::Acquire(Names names, AcquireOptions options,
                                 std::move(handler), client.executor()));
       },
       completion_token, *this, std::move(names), options);
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+auto Client::Resize(std::string_view name, int max_holders,
+                    CompletionToken&& completion_token) const {
+  return detail::Initiate<absl::Status>(
+      std::forward<CompletionToken>(completion_token), get_executor(),
+      [client = *this, name = std::string(name),
+       max_holders](detail::Completion<absl::Status> done) mutable {
+        client.StartResize(std::move(name), max_holders, std::move(done));
+      },
+      [] {});
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Inspection>)) CompletionToken>

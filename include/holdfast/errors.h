@@ -12,7 +12,8 @@
 //   kDeadlineExceeded    IsUndecided: the time was over before the votes decided.
 //   kUnavailable         IsNoQuorum: too few nodes could be reached.
 //   kFailedPrecondition  IsLost: the lock was lost, released or detached.
-//                        IsMisconfigured: the nodes are set up for other clients.
+//                        IsMisconfigured: the nodes are set up for other clients, or know
+//                        another number of permits.
 //                        Without a payload: the call would block in a callback of its own client,
 //                        or the client was created before fork(2).
 //   kAlreadyExists       IsAlreadyRun: the job was started for this instant or a later one, or
@@ -83,7 +84,8 @@ struct Failure {
   // A short text without the lock's name and the votes, which are also in the message.
   std::string summary = {};
 
-  // kHeld, kAlreadyRun: the `ClientOptions::owner` of the holder, or empty if there is none.
+  // kHeld, kAlreadyRun: the `ClientOptions::owner` of the holder, or empty if there is none. For
+  // readers and permits, a text for people, such as "3 readers".
   std::string holder = {};
   // kHeld: the time until a quorum of nodes is free, unless the holder extends the lock.
   std::optional<std::chrono::milliseconds> remaining = {};
@@ -95,6 +97,11 @@ struct Failure {
   // to get the lock, and the length of the queue. Otherwise both are 0.
   int queue_position = 0;
   int queue_length = 0;
+
+  // kHeld: the number of readers or permits that hold the lock. 0 if it is held exclusively.
+  int holders = 0;
+  // kHeld, kMisconfigured: the number of permits that the nodes know for the name, or 0.
+  int max_holders = 0;
 };
 
 // Returns the payload of `status`, or nullopt if there is none. There is one whenever a function
@@ -107,7 +114,7 @@ bool IsUndecided(const absl::Status& status);
 bool IsNoQuorum(const absl::Status& status);
 bool IsLost(const absl::Status& status);
 // So many nodes refuse this client's configuration, are replicas, or are left out by the client's
-// filter, that no quorum is possible.
+// filter, that no quorum is possible. Or they know another `AcquireOptions::max_holders`.
 bool IsMisconfigured(const absl::Status& status);
 // Another client has started the job for `Firing::instant` or a later one, or the job is paused.
 bool IsAlreadyRun(const absl::Status& status);

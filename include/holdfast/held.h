@@ -20,6 +20,7 @@ class Held {
       : names_(lock.names()),
         fences_(lock.fences()),
         fence_(lock.fence()),
+        slot_(lock.slot()),
         lost_(lock.lost()),
         lock_(&lock),
         valid_for_(
@@ -28,6 +29,7 @@ class Held {
   std::span<const std::string> names() const { return names_; }
   std::uint64_t fence() const { return fence_; }
   std::span<const std::uint64_t> fences() const { return fences_; }
+  int slot() const { return slot_; }
   std::chrono::nanoseconds valid_for() const { return valid_for_(lock_); }
   std::stop_token lost() const { return lost_; }
 
@@ -35,6 +37,7 @@ class Held {
   std::span<const std::string> names_;
   std::span<const std::uint64_t> fences_;
   std::uint64_t fence_;
+  int slot_;
   std::stop_token lost_;
   const void* lock_;
   std::chrono::nanoseconds (*valid_for_)(const void*);

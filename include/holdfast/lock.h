@@ -62,13 +62,21 @@ class Lock {
   // holder that was stopped, and does not know yet that it lost the lock, can do no harm.
   // The fence never changes, and is below 2^53. It is 0 without `ClientOptions::fencing`, and for
   // an attached lock. For a lock on several names, this is the fence of the first name.
+  // Holders that may hold the lock together are not ordered by their fences, and may have equal
+  // ones: readers among each other, and permits with different slots.
   std::uint64_t fence() const;
   // Returns one fence for each of names(), in the same order.
   std::span<const std::uint64_t> fences() const;
 
+  // Returns which permit this is, from 1 to `AcquireOptions::max_holders`. No other holder has the
+  // same slot at the same time. Returns 0 for other locks.
+  int slot() const;
+  // Returns whether the holder is a reader, by `AcquireOptions::shared` or after Downgrade.
+  bool shared() const;
+
   // Returns the token, the secret of this lease: 32 hexadecimal digits, which are new for each
   // attempt. Anybody who knows the token can extend and release the lock (`Client::Attach`), so do
-  // not log it.
+  // not log it. For a reader or a permit, a hyphen and slot() follow the digits.
   std::string_view token() const;
 
   // Returns how long the lock is certain to be held. Sends nothing.
@@ -101,6 +109,20 @@ class Lock {
   // Time: up to the command timeout.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Extend(std::chrono::milliseconds ttl, CompletionToken&& completion_token);
+
+  // Turns an exclusive lock into a shared one, with no moment at which a writer could take it.
+  // Readers may join from the call on, whatever its result, so finish all writes before. The fence
+  // and the validity stay, and token() changes. There is no way back: two readers that both waited
+  // to become the writer would wait for each other.
+  // Signature: void(absl::Status). Completes when a quorum of nodes admits readers.
+  // Errors:
+  //   - Those of Extend. Unless the lock is lost, it is held as a shared one, and the next
+  //     Downgrade or extension tells the remaining nodes.
+  //   - kFailedPrecondition without a payload: this is a permit, the lock of a job, or an attached
+  //     lock that was not extended yet. Nothing has changed.
+  // Time: up to the command timeout.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+  auto Downgrade(CompletionToken&& completion_token);
 
   // Releases the lock. The lock counts as released from the call on, or with use_awaitable, from
   // the co_await on.
@@ -151,6 +173,7 @@ class Lock {
   bool ended() const noexcept;
   static void StartExtend(Parts lock, std::chrono::milliseconds ttl,
                           detail::Completion<absl::Status> done);
+  static void StartDowngrade(Parts lock, detail::Completion<absl::Status> done);
   static void StartRelease(Parts lock, detail::Completion<absl::Status> done);
   static void ReleaseInBackground(const Parts& lock) noexcept;
 
@@ -163,6 +186,16 @@ auto Lock::Extend(std::chrono::milliseconds ttl, CompletionToken&& completion_to
       std::forward<CompletionToken>(completion_token), ExecutorOf(parts_),
       [lock = parts_, ttl](detail::Completion<absl::Status> done) mutable {
         StartExtend(std::move(lock), ttl, std::move(done));
+      },
+      [] {});
+}
+
+template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
+auto Lock::Downgrade(CompletionToken&& completion_token) {
+  return detail::Initiate<absl::Status>(
+      std::forward<CompletionToken>(completion_token), ExecutorOf(parts_),
+      [lock = parts_](detail::Completion<absl::Status> done) mutable {
+        StartDowngrade(std::move(lock), std::move(done));
       },
       [] {});
 }

@@ -38,6 +38,9 @@ class LocalMutex {
   bool locked_ = false;
 };
 
+// Rounds up to a valid `AcquireOptions::wait`. Floating-point durations cannot overflow.
+std::chrono::milliseconds ToWait(std::chrono::duration<double, std::milli> wait);
+
 }  // namespace detail
 
 // `Mutex::lock()` throws this exception.
@@ -93,10 +96,7 @@ class Mutex {
   // cannot help.
   template <class Rep, class Period>
   [[nodiscard]] bool try_lock_for(const std::chrono::duration<Rep, Period>& wait) {
-    // Floating-point durations cannot overflow in this comparison.
-    const std::chrono::duration<double, std::milli> millis(wait);
-    if (millis >= kWaitForever) return TryLock(kWaitForever);
-    return TryLock(std::chrono::ceil<std::chrono::milliseconds>(millis));
+    return TryLock(detail::ToWait(wait));
   }
 
   template <class Clock, class Duration>
@@ -122,6 +122,8 @@ class Mutex {
   std::chrono::nanoseconds valid_for() const;
 
  private:
+  friend class SharedMutex;
+
   bool TryLock(std::chrono::milliseconds wait);
   absl::Status LockWithin(std::chrono::milliseconds wait);
   absl::Status Queue(std::unique_lock<detail::LocalMutex>& turn, std::chrono::nanoseconds wait);

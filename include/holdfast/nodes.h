@@ -51,6 +51,17 @@ struct NodeView {
   std::string admission;                         // Why a node that answers does not vote.
   // The number of callers in the lock's queue. Also 0 if the user has no right to queues.
   int queue_length = 0;
+
+  // The rest is set if readers or permits hold the lock. Then `holder` is a text for people, such
+  // as "3 readers", and `ttl` is the time until the last of them expires.
+  struct Lease {
+    std::string owner;
+    int slot = 0;  // As Lock::slot.
+    std::chrono::milliseconds ttl{0};
+  };
+  int holders = 0;
+  int max_holders = 0;             // The number of permits; 0 for readers.
+  std::vector<Lease> leases = {};  // At most 100 of the holders, by slot and owner.
 };
 
 // The views of all nodes at about the same time. They are for people, and prove nothing about the

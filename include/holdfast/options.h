@@ -160,6 +160,9 @@ struct ClientOptions {
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.
 inline constexpr std::chrono::milliseconds kWaitForever = std::chrono::hours(24 * 365);
 
+// The largest `AcquireOptions::max_holders`.
+inline constexpr int kMaxPermits = 1'000;
+
 // What happens if a job is due while its last run goes on, on any machine.
 enum class Overlap : std::uint8_t {
   kSkip,   // It does not run for this instant: the error is IsHeldByOther, at once.
@@ -246,6 +249,19 @@ struct AcquireOptions {
   // For a job that many machines start, and one of them shall run. The lock is then granted once
   // for each instant. Limits: one name.
   std::optional<Firing> firing = {};
+
+  // Whether the caller is a reader. Any number of readers hold the lock together. A caller without
+  // this option is a writer, and holds it alone. While a writer waits, new readers wait behind it,
+  // so a reader must not wait for the same lock a second time. See also holdfast/shared_mutex.h.
+  // Limits: not with `max_holders` or `firing`.
+  bool shared = false;
+
+  // If not 0, the caller asks for one of so many permits, and `Lock::slot` says which one it got.
+  // The nodes remember the number, and refuse a caller with another one (IsMisconfigured), until
+  // `Client::Resize` changes it or no permit was used for a week. Permits exclude readers and
+  // writers of the same name. See also holdfast/semaphore.h.
+  // Limits: at most kMaxPermits; one name; not with `shared` or `firing`.
+  int max_holders = 0;
 };
 static_assert(std::is_trivially_destructible_v<AcquireOptions>);
 

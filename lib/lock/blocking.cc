@@ -36,6 +36,11 @@ absl::Status BlockingLock::Extend(std::chrono::milliseconds ttl) {
       [this, ttl](auto handler) { lock_.Extend(ttl, std::move(handler)); });
 }
 
+absl::Status BlockingLock::Downgrade() {
+  return thread_->Await<absl::Status>(
+      [this](auto handler) { lock_.Downgrade(std::move(handler)); });
+}
+
 absl::Status BlockingLock::Release() {
   return thread_->Await<absl::Status>([this](auto handler) { lock_.Release(std::move(handler)); });
 }
@@ -73,6 +78,11 @@ absl::StatusOr<BlockingLock> BlockingClient::Attach(const Names& names,
   if (!lock.ok()) return lock.status();
   thread_->Nudge();
   return BlockingLock(thread_, *std::move(lock));
+}
+
+absl::Status BlockingClient::Resize(std::string_view name, int max_holders) const {
+  return thread_->Await<absl::Status>(
+      [&](auto handler) { client_.Resize(name, max_holders, std::move(handler)); });
 }
 
 absl::StatusOr<Inspection> BlockingClient::Inspect(std::string_view name) const {

@@ -65,7 +65,7 @@ absl::StatusOr<Lock> Client::Attach(Names names, std::string_view token) const {
   if (!group.ok()) return group.status();
   auto lock =
       std::make_shared<detail::LockState>(handle_->state(), *group, std::move(names), nullptr);
-  lock->SetToken(token);
+  lock->SetToken(token, *core::ShareOfToken(token));
   lock->RunInEngine([client = handle_, lock](core::Engine& engine, core::TimePoint now) {
     lock->Open(engine, engine.Attach(lock->names(), lock->token(), now));
   });
@@ -118,6 +118,10 @@ void Client::StartAcquire(std::uint64_t ticket, Names&& names, const AcquireOpti
   if (status.ok() && options.firing && names.list().size() > 1) {
     status = absl::InvalidArgumentError("a job has one name, and its lock, too");
   }
+  if (status.ok() && options.max_holders > 0 && names.list().size() > 1) {
+    status = absl::InvalidArgumentError(
+        "a permit is a slot of one name: with max_holders, acquire each name by itself");
+  }
   if (status.ok()) status = handle_->state().CheckProcess();
   if (!status.ok()) return done(std::move(status));
   const auto group = handle_->state().GroupOf(names.list());
@@ -126,6 +130,19 @@ void Client::StartAcquire(std::uint64_t ticket, Names&& names, const AcquireOpti
       detail::RecyclingAllocator<detail::LockState>(), handle_->state(), *group, std::move(names),
       std::move(done));
   detail::LockState::Acquire(std::move(lock), ticket, options);
+}
+
+void Client::StartResize(std::string name, int max_holders,
+                         detail::Completion<absl::Status> done) const {
+  absl::Status status = core::CheckName(name);
+  if (status.ok()) status = core::CheckPermits(max_holders);
+  if (status.ok()) status = handle_->state().CheckOpen();
+  if (!status.ok()) return done(std::move(status));
+  const int group = handle_->state().GroupOf(name);
+  handle_->state().Run(group, [name = std::move(name), max_holders, done = std::move(done)](
+                                  core::Engine& engine, core::TimePoint now) mutable {
+    engine.Resize(name, max_holders, std::move(done), now);
+  });
 }
 
 void Client::StartInspect(std::string name,

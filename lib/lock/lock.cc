@@ -26,6 +26,24 @@ std::stop_token LockState::LossOf(const std::shared_ptr<LockState>& lock) {
   return lock->term_.Listen(std::shared_ptr<LeaseTerm>(lock, &lock->term_));
 }
 
+void LockState::SetToken(std::string_view nonce, const core::Share& share) {
+  char* const suffix = token_.data() + nonce.copy(token_.data(), core::kNonceDigits);
+  core::TokenSuffix(share.slot).copy(suffix, token_.size() - core::kNonceDigits - 1);
+  slot_ = share.slot;
+  shares_.store(share.shares, std::memory_order_relaxed);
+}
+
+absl::Status LockState::BecomeReader() {
+  const auto refuse = [this](const char* why) {
+    return absl::FailedPreconditionError(core::Printable(name()) + ": " + why);
+  };
+  if (slot_ != 0) return refuse("a permit cannot be downgraded: only an exclusive lock can");
+  if (of_job_) return refuse("the lock of a job cannot be downgraded");
+  if (!confirmed_) return refuse("extend an attached lock before you downgrade it");
+  shares_ = true;
+  return absl::OkStatus();
+}
+
 void LockState::Open(core::Engine& engine, core::LeaseId id) {
   id_ = id;
   engine.Observe(id, this);
@@ -34,6 +52,7 @@ void LockState::Open(core::Engine& engine, core::LeaseId id) {
 void LockState::Acquire(std::shared_ptr<LockState> lock, std::uint64_t ticket,
                         const AcquireOptions& options) noexcept {
   LockState& state = *lock;
+  state.of_job_ = options.firing.has_value();
   state.call_ = ToAcquire{std::move(lock), ticket, options};
   state.client_.Run(state);
 }
@@ -98,7 +117,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
     engine.Release(*id, nullptr, net::Now());
     return std::exchange(done_, nullptr)(absl::CancelledError("the client was closed"));
   }
-  SetToken(engine.token(*id));
+  SetToken(engine.token(*id), engine.share(*id));
   const std::span<const std::int64_t> fences = engine.fences(*id);
   fences_.assign(fences.begin(), fences.end());
   Open(engine, *id);
@@ -106,6 +125,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
 }
 
 bool LockState::OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
+  confirmed_.store(true, std::memory_order_relaxed);
   if (!done_) return term_.Hold(valid_until, lost_at);
   term_.Start(valid_until, lost_at);
   return true;
@@ -145,6 +165,8 @@ const std::string& Lock::name() const { return parts_.state->name(); }
 std::span<const std::string> Lock::names() const { return parts_.state->names(); }
 std::uint64_t Lock::fence() const { return parts_.state->fences().front(); }
 std::span<const std::uint64_t> Lock::fences() const { return parts_.state->fences(); }
+int Lock::slot() const { return parts_.state->slot(); }
+bool Lock::shared() const { return parts_.state->shared(); }
 std::string_view Lock::token() const { return parts_.state->token(); }
 // Only the parent process hears of a loss.
 std::chrono::nanoseconds Lock::valid_for() const {
@@ -186,6 +208,19 @@ void Lock::StartExtend(Parts lock, std::chrono::milliseconds ttl,
   lock.state->RunInEngine(
       [lock, ttl, done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
         engine.Extend(lock.state->id(), ttl, std::move(done), now);
+      });
+}
+
+void Lock::StartDowngrade(Parts lock, detail::Completion<absl::Status> done) {
+  detail::LockState& state = *lock.state;
+  absl::Status status = state.client().CheckProcess();
+  if (!status.ok()) return done(std::move(status));
+  if (state.ended()) return done(LostFailure(state.name(), "it was released or detached before"));
+  status = state.BecomeReader();
+  if (!status.ok()) return done(std::move(status));
+  state.RunInEngine(
+      [lock, done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
+        engine.Downgrade(lock.state->id(), std::move(done), now);
       });
 }
 

@@ -47,7 +47,13 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
     return all_names_ == nullptr ? names_.list().front() : *all_names_;
   }
   std::span<const std::string> names() const { return names_.list(); }
-  std::string_view token() const { return {token_.data(), token_.size()}; }
+  std::string_view token() const {
+    return shares_ ? token_.data() : std::string_view(token_.data(), core::kNonceDigits);
+  }
+  int slot() const { return slot_; }
+  bool shared() const { return shares_ && slot_ == 0; }
+  // Marks the lock as shared, or returns why it cannot be downgraded.
+  absl::Status BecomeReader();
   std::span<const std::uint64_t> fences() const { return fences_; }
   std::chrono::nanoseconds valid_for() { return term_.left(); }
   static std::stop_token LossOf(const std::shared_ptr<LockState>& lock);
@@ -68,7 +74,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   void SetOutcome(std::string how) { outcome_ = std::make_unique<std::string>(std::move(how)); }
 
   // Must be called before other threads know this object.
-  void SetToken(std::string_view token) { token.copy(token_.data(), token_.size()); }
+  void SetToken(std::string_view nonce, const core::Share& share);
 
   // These are for the strand only.
   core::LeaseId id() const { return id_; }
@@ -106,7 +112,12 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   core::LeaseId id_;
   const Names names_;
   const std::unique_ptr<const std::string> all_names_;  // For messages; null for one name.
-  std::array<char, core::kNonceDigits> token_ = {};
+  // The nonce and its suffix. An exclusive lock hides the suffix until it is downgraded.
+  std::array<char, core::kNonceDigits + sizeof("-1000")> token_ = {};
+  std::atomic<bool> shares_ = false;
+  std::atomic<bool> confirmed_ = false;  // False for an attached lock before its first extension.
+  bool of_job_ = false;
+  int slot_ = 0;
   absl::InlinedVector<std::uint64_t, 1> fences_;
   std::atomic<bool> not_run_ = false;
   std::unique_ptr<std::string> outcome_;  // Null for most locks. See Lock::SetOutcome().

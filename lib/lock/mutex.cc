@@ -1,13 +1,13 @@
 #include "holdfast/mutex.h"
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "base/text.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
+#include "lock/mutex_calls.h"
 
 namespace holdfast {
 
@@ -32,6 +32,11 @@ void LocalMutex::unlock() {
   freed_.notify_one();
 }
 
+milliseconds ToWait(std::chrono::duration<double, std::milli> wait) {
+  if (wait >= kWaitForever) return kWaitForever;
+  return wait.count() > 0 ? std::chrono::ceil<milliseconds>(wait) : milliseconds(0);
+}
+
 }  // namespace detail
 
 namespace {
@@ -39,22 +44,10 @@ namespace {
 // Bounds of the time that try_lock() waits for another thread.
 constexpr milliseconds kShortest{1}, kLongest{100};
 
-bool MayPass(const absl::Status& status) {
-  return IsHeldByOther(status) || IsUndecided(status) || IsNoQuorum(status);
-}
-
 absl::Status HeldByAThread(const Names& names) {
   return core::MakeFailure(
       core::Joined(names.list()),
       {.kind = Failure::Kind::kHeld, .summary = "another thread of this process has the Mutex"});
-}
-
-absl::Status ReleaseQuietly(BlockingLock& lock) noexcept {
-  try {
-    return lock.Release();
-  } catch (const std::exception&) {
-    return absl::ResourceExhaustedError("no memory to wait for the release");
-  }
 }
 
 }  // namespace
@@ -67,13 +60,13 @@ Mutex::Mutex(BlockingClient client, Names names, MutexOptions options)
 
 void Mutex::lock() {
   absl::Status status = LockWithin(kWaitForever);
-  while (MayPass(status)) status = LockWithin(kWaitForever);
+  while (detail::MayPass(status)) status = LockWithin(kWaitForever);
   if (!status.ok()) throw LockError(std::move(status));
 }
 
 bool Mutex::try_lock() { return TryLock(milliseconds(0)); }
 
-bool Mutex::TryLock(milliseconds wait) { return LockWithin(std::max(wait, milliseconds(0))).ok(); }
+bool Mutex::TryLock(milliseconds wait) { return LockWithin(wait).ok(); }
 
 absl::Status Mutex::LockWithin(milliseconds wait) {
   const steady_clock::time_point start = steady_clock::now();
@@ -126,7 +119,7 @@ void Mutex::unlock() noexcept {
   lock_.reset();
   guard.unlock();
   const steady_clock::time_point start = steady_clock::now();
-  absl::Status status = ReleaseQuietly(*lock);
+  absl::Status status = detail::ReleaseQuietly(*lock);
   lock.reset();  // Releases in the background if Release() could not wait.
   guard.lock();
   release_took_ = steady_clock::now() - start;

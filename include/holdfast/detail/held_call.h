@@ -113,7 +113,9 @@ AcquireOptions ToAcquire(const Limits& limits) {
           .retry_delay = limits.retry_delay,
           .retry_jitter = limits.retry_jitter,
           .auto_extend = true,
-          .max_hold = limits.max_hold};
+          .max_hold = limits.max_hold,
+          .shared = limits.shared,
+          .max_holders = limits.max_holders};
 }
 
 }  // namespace holdfast::detail

@@ -91,6 +91,11 @@ class Engine {
   void Cancel(std::uint64_t ticket, TimePoint now);
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
+  // Turns an exclusive lease into a reader. The lease must not be that of a job, and an attached
+  // lease must have been extended before.
+  void Downgrade(LeaseId id, StatusDone done, TimePoint now);
+  // Sets the number of permits that the nodes remember for `name`.
+  void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now);
   // Closes the lease and releases its keys, in the background if `done` is null.
   void Release(LeaseId id, StatusDone done, TimePoint now);
   // These are called before Release(), for the lease of a job. If the job did not start, another
@@ -100,7 +105,9 @@ class Engine {
   // Closes the lease and leaves its keys to expire.
   void Forget(LeaseId id, TimePoint now);
 
+  // The nonce. To attach a reader or a permit, append TokenSuffix().
   std::string_view token(LeaseId id) const { return leases_[id.slot].token(); }
+  const Share& share(LeaseId id) const { return leases_[id.slot].share; }
   // The fences, one for each name.
   std::span<const std::int64_t> fences(LeaseId id) const { return leases_[id.slot].fences; }
   // Reports the present validity to `observer`, and each change until the lease is closed.
@@ -261,6 +268,7 @@ class Engine {
   void ReadGrant(Round& round, int node, ReplyView reply);
   bool ReadCounters(Round& round, int node, ReplyView reply);
   void Confirm(Round& round, int node);
+  void CountGrant(Round& round, int node, const Grant& grant);
   void ReadBusy(Round& round, int node, ReplyView reply);
   void ReadFinaliseReply(Round& round, int node, ReplyView reply);
   void ReadFireReply(Round& round, int node, ReplyView reply, TimePoint now);
@@ -296,10 +304,13 @@ class Engine {
 
   // engine_queue.cc: waiting in the queues of locks
   bool MayQueue(const Acquisition& acquisition) const;
+  bool IsListening() const { return queue_.listening.count() >= quorum(); }
+  std::int64_t TicketOf(const Acquisition& acquisition) const;
   void Enqueue(AcquisitionNo a, RoundNo r, TimePoint now);
   void HandOver(RoundNo r, int node, TimePoint now);
   void DropPlaces(LeaseNo lease, TimePoint now);
-  void OnStrayNotice(int node, std::string_view nonce, std::string_view key, TimePoint now);
+  void OnStrayNotice(int node, std::string_view nonce, std::string_view word, std::string_view key,
+                     TimePoint now);
   void EndWait(AcquisitionNo a);
   bool ChooseQueue(AcquisitionNo a);
   void TakeAll(AcquisitionNo a, TimePoint now);
@@ -308,10 +319,24 @@ class Engine {
   void ShowPresence(TimePoint now);
   void LoseQueue(int node, TimePoint now);
   void JudgeWait(RoundNo r, TimePoint now);
+  nanoseconds SplitPause(const Round& round, int splits) const;
   void AwaitRest(RoundNo r, TimePoint now);
   void AwaitTurn(RoundNo r, TimePoint now);
   void OnWaitTimer(AcquisitionNo a, TimePoint now);
   void Renew(AcquisitionNo a, TimePoint now);
+
+  // engine_share.cc: readers and permits
+  void WishShare(AcquisitionNo a, RoundNo r);
+  void ReadSlot(Round& round, int node, ReplyView reply, TimePoint now);
+  void ReadLimit(Round& round, int node, ReplyView reply);
+  bool HasSlot(const Round& round) const;
+  void KeepAgreedSlot(RoundNo r, TimePoint now);
+  void Align(LeaseNo lease, NodeSet astray, TimePoint now);
+  void JudgeDisagreement(RoundNo r, TimePoint now);
+  void AwaitPinnedSlot(RoundNo r, TimePoint now);
+  void KeepReadersOut(AcquisitionNo a, TimePoint next_attempt, TimePoint now);
+  void ReadResizeReply(Round& round, int node, ReplyView reply, TimePoint now);
+  void JudgeResize(RoundNo r, TimePoint now);
 
   // engine_firing.cc: jobs that run once for each planned time
   void AskFired(AcquisitionNo a, LeaseNo lease, TimePoint now);

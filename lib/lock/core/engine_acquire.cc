@@ -32,6 +32,8 @@ void Engine::Acquire(std::uint64_t ticket, std::span<const std::string> names,
   acquisition.ticket = 0;
   acquisition.splits = 0;
   acquisition.refreshed = false;
+  acquisition.likeliest_slot = 0;
+  acquisition.disagreements = 0;
   if (ticket != 0) tickets_[ticket] = a;
   if (cancels_all_) return CancelAcquisition(a, kClosed, now);
   StartAttempt(a, now);
@@ -46,8 +48,8 @@ void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   // The first call of a client overtakes nobody: programs that start, take a lock and end would
   // otherwise keep those in the queue from it.
   const bool has_asked = std::exchange(has_asked_, true);
-  const bool queues = (!has_asked || queue_.listening.count() >= quorum()) &&
-                      acquisition.busy >= 0 && MayQueue(acquisition);
+  const bool queues =
+      (!has_asked || IsListening()) && acquisition.busy >= 0 && MayQueue(acquisition);
   const LeaseNo lease =
       NewLease(queues ? acquisition.names.subspan(acquisition.busy, 1) : acquisition.names,
                acquisition.options->ttl);
@@ -61,6 +63,7 @@ void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   }
   acquisition.round = r;
   if (queues) Enqueue(a, r, now);
+  if (acquisition.options->shared || acquisition.options->max_holders > 0) WishShare(a, r);
   if (acquisition.options->firing) AskFired(a, lease, now);
   Begin(r, now);
 }
@@ -79,10 +82,12 @@ void Engine::JudgeAcquire(RoundNo r, TimePoint now) {
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return;
   if (verdict == Verdict::kLost) return FailAttempt(r, KindOf(round.votes), nullptr, now);
+  if (!HasSlot(round)) return JudgeDisagreement(r, now);
   HaveGrants(r, now);
 }
 
 void Engine::HaveGrants(RoundNo r, TimePoint now) {
+  if (leases_[rounds_[r].lease].share.limit > 0) KeepAgreedSlot(r, now);
   if (options_.fencing && !SetFences(rounds_[r])) return StartFinalise(r, now);
   if (options_.fencing) ++report_.counters().final_in_one_round_trip;
   HaveFence(r, now);
@@ -238,7 +243,7 @@ absl::Status Engine::LastFailureOf(const Acquisition& acquisition) const {
 // will soon lead to the new one. After kFailOver, a replica counts as a mistake in the
 // configuration.
 bool Engine::IsFinal(const Acquisition& acquisition, TimePoint now) const {
-  if (acquisition.final) return true;
+  if (acquisition.final || acquisition.votes.RefusesLimit()) return true;
   const bool may_pass = now < acquisition.started + kFailOver;
   if (acquisition.failed_as == Failure::Kind::kOther) return true;  // Permission denied.
   if (acquisition.failed_as != Failure::Kind::kMisconfigured) return false;
@@ -271,9 +276,10 @@ bool Engine::Retries(AcquisitionNo a, TimePoint now) {
   const bool wanted = acquisition.failed_as == Failure::Kind::kHeld ||
                       acquisition.failed_as == Failure::Kind::kUndecided;
   if (wanted && MayQueue(acquisition)) StartListening();
+  KeepReadersOut(a, next, now);
   // After an attempt that found no place in a queue, there is a pause.
   const bool queued = acquisition.in_line;
-  const bool queues = ChooseQueue(a) && !queued && queue_.listening.count() >= quorum();
+  const bool queues = ChooseQueue(a) && !queued && IsListening();
   SetTimer(TimerKind::kAcquisition, a, queues ? now : next);
   return true;
 }

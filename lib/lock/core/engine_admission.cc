@@ -141,7 +141,11 @@ NodeSet Engine::MayBeAsked(const Round& round, TimePoint now) const {
     case Round::Kind::kWait:
     case Round::Kind::kFinalise:
     case Round::Kind::kFire:
+    case Round::Kind::kAlign:
+    case Round::Kind::kWant:
       return admission_.voters();
+    case Round::Kind::kResize:
+      return admission_.keepers(now);
     case Round::Kind::kExtend:
       // If the lock was taken over by its token, a quarantined node may have forgotten that it was
       // released.

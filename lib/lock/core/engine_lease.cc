@@ -16,7 +16,8 @@ constexpr char kToldOtherwise[] = "its holder was told by the clock before this 
 LeaseId Engine::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
   const LeaseNo index = NewLease(names, max_ttl());
   LeaseSlot& lease = leases_[index];
-  std::copy(token.begin(), token.end(), lease.nonce.begin());
+  token.copy(lease.nonce.data(), lease.nonce.size());
+  lease.share = ShareOfToken(token).value_or(Share());
   lease.phase = LeaseSlot::Phase::kHeld;
   lease.attached = true;
   lease.open = true;
@@ -267,8 +268,8 @@ void Engine::Complete(RoundNo r, absl::Status status, TimePoint now) {
   ClearTimer(TimerKind::kRound, r);
   if (round.kind == Round::Kind::kExtend) {
     --leases_[round.lease].extending;
-    AfterExtension(round, status, now);
-  } else {
+    if (round.ttl.count() > 0) AfterExtension(round, status, now);  // Else it is a downgrade.
+  } else if (round.kind == Round::Kind::kRelease) {
     if (status.ok()) report_.ReleaseTook(now - round.sent);
     report_.Released(leases_[round.lease], status);
   }

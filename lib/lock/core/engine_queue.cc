@@ -22,6 +22,8 @@ constexpr char kChannelPrefix[] = "holdfast:to:";
 // A notice with this text in place of the counter: the lock is free, and left to clients that know
 // no queues for kWayTime.
 constexpr std::string_view kWay = "way";
+// With this text: the attempt is out of the queue, because the number of permits has changed.
+constexpr std::string_view kOut = "out";
 
 // The shortest pause before an attempt is made anew that too few nodes have granted.
 constexpr milliseconds kSplitPause{5};
@@ -49,6 +51,7 @@ constexpr milliseconds kMargin{500};
 constexpr milliseconds kStandBy{1'000};
 
 bool IsForeign(const Votes& votes) {
+  if (votes.holders > 0) return false;
   for (int node = 0; node < votes.nodes(); ++node) {
     if (votes.vote(node) == Vote::kHeld && votes.views[node].counter > 0) return false;
   }
@@ -69,20 +72,26 @@ void Engine::StartListening() {
   transport_.Listen(kChannelPrefix + queue_.client);
 }
 
-// The ticket is the start of the wait by the nodes' clocks, which all clients know. An attempt that
-// is made anew keeps it.
+// The ticket is the start of the wait by the nodes' clocks, which all clients know. Returns 0 while
+// no node is connected.
+std::int64_t Engine::TicketOf(const Acquisition& acquisition) const {
+  absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
+  for (int node = 0; node < nodes(); ++node) {
+    if (ready_.test(node)) offsets.push_back(nodes_[node].clock_offset_ms);
+  }
+  if (offsets.empty()) return 0;
+  const auto middle = offsets.begin() + std::ssize(offsets) / 2;
+  std::nth_element(offsets.begin(), middle, offsets.end());
+  return acquisition.started.time_since_epoch().count() / 1'000 + *middle * 1'000;
+}
+
+// An attempt that is made anew keeps the ticket.
 void Engine::Enqueue(AcquisitionNo a, RoundNo r, TimePoint now) {
   Acquisition& acquisition = acquisitions_[a];
   acquisition.splitting = false;
   if (acquisition.ticket == 0) {
-    std::vector<std::int64_t> offsets;
-    for (int node = 0; node < nodes(); ++node) {
-      if (ready_.test(node)) offsets.push_back(nodes_[node].clock_offset_ms);
-    }
-    if (offsets.empty()) offsets.push_back(0);
-    const auto middle = offsets.begin() + std::ssize(offsets) / 2;
-    std::nth_element(offsets.begin(), middle, offsets.end());
-    acquisition.ticket = acquisition.started.time_since_epoch().count() / 1'000 + *middle * 1'000;
+    if (acquisition.in_line) EndWait(a);
+    acquisition.ticket = TicketOf(acquisition);
   }
   if (!std::exchange(acquisition.in_line, true)) {
     queue_.waits[acquisition.names[acquisition.busy]].emplace(acquisition.ticket, a);
@@ -174,7 +183,7 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
     return LoseQueue(node, now);
   }
   queue_.listening.set(node);
-  if (queue_.listening.count() < quorum()) return;
+  if (!IsListening()) return;
   // Those that wait for their next attempt can wait in the queue. Those in queues miss this node.
   acquisitions_.ForEach([&](AcquisitionNo a, const Acquisition& acquisition) {
     const bool waits = acquisition.round == RoundNo::kNone ||
@@ -202,9 +211,14 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
   if (words.size() != 4) return;
   const std::string_view nonce = ToStd(words[0]), word = ToStd(words[1]);
   const auto found = queue_.leases.find(ToAbsl(nonce));
-  if (found == queue_.leases.end()) return OnStrayNotice(node, nonce, ToStd(words[3]), now);
+  if (found == queue_.leases.end()) return OnStrayNotice(node, nonce, word, ToStd(words[3]), now);
   LeaseSlot& lease = leases_[found->second];
   if (word != kWay) lease.gone_by = std::max(lease.gone_by, now + lease.ttl);
+  const auto grant = ReadGrantText(word, lease.share.limit);
+  if (grant && !grant->slots.empty() && lease.share.slot != 0 &&
+      grant->slots.front() != lease.share.slot) {
+    return Align(found->second, NodeSet().set(node), now);
+  }
   // An attempt that is over is being released there. A lock that is held is safer with one node
   // more, but the next extension will find that, too.
   if (lease.wait == RoundNo::kNone) return;
@@ -219,18 +233,9 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
     const TimePoint deadline = acquisitions_[round.acquisition].deadline;
     return SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(now + kWayTime, deadline));
   }
-  const auto counter = ParseNumber<std::int64_t>(word);
-  if (!counter || !IsCounter(*counter) || (*counter > 0) != options_.fencing) return;
-  if (options_.fencing) {
-    if (round.counters.empty()) round.counters.resize(nodes());
-    round.counters[node] = *counter;
-    See(*counter);
-    admission_.OnCounter(node, *counter);
-  }
-  lease.validity.Confirm(node, CertainUntil(round.sent, round.ttl, options_.drift_factor),
-                         admission_.run(node), round.runs_seen);
-  round.queued.reset(node);
-  round.votes.Recast(node, Vote::kGranted);
+  if (word == kOut) return Renew(round.acquisition, now);
+  if (!grant || (grant->counter > 0) != options_.fencing) return;
+  CountGrant(round, node, *grant);
   Judge(r, now);
 }
 
@@ -256,7 +261,8 @@ void Engine::DropPlaces(LeaseNo lease, TimePoint now) {
 
 // A node that could not be told of a release has given the attempt its turn. (If the lock was
 // detached, somebody else may hold it by this nonce, and the node's key is part of that.)
-void Engine::OnStrayNotice(int node, std::string_view nonce, std::string_view key, TimePoint now) {
+void Engine::OnStrayNotice(int node, std::string_view nonce, std::string_view word,
+                           std::string_view key, TimePoint now) {
   const std::size_t before =
       options_.key_prefix.size() + (has_seats() ? options_.admission.tags[node].size() : 0);
   if (queue_.settled.Has(nonce) || queue_.detached.Has(nonce) || nonce.size() != kNonceDigits ||
@@ -264,7 +270,10 @@ void Engine::OnStrayNotice(int node, std::string_view nonce, std::string_view ke
     return;
   }
   const std::string name(key.substr(before));
-  Release(Attach(std::span(&name, 1), nonce, now), nullptr, now);
+  // A release does not depend on the slot.
+  const std::string token =
+      std::string(nonce) + (word.find(',') == word.npos ? "" : TokenSuffix(0));
+  Release(Attach(std::span(&name, 1), token, now), nullptr, now);
 }
 
 void Engine::JudgeWait(RoundNo r, TimePoint now) {
@@ -274,6 +283,8 @@ void Engine::JudgeWait(RoundNo r, TimePoint now) {
   const int pending = round.votes.count(Vote::kPending);
   if (granted >= quorum()) {
     if (acquisition.names.size() > 1) return TakeAll(round.acquisition, now);
+    if (!HasSlot(round)) return JudgeDisagreement(r, now);
+    acquisition.likeliest_slot = 0;
     // What was asked for long ago does not last long any more. A new attempt gets the lock from the
     // old one.
     const bool late = now > round.sent + round.ttl / 4;
@@ -289,13 +300,22 @@ void Engine::JudgeWait(RoundNo r, TimePoint now) {
   }
   if (granted + pending + round.queued.count() < quorum()) {
     // Without the rights for queues the client tries again and again.
-    if (round.votes.count(Vote::kDenied) > 0 && queue_.listening.count() < quorum()) {
+    if (round.votes.count(Vote::kDenied) > 0 && !IsListening()) {
       return Renew(round.acquisition, now);
     }
     return FailAttempt(r, KindOf(round.votes), nullptr, now);
   }
+  if (leases_[round.lease].share.pinned) return AwaitPinnedSlot(r, now);
   if (granted > 0) return AwaitRest(r, now);
   if (pending == 0) AwaitTurn(r, now);
+}
+
+nanoseconds Engine::SplitPause(const Round& round, int splits) const {
+  nanoseconds slowest = kSplitPause;
+  for (int node = 0; node < nodes(); ++node) {
+    slowest = std::max(slowest, round.votes.took[node] * 5 / 4);
+  }
+  return slowest * (1 << std::min(splits, kMostSplits));
 }
 
 // Nodes have granted the lock, but too few. If the others have given it to another client, both
@@ -304,11 +324,7 @@ void Engine::AwaitRest(RoundNo r, TimePoint now) {
   const Round& round = rounds_[r];
   Acquisition& acquisition = acquisitions_[round.acquisition];
   if (std::exchange(acquisition.splitting, true)) return;
-  nanoseconds slowest = kSplitPause;
-  for (int node = 0; node < nodes(); ++node) {
-    slowest = std::max(slowest, round.votes.took[node] * 5 / 4);
-  }
-  const auto pause = slowest * (1 << std::min(acquisition.splits++, kMostSplits));
+  const nanoseconds pause = SplitPause(round, acquisition.splits++);
   SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(now + pause, acquisition.deadline));
 }
 

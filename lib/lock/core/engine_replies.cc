@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "lock/core/engine.h"
@@ -27,8 +28,40 @@ std::optional<milliseconds> TtlOf(ReplyView pttl) {
   return std::min(milliseconds(pttl.integer()), kLongestRemaining);
 }
 
-int PlaceOf(ReplyView number) {
+int CountOf(ReplyView number) {
   return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, 1'000'000'000));
+}
+
+// Reads the end of a BUSY that is about readers or permits. `mine` is what the caller asked for.
+void ReadBusyHolders(ReplyView busy, const Share& mine, NodeView& view, Votes& votes) {
+  const int holders = CountOf(busy.at(7));
+  if (holders == 0) {
+    view.holder = "a caller whose turn comes first";
+    return;
+  }
+  const int limit = CountOf(busy.at(8));
+  votes.holders = std::max(votes.holders, holders);
+  // The node has accepted the caller's number. Holders may have an older one.
+  const int known = limit > 0 && mine.limit > 0 ? mine.limit : limit;
+  if (votes.other_limit.none()) votes.max_holders = known;
+  view.holder = HoldersText(holders, known);
+  if (mine.shares && mine.limit == 0 && limit == 0) view.holder += " with a writer waiting";
+}
+
+void ReadInspectedHolders(ReplyView shared, NodeView& view) {
+  view.state = NodeView::State::kHeld;
+  view.holders = CountOf(shared.at(2));
+  view.max_holders = CountOf(shared.at(5));
+  view.holder = HoldersText(view.holders, view.max_holders);
+  const ReplyView listed = shared.at(6);
+  for (std::size_t i = 0; i + 2 < listed.size(); i += 3) {
+    view.leases.push_back({.owner = std::string(listed.at(i + 2).text()),
+                           .slot = CountOf(listed.at(i)),
+                           .ttl = TtlOf(listed.at(i + 1)).value_or(milliseconds(0))});
+  }
+  std::sort(view.leases.begin(), view.leases.end(), [](const auto& a, const auto& b) {
+    return std::tie(a.slot, a.owner) < std::tie(b.slot, b.owner);
+  });
 }
 
 // Whether the script was not executed because of one of its keys: the user may not access the key,
@@ -57,7 +90,11 @@ void Engine::ReadReply(RoundNo r, int node, ReplyView reply, TimePoint now) {
       return ReadFireReply(round, node, reply, now);
     case Round::Kind::kEnded:
     case Round::Kind::kPresent:
+    case Round::Kind::kAlign:
+    case Round::Kind::kWant:
       return;
+    case Round::Kind::kResize:
+      return ReadResizeReply(round, node, reply, now);
     case Round::Kind::kDrop:
       return Settle(round, node);
     case Round::Kind::kExtend:
@@ -101,7 +138,8 @@ bool Engine::StillWanted(const Round& round, int node, TimePoint now) const {
   if (round.given_text.test(node)) return false;
   if (round.kind == Round::Kind::kRelease) return round.owed.test(node);
   if (round.kind == Round::Kind::kEnded || round.kind == Round::Kind::kDrop ||
-      round.kind == Round::Kind::kPresent) {
+      round.kind == Round::Kind::kPresent || round.kind == Round::Kind::kAlign ||
+      round.kind == Round::Kind::kWant) {
     return true;
   }
   const bool held = leases_[round.lease].phase == LeaseSlot::Phase::kHeld;
@@ -111,9 +149,12 @@ bool Engine::StillWanted(const Round& round, int node, TimePoint now) const {
 }
 
 void Engine::ReadAcquireReply(Round& round, int node, ReplyView reply, TimePoint now) {
-  if (reply.type() == ReplyType::kInteger) return ReadGrant(round, node, reply);
+  const bool permit = leases_[round.lease].share.limit > 0;
+  if (!permit && reply.type() == ReplyType::kInteger) return ReadGrant(round, node, reply);
   const std::string_view answer = reply.at(0).text();
-  if (answer == "OK" || answer == "OWN") return ReadGrant(round, node, reply);
+  if (!permit && (answer == "OK" || answer == "OWN")) return ReadGrant(round, node, reply);
+  if (permit && answer == "SLOT") return ReadSlot(round, node, reply, now);
+  if (permit && answer == "LIMIT") return ReadLimit(round, node, reply);
   if (answer == "BUSY") return ReadBusy(round, node, reply);
   if (answer == "SHUT") return ReadShut(round, node, now);
   ReadLate(round, node, reply, now);
@@ -155,6 +196,22 @@ void Engine::Confirm(Round& round, int node) {
   round.votes.Cast(node, Vote::kGranted);
 }
 
+// Counts the grant of a single lock, whatever the node has answered before.
+void Engine::CountGrant(Round& round, int node, const Grant& grant) {
+  LeaseSlot& lease = leases_[round.lease];
+  if (options_.fencing) {
+    if (round.counters.empty()) round.counters.resize(nodes());
+    round.counters[node] = grant.counter;
+    See(grant.counter);
+    admission_.OnCounter(node, grant.counter);
+  }
+  if (lease.share.limit > 0) round.slots[node] = grant.slots;
+  lease.validity.Confirm(node, CertainUntil(round.sent, round.ttl, options_.drift_factor),
+                         admission_.run(node), round.runs_seen);
+  round.queued.reset(node);
+  round.votes.Recast(node, Vote::kGranted);
+}
+
 // The next hint must be above this counter. But a node ignores hints that are far ahead of its
 // clock, so a single wrong counter must not spoil all later hints.
 void Engine::See(std::int64_t counter) {
@@ -173,6 +230,7 @@ void Engine::ReadBusy(Round& round, int node, ReplyView reply) {
   view.holder = reply.at(2).text();
   view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(reply.at(3).integer(), 0));
   See(reply.at(3).integer());
+  if (reply.size() > 8) ReadBusyHolders(reply, leases_[round.lease].share, view, round.votes);
   const KeySet& keys = leases_[round.lease].keys;
   const std::int64_t which = reply.at(4).integer();
   view.reason.clear();
@@ -183,13 +241,14 @@ void Engine::ReadBusy(Round& round, int node, ReplyView reply) {
   if (is_call && acquisitions_[round.acquisition].names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
-  if (const int position = PlaceOf(reply.at(5)); position > 0) {
-    round.queued.set(node);
+  if (const int position = CountOf(reply.at(5)); position > 0) {
+    // The notice of the grant may have overtaken this answer.
+    if (round.votes.vote(node) != Vote::kGranted) round.queued.set(node);
     const int twice = round.renewed.test(node) ? 1 : 0;
     const int ahead = round.behind_last ? twice : 0;
     Votes& votes = round.votes;
     votes.queue_position = std::max({votes.queue_position, position - ahead, 1});
-    votes.queue_length = std::max({votes.queue_length, PlaceOf(reply.at(6)) - twice, 1});
+    votes.queue_length = std::max({votes.queue_length, CountOf(reply.at(6)) - twice, 1});
   }
   round.votes.Cast(node, Vote::kHeld);
 }
@@ -263,12 +322,14 @@ void Engine::ReadInspectReply(Round& round, int node, ReplyView reply) {
   const std::string_view answer = reply.at(0).text();
   const bool free = answer == "FREE";
   const std::int64_t counter = reply.at(free ? 1 : 3).integer();
-  view.queue_length = PlaceOf(reply.at(free ? 2 : 4));
+  view.queue_length = CountOf(reply.at(free ? 2 : 4));
   view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(counter, 0));
   if (!free) view.ttl = TtlOf(reply.at(1));
   if (answer == "HELD") {
     view.state = NodeView::State::kHeld;
     view.holder = reply.at(2).text();
+  } else if (answer == "SHARED") {
+    ReadInspectedHolders(reply, view);
   } else if (answer == "FOREIGN") {
     view.state = NodeView::State::kForeign;
     view.reason = reply.at(2).text();

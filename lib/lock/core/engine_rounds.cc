@@ -115,6 +115,10 @@ void Engine::CastUnasked(Round& round, NodeSet nodes, TimePoint now) {
 // depend on that.
 void Engine::AddQuestion(RoundNo r, NodeSet nodes, bool with_text, TimePoint now) {
   Round& round = rounds_[r];
+  // Each script for readers and permits may hand the lock over.
+  if (round.hint == 0 && leases_[round.lease].share.shares && options_.fencing) {
+    round.hint = NextHint(now);
+  }
   outbox_.Add(r, nodes, with_text);
   round.outstanding += nodes.count();
   // A question that is asked anew may need another script, or meet another server.
@@ -207,7 +211,11 @@ void Engine::Judge(RoundNo r, TimePoint now) {
       case Round::Kind::kEnded:
       case Round::Kind::kDrop:
       case Round::Kind::kPresent:
+      case Round::Kind::kAlign:
+      case Round::Kind::kWant:
         break;
+      case Round::Kind::kResize:
+        return JudgeResize(r, now);
       case Round::Kind::kExtend:
         return JudgeExtend(r, now);
       case Round::Kind::kRelease:
@@ -270,10 +278,8 @@ bool Engine::Tell(int node, TimePoint now) {
   const NodeSet may_be_asked = MayBeAsked(first, now);
   const bool acquires = Acquires(first.kind);
   // A release may hand the lock over to the next in the queue, which is a grant.
-  const bool releases = first.kind == Round::Kind::kRelease || first.kind == Round::Kind::kDrop;
-  std::string_view known_as = admission_.config(node);
-  if (acquires || releases) known_as = admission_.pass(node);
-  if (releases && !admission_.voters().test(node)) known_as = {};
+  std::string_view pass = admission_.pass(node);
+  if (!acquires && !admission_.voters().test(node)) pass = {};
   if (!may_be_asked.test(node)) return false;
   if (acquires && backlogs_.IsLeftBehind(node, may_be_asked, quorum())) return false;
   const bool queues = first.kind == Round::Kind::kWait && queue_.listening.test(node);
@@ -283,11 +289,12 @@ bool Engine::Tell(int node, TimePoint now) {
   }
   const ScriptCall& call = outbox_.CallFor({.node = node,
                                             .guard_key = admission_.guard_key(node),
-                                            .known_as = known_as,
+                                            .pass = pass,
+                                            .config = admission_.config(node),
                                             .clock_offset_ms = nodes_[node].clock_offset_ms,
                                             .one_slot = one_slot_.test(node),
                                             .client = queue_.client,
-                                            .pass = nodes_[node].queue_pass,
+                                            .queue_pass = nodes_[node].queue_pass,
                                             .notifies = queues});
   const bool urgent = first.kind == Round::Kind::kRelease;
   if (!transport_.Send(node, outbox_.tags(), call, urgent, now)) return false;

@@ -72,6 +72,8 @@ std::string Encode(const Failure& failure) {
   writer.Add(failure.remaining ? failure.remaining->count() : -1);
   writer.Add(failure.queue_position);
   writer.Add(failure.queue_length);
+  writer.Add(failure.holders);
+  writer.Add(failure.max_holders);
   for (const NodeVote& vote : failure.votes) {
     writer.Add(vote.node);
     writer.Add(static_cast<int>(vote.vote));
@@ -91,6 +93,8 @@ std::optional<Failure> Decode(std::string_view bytes) {
   if (remaining >= 0) failure.remaining = std::chrono::milliseconds(remaining);
   failure.queue_position = static_cast<int>(reader.Number());
   failure.queue_length = static_cast<int>(reader.Number());
+  failure.holders = static_cast<int>(reader.Number());
+  failure.max_holders = static_cast<int>(reader.Number());
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.Bytes();

@@ -33,6 +33,10 @@ inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";
 inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";
 
+// The scripts make these keys, too (docs/protocol.md, Several holders).
+inline constexpr std::string_view kLimitPrefix = "holdfast:limit:";
+inline constexpr std::string_view kWantedPrefix = "holdfast:wanted:";
+
 // Returns the key with the runs of a job. `counter` is the key of the fencing counter of the job's
 // lock.
 std::string RunsKeyOf(std::string_view counter);

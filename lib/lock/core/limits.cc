@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "lock/core/quorum.h"
 #include "lock/core/seats.h"
+#include "lock/core/share.h"
 #include "redis/core/limits.h"
 
 namespace holdfast::core {
@@ -41,6 +42,18 @@ absl::Status CheckFiring(const Firing& firing) {
     return InvalidArgument("catch_up_to is earlier than the instant of the job");
   }
   return CheckRange("apart", firing.apart, milliseconds(0), std::chrono::hours(24 * 366));
+}
+
+absl::Status CheckSharing(const AcquireOptions& options) {
+  if (options.firing) {
+    return InvalidArgument(
+        "a job runs once for each firing, so its lock cannot be shared or have max_holders");
+  }
+  if (options.shared && options.max_holders != 0) {
+    return InvalidArgument(
+        "shared admits any number of readers, and max_holders a limited number: choose one");
+  }
+  return options.shared ? absl::OkStatus() : CheckPermits(options.max_holders);
 }
 
 bool IsOneCluster(const ClientOptions& options) {
@@ -132,11 +145,15 @@ absl::Status CheckNames(std::span<const std::string> names) {
 
 absl::Status CheckToken(std::string_view token) {
   const auto is_hex = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
-  if (token.size() == kNonceDigits && std::all_of(token.begin(), token.end(), is_hex)) {
+  const std::string_view nonce = token.substr(0, kNonceDigits);
+  if (nonce.size() == kNonceDigits && std::all_of(nonce.begin(), nonce.end(), is_hex) &&
+      ShareOfToken(token)) {
     return absl::OkStatus();
   }
   // The token is not shown, because it is a secret.
-  return InvalidArgument("the token is not made of 32 lower-case hexadecimal digits");
+  return InvalidArgument(
+      "the token is not made of 32 lower-case hexadecimal digits (followed by a hyphen and a "
+      "number for a reader or a permit)");
 }
 
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl) {
@@ -146,6 +163,10 @@ absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl) {
                          ": a short one will do for a long job, since `holdfast run` and "
                          "`auto_extend` extend the lock until it is released; else give all "
                          "clients of these nodes a larger `max_ttl` (--max-ttl)");
+}
+
+absl::Status CheckPermits(int max_holders) {
+  return CheckNumber("max_holders", max_holders, 1, kMaxPermits);
 }
 
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl) {
@@ -162,6 +183,7 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl) {
     status =
         InvalidArgument("max_attempts of " + std::to_string(options.max_attempts) + " is negative");
   }
+  if (status.ok() && (options.shared || options.max_holders != 0)) status = CheckSharing(options);
   if (status.ok() && options.firing) status = CheckFiring(*options.firing);
   if (!status.ok()) return status;
   return CheckMaxHold(options);

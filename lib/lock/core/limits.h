@@ -30,6 +30,7 @@ absl::Status CheckName(std::string_view name);
 absl::Status CheckNames(std::span<const std::string> names);
 absl::Status CheckToken(std::string_view token);
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl);
+absl::Status CheckPermits(int max_holders);
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl);
 // Checks all options except the URLs, which are checked when they are parsed.
 absl::Status CheckClient(const ClientOptions& options);

@@ -16,12 +16,16 @@ constexpr milliseconds kRetention = std::chrono::hours(1);
 // The name of a probe is never used again, so its counter is not needed.
 constexpr milliseconds kProbeRetention{1};
 
+// S6: clocks drift apart, so an older permit cannot say when it was asked for by a node's clock.
+constexpr milliseconds kLongestWitness = std::chrono::minutes(1);
+
 const Script& ScriptOf(Round::Kind kind, const LeaseSlot& lease) {
+  const bool shares = lease.share.shares;
   switch (kind) {
     case Round::Kind::kAcquire:
-      return kAcquireScript;
+      return shares ? kShareAcquireScript : kAcquireScript;
     case Round::Kind::kWait:
-      return kWaitScript;
+      return shares ? kShareAcquireScript : kWaitScript;
     case Round::Kind::kFinalise:
       return kFinaliseScript;
     case Round::Kind::kFire:
@@ -34,8 +38,14 @@ const Script& ScriptOf(Round::Kind kind, const LeaseSlot& lease) {
     case Round::Kind::kPresent:
       return kPresentScript;
     case Round::Kind::kExtend:
-      return kExtendScript;
+    case Round::Kind::kAlign:
+      return shares ? kShareExtendScript : kExtendScript;
+    case Round::Kind::kResize:
+      return kShareResizeScript;
+    case Round::Kind::kWant:
+      return kWantScript;
     case Round::Kind::kRelease:
+      if (shares) return kShareReleaseScript;
       if (lease.fires) return kWithdrawScript;
       return lease.queued ? kLeaveScript : kReleaseScript;
     case Round::Kind::kInspect:
@@ -52,6 +62,24 @@ bool IsAboutPlace(const Script& script) {
   return &script == &kWaitScript || &script == &kLeaveScript;
 }
 
+bool IsAboutShare(const Script& script) {
+  return &script == &kShareAcquireScript || &script == &kShareExtendScript ||
+         &script == &kShareReleaseScript || &script == &kShareResizeScript;
+}
+
+int WishOf(const Share& share) { return share.pinned ? -share.wish : share.wish; }
+
+// Returns the place of a lease in a queue, without the nonce (scripts/parts/hand_over.lua).
+std::string PlaceText(const LeaseSlot& lease, const Outbox::Recipient& to) {
+  std::string place =
+      absl::StrCat(":", ToAbsl(to.client), ":", lease.ttl.count(), ":", ToAbsl(to.queue_pass));
+  const Share& share = lease.share;
+  if (share.shares && !share.downgraded) {
+    absl::StrAppend(&place, "/", share.limit, "/", WishOf(share));
+  }
+  return place;
+}
+
 bool HasTtl(Round::Kind kind) { return Acquires(kind) || kind == Round::Kind::kExtend; }
 
 }  // namespace
@@ -66,7 +94,8 @@ Outbox::Terms Outbox::TermsOf(const Round& round, NodeSet nodes, bool with_text)
   // Extensions of attached leases are not joined, because the nodes that may be asked depend on
   // `attached`, which may change before the call is sent.
   terms.joined = IsJoined(round.kind) && (round.alone & nodes).none() && !lease.fires &&
-                 !lease.queued && !(lease.attached && round.kind == Round::Kind::kExtend) &&
+                 (!lease.queued || round.kind == Round::Kind::kExtend) &&
+                 !(lease.attached && round.kind == Round::Kind::kExtend) &&
                  lease.keys.Written(0).size() <= kLongestJoinedKeys;
   terms.with_text = with_text;
   terms.kind = round.kind;
@@ -107,8 +136,8 @@ std::size_t Outbox::CountJoined() const {
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
   // If the keys are the same for two nodes, only a few arguments differ.
   const bool alike = !has_seats_ && !IsAboutPlace(*terms_.script) &&
-                     terms_.kind != Round::Kind::kFinalise && !call_.empty() &&
-                     in_one_slot_ == to.one_slot;
+                     !IsAboutShare(*terms_.script) && terms_.kind != Round::Kind::kFinalise &&
+                     !call_.empty() && in_one_slot_ == to.one_slot;
   if (alike) {
     WriteArgumentsOfNode(first(), to);
   } else {
@@ -129,6 +158,8 @@ void Outbox::Write(const Recipient& to) {
     return call_.Argument(owner_);
   }
   for (const Tag tag : tags_) WriteKeys(leases_[rounds_[RoundOf(tag)].lease].keys, to);
+  if (terms_.kind == Round::Kind::kWant) return call_.Argument(lease.ttl.count());
+  if (IsAboutShare(*terms_.script)) return WriteShares(to);
   WriteArguments(first(), to);
   for (const Tag tag : tags()) {
     if (tag != tags_.front()) WriteOwn(rounds_[RoundOf(tag)]);
@@ -165,7 +196,7 @@ void Outbox::WriteFiring(const LeaseSlot& lease) {
 
 void Outbox::WriteKeys(const KeySet& keys, const Recipient& to) {
   // An extension does not touch the counters.
-  const bool counters = terms_.kind != Round::Kind::kExtend;
+  const bool counters = terms_.script != &kExtendScript;
   const std::string_view tag = to.one_slot ? kOneSlotTag : std::string_view();
   if (counters && tag.empty()) return call_.Keys(2 * keys.size(), keys.Written(to.node));
   for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -206,20 +237,49 @@ void Outbox::WritePlace(const Round& round, const Recipient& to) {
   const std::int64_t fence = lease.fences.front();
   const bool gives_way =
       lease.gives_way && fence > 0 && round.hint / kWayEveryUs != fence / kWayEveryUs;
-  call_.Argument(lease.retaken ? std::string_view() : to.known_as);
+  call_.Argument(lease.retaken ? std::string_view() : to.pass);
   call_.Argument(round.hint);
-  call_.Argument(
-      absl::StrCat(":", ToAbsl(to.client), ":", lease.ttl.count(), ":", ToAbsl(to.pass)));
+  call_.Argument(PlaceText(lease, to));
   if (round.kind == Round::Kind::kDrop) return call_.Argument("keep");
   call_.Argument(gives_way ? kWayTime.count() : 0);
   for (const std::int64_t each : lease.fences) call_.Argument(each);
+}
+
+// See scripts/parts/share_call.lua.
+void Outbox::WriteShares(const Recipient& to) {
+  const Round& round = first();
+  call_.Argument(round.ttl.count());
+  call_.Argument(FloorMs(round.deadline) + 1 + to.clock_offset_ms);
+  call_.Argument(leases_[round.lease].retaken ? std::string_view() : to.pass);
+  call_.Argument(to.config);
+  call_.Argument(kRetention.count());
+  call_.Argument(owner_);
+  call_.Argument(static_cast<std::int64_t>(terms_.names));
+  for (const Tag tag : tags_) WriteShare(rounds_[RoundOf(tag)], to);
+}
+
+void Outbox::WriteShare(const Round& round, const Recipient& to) {
+  const LeaseSlot& lease = leases_[round.lease];
+  const Share& share = lease.share;
+  const bool acquires = Acquires(round.kind);
+  const bool has_place = to.notifies || (lease.queued && round.kind == Round::Kind::kRelease);
+  const bool recent = share.asked > round.sent - kLongestWitness;
+  const std::int64_t asked_ms = recent ? FloorMs(share.asked) + to.clock_offset_ms : 0;
+  call_.Argument(lease.token());
+  call_.Argument(round.hint);
+  call_.Argument(share.limit);
+  call_.Argument(acquires ? WishOf(share) : share.slot);
+  call_.Argument(has_place ? PlaceText(lease, to) : "");
+  call_.Argument(acquires ? lease.ticket : asked_ms);
+  for (const std::int64_t fence : lease.fences) call_.Argument(fence);
 }
 
 // Writes the deadline by the node's own clock in ms, and the proof that this client knows the
 // node's present state.
 void Outbox::WriteArgumentsOfNode(const Round& round, const Recipient& to) {
   if (!HasTtl(round.kind)) return;
-  call_.ArgumentsOfServer(FloorMs(round.deadline) + 1 + to.clock_offset_ms, to.known_as);
+  call_.ArgumentsOfServer(FloorMs(round.deadline) + 1 + to.clock_offset_ms,
+                          Acquires(round.kind) ? to.pass : to.config);
 }
 
 // Writes the arguments of a further round in the same call.

@@ -39,12 +39,14 @@ class Outbox {
   struct Recipient {
     int node = 0;
     std::string_view guard_key;
-    std::string_view known_as;  // Proves that we know its present state (Admission).
+    // These prove that we know its present state (Admission).
+    std::string_view pass;  // Empty if the node does not vote.
+    std::string_view config;
     std::int64_t clock_offset_ms = 0;
-    bool one_slot = false;         // The node needs all keys in one slot (one_slot.h).
-    std::string_view client = {};  // Our name in queues.
-    std::string_view pass = {};    // That of our places in queues.
-    bool notifies = false;         // The node can tell us that our turn has come.
+    bool one_slot = false;             // The node needs all keys in one slot (one_slot.h).
+    std::string_view client = {};      // Our name in queues.
+    std::string_view queue_pass = {};  // The pass of our places in queues.
+    bool notifies = false;             // The node can tell us that our turn has come.
   };
 
   // `has_seats`: the nodes are seats, whose keys differ.
@@ -90,6 +92,8 @@ class Outbox {
   void WriteJob(const LeaseSlot& lease, const Recipient& to);
   void WriteFiring(const LeaseSlot& lease);
   void WritePlace(const Round& round, const Recipient& to);
+  void WriteShares(const Recipient& to);
+  void WriteShare(const Round& round, const Recipient& to);
   void WriteKeys(const KeySet& keys, const Recipient& to);
   void WriteArguments(const Round& round, const Recipient& to);
   void WriteArgumentsOfNode(const Round& round, const Recipient& to);

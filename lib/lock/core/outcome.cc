@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/text.h"
 
 namespace holdfast::core {
@@ -83,7 +84,8 @@ std::optional<milliseconds> FreeIn(const Votes& votes) {
 void Votes::Reset(int nodes, int quorum) {
   Tally::Reset(nodes, quorum);
   std::fill_n(took.begin(), nodes, nanoseconds(-1));
-  queue_position = queue_length = 0;
+  queue_position = queue_length = holders = max_holders = 0;
+  other_limit.reset();
 }
 
 Failure::Kind KindOf(const Tally& tally) {
@@ -117,11 +119,19 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   Failure failure;
   failure.kind = KindOf(votes);
   failure.votes = InWords(votes, nodes);
+  failure.max_holders = votes.max_holders;
+  if (votes.RefusesLimit()) {
+    failure.summary = absl::StrCat(
+        "its number of permits is ", votes.max_holders, ", not ", votes.asked_holders,
+        ": ask with the same number, or change it by `holdfast resize` or Client::Resize");
+    return failure;
+  }
   if (failure.kind != Failure::Kind::kHeld) {
     failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }
   failure.holder = HolderOf(votes);
+  failure.holders = votes.holders;
   failure.remaining = FreeIn(votes);
   failure.queue_position = votes.queue_position;
   failure.queue_length = votes.queue_length;

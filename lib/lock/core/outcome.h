@@ -26,6 +26,14 @@ struct Votes : Tally {
   // kWait: the largest position in a queue, where 1 is next, and the largest length of a queue.
   int queue_position = 0;
   int queue_length = 0;
+  // The readers or permits that hold the lock, and the number of permits that nodes know.
+  int holders = 0;
+  int max_holders = 0;
+  // The nodes that refuse the caller's number of permits, and that number.
+  NodeSet other_limit;
+  int asked_holders = 0;
+
+  bool RefusesLimit() const { return nodes() - other_limit.count() < quorum(); }
 };
 
 // Returns the time until a quorum of nodes is free, unless the holder extends the lock: the

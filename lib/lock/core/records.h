@@ -21,6 +21,7 @@
 #include "lock/core/limits.h"
 #include "lock/core/outcome.h"
 #include "lock/core/quorum.h"
+#include "lock/core/share.h"
 #include "lock/core/validity.h"
 
 namespace holdfast::core {
@@ -89,6 +90,7 @@ struct LeaseFacts {
   std::int64_t ticket = 0;  // Its place in the queue: the smallest ticket is served first.
   RoundNo wait = RoundNo::kNone;  // The kWait round, while its grants count.
   NodeSet places;                 // Nodes that may have it in the queue when it is granted.
+  Share share;
 
   // Until when nodes that were not reached are told to release it. A mark does not expire soon.
   TimePoint owed_until() const { return fires ? gone_by + std::chrono::hours(1) : gone_by; }
@@ -125,6 +127,9 @@ struct RoundFacts {
     kEnded,    // Notes how the job ended.
     kDrop,     // Takes a detached lock out of the queues.
     kPresent,  // Says that the client is there, since it waits in queues.
+    kAlign,    // Moves a permit to the slot that its quorum agreed on.
+    kResize,   // Sets the number of permits.
+    kWant,     // Keeps new readers out, for a writer that polls.
     kExtend,
     kRelease,
     kInspect
@@ -176,7 +181,8 @@ struct Round : RoundFacts {
   bool used = false;
   Votes votes;
   absl::InlinedVector<std::int64_t, 5> counters;  // kAcquire: for each node and name.
-  StatusDone done;                                // kExtend, kRelease
+  std::vector<Slots> slots;                       // An attempt at a permit: for each node.
+  StatusDone done;                                // kExtend, kRelease, kResize
   InspectDone inspected;                          // kInspect
 };
 
@@ -214,6 +220,10 @@ struct Acquisition {
   bool splitting = false;   // The present attempt is such a one.
   bool refreshed = false;   // The last attempt was granted late, and was made anew.
   Votes votes;
+
+  // These are for permits (engine_share.cc).
+  int likeliest_slot = 0;  // For the next attempt, if the nodes granted different slots.
+  int disagreements = 0;   // How often they did.
 };
 
 }  // namespace holdfast::core

@@ -21,6 +21,11 @@ extern const Script kPauseScript;
 extern const Script kWaitScript;
 extern const Script kLeaveScript;
 extern const Script kPresentScript;
+extern const Script kShareAcquireScript;
+extern const Script kShareExtendScript;
+extern const Script kShareReleaseScript;
+extern const Script kShareResizeScript;
+extern const Script kWantScript;
 extern const Script kFencedSetScript;
 
 }  // namespace holdfast::core

@@ -7,7 +7,8 @@
 -- c, since that is what is asked for most; {'OWN', c, ...} granted to this very attempt before;
 -- {'BUSY', pttl, owner, c, i} the i-th lock is held, by whomever and as whatever type (pttl -1: for
 -- ever; owner '' and c 0: no lock of ours); {'SHUT'} the node does not grant to who shows this pass;
--- {'LATE', now} past the deadline. Answers several with an array.
+-- {'LATE', now} past the deadline. Answers several with an array. If readers or permits hold the lock, BUSY goes
+-- on with 0, 0, their number and their limit.
 -- A lock's value is nonce:c:owner. With hint '0' fencing is off for all: c is 0, no counter is touched.
 -- This runs on every node for every lock, so there is no function in it and no call that can be saved.
 local nonce, ttl, pass, digits_of_hint = ARGV[1], ARGV[2], ARGV[4], ARGV[5]
@@ -107,6 +108,11 @@ for a = 1, attempts do
         -- Whatever a key of somebody else's is filled with: the answer stays small.
         local pttl = redis.pcall('PTTL', KEYS[n])
         refusal = {'BUSY', type(pttl) == 'number' and pttl or -1, string.sub(name, 1, 256), c, i}
+        local summary = type(held) ~= 'string' and redis.pcall('HGET', KEYS[n], 'holders')
+        if type(summary) == 'string' then
+          local count, limit = string.match(summary, '^(%d+):(%d+):')
+          refusal[6], refusal[7], refusal[8], refusal[9] = 0, 0, tonumber(count), tonumber(limit)
+        end
         break
       end
     end

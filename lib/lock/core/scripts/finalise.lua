@@ -9,6 +9,11 @@ local count = (#KEYS - 1) / 2
 
 for i = 1, count do
   local held = redis.pcall('GET', KEYS[2 * i])
+  if type(held) == 'table' then
+    -- Readers and permits are fields of a hash (parts/holders.lua).
+    held = redis.pcall('HGET', KEYS[2 * i], nonce)
+    held = type(held) == 'string' and nonce .. ':' .. held
+  end
   local grant = nonce .. ':' .. ARGV[2 * i + 1] .. ':'
   if type(held) ~= 'string' or string.sub(held, 1, #grant) ~= grant then
     return 'GONE'

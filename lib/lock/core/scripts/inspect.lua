@@ -2,7 +2,8 @@
 --   KEYS     the lock, its counter
 -- Answers {'FREE', c, w}, {'HELD', pttl, owner, c, w}, or {'FOREIGN', pttl, what, c, w} for a key that is no
 -- lock of ours but counts as held (pttl -1: for ever). c is the fencing counter, 0 where there is none. w is
--- the length of the queue, 0 if the user has no right to queues.
+-- the length of the queue, 0 if the user has no right to queues. If readers or permits hold the lock, answers
+-- {'SHARED', pttl, their number, c, w, their limit, {slot, pttl, owner, ...} of at most 100 of them}.
 local text = redis.pcall('GET', KEYS[2])
 local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
 c = c and c < 2 ^ 53 and c or 0
@@ -20,6 +21,25 @@ if kind == 'none' then
   return {'FREE', c, w}
 end
 local pttl = redis.call('PTTL', KEYS[1])
+local summary = kind == 'hash' and redis.pcall('HGET', KEYS[1], 'holders')
+local count, limit = string.match(type(summary) == 'string' and summary or '', '^(%d+):(%d+):%d+:%d+:%d*$')
+if count then
+  local time, fields, listed = redis.call('TIME'), redis.pcall('HGETALL', KEYS[1]), {}
+  local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
+  for i = 1, #fields, 2 do
+    local expiry, slot, owner = string.match(#fields[i] == 32 and fields[i + 1] or '', '^%d+:(%d+):%-?(%d+):(.*)$')
+    if expiry and tonumber(expiry) < now_ms then
+      count = count - 1
+    elseif expiry and #listed < 300 then
+      table.insert(listed, tonumber(slot))
+      table.insert(listed, expiry - now_ms)
+      table.insert(listed, string.sub(owner, 1, 256))
+    end
+  end
+  local kept = limit ~= '0' and redis.pcall('GET', (string.gsub(KEYS[2], 'holdfast:fence:', 'holdfast:limit:', 1)))
+  limit = type(kept) == 'string' and string.match(kept, '^(%d+):') or limit
+  return {'SHARED', pttl, tonumber(count), c, w, tonumber(limit), listed}
+end
 if kind ~= 'string' then
   return {'FOREIGN', pttl, 'a ' .. kind, c, w}
 end

@@ -1,0 +1,70 @@
+// At most so many holders at a time, across processes and machines.
+//
+//   holdfast::Semaphore workers(client, "encoder", 5);
+//   absl::StatusOr<holdfast::BlockingLock> permit = workers.Acquire(30s);
+//   if (!permit.ok()) return permit.status();
+//   Encode(permit->slot());                 // Worker 3 of 5. The destructor releases the permit.
+//
+// Asynchronous code passes `AcquireOptions::max_holders` to `Client::Acquire` instead.
+#ifndef HOLDFAST_SEMAPHORE_H_
+#define HOLDFAST_SEMAPHORE_H_
+
+#include <atomic>
+#include <chrono>
+#include <stop_token>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "holdfast/blocking.h"
+#include "holdfast/options.h"
+
+namespace holdfast {
+
+struct SemaphoreOptions {
+  // The ttl of a permit, which is extended automatically until it is released.
+  std::chrono::milliseconds ttl{10'000};
+  // The longest time that a permit is held. After that it is lost. 0: no limit.
+  std::chrono::milliseconds max_hold{0};
+};
+
+// A fixed number of permits under one name. A permit is the lock of one slot: it is a lease that
+// can be lost, and its fence is above those of all earlier holders of that slot. Unlike with
+// std::counting_semaphore, only its holder gives a permit back, and that of a dead holder expires.
+//
+// Threads: any member except the destructor may be called from any thread.
+// Lifetime: permits may outlive the Semaphore.
+class Semaphore {
+ public:
+  // `max_holders` is 1 to kMaxPermits, and must be the same for all users of the name. Sends
+  // nothing: invalid arguments are reported by Acquire.
+  Semaphore(BlockingClient client, std::string name, int max_holders,
+            SemaphoreOptions options = {});
+
+  // Waits for a permit. Callers are served in the order in which they came.
+  // Errors: those of `Client::Acquire`. IsHeldByOther: no permit was free in time. IsMisconfigured
+  //   with `Failure::max_holders`: the nodes know that number of permits instead.
+  // Cancellation: as in `BlockingClient::Acquire`.
+  absl::StatusOr<BlockingLock> Acquire(std::chrono::milliseconds wait = kWaitForever,
+                                       std::stop_token cancel = {}) const;
+
+  // Takes a permit if one is free and no other caller waits for it.
+  absl::StatusOr<BlockingLock> TryAcquire() const { return Acquire(std::chrono::milliseconds(0)); }
+
+  // Changes the number of permits on the nodes, as `Client::Resize` does. If that succeeds, later
+  // calls of this object use the new number.
+  absl::Status Resize(int max_holders);
+
+  const std::string& name() const { return name_; }
+  int max_holders() const { return max_holders_; }
+
+ private:
+  const BlockingClient client_;
+  const std::string name_;
+  const SemaphoreOptions options_;
+  std::atomic<int> max_holders_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SEMAPHORE_H_

@@ -1,0 +1,170 @@
+// Readers and permits (docs/protocol.md, Several holders). Their attempts, queues and leases are
+// those of exclusive locks. This file has what differs.
+#include <algorithm>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "lock/core/engine.h"
+
+namespace holdfast::core {
+namespace {
+
+// How often a call that does not queue tries again because the nodes granted different slots.
+constexpr int kMostDisagreements = 6;
+
+// New readers are kept out for this much longer than the pause of a writer that polls, but never
+// for longer than kLongestWant: the writer may be gone.
+constexpr milliseconds kWantMargin{100};
+constexpr milliseconds kLongestWant{5'000};
+
+}  // namespace
+
+// Callers begin their search at different slots, so that the order of their requests rarely
+// matters.
+void Engine::WishShare(AcquisitionNo a, RoundNo r) {
+  Acquisition& acquisition = acquisitions_[a];
+  Round& round = rounds_[r];
+  LeaseSlot& lease = leases_[round.lease];
+  lease.ticket = acquisition.ticket;
+  Share& share = lease.share = {.shares = true, .limit = acquisition.options->max_holders};
+  if (share.limit == 0) return;
+  round.slots.assign(nodes(), {});
+  const int likeliest = std::exchange(acquisition.likeliest_slot, 0);
+  share.wish = likeliest > 0 ? likeliest : 1 + static_cast<int>(Random64() % share.limit);
+  share.pinned = likeliest > 0 && round.kind == Round::Kind::kWait;
+}
+
+void Engine::ReadSlot(Round& round, int node, ReplyView reply, TimePoint now) {
+  const Share& share = leases_[round.lease].share;
+  const auto grant = ReadGrantText(reply.at(1).text(), share.limit);
+  if (!grant || (grant->counter > 0) != options_.fencing) {
+    return round.votes.Cast(node, Vote::kError, kUnknownAnswer);
+  }
+  if (share.slot != 0 && grant->slots.front() != share.slot) {
+    return Align(round.lease, NodeSet().set(node), now);
+  }
+  CountGrant(round, node, *grant);
+}
+
+void Engine::ReadLimit(Round& round, int node, ReplyView reply) {
+  const std::int64_t limit = reply.at(1).integer();
+  if (limit < 1 || limit > kMaxPermits) return round.votes.Cast(node, Vote::kError, kUnknownAnswer);
+  round.votes.other_limit.set(node);
+  round.votes.max_holders = static_cast<int>(limit);
+  round.votes.asked_holders = leases_[round.lease].share.limit;
+  round.votes.Cast(node, Vote::kRefused, absl::StrCat("its number of permits is ", limit));
+}
+
+// S4: only the grants of one slot count together. Returns false if no slot has a quorum.
+bool Engine::HasSlot(const Round& round) const {
+  return leases_[round.lease].share.limit == 0 || AgreedSlot(round.slots, quorum()) != 0;
+}
+
+void Engine::KeepAgreedSlot(RoundNo r, TimePoint now) {
+  Round& round = rounds_[r];
+  LeaseSlot& lease = leases_[round.lease];
+  lease.share.slot = AgreedSlot(round.slots, quorum());
+  lease.share.asked = round.sent;
+  NodeSet astray;
+  for (int node = 0; node < nodes(); ++node) {
+    if (round.slots[node].empty() || round.slots[node].front() == lease.share.slot) continue;
+    lease.validity.Deny(node);
+    round.votes.Recast(node, Vote::kAbsent);
+    astray.set(node);
+  }
+  if (astray.any()) Align(round.lease, astray, now);
+}
+
+// S5: these nodes have granted another slot than the quorum. If they kept it, they would hand the
+// wrong slot to the next holder, too.
+void Engine::Align(LeaseNo lease, NodeSet astray, TimePoint now) {
+  if (leases_[lease].phase == LeaseSlot::Phase::kEnded) return;
+  const RoundNo r = NewRound(Round::Kind::kAlign, lease, now + options_.command_timeout);
+  rounds_[r].active = false;
+  rounds_[r].ttl = milliseconds(0);
+  rounds_[r].spared = NodeSet::First(nodes()) - astray;
+  Launch(r, now);
+}
+
+// A quorum has room for the caller, but not at the same slot.
+void Engine::JudgeDisagreement(RoundNo r, TimePoint now) {
+  Round& round = rounds_[r];
+  const AcquisitionNo a = round.acquisition;
+  Acquisition& acquisition = acquisitions_[a];
+  // At first all callers follow the first node, which has given each of them another slot.
+  acquisition.likeliest_slot =
+      LikeliestSlot(round.slots, acquisition.disagreements == 0 ? 0 : Random64());
+  const bool undecided = round.votes.count(Vote::kPending) > 0 || round.queued.any();
+  if (round.kind == Round::Kind::kWait && undecided) return AwaitRest(r, now);
+  if (round.kind == Round::Kind::kWait) return Renew(a, now);
+  const nanoseconds pause = SplitPause(round, 0);
+  if (undecided) return SetTimer(TimerKind::kRound, r, std::min(now + pause, round.deadline));
+
+  constexpr char kSummary[] = "the nodes granted different permits";
+  const TimePoint next = now + nanoseconds(Random64() % static_cast<std::uint64_t>(pause.count()));
+  if (++acquisition.disagreements > kMostDisagreements || next + pause >= acquisition.deadline) {
+    return FailAttempt(r, Failure::Kind::kUndecided, kSummary, now);
+  }
+  // A permit is probably free, so even a caller that wants a single attempt gets another one.
+  Undo(r, now);
+  --acquisition.attempts;
+  FreeIfDone(r, now);
+  SetTimer(TimerKind::kAcquisition, a, next);
+}
+
+// A pinned attempt holds up the queue until its slot is free, so it does not last long.
+void Engine::AwaitPinnedSlot(RoundNo r, TimePoint now) {
+  const Round& round = rounds_[r];
+  Acquisition& acquisition = acquisitions_[round.acquisition];
+  if (std::exchange(acquisition.splitting, true)) return;
+  const TimePoint end = now + SplitPause(round, acquisition.disagreements++);
+  SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(end, acquisition.deadline));
+}
+
+// S3: a writer that polls has no place in the queue, which would keep new readers out. A client
+// that can queue subscribes after its first attempt.
+void Engine::KeepReadersOut(AcquisitionNo a, TimePoint next_attempt, TimePoint now) {
+  const Acquisition& acquisition = acquisitions_[a];
+  const bool readers = acquisition.votes.holders > 0 && acquisition.votes.max_holders == 0;
+  if (!readers || acquisition.options->shared) return;
+  if (MayQueue(acquisition) && (acquisition.attempts == 1 || IsListening())) return;
+  const auto pause = std::chrono::ceil<milliseconds>(next_attempt - now);
+  const LeaseNo lease = NewLease(acquisition.names, std::min(pause + kWantMargin, kLongestWant));
+  const RoundNo r = NewRound(Round::Kind::kWant, lease, now + options_.command_timeout);
+  rounds_[r].active = false;
+  Launch(r, now);
+}
+
+// S7: a node that misses this still keeps writers out, so the validity does not change.
+void Engine::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
+  if (IsOpen(id) && !leases_[id.slot].share.shares) {
+    leases_[id.slot].share = {.shares = true, .downgraded = true};
+  }
+  Extend(id, milliseconds(0), std::move(done), now);
+}
+
+void Engine::Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now) {
+  const LeaseNo lease = NewLease(std::span(&name, 1), milliseconds(0));
+  leases_[lease].share = {.shares = true, .limit = max_holders};
+  const RoundNo r = NewRound(Round::Kind::kResize, lease, now + options_.command_timeout);
+  rounds_[r].done = std::move(done);
+  Begin(r, now);
+}
+
+void Engine::ReadResizeReply(Round& round, int node, ReplyView reply, TimePoint now) {
+  if (reply.text() == "RESIZED") return round.votes.Cast(node, Vote::kGranted);
+  if (reply.at(0).text() == "SHUT") return ReadShut(round, node, now);
+  ReadLate(round, node, reply, now);
+}
+
+// Waits for all nodes, because the caller may end its process next.
+void Engine::JudgeResize(RoundNo r, TimePoint now) {
+  const Round& round = rounds_[r];
+  if (round.votes.count(Vote::kPending) > 0) return;
+  Complete(r, round.votes.verdict() == Verdict::kWon ? absl::OkStatus() : FailureOf(round), now);
+}
+
+}  // namespace holdfast::core

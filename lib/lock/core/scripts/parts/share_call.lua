@@ -1,0 +1,56 @@
+-- All scripts for readers and permits take the same keys and arguments.
+--   KEYS     the guard, then for each lock: the lock, its counter
+--   ARGV     ttl (ms), deadline (this node's Unix time in ms), pass ('': the node does not vote), config,
+--            retention of the counters (ms), owner, the number of locks of each lease; then for each lease: nonce,
+--            hint, limit (0: a reader), slot, its place without the nonce ('': none), a time, for each lock its fence
+-- include hand_over
+
+local ttl, deadline, pass, config, retention, owner, names = unpack(ARGV, 1, 7)
+ttl, deadline, names = tonumber(ttl), tonumber(deadline), tonumber(names)
+local open = pass ~= '' and guard[1] == pass
+
+-- Calls `answer(lease)` for each lease, as if it came alone. Returns the answer, or of several an array.
+local function each_lease(answer)
+  local answers = {}
+  for at = 8, #ARGV, 6 + names do
+    local nonce, hint, limit, slot, place, when = unpack(ARGV, at, at + 5)
+    answers[#answers + 1] = answer({
+      nonce = nonce, hint = hint, limit = tonumber(limit), slot = tonumber(slot), time = when,
+      place = place ~= '' and nonce .. place, locks = names * #answers, fences = at + 5})
+  end
+  return answers[2] and answers or answers[1]
+end
+
+-- Returns an error if the user could add a holder, but not remove it. Servers before Redis 7.0 do not tell.
+local function lacks_rights()
+  local may = redis.acl_check_cmd
+  if may and not (may('HDEL', lock, 'holders') and may('HGETALL', lock)) then
+    return {err = 'NOPERM shared locks and permits need the rights +hdel and +hgetall, in scripts'}
+  end
+end
+
+-- The node keeps the number of permits for a week after their last use.
+local function write_limit(limit, since)
+  known.limit = string.format('%d:%.0f', limit, since)
+  redis.call('SET', key_for('holdfast:limit:'), known.limit, 'PX', '604800000')
+end
+
+-- S6: the holder of a permit knows that a quorum had its limit at `lease.time`. The later word counts.
+local function confirm_limit(lease)
+  read_limit()
+  local limit, since = string.match(known.limit, '^(%d+):(%d+)$')
+  local told = tonumber(lease.time)
+  if tonumber(limit) == lease.limit then
+    if now_ms > since + 1000 then
+      write_limit(lease.limit, math.max(since, told))
+    end
+  elseif not limit or told > tonumber(since) then
+    write_limit(lease.limit, told)
+  end
+end
+
+-- Returns the counter and the owner if `nonce` holds the lock exclusively, as it does before a downgrade.
+local function exclusive_grant(nonce)
+  local held = redis.pcall('GET', lock)
+  return string.match(type(held) == 'string' and held or '', '^' .. nonce .. ':(%d+):(.*)$')
+end

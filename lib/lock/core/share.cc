@@ -1,0 +1,77 @@
+#include "lock/core/share.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/text.h"
+#include "holdfast/options.h"
+#include "lock/core/key_set.h"
+#include "lock/core/limits.h"
+
+namespace holdfast::core {
+namespace {
+
+// As many as parts/holders.lua lists.
+constexpr std::size_t kMostListedSlots = 16;
+
+}  // namespace
+
+std::optional<Grant> ReadGrantText(std::string_view text, int limit) {
+  const std::size_t comma = text.find(',');
+  const auto counter = ParseNumber<std::int64_t>(text.substr(0, comma));
+  if (!counter || !IsCounter(*counter)) return std::nullopt;
+  Grant grant = {.counter = *counter, .slots = {}};
+  if (limit == 0) return grant;
+  if (comma == text.npos) return std::nullopt;
+  for (const absl::string_view digits : absl::StrSplit(ToAbsl(text.substr(comma + 1)), ',')) {
+    const int slot = ParseNumber<int>(ToStd(digits)).value_or(0);
+    if (slot < 1 || slot > limit || grant.slots.size() == kMostListedSlots) return std::nullopt;
+    grant.slots.push_back(slot);
+  }
+  return grant;
+}
+
+int AgreedSlot(std::span<const Slots> grants, int quorum) {
+  for (const Slots& one : grants) {
+    if (one.empty()) continue;
+    const auto same = [&](const Slots& other) { return !other.empty() && other[0] == one[0]; };
+    if (std::count_if(grants.begin(), grants.end(), same) >= quorum) return one[0];
+  }
+  return 0;
+}
+
+int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice) {
+  Slots best;
+  std::ptrdiff_t most = 0;
+  for (const Slots& one : grants) {
+    for (const int slot : one) {
+      const auto nodes = std::count_if(grants.begin(), grants.end(), [&](const Slots& other) {
+        return std::find(other.begin(), other.end(), slot) != other.end();
+      });
+      if (nodes > most) best.clear();
+      most = std::max(most, nodes);
+      if (nodes == most) best.push_back(slot);
+    }
+  }
+  return best.empty() ? 0 : best[choice % best.size()];
+}
+
+std::string TokenSuffix(int slot) { return absl::StrCat("-", slot); }
+
+std::optional<Share> ShareOfToken(std::string_view token) {
+  if (token.size() <= kNonceDigits) return Share();
+  const std::string_view suffix = token.substr(kNonceDigits);
+  const int slot = ParseNumber<int>(suffix.substr(1)).value_or(-1);
+  if (slot < 0 || slot > kMaxPermits || suffix != TokenSuffix(slot)) return std::nullopt;
+  return Share{.shares = true, .slot = slot};
+}
+
+std::string HoldersText(int holders, int limit) {
+  if (limit == 0) return absl::StrCat(holders, holders == 1 ? " reader" : " readers");
+  return absl::StrCat(holders, holders == 1 ? " holder of " : " holders of ", limit,
+                      limit == 1 ? " permit" : " permits");
+}
+
+}  // namespace holdfast::core

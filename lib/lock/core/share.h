@@ -1,0 +1,59 @@
+// Leases that hold their lock together with others: readers and permits (docs/protocol.md, Several
+// holders).
+#ifndef HOLDFAST_LOCK_CORE_SHARE_H_
+#define HOLDFAST_LOCK_CORE_SHARE_H_
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "base/time.h"
+
+namespace holdfast::core {
+
+// The part of a lease that readers and permits have. An exclusive lease keeps the defaults.
+struct Share {
+  bool shares = false;         // The lease is a reader or a permit.
+  bool downgraded = false;     // It was exclusive when it was asked for.
+  bool pinned = false;         // The attempt accepts no slot but `wish`.
+  int limit = 0;               // The number of permits. 0 for a reader, and for an attached permit.
+  int wish = 0;                // The slot at which nodes begin to search for a free one.
+  int slot = 0;                // The slot that a quorum has granted; 0 before, and for a reader.
+  TimePoint asked = kLongAgo;  // When that quorum was asked.
+};
+
+// The slot that a node has granted, followed by further slots that were free there.
+using Slots = absl::InlinedVector<int, 4>;
+
+// A grant as scripts write it: the counter, and for a reader or a permit ",<slot>" for each slot.
+struct Grant {
+  std::int64_t counter = 0;
+  Slots slots;
+};
+
+// Returns nullopt unless `text` is a grant, with slots from 1 to `limit` if `limit` is not 0.
+std::optional<Grant> ReadGrantText(std::string_view text, int limit);
+
+// `grants` has an entry for each node, which is empty if the node has granted nothing. Returns the
+// slot that `quorum` nodes have granted, or 0.
+int AgreedSlot(std::span<const Slots> grants, int quorum);
+
+// Returns a slot that the most nodes have granted or had free, or 0 if there is none. `choice`
+// selects among equally good slots; 0 selects the first one of the first node.
+int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice);
+
+// The token of a reader or a permit is its nonce, followed by this text. A reader has slot 0.
+std::string TokenSuffix(int slot);
+
+// Returns what a token says of its lease, or nullopt if the text after the nonce is malformed.
+std::optional<Share> ShareOfToken(std::string_view token);
+
+// Returns "3 readers" or "4 holders of 5 permits".
+std::string HoldersText(int holders, int limit);
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_SHARE_H_

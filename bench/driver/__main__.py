@@ -11,7 +11,7 @@ from driver import report
 from driver.figures import Figures, progress
 from driver.machine import describe
 from driver.measures import (contention, data, faults, free_locks, fsync, holding, micro, others,
-                             peers, program, seats, server_cost, waiting)
+                             peers, permits, program, seats, server_cost, waiting)
 from driver.options import Bench, Options
 
 # They run in this order, which is that of what has to be shown.
@@ -19,8 +19,7 @@ MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "program": program.run, "free_locks": free_locks.run, "peers": peers.run,
     "server_cost": server_cost.run, "faults": faults.run, "holding": holding.run,
     "micro": micro.run, "data": data.run, "contention": contention.run, "waiting": waiting.run,
-    "seats": seats.run,
-    "fsync": fsync.run, "others": others.run}
+    "permits": permits.run, "seats": seats.run, "fsync": fsync.run, "others": others.run}
 NOT_CHECKED = ("seats", "fsync")
 # These measures need no library but ours.
 NO_WORSE = ("program", "free_locks", "holding", "micro", "data")

@@ -15,6 +15,8 @@ TITLES = {
     "others": "Beside other lock services",
     "faults": "One of five nodes stopped, or slow",
     "contention": "One lock, many processes",
+    "waiting": "One lock, many processes, while something fails",
+    "permits": "Four permits, many processes",
     "holding": "Many locks held by automatic extension",
     "core": "The core alone",
     "seats": "Seats of a cluster, beside independent nodes",

@@ -12,7 +12,7 @@ constexpr const char* kName = "contended";
 // Others get the lock so long after a holder dies.
 constexpr std::chrono::seconds kTtl{2};
 
-// Who asked before the end waits for so long after it.
+// A call that began before the end waits for so long after it.
 constexpr std::chrono::seconds kLastWait{2};
 
 BlockingClient MakeClient(const Setup& setup) {
@@ -24,21 +24,23 @@ BlockingClient MakeClient(const Setup& setup) {
 
 }  // namespace
 
-Contender::Contender(const Setup& setup, bool fair) : client_(MakeClient(setup)), fair_(fair) {}
+Contender::Contender(const Setup& setup, const AcquireOptions& options)
+    : client_(MakeClient(setup)), options_(options) {
+  options_.ttl = kTtl;
+}
 
 Contention Contender::Contend(Clock::time_point end, std::chrono::microseconds hold) {
   Contention contention;
   for (Clock::time_point now = Clock::now(); now < end; now = Clock::now()) {
-    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(end - now) + kLastWait;
-    absl::StatusOr<BlockingLock> lock =
-        client_.Acquire(kName, {.ttl = kTtl, .wait = wait, .fair = fair_});
+    options_.wait = std::chrono::ceil<std::chrono::milliseconds>(end - now) + kLastWait;
+    absl::StatusOr<BlockingLock> lock = client_.Acquire(kName, options_);
     if (!lock.ok()) {
       ++contention.failed;
       continue;
     }
     const Clock::time_point acquired = Clock::now();
     std::this_thread::sleep_for(hold);
-    contention.holds.push_back({now, acquired, Clock::now()});
+    contention.holds.push_back({now, acquired, Clock::now(), lock->slot()});
     MustBeOk(lock->Release());
   }
   return contention;

@@ -13,6 +13,7 @@ namespace holdfast::bench {
 struct Contention {
   struct Hold {
     Clock::time_point asked, acquired, released;
+    int slot = 0;  // Of a permit.
   };
   std::vector<Hold> holds;
   int failed = 0;  // Calls that did not get the lock within their wait.
@@ -20,15 +21,15 @@ struct Contention {
 
 class Contender {
  public:
-  // Returns when the client has been admitted.
-  explicit Contender(const Setup& setup, bool fair);
+  // Returns when the client has been admitted. The ttl and the wait of `options` are replaced.
+  Contender(const Setup& setup, const AcquireOptions& options);
 
   // Takes one lock, holds it for `hold`, releases it, and at once asks again, until `end`.
   Contention Contend(Clock::time_point end, std::chrono::microseconds hold);
 
  private:
   BlockingClient client_;
-  const bool fair_;
+  AcquireOptions options_;
 };
 
 }  // namespace holdfast::bench

@@ -109,7 +109,7 @@ void WriteContention(std::ostream& answer, const Contention& contention) {
   };
   for (const Contention::Hold& hold : contention.holds) {
     answer << separator << "[" << instant(hold.asked) << ", " << instant(hold.acquired) << ", "
-           << instant(hold.released) << "]";
+           << instant(hold.released) << ", " << hold.slot << "]";
     separator = ", ";
   }
   answer << "]}";
@@ -169,11 +169,16 @@ Handler DataHandler(const Setup& setup) {
 }
 
 Handler MakeHandler(std::string_view kind, const Setup& setup) {
+  const auto contender = [&](const AcquireOptions& options) {
+    return ContenderHandler(std::make_shared<Contender>(setup, options));
+  };
   if (kind == "limit") return LimitHandler(setup);
   if (kind == "async") return HandlerOf(MakeAsync(setup));
   if (kind == "blocking") return HandlerOf(MakeBlocking(setup));
-  if (kind == "contender") return ContenderHandler(std::make_shared<Contender>(setup, true));
-  if (kind == "polling") return ContenderHandler(std::make_shared<Contender>(setup, false));
+  if (kind == "contender") return contender({});
+  if (kind == "unyielding") return contender({.gives_way = false});
+  if (kind == "permit") return contender({.max_holders = 4});
+  if (kind == "polling") return contender({.fair = false});
   if (kind == "ring") return ContenderHandler(std::make_shared<Ring>(setup));
   if (kind == "holder") return HolderHandler(setup);
   if (kind == "data") return DataHandler(setup);

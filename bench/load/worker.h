@@ -13,7 +13,8 @@ namespace holdfast::bench {
 //   limit, async, blocking   pairs IN_FLIGHT COUNT: seconds, cpu, allocations, acquires, pairs
 //                            drain: {}
 //   limit                    acquire COUNT, release COUNT: {}
-//   contender, polling, ring contend SECONDS HOLD_US: holds, failed
+//   contender, polling, unyielding, permit, ring
+//                            contend SECONDS HOLD_US: holds, failed
 //   holder                   hold LOCKS SECONDS: cpu_share, lost, bytes_per_lock
 //                            wait CALLS: bytes_per_waiter
 //   data                     get|set|commands|pipelines IN_FLIGHT COUNT: seconds, cpu, kept_bytes

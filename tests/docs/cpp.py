@@ -20,6 +20,10 @@ CHECKS = Checks({
         'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));',
     "holdfast::Atomize(*client, {.channel = \"orders\"":
         'EXPECT(result.ok()); EXPECT(*result); EXPECT(!store.Write(42, 1));',
+    "holdfast::SharedMutex prices(":
+        'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));',
+    "holdfast::Semaphore encoders(":
+        'EXPECT(encoders.TryAcquire().value().slot() != permit->slot());',
     "holdfast::Scheduler scheduler(":
         'EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);',
     "holdfast::RunOnce(": 'EXPECT(done.ok());',

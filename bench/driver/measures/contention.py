@@ -1,5 +1,6 @@
 """One lock that many processes want, each holding it for a millisecond."""
 import itertools
+import time
 from collections.abc import Sequence
 from typing import NamedTuple, TypedDict
 
@@ -11,15 +12,16 @@ from driver.workers import Worker, Workers
 
 NODES = 3
 HOLD_US = 1_000
+WAY_EVERY_S = 9
 SECONDS_FOR_LONGEST = 10  # Those that poll may wait for longer than a short run takes.
 SHOWN = (("acquisitions", "/s"), ("hand-over p50", "ms"), ("Jain's index", ""),
-         ("commands per acquisition", ""))
+         ("longest wait", "ms"), ("commands per acquisition", ""))
 NODE_LIBRARIES = ("redlock-4", "redlock-5", "sesamecare")
 
 
 class Contention(TypedDict):
     """What one process answers."""
-    holds: list[tuple[int, int, int]]
+    holds: list[list[int]]
     failed: int
 
 
@@ -28,11 +30,26 @@ class Hold(NamedTuple):
     asked: int
     acquired: int
     released: int
+    slot: int = 0  # Of a permit.
 
 
 # The keys are a metric and its unit.
 Summary = dict[tuple[str, str], float]
 Metrics = dict[tuple[str, str], dict[str, list[float]]]  # And those of the inner one, contestants.
+
+
+def contend(workers: Sequence[Worker], seconds: int, hold_us: int) -> list[Contention]:
+    for worker in workers:
+        worker.send("contend", seconds, hold_us)
+    return [worker.answer() for worker in workers]
+
+
+def avoid_way(seconds: int) -> None:
+    """The pause for clients that know no queues would cost a short run a seventh or nothing, by
+    chance. So short runs begin after it, and only long runs include it."""
+    left = -time.time() % WAY_EVERY_S
+    if seconds < WAY_EVERY_S / 2 and left < seconds:
+        time.sleep(left)
 
 
 def measure(bench: Bench, peer: Peer, contenders: int) -> Summary:
@@ -42,9 +59,8 @@ def measure(bench: Bench, peer: Peer, contenders: int) -> Summary:
         for worker in contending:
             worker.ready()
         before = Counters.of(servers, peer.sent) if peer.sent else None
-        for worker in contending:
-            worker.send("contend", bench.contend_seconds, HOLD_US)
-        results: list[Contention] = [worker.answer() for worker in contending]
+        avoid_way(bench.contend_seconds)
+        results = contend(contending, bench.contend_seconds, HOLD_US)
         commands = Counters.of(servers, peer.sent).since(before).commands if before else None
         return summary(results, commands, bench.contend_seconds)
 
@@ -96,6 +112,8 @@ def contestants(bench: Bench) -> dict[str, Peer]:
     made = {"holdfast": ours("contender"), "holdfast polling": ours("polling"),
             "ring": ours("ring"), "holdfast, 5 nodes": ours("contender", 5),
             "holdfast polling, 5 nodes": ours("polling", 5)}
+    if bench.contend_seconds >= WAY_EVERY_S:
+        made["holdfast, gives no way"] = ours("unyielding")
     if bench.modules:
         made |= {library: of_node(library) for library in NODE_LIBRARIES}
     if bench.peers:
@@ -148,6 +166,10 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
                       of("acquisitions", "/s", queue) / of("acquisitions", "/s", polling),
                       at_least=0.9 if contenders == 8 else 0.85)
         figures.bound(f"{where}Jain's index{nodes}", of("Jain's index", "", queue), at_least=0.99)
+        if contenders == 8:
+            figures.bound(f"{where}calls for a hand-over and node{nodes}",
+                          of("commands per acquisition", "", queue) / (5 if nodes else NODES),
+                          at_most=2.1)
     if contenders == 8 and of("hand-over p50", "ms", "ring"):
         figures.bound(f"{where}hand-over p50, queue / ring",
                       of("hand-over p50", "ms", "holdfast") / of("hand-over p50", "ms", "ring"),

@@ -5,6 +5,7 @@ import os
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import TypedDict
 
 from driver.figures import Case, Figures, alternate, progress
@@ -39,6 +40,16 @@ def start_of_commands(bench: Bench, figures: Figures, program: str, env: Mapping
                   medians["holdfast run"] - medians["true"], at_most=15, reached=150, unit=" ms")
 
 
+def shells_in_line(figures: Figures, program: str, env: Mapping[str, str]) -> None:
+    shells, runs = 12, 240
+    command = [program, "run", "-w", "60s", "job", "--", "sleep", "0.01"]
+    start = time.perf_counter()
+    with ThreadPoolExecutor(shells) as pool:
+        list(pool.map(lambda _: seconds_of(command, env), range(runs)))
+    figures.bound(f"{shells} shells run a job of 10 ms under one lock",
+                  runs / (time.perf_counter() - start), at_least=40, reached=10, unit="/s")
+
+
 def run(bench: Bench, figures: Figures) -> None:
     seconds = 1 if bench.quick else 3 if bench.check else 10
     progress(f"holdfast bench, three runs of {seconds} s")
@@ -52,6 +63,7 @@ def run(bench: Bench, figures: Figures) -> None:
         with open(page, encoding="utf-8") as file:
             figures.page = file.read()
         start_of_commands(bench, figures, program, env)
+        shells_in_line(figures, program, env)
     runs: list[Run] = json.loads(output.stdout)["runs"]
     for one in runs:
         case: Case = {"clients": one["clients"], "locks": one["name"].replace("_", " ")}

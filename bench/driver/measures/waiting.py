@@ -1,12 +1,15 @@
 """Eight processes that want one lock, while something fails."""
+import contextlib
 import os
+import random
 import signal
 import time
 from collections.abc import Callable
 from typing import NamedTuple
 
 from driver.figures import Figures, progress
-from driver.measures.contention import Contention, holds_of
+from driver.lossy_proxy import LossyProxy
+from driver.measures.contention import Contention, contend, holds_of
 from driver.options import Bench
 from driver.servers import Servers, ask
 from driver.workers import Worker, Workers
@@ -123,8 +126,51 @@ def longest_time_without(bench: Bench, fault: Fault) -> float:
         for worker in scene.workers:
             if worker.process.poll() is None and not is_stopped(worker.process.pid):
                 results.append(worker.answer())
+    return longest_gap(results) - fault.hold_ms
+
+
+def longest_gap(results: list[Contention]) -> float:
     acquired = [hold.acquired for hold in holds_of(results)]
-    return max(b - a for a, b in zip(acquired, acquired[1:])) * 1e-6 - fault.hold_ms
+    return max(b - a for a, b in zip(acquired, acquired[1:])) * 1e-6
+
+
+def lose_notices(bench: Bench, figures: Figures) -> None:
+    progress(f"{CONTENDERS} processes want one lock: 5 % of the notices are lost")
+    with Servers(bench.cores, NODES) as servers, contextlib.ExitStack() as stack, \
+            Workers(bench) as workers:
+        proxies = [stack.enter_context(LossyProxy(port, 0.05)) for port in servers.ports]
+        urls = [proxy.url for proxy in proxies]
+        results = contend([workers.ours("contender", urls) for _ in range(CONTENDERS)],
+                          SECONDS, 1_000)
+    figures.bound(f"5 % of the notices are lost ({sum(proxy.lost for proxy in proxies)}): longest "
+                  "time without a new holder", longest_gap(results), at_most=TTL_MS, unit=" ms")
+
+
+def poll_once(servers: Servers) -> bool:
+    """Takes and releases the lock as other Redlock libraries do."""
+    taken = [port for port in servers.ports
+             if ask(port, "SET", KEY, "foreign", "NX", "PX", "10000") == "+OK"]
+    for port in taken:
+        ask(port, "DEL", KEY)
+    return len(taken) > NODES / 2
+
+
+def poll_beside_queue(bench: Bench, figures: Figures) -> None:
+    progress("another library polls beside a queue that never empties")
+    with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
+        scene = Scene(servers, [workers.ours("contender", servers.urls) for _ in range(CONTENDERS)])
+        for worker in scene.workers:
+            worker.send("contend", 30, 1_000)
+        scene.next_waiter()
+        waits = []
+        for _ in range(2):  # The second wait begins just after a chance, so it is the longest.
+            time.sleep(WAY_MS / 1_000)
+            start = time.monotonic()
+            while not poll_once(servers):
+                time.sleep(random.uniform(0.1, 0.3))
+            waits.append(time.monotonic() - start)
+    figures.bound("another library polls beside a queue: longest wait", max(waits), at_most=10,
+                  unit=" s")
 
 
 def is_stopped(process: int) -> bool:
@@ -140,3 +186,5 @@ def run(bench: Bench, figures: Figures) -> None:
                     f"{fault.name}: longest time without a new holder", "ms", {"queue": [longest]})
         figures.bound(f"{fault.name}: longest time without a new holder", longest,
                       at_most=fault.at_most_ms, unit=" ms")
+    lose_notices(bench, figures)
+    poll_beside_queue(bench, figures)

@@ -25,7 +25,7 @@ end
 local function lacks_rights()
   local may = redis.acl_check_cmd
   if may and not (may('HDEL', lock, 'holders') and may('HGETALL', lock)) then
-    return {err = 'NOPERM shared locks and permits need the rights +hdel and +hgetall, in scripts'}
+    return {err = 'ERR ACL failure in script: shared locks and permits need the rights +hdel and +hgetall'}
   end
 end
 

@@ -1,0 +1,57 @@
+"""64 processes that want one of four permits, beside as many that want a plain lock."""
+import itertools
+import statistics
+
+from driver.figures import Figures, number, percentile, progress
+from driver.measures.contention import NODES, Contention, contend, holds_of, summary
+from driver.options import Bench
+from driver.servers import Servers
+from driver.workers import Workers
+
+CONTENDERS = 64
+PERMITS = 4  # As in bench/load/worker.cc.
+SECONDS = 2
+# The kind of worker, and its hold in µs. Where servers and load share the processors, a hand-over
+# takes longer the more of them there are. So the first two have about as many in a second.
+CONTESTANTS = {"plain lock, 1 ms": ("unyielding", 1_000),
+               "permits, 5 ms": ("permit", 5_000),
+               "permits, 1 ms": ("permit", 1_000)}
+PLAIN, ALIKE, _ = CONTESTANTS
+
+
+def hand_overs(results: list[Contention]) -> list[int]:
+    """Returns the times from each release to the next grant of the same slot."""
+    holds = sorted(holds_of(results), key=lambda hold: hold.slot)
+    return [later.acquired - earlier.released for earlier, later in itertools.pairwise(holds)
+            if earlier.slot == later.slot]
+
+
+def run(bench: Bench, figures: Figures) -> None:
+    progress(f"{CONTENDERS} processes want one of {PERMITS} permits")
+    metrics: dict[tuple[str, str], dict[str, list[float]]] = {}
+    overlaps = 0
+    with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
+        crowds = {kind: [workers.ours(kind, servers.urls) for _ in range(CONTENDERS)]
+                  for kind in ("unyielding", "permit")}
+        for _ in range(bench.rounds(5)):
+            for name, (kind, hold_us) in CONTESTANTS.items():
+                results = contend(crowds[kind], SECONDS, hold_us)
+                gaps = hand_overs(results)
+                overlaps += sum(gap < 0 for gap in gaps)
+                found = summary(results, None, SECONDS)
+                found["hand-over p50", "ms"] = percentile(gaps, 0.5) * 1e-6
+                found["hand-over p99", "ms"] = percentile(gaps, 0.99) * 1e-6
+                for key, value in found.items():
+                    metrics.setdefault(key, {}).setdefault(name, []).append(value)
+    for (metric, unit), values in metrics.items():
+        medians = figures.add("permits", {"contenders": CONTENDERS}, metric, unit, values).medians
+        if metric.startswith(("acquisitions", "hand-over")):
+            figures.show(f"permits, {metric} ({unit}): " + "; ".join(
+                f"{name} {number(value)}" for name, value in medians.items()))
+    times = metrics["hand-over p50", "ms"]
+    figures.bound("permits: hand-over p50, permit / plain lock",
+                  statistics.median(a / b for a, b in zip(times[ALIKE], times[PLAIN])), at_most=1.2)
+    figures.bound("permits: Jain's index", min(
+        statistics.median(values) for values in metrics["Jain's index", ""].values()),
+        at_least=0.98)
+    figures.bound("permits: slots with two holders", overlaps, at_most=0)

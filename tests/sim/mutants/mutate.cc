@@ -21,6 +21,8 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
+constexpr char kScripts[] = "lib/lock/core/scripts/";
+
 struct Hunk {
   std::string file;
   Lines minus;
@@ -160,17 +162,7 @@ void WriteCore(const std::vector<Mutant>& mutants, const std::filesystem::path& 
   }
 }
 
-// As lib/lock/core/scripts/embed.cmake does it.
-std::string WithPart(std::string text, const std::filesystem::path& parts) {
-  constexpr std::string_view kInclude = "-- include ";
-  const std::size_t at = text.find(kInclude);
-  if (at == std::string::npos) return text;
-  const std::size_t end = text.find('\n', at);
-  const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
-  return text.replace(at, end + 1 - at, "\n" + Joined(ReadLines(parts / (name + ".lua"))));
-}
-
-// The text of a script with this mutant's hunks in it.
+// The text of a script and its parts, with this mutant's hunks in it.
 std::string MutatedScript(const Mutant& mutant, int number, const std::string& file,
                           const std::filesystem::path& source) {
   const Lines lines = ReadLines(source / file);
@@ -180,23 +172,35 @@ std::string MutatedScript(const Mutant& mutant, int number, const std::string& f
     Add(places, Find(lines, hunk, mutant.name), hunk, number, mutant.name);
   }
   CheckOverlaps(places, file);
-  const std::string text = Replaced(
+  std::string text = Replaced(
       lines, places, [&](const Place& place) { return Joined(place.plus.begin()->second); });
-  return WithPart(text, (source / file).parent_path() / "parts");
+  // As lib/lock/core/scripts/embed.cmake does it.
+  constexpr std::string_view kInclude = "-- include ";
+  for (std::size_t at = text.find(kInclude); at != std::string::npos; at = text.find(kInclude)) {
+    const std::size_t end = text.find('\n', at);
+    const std::string name = text.substr(at + kInclude.size(), end - at - kInclude.size());
+    const std::string part = std::string(kScripts) + "parts/" + name + ".lua";
+    text.replace(at, end + 1 - at, "\n" + MutatedScript(mutant, number, part, source));
+  }
+  return text;
 }
 
+// A hunk in a part changes all scripts that include the part.
 std::string Scripts(const Mutant& mutant, int number, const std::filesystem::path& source) {
-  std::map<std::string, std::string> texts;  // By file.
-  for (const Hunk& hunk : mutant.hunks) {
-    if (hunk.file.ends_with(".lua") && !texts.contains(hunk.file)) {
-      texts[hunk.file] = MutatedScript(mutant, number, hunk.file, source);
-    }
+  const auto in_lua = [](const Hunk& hunk) { return hunk.file.ends_with(".lua"); };
+  if (std::none_of(mutant.hunks.begin(), mutant.hunks.end(), in_lua)) return "";
+  std::map<std::string, std::string> texts;  // By script.
+  for (const auto& entry : std::filesystem::directory_iterator(source / kScripts)) {
+    if (entry.path().extension() != ".lua") continue;
+    const std::string file = kScripts + entry.path().filename().string();
+    const std::string text = MutatedScript(mutant, number, file, source);
+    if (text != MutatedScript({}, number, file, source)) texts[entry.path().stem()] = text;
   }
+  if (texts.empty()) Fail(mutant.name + ".mutant changes no script");
   std::stringstream code;
-  for (const auto& [file, text] : texts) {
-    const std::string script = std::filesystem::path(file).stem();
-    code << "    {" << number << ", {\"" << script << "\", \"" << std::setfill('0') << std::setw(33)
-         << number << "-" << script.substr(0, 6) << "\", R\"lua(" << text << ")lua\"}},\n";
+  for (const auto& [script, text] : texts) {
+    code << "    {" << number << ", {\"" << script << "\", \"" << number << "-" << script
+         << "\", R\"lua(" << text << ")lua\"}},\n";
   }
   return code.str();
 }

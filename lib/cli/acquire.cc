@@ -54,6 +54,11 @@ std::string FencesText(const Lock& lock) {
                       absl::StrJoin(lock.fences(), ", "));
 }
 
+std::string RoleText(const Lock& lock, int max_holders) {
+  if (lock.shared()) return " as a reader";
+  return max_holders == 0 ? "" : absl::StrCat(", slot ", lock.slot(), " of ", max_holders);
+}
+
 // Returns what ps shows as the command of a process.
 std::string CommandOf(pid_t process) {
   std::string command;
@@ -68,12 +73,16 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command) {
                       {"token", lock.token()},
                       {"fence", lock.fence()},
                       {"fences", lock.fences()},
+                      {"mode", command.wait.sharing.mode()},
+                      {"slot", lock.slot()},
+                      {"max_holders", command.acquire.max_holders},
                       {"ttl_ms", command.acquire.ttl.count()},
                       {"valid_ms", valid.count()}});
   }
   if (!Print(std::string(lock.token()) + "\n")) return false;
   if (command.wait.quiet) return true;
-  Say(absl::StrCat("acquired ", Printable(lock.name()), ", ", FencesText(lock),
+  Say(absl::StrCat("acquired ", Printable(lock.name()), RoleText(lock, command.acquire.max_holders),
+                   ", ", FencesText(lock),
                    command.keep == 0
                        ? ", valid for " + core::FormatExactly(valid)
                        : absl::StrCat(", kept until process ", command.keep, " ends")));
@@ -91,6 +100,8 @@ void HoldSignalsBack() {
 
 Ending Acquire(AcquireCommand& command) {
   WarnOfCommand(command);
+  const absl::Status checked = CheckSharing(command.wait.sharing, command.names.size());
+  if (!checked.ok()) return ReportError(checked, command.common.json);
   // If nobody reads the token, the program must survive to release the lock.
   signal(SIGPIPE, SIG_IGN);
   // This program ends before the lock, so others see who called it.
@@ -104,7 +115,7 @@ Ending Acquire(AcquireCommand& command) {
   Session session;
   if (command.wait.verbose) session.events().SayAll();
   absl::Status opened = session.Open(command.common);
-  command.acquire = session.lock_defaults();
+  command.acquire = command.wait.sharing.AppliedTo(session.lock_defaults());
   command.wait.SetTimes(command.acquire);
   if (opened.ok() && command.wait.ttl) {
     opened = CheckTtl(command.acquire.ttl, session.max_ttl(),
@@ -141,6 +152,7 @@ Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark) {
   command->behind_mark = behind_mark;
   AddNames(*sub, command->names);
   AddWaitOptions(*sub, command->wait);
+  AddSharing(*sub, command->wait.sharing);
   AddDuration(*sub, "--ttl", command->wait.ttl,
               "How long the lock lasts, 10ms to the --max-ttl (default: the file's, or else 10s)");
   sub->add_option("--keep", command->keep,

@@ -8,6 +8,8 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/duration.h"
@@ -138,6 +140,36 @@ void AddWaitOptions(CLI::App& app, WaitOptions& options) {
                "Say nothing if somebody else holds the lock. The exit code stays; -E 0 is silent, "
                "too");
   app.add_flag("--verbose", options.verbose, "Say what happens to the lock and to the nodes");
+}
+
+CLI::Option* AddPermits(CLI::App& app, const std::string& name, int& permits,
+                        const std::string& text) {
+  const auto take = [&permits, name](const std::string& value) {
+    if (absl::SimpleAtoi(value, &permits) && permits >= 1 && permits <= kMaxPermits) return;
+    throw CLI::ValidationError(
+        name, absl::StrCat("'", value, "' is no number of permits from 1 to ", kMaxPermits));
+  };
+  return app
+      .add_option_function<std::string>(name, take, absl::StrCat(text, " (1 to ", kMaxPermits, ")"))
+      ->type_name("N");
+}
+
+void AddSharing(CLI::App& app, Sharing& sharing) {
+  app.add_flag("-s,--shared", sharing.shared,
+               "Hold the lock as a reader: beside other readers, but never beside a writer");
+  AddPermits(app, "--max-holders", sharing.max_holders,
+             "Take one of N permits, so that N hold the lock at most. All callers need the same N");
+}
+
+absl::Status CheckSharing(const Sharing& sharing, std::size_t names) {
+  if (sharing.max_holders == 0) return absl::OkStatus();
+  if (sharing.shared) {
+    return absl::InvalidArgumentError(
+        "--shared admits any number of readers, and --max-holders a limited number: choose one");
+  }
+  if (names <= 1) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("--max-holders: a permit has one name, but ", names, " are given"));
 }
 
 std::chrono::milliseconds ParseDuration(const std::string& name, const std::string& value) {

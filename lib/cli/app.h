@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "cli/exit_codes.h"
+#include "cli/sharing.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
@@ -29,6 +31,7 @@ Command AddElect(CLI::App& app, const std::vector<std::string>& behind_mark);
 Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark);
 Command AddExtend(CLI::App& app);
 Command AddRelease(CLI::App& app);
+Command AddResize(CLI::App& app);
 Command AddInspect(CLI::App& app);
 Command AddList(CLI::App& app);
 Command AddTop(CLI::App& app);
@@ -67,6 +70,7 @@ struct WaitOptions {
   int not_obtained_code = kExitNotObtained;
   bool quiet = false;
   bool verbose = false;
+  Sharing sharing;
 
   // Sets the times in `acquire`. It has those that hold without flags.
   void SetTimes(AcquireOptions& acquire) const {
@@ -91,6 +95,16 @@ CLI::Option* AddNames(CLI::App& app, std::vector<std::string>& names);
 
 // Adds -n, -w, -E, -q and --verbose.
 void AddWaitOptions(CLI::App& app, WaitOptions& options);
+
+// Adds an option or an argument that takes a number of permits.
+CLI::Option* AddPermits(CLI::App& app, const std::string& name, int& permits,
+                        const std::string& text);
+
+// Adds -s and --max-holders.
+void AddSharing(CLI::App& app, Sharing& sharing);
+
+// Refuses flags that contradict each other, or this number of names.
+absl::Status CheckSharing(const Sharing& sharing, std::size_t names);
 
 // Returns the value of the option `name`. Throws an error of the parser if it is no time.
 std::chrono::milliseconds ParseDuration(const std::string& name, const std::string& value);

@@ -14,8 +14,8 @@
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
-#include "cli/queue_rights.h"
 #include "cli/report.h"
+#include "cli/rights.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
@@ -31,9 +31,8 @@ struct Finding {
   std::vector<NodeStatus> nodes;
   // Whether each node took a test lock, extended and released it. Absent if that was not tried.
   std::vector<std::optional<bool>> took_lock;
-  // Why callers that wait cannot use the node's queues. Empty if that was not tried.
-  std::vector<absl::Status> queues;
-  int quorum = 0;  // The quorum of each group.
+  std::vector<OptionalRights> rights;  // Empty if they were not tried.
+  int quorum = 0;                      // The quorum of each group.
   int groups = 1;
   int short_groups = 0;  // Groups without a quorum, whose locks cannot be taken.
   int exit_code = kExitOk;
@@ -99,14 +98,27 @@ std::string Untried(const Finding& finding) {
 // Locks work without queues, so this is no warning.
 std::string MissingQueues(const Finding& finding) {
   std::string text;
-  for (std::size_t i = 0; i < finding.queues.size(); ++i) {
-    if (finding.queues[i].ok()) continue;
+  for (std::size_t i = 0; i < finding.rights.size(); ++i) {
+    if (finding.rights[i].queues.ok()) continue;
     absl::StrAppend(&text, "note: ", finding.nodes[i].node,
                     ": callers that wait try again and again, in no order, since the user lacks "
                     "rights for queues (docs/operations.md, Rights on the servers): ",
-                    Printable(std::string(finding.queues[i].message())), "\n");
+                    Printable(std::string(finding.rights[i].queues.message())), "\n");
   }
   return text;
+}
+
+// Nor is this one.
+std::string MissingSharing(const Finding& finding) {
+  std::string nodes;
+  for (std::size_t i = 0; i < finding.rights.size(); ++i) {
+    if (finding.rights[i].sharing.ok()) continue;
+    absl::StrAppend(&nodes, nodes.empty() ? "" : ", ", finding.nodes[i].node);
+  }
+  if (nodes.empty()) return "";
+  return absl::StrCat("note: ", nodes,
+                      ": the user lacks +hdel or +hgetall, which are needed only for names that "
+                      "are used with --shared or --max-holders\n");
 }
 
 std::string FindingAsText(const Finding& finding) {
@@ -118,7 +130,7 @@ std::string FindingAsText(const Finding& finding) {
     absl::StrAppend(&warnings, "warning: ", node.node, ": ", Printable(node.warning), "\n");
   }
   return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n", NodeTable(rows),
-                      warnings, MissingQueues(finding), Untried(finding));
+                      warnings, MissingQueues(finding), MissingSharing(finding), Untried(finding));
 }
 
 Json NodeAsJson(const Finding& finding, std::size_t i) {
@@ -126,10 +138,13 @@ Json NodeAsJson(const Finding& finding, std::size_t i) {
   const std::optional<bool>& took_lock = finding.took_lock[i];
   Json json = {{"node", node.node},     {"server", node.server},  {"votes", node.ready},
                {"reason", node.reason}, {"votes_in_ms", nullptr}, {"warning", node.warning},
-               {"took_lock", nullptr},  {"queues", nullptr}};
+               {"took_lock", nullptr},  {"queues", nullptr},      {"sharing", nullptr}};
   if (node.votes_in) json["votes_in_ms"] = node.votes_in->count();
   if (took_lock) json["took_lock"] = *took_lock;
-  if (i < finding.queues.size() && node.ready) json["queues"] = finding.queues[i].ok();
+  if (i < finding.rights.size() && node.ready) {
+    json["queues"] = finding.rights[i].queues.ok();
+    json["sharing"] = finding.rights[i].sharing.ok();
+  }
   return json;
 }
 
@@ -165,9 +180,9 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   if (!options->clusters.empty() && !one_cluster) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {
     const NodeStatus& node = finding.nodes[i];
-    finding.queues.push_back(node.ready
-                                 ? TryQueues(*options, one_cluster ? node.node : options->nodes[i])
-                                 : absl::OkStatus());
+    finding.rights.push_back(node.ready
+                                 ? TryRights(*options, one_cluster ? node.node : options->nodes[i])
+                                 : OptionalRights());
   }
   return finding;
 }

@@ -10,6 +10,7 @@
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
+#include "cli/holders.h"
 #include "cli/report.h"
 #include "cli/verdict.h"
 #include "holdfast/nodes.h"
@@ -62,10 +63,16 @@ std::string ViewsAsText(const Inspection& inspection) {
 Json ViewsAsJson(const Inspection& inspection) {
   Json nodes = Json::array();
   for (const NodeView& view : inspection.nodes) {
-    Json node = {
-        {"node", view.node},     {"server", view.server},      {"state", NodeStateName(view.state)},
-        {"holder", view.holder}, {"ttl_ms", nullptr},          {"counter", view.counter},
-        {"reason", view.reason}, {"admission", view.admission}};
+    Json node = {{"node", view.node},
+                 {"server", view.server},
+                 {"state", NodeStateName(view.state)},
+                 {"holder", view.holder},
+                 {"ttl_ms", nullptr},
+                 {"counter", view.counter},
+                 {"reason", view.reason},
+                 {"admission", view.admission},
+                 {"holders", view.holders},
+                 {"max_holders", view.max_holders}};
     if (view.ttl) node["ttl_ms"] = view.ttl->count();
     nodes.push_back(std::move(node));
   }
@@ -91,6 +98,7 @@ Json InspectionAsJson(const std::string& name, const Verdict& verdict,
                {"nodes", ViewsAsJson(inspection)}};
   if (verdict.state == Verdict::State::kHeld) json["holder"] = verdict.holder;
   if (verdict.remaining) json["remaining_ms"] = verdict.remaining->count();
+  AddHoldersToJson(verdict.holders, verdict.state == Verdict::State::kHeld, json);
   return json;
 }
 
@@ -100,7 +108,8 @@ std::string InspectionAsText(const std::string& name, const Verdict& verdict,
   const std::string queue = waiting > 0 ? absl::StrCat(", ", waiting, " in the queue") : "";
   return absl::StrCat(Printable(name), ": ", verdict.summary, queue,
                       " (quorum: ", inspection.quorum, " of ", inspection.nodes.size(), ")\n",
-                      ViewsAsText(inspection));
+                      ViewsAsText(inspection), verdict.holders.count > 0 ? "\n" : "",
+                      HoldersTable(verdict.holders, "  "));
 }
 
 int Inspect(const InspectCommand& command) {

@@ -31,7 +31,8 @@ using std::chrono::milliseconds;
 
 // The lock that the keeper shall keep.
 struct Order {
-  std::array<char, core::kNonceDigits> token;
+  // Has room for the suffix of a reader or a permit, and ends with a zero.
+  std::array<char, core::kNonceDigits + 16> token;
   milliseconds ttl;
 };
 
@@ -89,7 +90,7 @@ class KeeperProcess {
     Order order;
     if (!AwaitOrder(order)) return;
     ttl_ = order.ttl;
-    const std::string token(order.token.data(), order.token.size());
+    const std::string token(order.token.data());
     auto lock = TakeOver(options, std::move(made), names, token);
     const net::UniqueFd calls = Listen(token);
     const std::string answer = lock.ok() ? kTaken : std::string(lock.status().message());
@@ -201,7 +202,7 @@ absl::StatusOr<Keeper> Keeper::Start(const CommonOptions& options, const Names& 
 
 absl::Status Keeper::TakeOver(std::string_view token, milliseconds ttl) const {
   Order order{{}, ttl};
-  std::copy_n(token.begin(), std::min(token.size(), order.token.size()), order.token.begin());
+  std::copy_n(token.begin(), std::min(token.size(), order.token.size() - 1), order.token.begin());
   const bool sent = send(socket_.get(), &order, sizeof order, MSG_NOSIGNAL) == sizeof order;
   const std::string answer = sent ? Receive(socket_.get()) : "";
   if (answer == kTaken) return absl::OkStatus();

@@ -37,6 +37,7 @@ std::vector<Command> AddCommands(CLI::App& app, const Arguments& behind_mark) {
                                    AddWatch(app),
                                    AddWait(app),
                                    AddBreak(app),
+                                   AddResize(app),
                                    AddDoctor(app),
                                    AddReconfigure(app),
                                    AddBench(app),

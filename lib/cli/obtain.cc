@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "asio/bind_cancellation_slot.hpp"
@@ -81,6 +84,42 @@ std::string WaitingText(const Verdict& verdict, const Inspection& inspection,
   return IsRefused(attempt) ? WaitingText(*GetFailure(attempt), way_out) : "it was held until now";
 }
 
+// Whether a `holdfast run` of this name has started the program.
+bool RunsUnder(const std::string& name) {
+  const char* const outer = std::getenv("HOLDFAST_NAME");
+  return outer != nullptr && absl::StrContains(absl::StrCat("\n", outer, "\n"), "\n" + name + "\n");
+}
+
+// Explains a wait for which the holders alone seem to be no reason.
+std::string WaitingNotes(const std::string& name, const Verdict& verdict, bool is_reader) {
+  std::string text;
+  if (is_reader && verdict.holders.count > 0 && verdict.holders.max_holders == 0) {
+    text += "\n    a writer waits for them, and new readers wait behind it";
+  }
+  if (verdict.state == Verdict::State::kHeld && RunsUnder(name)) {
+    text += "\n    this command was started under the same lock, so it may be waiting for itself";
+  }
+  return text;
+}
+
+// As About(), but names the flag and the command that help if the nodes know another number of
+// permits.
+absl::Status AboutRefusal(const std::string& name, const absl::Status& status, int asked) {
+  const int known = GetFailure(status).value_or(Failure()).max_holders;
+  if (!IsMisconfigured(status) || asked == 0 || known == 0 || known == asked) {
+    return About(name, status);
+  }
+  // The command may be pasted into a shell.
+  const bool plain = !name.starts_with('-') && std::all_of(name.begin(), name.end(), [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("-_.:/", c);
+  });
+  return Reworded(status, status.code(),
+                  absl::StrCat(Printable(name), " has ", known, known == 1 ? " permit" : " permits",
+                               ", not ", asked, ": use --max-holders ", known,
+                               ", or change it for all callers: holdfast resize ",
+                               plain ? name : "NAME", " ", asked));
+}
+
 // One wait for a lock. Its handlers share it, because some of them may run after its end.
 class Attempt : public std::enable_shared_from_this<Attempt> {
  public:
@@ -92,6 +131,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 
   void Start(const AcquireOptions& options, bool silent) {
     if (options.wait == kWaitForever) way_out_ = " (-w TIME bounds the wait)";
+    is_reader_ = options.shared;
     client_->Acquire(names_, options,
                      asio::bind_cancellation_slot(
                          cancel_.slot(), [self = shared_from_this()](absl::StatusOr<Lock> lock) {
@@ -146,7 +186,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     if (verdict.state == Verdict::State::kFree && !last) return LookWhoHoldsIt(i + 1);
     const absl::Status& attempt = events_.refusal();
     Say(absl::StrCat("waiting for ", Printable(name(i)), ": ",
-                     WaitingText(verdict, inspection, attempt, way_out_)));
+                     WaitingText(verdict, inspection, attempt, way_out_),
+                     WaitingNotes(name(i), verdict, is_reader_)));
     // If the first attempt has not ended yet, the nodes tell whether it can succeed.
     told_refused_ = attempt.ok() ? !verdict.quorum_votes : IsRefused(attempt);
   }
@@ -162,6 +203,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   asio::cancellation_signal cancel_;
   std::optional<absl::StatusOr<Lock>> result_;
   int signal_ = 0;
+  bool is_reader_ = false;
 };
 
 void GiveBack(Session& session, Lock lock) {
@@ -202,7 +244,8 @@ int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOp
     const absl::Status& status = obtained.lock.status();
     const bool is_held = ExitCodeOf(status) == kExitNotObtained;
     if (is_held && options.is_silent() && !json) return options.not_obtained_code;
-    return ReportError(About(Joined(names), status), NotTakenCode(status, options), json);
+    return ReportError(AboutRefusal(Joined(names), status, options.sharing.max_holders),
+                       NotTakenCode(status, options), json);
   }
   return ReportError(
       absl::CancelledError(absl::StrCat("interrupted while waiting for ", Joined(names))),

@@ -64,6 +64,8 @@ Json ErrorAsJson(const absl::Status& status, int exit_code) {
                 {"message", std::string(status.message())},
                 {"holder", nullptr},
                 {"remaining_ms", nullptr},
+                {"holders", failure.holders},
+                {"max_holders", failure.max_holders},
                 {"queue_position", failure.queue_position},
                 {"queue_length", failure.queue_length},
                 {"votes", VotesAsJson(failure)}};

@@ -13,6 +13,7 @@
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "holdfast/nodes.h"
+#include "lock/core/share.h"
 
 namespace holdfast::cli {
 namespace {
@@ -26,11 +27,21 @@ using Ttls = std::vector<milliseconds>;
 
 struct Count {
   std::map<std::string, Ttls> holders;
+  std::vector<Holders> sharing;  // Of the nodes that have readers or permits.
+  Ttls sharing_ttls;
   Ttls foreign;
   std::size_t free = 0;
   std::size_t silent = 0;  // Nodes that do not say whether the lock is free.
   std::size_t voting = 0;
 };
+
+Holders HoldersIn(const NodeView& view) {
+  Holders holders = {.count = view.holders, .max_holders = view.max_holders};
+  for (const NodeView::Lease& lease : view.leases) {
+    holders.listed.push_back({.slot = lease.slot, .owner = lease.owner, .left = lease.ttl});
+  }
+  return holders;
+}
 
 Count CountViews(const Inspection& inspection) {
   Count count;
@@ -44,7 +55,12 @@ Count CountViews(const Inspection& inspection) {
         ++(votes ? count.free : count.silent);
         break;
       case NodeView::State::kHeld:
-        count.holders[view.holder].push_back(ttl);
+        if (view.holders > 0) {
+          count.sharing.push_back(HoldersIn(view));
+          count.sharing_ttls.push_back(ttl);
+        } else {
+          count.holders[view.holder].push_back(ttl);
+        }
         break;
       case NodeView::State::kForeign:
         count.foreign.push_back(ttl);
@@ -94,6 +110,13 @@ Verdict JudgeCount(const Count& count, const Inspection& inspection) {
     verdict.holder = holder;
     return verdict;
   }
+  if (const Holders holders = AgreedHolders(count.sharing, quorum); holders.count > 0) {
+    const std::string text = core::HoldersText(holders.count, holders.max_holders);
+    Verdict verdict = HeldBy(State::kHeld, text, count.sharing_ttls, inspection);
+    verdict.holder = text;
+    verdict.holders = holders;
+    return verdict;
+  }
   if (count.foreign.size() >= quorum) {
     return HeldBy(State::kForeign, "a key of another program", count.foreign, inspection);
   }
@@ -102,10 +125,11 @@ Verdict JudgeCount(const Count& count, const Inspection& inspection) {
     return {.state = State::kFree, .summary = "free" + on};
   }
   if (nodes - count.silent < quorum) return {.summary = TooFewVote(count, inspection)};
-  return {.state = State::kSplit,
-          .summary = absl::StrCat("split: nobody has the ", quorum, " nodes needed (", count.free,
-                                  " free, ", count.holders.size(), " claiming, ",
-                                  count.foreign.size(), " foreign, ", count.silent, " silent)")};
+  return {
+      .state = State::kSplit,
+      .summary = absl::StrCat("split: nobody has the ", quorum, " nodes needed (", count.free,
+                              " free, ", count.holders.size() + count.sharing.size(), " claiming, ",
+                              count.foreign.size(), " foreign, ", count.silent, " silent)")};
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "cli/holders.h"
 #include "holdfast/nodes.h"
 
 namespace holdfast::cli {
@@ -18,6 +19,7 @@ struct Verdict {
   // For kHeld and kForeign, the time until a quorum is free. Absent if the lock never expires.
   std::optional<std::chrono::milliseconds> remaining = {};
   bool quorum_votes = false;  // If false, nobody can take the lock now.
+  Holders holders = {};       // For kHeld, if readers or permits hold the lock.
 };
 
 Verdict Judge(const Inspection& inspection);

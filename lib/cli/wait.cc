@@ -156,7 +156,8 @@ Command AddWait(CLI::App& app) {
   sub->footer(
       "For what may begin when somebody else is done:\n"
       "  holdfast wait -w 10m nightly-backup && ./shut-down.sh\n"
-      "The lock may be taken again at any time. To keep others out, use holdfast run.");
+      "Readers and permits must all be gone. The lock may be taken again at any time. To keep "
+      "others out, use holdfast run.");
   return {sub, [command] { return Wait(*command); }};
 }
 

@@ -3,7 +3,7 @@
 
 # _holdfast_options COMMAND: prints its options.
 _holdfast_options() {
-  local obtain='-n --nonblock -w --wait -E --conflict-exit-code -q --quiet --verbose --ttl'
+  local obtain='-n --nonblock -w --wait -E --conflict-exit-code -q --quiet --verbose --ttl -s --shared --max-holders'
   local servers='--config --nodes --cluster --seats --groups --max-ttl --membership --new-installation
     --key-prefix --owner --json'
   case $1 in
@@ -16,10 +16,10 @@ _holdfast_options() {
     wait) echo "-w --wait -E --conflict-exit-code $servers" ;;
     inspect) echo "-q --quiet $servers" ;;
     break) echo "-y --yes $servers" ;;
-    release|list|watch|doctor|reconfigure) echo "$servers" ;;
+    release|resize|list|watch|doctor|reconfigure) echo "$servers" ;;
     bench)
       echo "--clients --threads --names --duration --hold --ttl --rate --full --private --progress --report
-        --compare --check $servers" ;;
+        --compare --check -s --shared --max-holders $servers" ;;
     schedule) echo "--check $servers" ;;
     jobs|'jobs history'|'jobs run') echo "--file $servers" ;;
     'jobs pause'|'jobs resume') echo "$servers" ;;
@@ -73,7 +73,7 @@ _holdfast() {
     previous=${COMP_WORDS[COMP_CWORD - 2]}
   fi
   case $command in
-    '') choice='run elect acquire extend release inspect list top watch wait break doctor reconfigure bench schedule jobs nodes' ;;
+    '') choice='run elect acquire extend release inspect list top watch wait break resize doctor reconfigure bench schedule jobs nodes' ;;
     nodes) choice='up status down' ;;
     jobs) choice='history run pause resume' ;;
   esac
@@ -88,7 +88,7 @@ _holdfast() {
     compopt -o default
     return
   fi
-  if [[ $command =~ ^(extend|release|inspect|wait|break)$ && $word != -* && $previous =~ ^([^-]|--json$|--yes$|-y$) ]]; then
+  if [[ $command =~ ^(extend|release|inspect|wait|break|resize)$ && $word != -* && $previous =~ ^([^-]|--json$|--yes$|-y$) ]]; then
     _holdfast_names
     return
   fi

@@ -75,6 +75,13 @@ _holdfast_options() {
     run|elect|acquire|extend|bench) specs+=('--ttl=[lease time]:time, such as 10s: ') ;;
   esac
   case $1 in
+    run|acquire|bench)
+      specs+=(
+        '(-s --shared --max-holders)'{-s,--shared}'[hold the lock as a reader, beside other readers]'
+        '(-s --shared)--max-holders=[take one of so many permits]:number, 1 to 1000: '
+      ) ;;
+  esac
+  case $1 in
     nodes) ;;
     nodes*)
       specs+=('--json[print results as JSON]' '--dir=[folder of the servers]:folder:_files -/') ;;
@@ -118,6 +125,7 @@ _holdfast() {
       'watch:print each lock that is taken or let go'
       'wait:wait until a lock is free'
       'break:remove a lock whose holder is gone'
+      'resize:change the number of permits of a name'
       'doctor:show which nodes vote'
       'reconfigure:make the nodes accept another configuration'
       'bench:measure how long locks take'
@@ -156,6 +164,7 @@ _holdfast() {
     run|elect|acquire) specs+=('*:name of a lock: ') ;;
     jobs*) specs+=(':name of a job: ') ;;
     extend|release|inspect|wait|break) specs+=('*:name of a lock:_holdfast_names') ;;
+    resize) specs+=(':name of a lock:_holdfast_names' ':number of permits: ') ;;
     schedule) specs+=(':file of the jobs:_files') ;;
     list|top|watch) specs+=(':pattern, such as order\:*: ') ;;
   esac

@@ -154,6 +154,13 @@ TEST_F(ClusterProgramTest, ALockExcludesOthersAndIsShownSeatBySeat) {
               AllOf(HasSubstr("SERVER"), HasSubstr("{fjl}"), HasSubstr(cluster_[0].address())));
 }
 
+TEST_F(ClusterProgramTest, PermitsAreResizedListedAndBroken) {
+  ASSERT_EQ(Run({"acquire", "--max-holders=2", "--ttl=30s", "a"}).exit_status, 0);
+  EXPECT_EQ(Run({"resize", "a", "3"}).exit_status, 0);
+  EXPECT_EQ(Json::parse(Run({"list", "--json"}).out)["max_holders"], 3);
+  EXPECT_THAT(Run({"break", "-y", "a"}).err, HasSubstr("removed, it is free"));
+}
+
 TEST_F(ClusterProgramTest, TheNextHolderHasALargerFence) {
   std::uint64_t last = 0;
   for (int i = 0; i < 3; ++i) {

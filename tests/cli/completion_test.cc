@@ -40,7 +40,7 @@ TEST(Completion, OfBashHasTheOptionsOfHelp) {
 TEST(Completion, OfBashHasCommandsAndValues) {
   const std::vector<std::pair<std::string, Set>> cases = {
       {"holdfast ru", {"run"}},
-      {"holdfast re", {"release", "reconfigure"}},
+      {"holdfast re", {"release", "reconfigure", "resize"}},
       {"holdfast nodes ", {"up", "status", "down"}},
       {"holdfast jobs ", {"history", "run", "pause", "resume"}},
       {"holdfast run --overlap ", {"skip", "queue", "allow"}},

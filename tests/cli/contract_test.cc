@@ -15,7 +15,7 @@ using ::testing::IsSupersetOf;
 
 const std::string kError = "error";
 const std::string kErrorKeys =
-    "code holder kind message queue_length queue_position remaining_ms votes";
+    "code holder holders kind max_holders message queue_length queue_position remaining_ms votes";
 
 struct Case {
   std::string command;  // For sh, behind `holdfast`.
@@ -71,18 +71,22 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"run -n -E 0 held -- true", 0, ""},
       {"run a -- /dev/null", 126, ""},
       {"run a -- ./nothing", 127, ""},
-      {"acquire --json b", 0, "fence fences names token ttl_ms valid_ms"},
+      {"acquire --json b", 0, "fence fences max_holders mode names slot token ttl_ms valid_ms"},
       {"acquire --json -n held", 75, kError},
       {"inspect --json held", 0,
-       "holder name nodes queue_length quorum quorum_votes remaining_ms state summary"},
+       "holder holders leases max_holders mode name nodes queue_length quorum quorum_votes "
+       "remaining_ms state summary"},
       {"inspect -q held", 1, ""},
       {"inspect -q free", 0, ""},
       {"inspect held >/dev/full", 71, ""},
-      {"list --json", 0, "fence holder name note remaining_ms since state"},
+      {"list --json", 0,
+       "fence holder holders leases max_holders mode name note remaining_ms since state"},
       {"top --json", 0, "held locks nodes others quorum"},
       {"wait --json free", 0, "name state"},
       {"wait --json -w 10ms held", 75, kError},
       {"doctor --json", 0, "flawless nodes quorum quorum_votes"},
+      {"resize --json c 2", 0, "holders max_holders name"},
+      {"acquire --json --max-holders 3 c", 78, kError},
       {"reconfigure --json", 0, "nodes taken"},
       {"extend --json held $TOKEN", 0, "names ttl_ms valid_ms"},
       {"release --json held $TOKEN", 0, "names released"},

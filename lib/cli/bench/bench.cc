@@ -131,7 +131,8 @@ Ending Bench(BenchCommand& command) {
     before = *std::move(read);
   }
   PrivateServers servers;
-  absl::Status status = CheckPage(command.page);
+  absl::Status status = CheckSharing(command.plan.sharing, 1);
+  if (status.ok()) status = CheckPage(command.page);
   if (status.ok() && command.private_servers) status = servers.Start(command.common);
   command.plan.full |= command.private_servers;
   Benchmark benchmark(command.common, command.plan);
@@ -175,8 +176,7 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
                  "Locks in the second run, which the clients share (default: one for each client)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
-  AddDuration(app, "--duration", command.plan.duration,
-              "Length of each of the three runs (default: 10s)");
+  AddDuration(app, "--duration", command.plan.duration, "Length of each run (default: 10s)");
   AddDuration(app, "--hold", command.plan.hold, "How long a client holds each lock (default: 0s)");
   AddDuration(app, "--ttl", command.plan.ttl, "Lease time of the locks (default: 10s)");
   app.add_option("--rate", command.plan.rate,
@@ -209,6 +209,7 @@ Command AddBench(CLI::App& app) {
   CLI::App* const sub = app.add_subcommand("bench", "Measure how long locks take on these servers");
   const auto command = std::make_shared<BenchCommand>();
   AddLoadOptions(*sub, *command);
+  AddSharing(*sub, command->plan.sharing);
   sub->add_flag("--full", command->plan.full,
                 "Let the clients of the second run work without pauses. They do so on --private "
                 "servers; others are left alone for nine tenths of the time");
@@ -220,6 +221,8 @@ Command AddBench(CLI::App& app) {
       "One client takes one free lock after another; then several clients do, each its own; then "
       "all of them want the same lock. Meanwhile it is checked that no two clients hold a lock at "
       "once, and that fences rise. The locks have names of their own, and nothing is left behind.\n"
+      "With --shared the clients are readers, and in a fourth run one of them is a writer, which "
+      "must be alone. With --max-holders no two clients may have the same slot.\n"
       "Example:\n"
       "  holdfast bench --duration 2s --check p99=5ms --report locks.html");
   return {sub, [command] { return Bench(*command); }};

@@ -17,6 +17,7 @@
 #include "cli/connect.h"
 #include "cli/locks/key_nodes.h"
 #include "cli/report.h"
+#include "lock/core/share.h"
 
 namespace holdfast::cli {
 namespace {
@@ -39,19 +40,33 @@ std::vector<BenchRun> RunsOf(const BenchPlan& bench) {
                     .ttl = bench.ttl,
                     .hold = bench.hold,
                     .rate = bench.rate,
-                    .in_bursts = false};
+                    .in_bursts = false,
+                    .sharing = bench.sharing};
   };
-  std::vector<BenchRun> runs = {{"one_client", "1 client", plan(1, {"one"})}};
+  const std::string who = bench.sharing.shared ? " reader" : " client";
+  std::vector<BenchRun> runs = {{"one_client", "1" + who, plan(1, {"one"})}};
   if (bench.clients == 1) return runs;
   const int names = bench.names == 0 ? bench.clients : bench.names;
-  const std::string all = absl::StrCat(bench.clients, " clients, ");
+  const std::string all = absl::StrCat(bench.clients, who, "s, ");
   runs.push_back({"own_locks",
                   all + (bench.names == 0 ? "each its own lock"
                                           : absl::StrCat(names, names == 1 ? " lock" : " locks")),
                   plan(bench.clients, NamesFor("own", names))});
-  // One client alone, or one lock for all, is little work for a server.
-  runs.back().plan.in_bursts = !bench.full && bench.rate == 0 && names > 1;
-  runs.push_back({"same_lock", all + "the same lock", plan(bench.clients, {"same"})});
+  // One client alone, or one holder at a time, is little work for a server.
+  const bool spares = !bench.full && bench.rate == 0;
+  runs.back().plan.in_bursts = spares && names > 1;
+  const int permits = bench.sharing.max_holders;
+  BenchRun same = {"same_lock", all + "the same lock", plan(bench.clients, {"same"})};
+  same.plan.in_bursts = spares && (bench.sharing.shared || permits > 1);
+  if (permits > 1) same.title = absl::StrCat(all, "the same ", permits, " permits");
+  if (bench.sharing.shared) {
+    runs.push_back({"readers", same.title, same.plan});
+    // Readers alone exclude nobody, so there would be nothing to check.
+    same.title = core::HoldersText(bench.clients - 1, 0) + " and 1 writer";
+    same.plan.names = {"mixed"};
+    same.plan.with_writer = true;
+  }
+  runs.push_back(std::move(same));
   return runs;
 }
 

@@ -24,6 +24,7 @@ struct BenchPlan {
   std::chrono::milliseconds ttl{10'000};
   bool full = false;  // No pauses for the sake of other users of the servers.
   bool progress = false;
+  Sharing sharing;
 };
 
 // Waits, while signals end the benchmark early.

@@ -19,7 +19,6 @@ namespace holdfast::cli {
 namespace {
 
 using Clock = std::chrono::steady_clock;
-using Instant = std::atomic<Clock::time_point>;
 
 // A client that got an error asks again after this pause.
 constexpr std::chrono::milliseconds kAfterError{10};
@@ -38,14 +37,6 @@ double PerSecond(std::uint64_t count, std::chrono::nanoseconds time) {
 }
 
 }  // namespace
-
-// A lock, as all clients see it who want it.
-struct Load::Contest {
-  Instant held_until = Clock::time_point();  // While its holder may believe that it has the lock.
-  Instant let_go = Clock::time_point();
-  std::atomic<std::uint64_t> fence = 0;
-  std::atomic<const void*> last = nullptr;
-};
 
 class Load::Thread {
  public:
@@ -74,6 +65,7 @@ class Load::Worker {
         client_(std::move(client)),
         name_(plan_.names[number % plan_.names.size()]),
         contest_(*load.contests_[number % plan_.names.size()]),
+        sharing_(plan_.with_writer && number == 0 ? Sharing() : plan_.sharing),
         timer_(io) {
     if (plan_.rate > 0) {
       const double share = static_cast<double>(plan_.clients) / plan_.rate;
@@ -83,9 +75,11 @@ class Load::Worker {
   }
 
   absl::Status Connect() {
-    auto lock = client_.Acquire(name_, {.ttl = plan_.ttl}, asio::use_future).get();
+    auto lock =
+        client_.Acquire(name_, sharing_.AppliedTo({.ttl = plan_.ttl}), asio::use_future).get();
     if (!lock.ok()) return About(name_, lock.status());
-    contest_.fence = lock->fence();
+    Enter(*lock, Clock::now());
+    contest_.Leave(lease_, Clock::now());
     return lock->Release(asio::use_future).get();
   }
 
@@ -131,7 +125,7 @@ class Load::Worker {
   void Ask(Clock::time_point due) {
     if (stopped_) return;
     asked_ = Clock::now();
-    client_.Acquire(name_, {.ttl = plan_.ttl, .wait = kLongestWait},
+    client_.Acquire(name_, sharing_.AppliedTo({.ttl = plan_.ttl, .wait = kLongestWait}),
                     [this, due](absl::StatusOr<Lock> lock) { OnLock(due, std::move(lock)); });
   }
 
@@ -143,6 +137,14 @@ class Load::Worker {
     At(now + plan_.hold, [this] { Release(); });
   }
 
+  Contest::Entry Enter(const Lock& lock, Clock::time_point now) {
+    lease_ = {this, sharing_.shared, lock.slot(), lock.fence(), now + lock.valid_for()};
+    const Contest::Entry entry = contest_.Enter(lease_, now);
+    if (entry.overlaps) ++result_.overlaps;
+    if (entry.stale_fence) ++result_.stale_fences;
+    return entry;
+  }
+
   void Count(Clock::time_point due, Clock::time_point now, const Lock& lock) {
     ++load_.acquired_;
     ++result_.acquired;
@@ -150,18 +152,14 @@ class Load::Worker {
     if (result_.by_second.size() <= second) result_.by_second.resize(second + 1);
     ++result_.by_second[second];
     result_.acquire.Record(now - due);
-    const Clock::time_point let_go = contest_.let_go;
-    if (let_go > due) result_.hand_over.Record(now - let_go);
-    if (contest_.held_until.exchange(now + lock.valid_for()) > now) ++result_.overlaps;
-    if (contest_.fence.exchange(lock.fence()) >= lock.fence()) ++result_.stale_fences;
-    if (contest_.last.exchange(this) == this) ++result_.again;
+    const Contest::Entry entry = Enter(lock, now);
+    if (entry.let_go > due) result_.hand_over.Record(now - entry.let_go);
+    if (entry.again) ++result_.again;
   }
 
   void Release() {
     const Clock::time_point now = Clock::now();
-    // A lock that was lost may have another holder by now.
-    if (lock_->valid_for().count() > 0) contest_.held_until = Clock::time_point();
-    contest_.let_go = now;
+    contest_.Leave(lease_, now);
     lock_->Release([this, now](const absl::Status& status) {
       result_.release.Record(Clock::now() - now);
       worked_ += Clock::now() - asked_;
@@ -182,6 +180,8 @@ class Load::Worker {
   const Client client_;
   const std::string name_;
   Contest& contest_;
+  const Sharing sharing_;
+  Contest::Lease lease_;
   asio::steady_timer timer_;
   Clock::duration pause_{};   // Between the times when two calls are due; 0: there is no rate.
   Clock::duration offset_{};  // So that not all clients begin at once.
@@ -195,7 +195,7 @@ class Load::Worker {
 
 Load::Load(const LoadPlan& plan) : plan_(plan) {
   for (std::size_t i = 0; i < plan_.names.size(); ++i) {
-    contests_.push_back(std::make_unique<Contest>());
+    contests_.push_back(std::make_unique<Contest>(plan_.sharing.max_holders));
   }
   for (int i = 0; i < plan_.threads; ++i) threads_.push_back(std::make_unique<Thread>());
 }

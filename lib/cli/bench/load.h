@@ -15,6 +15,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
+#include "cli/bench/contest.h"
+#include "cli/sharing.h"
 #include "holdfast/client.h"
 #include "lock/core/histogram.h"
 
@@ -31,6 +33,8 @@ struct LoadPlan {
   double rate = 0;
   // Each client works for a tenth of the time only, so that busy servers have time for others.
   bool in_bursts = false;
+  Sharing sharing = {};
+  bool with_writer = false;  // The first client takes the lock exclusively all the same.
 };
 
 struct LoadResult {
@@ -48,8 +52,8 @@ struct LoadResult {
   std::uint64_t again = 0;  // Locks that went to the client that had just released them.
   std::map<std::string, std::uint64_t> errors;  // By their kind.
   // What must never be.
-  std::uint64_t overlaps = 0;      // Another client still held the lock.
-  std::uint64_t stale_fences = 0;  // The fence was not above the last one.
+  std::uint64_t overlaps = 0;  // As in Contest::Entry.
+  std::uint64_t stale_fences = 0;
 };
 
 class Load {
@@ -75,7 +79,6 @@ class Load {
  private:
   class Thread;
   class Worker;
-  struct Contest;
 
   void End();
 

@@ -98,6 +98,10 @@ std::string TilesOf(const BenchRun& run) {
     return Tile(Grouped(run.result.per_second),
                 absl::StrCat("locks a second for ", run.plan.clients, " clients"));
   }
+  // Nobody has to wait in these runs.
+  if (run.name == "readers" || run.plan.sharing.max_holders >= run.plan.clients) {
+    return Tile(Grouped(run.result.per_second), "locks a second where all share the same one");
+  }
   return Tile(InMs(run.result.hand_over.Quantile(0.5)),
               "from one holder to the next, where all want the same lock") +
          Tile(InMs(times.max()), "the longest wait for that lock");
@@ -108,8 +112,7 @@ std::string PageSummary(const BenchResult& result) {
   std::string html = absl::StrCat(
       "<p>A client gets a free lock in ", InMs(first.result.acquire.Quantile(0.5)),
       " in the median, and takes and releases ", Grouped(first.result.per_second), " a second.");
-  html += result.is_sound() ? " No two clients held a lock at once, and each fence was above the "
-                              "last one.</p>\n"
+  html += result.is_sound() ? " " + CheckedText(result) + ".</p>\n"
                             : "</p>\n<p class=\"bad\">Two clients held a lock at once, or a fence "
                               "was not above the last one. This must not be.</p>\n";
   html += "<div class=\"figures\">\n";

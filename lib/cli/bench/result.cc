@@ -38,6 +38,8 @@ Json RunAsJson(const BenchRun& run) {
   return {{"name", run.name},
           {"clients", run.plan.clients},
           {"names", run.plan.names.size()},
+          {"mode", run.plan.sharing.mode()},
+          {"max_holders", run.plan.sharing.max_holders},
           {"hold_ms", run.plan.hold.count()},
           {"rate", run.plan.rate},
           {"in_bursts", run.plan.in_bursts},
@@ -72,9 +74,8 @@ std::string SoundnessText(const BenchResult& result) {
     stale += run.result.stale_fences;
   }
   if (result.is_sound()) {
-    return absl::StrCat(
-        "No two clients held a lock at once, and each fence was above the last one, in ",
-        Grouped(static_cast<double>(acquired)), " locks.\n");
+    return absl::StrCat(CheckedText(result), ", in ", Grouped(static_cast<double>(acquired)),
+                        " locks.\n");
   }
   return absl::StrCat("THIS MUST NOT BE: of ", acquired, " locks, ", overlaps,
                       " were granted while another client held them, and ", stale,
@@ -106,6 +107,18 @@ bool BenchResult::is_sound() const {
   });
 }
 
+std::string CheckedText(const BenchResult& result) {
+  const LoadPlan& plan = result.runs.back().plan;
+  if (plan.with_writer)
+    return "The writer was always alone, and fences rose between it and the readers";
+  if (plan.sharing.shared) return "There was no writer, and so no exclusion to check";
+  if (plan.sharing.max_holders > 0) {
+    return absl::StrCat("No two clients held the same slot (of ", plan.sharing.max_holders,
+                        ") at once, and the fences of each slot rose");
+  }
+  return "No two clients held a lock at once, and each fence was above the last one";
+}
+
 std::string Grouped(double number) {
   std::string digits = absl::StrCat(std::llround(number));
   for (std::ptrdiff_t at = std::ssize(digits) - 3; at > 0; at -= 3) {
@@ -129,7 +142,7 @@ std::vector<std::string> Answers(const BenchResult& result) {
     const LoadResult& times = run.result;
     std::string text = absl::StrCat(run.title, ": ", Grouped(times.per_second),
                                     " locks taken and released a second. ");
-    if (run.name == "same_lock") {
+    if (run.name == "same_lock" && run.plan.sharing.max_holders < run.plan.clients) {
       absl::StrAppend(&text, "It changes hands in ", InMs(times.hand_over.Quantile(0.5)),
                       " (median), and nobody waited longer than ", InMs(times.acquire.max()), ".");
     } else {

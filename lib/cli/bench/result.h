@@ -45,6 +45,9 @@ nlohmann::ordered_json BenchAsJson(const BenchResult& result);
 // BenchAsJson().
 std::string Changes(const nlohmann::ordered_json& before, const BenchResult& result);
 
+// Returns what a sound result has shown, as a sentence without its full stop.
+std::string CheckedText(const BenchResult& result);
+
 }  // namespace holdfast::cli
 
 #endif  // HOLDFAST_CLI_BENCH_RESULT_H_

@@ -110,6 +110,9 @@ void RemoveCounters(KeyNodes& nodes, const std::string& prefix,
       keys.Assign(names, prefix, std::vector<std::string>{node.tag});
       std::vector<std::string> counters;
       for (std::size_t i = 0; i < keys.size(); ++i) counters.emplace_back(keys.counter(0, i));
+      for (const std::string& name : names) {
+        counters.push_back(absl::StrCat(node.tag, std::string(core::kLimitPrefix), prefix, name));
+      }
       Ask(nodes, node, holdfast::Command("DEL").AddAll(counters));
     }
   }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
+#include "cli/holders.h"
 #include "cli/locks/key_nodes.h"
 #include "cli/locks/listed_lock.h"
 #include "cli/locks/listing.h"
@@ -39,8 +40,13 @@ std::string StateText(const ListedLock& lock) {
   return absl::StrCat(text, ", ", LeftText(lock), lock.remaining ? " left" : "");
 }
 
-bool Confirm() {
-  std::cerr << "    If its holder still runs, two may work at once. Remove the lock? [y/N] ";
+bool Confirm(int holders) {
+  if (holders > 1) {
+    std::cerr << "    Those that still run lose the lock, too. Remove all " << holders
+              << " holders? [y/N] ";
+  } else {
+    std::cerr << "    If its holder still runs, two may work at once. Remove the lock? [y/N] ";
+  }
   std::string answer;
   std::getline(std::cin, answer);
   answer = absl::AsciiStrToLower(answer);
@@ -86,10 +92,12 @@ int Break(const BreakCommand& command) {
   ShownLock shown(*nodes, command.name);
   TellMissing(*nodes);
   status = CheckQuorum(*nodes);
+  if (status.ok()) status = shown.CheckRights();
   if (!status.ok()) return ReportError(status, json);
   if (!shown.lock()) return Report(command, false, "free, there is nothing to remove", kExitOk);
   Say(absl::StrCat(Printable(command.name), ": ", StateText(*shown.lock())));
-  if (!command.yes && !Confirm()) {
+  std::cerr << HoldersTable(shown.lock()->holders, "    ");
+  if (!command.yes && !Confirm(shown.lock()->holders.count)) {
     return Report(command, false, "nothing was removed", kExitNotObtained);
   }
   status = shown.Remove();
@@ -111,7 +119,8 @@ Command AddBreak(CLI::App& app) {
       "A lock ends by itself when its time is over, so this is for long leases, and for keys of "
       "other programs that never expire. First make sure that the holder is gone: HOST:PID is the "
       "process that took the lock. If it still runs, it may work on until it finds its lock lost. "
-      "Of several names that were locked together, each is removed alone.");
+      "Of several names that were locked together, each is removed alone. Readers and permits are "
+      "all removed; the number of permits stays.");
   return {sub, [command] { return Break(*command); }};
 }
 

@@ -6,24 +6,28 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "cli/report.h"
+#include "lock/core/share.h"
 
 namespace holdfast::cli {
 namespace {
 
 using std::chrono::milliseconds;
 
-// The keys of one holder, or of all foreign programs.
+// The keys of one holder, of all readers, of all permits, or of all foreign programs.
 struct Claim {
   const LockKey* key = nullptr;  // The first one.
   std::vector<milliseconds> ttls = {};
   std::vector<std::uint64_t> counters = {};
+  std::vector<Holders> holders = {};
 
   bool Has(const LockKey& other) const {
-    return other.kind == key->kind && other.token == key->token;
+    return other.kind == key->kind && other.token == key->token &&
+           (other.holders.max_holders == 0) == (key->holders.max_holders == 0);
   }
   std::size_t size() const { return ttls.size(); }
 };
@@ -31,12 +35,13 @@ struct Claim {
 std::vector<Claim> ClaimsIn(std::span<const LockKey> keys) {
   std::vector<Claim> claims;
   for (const LockKey& key : keys) {
-    if (key.kind != LockKey::Kind::kLock && key.kind != LockKey::Kind::kForeign) continue;
+    if (key.kind == LockKey::Kind::kNone || key.kind == LockKey::Kind::kSilent) continue;
     auto claim = std::find_if(claims.begin(), claims.end(),
                               [&](const Claim& other) { return other.Has(key); });
     if (claim == claims.end()) claim = claims.insert(claim, {.key = &key});
     claim->ttls.push_back(key.ttl.value_or(milliseconds::max()));
     claim->counters.push_back(key.counter);
+    if (key.kind == LockKey::Kind::kShared) claim->holders.push_back(key.holders);
   }
   return claims;
 }
@@ -66,6 +71,9 @@ std::optional<std::chrono::sys_time<std::chrono::microseconds>> TimeOf(std::uint
 
 std::string OwnerText(const Claim& claim) {
   if (claim.key->kind == LockKey::Kind::kForeign) return "another program";
+  if (claim.key->kind == LockKey::Kind::kShared) {
+    return claim.key->holders.max_holders == 0 ? "readers" : "permits";
+  }
   const std::string owner = Printable(std::string(claim.key->owner));
   return owner.empty() ? "somebody without a name" : owner;
 }
@@ -84,19 +92,36 @@ std::string ClaimsText(const std::vector<Claim>& claims, std::size_t nodes) {
   return text;
 }
 
-void TakeHolder(const Claim& claim, std::size_t quorum, ListedLock& lock) {
+bool TakeHolders(Holders holders, ListedLock& lock) {
+  if (holders.count == 0) return false;
+  lock.state = Verdict::State::kHeld;
+  lock.holder = core::HoldersText(holders.count, holders.max_holders);
+  for (const Holder& holder : holders.listed) {
+    const auto since = TimeOf(holder.counter);
+    if (since && (!lock.since || since < lock.since)) lock.since = since;
+  }
+  lock.holders = std::move(holders);
+  return true;
+}
+
+// Returns false if the keys are of readers or permits of which none has a quorum.
+bool TakeHolder(const Claim& claim, std::size_t quorum, ListedLock& lock) {
   std::vector<milliseconds> ttls = claim.ttls;
   std::sort(ttls.begin(), ttls.end(), std::greater<>());
   lock.remaining = Finite(ttls[quorum - 1]);  // Until fewer than a quorum of the keys are left.
   if (claim.key->kind == LockKey::Kind::kForeign) {
     lock.state = Verdict::State::kForeign;
     lock.note = absl::StrCat("taken by a ", std::string(claim.key->type), " of another program");
-    return;
+    return true;
+  }
+  if (claim.key->kind == LockKey::Kind::kShared) {
+    return TakeHolders(AgreedHolders(claim.holders, quorum), lock);
   }
   lock.state = Verdict::State::kHeld;
   lock.holder = std::string(claim.key->owner);
   lock.fence = FenceOf(claim.counters, quorum);
   lock.since = TimeOf(*std::min_element(claim.counters.begin(), claim.counters.end()));
+  return true;
 }
 
 // For a name that no quorum agrees on.
@@ -116,12 +141,12 @@ void TakeRest(const std::vector<Claim>& claims, std::span<const LockKey> keys, s
   lock.remaining = Finite(last);
   const std::string who = ClaimsText(claims, keys.size());
   const bool of_lock = std::any_of(claims.begin(), claims.end(), [](const Claim& claim) {
-    return claim.key->kind == LockKey::Kind::kLock;
+    return claim.key->kind != LockKey::Kind::kForeign;
   });
   if (count(LockKey::Kind::kNone) >= quorum) {
     lock.state = Verdict::State::kFree;
     lock.note = absl::StrCat("free: ", who, of_lock ? ", from an attempt or a lost lock" : "");
-  } else if (most + silent >= quorum) {
+  } else if (silent > 0 && most + silent >= quorum) {
     lock.note = absl::StrCat("perhaps held: ", who, "; ", silent,
                              silent == 1 ? " does not vote" : " do not vote");
   } else {
@@ -140,9 +165,7 @@ std::optional<ListedLock> JudgeKeys(const std::string& name, std::span<const Loc
   ListedLock lock{.name = name};
   const auto holder = std::find_if(claims.begin(), claims.end(),
                                    [&](const Claim& claim) { return claim.size() >= needed; });
-  if (holder != claims.end()) {
-    TakeHolder(*holder, needed, lock);
-  } else {
+  if (holder == claims.end() || !TakeHolder(*holder, needed, lock)) {
     TakeRest(claims, keys, needed, lock);
   }
   return lock;

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 
+#include "cli/holders.h"
 #include "cli/locks/lock_keys.h"
 #include "cli/verdict.h"
 
@@ -26,6 +27,8 @@ struct ListedLock {
   // Until the lock ends, or all keys if nobody holds it. Absent if it never ends.
   std::optional<std::chrono::milliseconds> remaining = {};
   std::uint64_t fence = 0;  // For kHeld; 0 if it is not known.
+  // For kHeld, if readers or permits hold the lock. Then `since` is that of the oldest.
+  Holders holders = {};
 };
 
 // Returns nullopt if there is no key.

@@ -15,6 +15,7 @@
 #include "base/duration.h"
 #include "cli/exit_codes.h"
 #include "cli/hints.h"
+#include "cli/holders.h"
 #include "cli/report.h"
 #include "cli/verdict.h"
 #include "holdfast/errors.h"
@@ -82,8 +83,12 @@ std::vector<std::string> LockHeadings() {
 
 std::vector<std::string> LockRow(const ListedLock& lock) {
   const std::string holder = lock.holder.empty() ? "(no name)" : Printable(lock.holder);
-  return {Printable(lock.name), lock.state == Verdict::State::kHeld ? holder : "-", SinceText(lock),
-          LeftText(lock),       lock.fence == 0 ? "-" : absl::StrCat(lock.fence),   lock.note};
+  return {Printable(lock.name),
+          lock.state == Verdict::State::kHeld ? holder : "-",
+          SinceText(lock),
+          LeftText(lock),
+          lock.fence == 0 ? "-" : absl::StrCat(lock.fence),
+          lock.holders.count > 0 ? OwnersText(lock.holders) : lock.note};
 }
 
 std::string SinceText(const ListedLock& lock) {
@@ -106,6 +111,7 @@ nlohmann::ordered_json LockAsJson(const ListedLock& lock) {
   if (lock.state == Verdict::State::kHeld) json["holder"] = lock.holder;
   if (lock.remaining) json["remaining_ms"] = lock.remaining->count();
   if (lock.fence != 0) json["fence"] = lock.fence;
+  AddHoldersToJson(lock.holders, lock.state == Verdict::State::kHeld, json);
   if (!lock.since) return json;
   const std::time_t seconds = SecondsOf(lock);
   std::tm time{};

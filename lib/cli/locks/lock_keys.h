@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/holders.h"
 #include "cli/locks/key_nodes.h"
 #include "holdfast/reply.h"
 
@@ -21,6 +22,7 @@ struct LockKey {
   enum class Kind {
     kNone,
     kLock,
+    kShared,   // Of readers or permits.
     kForeign,  // Of another program. It counts as held.
     kSilent,   // The node did not answer, or has no key but may have lost one.
   };
@@ -30,15 +32,20 @@ struct LockKey {
   std::string_view owner;     // kLock.
   std::string_view type;      // kForeign: "hash".
   std::optional<std::chrono::milliseconds> ttl;  // Absent if the key never expires.
+  Holders holders;                               // kShared: those that have not expired.
+  std::vector<std::string_view> nonces;  // kShared: of expired holders, too. They are secrets.
 };
 
 // The keys of several locks of one group.
 class LockKeys {
  public:
+  // With kFew, the holders of a key that has many are only counted, which keeps a survey quick.
+  enum class Listed { kFew, kAll };
+
   // Asks the nodes at once. Of those that answer, only the first `most` are asked; the others count
   // as silent.
   static void Read(const KeyNodes& nodes, KeyNodeGroup& group,
-                   const std::vector<std::string>& names, int most,
+                   const std::vector<std::string>& names, int most, Listed listed,
                    std::function<void(const LockKeys&)> done);
 
   // Returns the keys of one lock, node by node.

@@ -13,6 +13,7 @@
 #include "holdfast/reply.h"
 #include "holdfast/script.h"
 #include "lock/core/quorum.h"
+#include "lock/core/share.h"
 
 namespace holdfast::cli {
 namespace {
@@ -35,6 +36,17 @@ return digest
 constexpr std::chrono::seconds kReleaseTime{2};
 constexpr std::chrono::milliseconds kReleasePause{50};
 
+// A release goes by the nonce alone. So the token of a reader also serves for a permit, on whose
+// slot the nodes may differ.
+std::vector<std::string> TokensIn(const LockKey& key) {
+  std::vector<std::string> tokens;
+  if (key.kind == LockKey::Kind::kLock) tokens.emplace_back(key.token);
+  for (const std::string_view nonce : key.nonces) {
+    tokens.push_back(std::string(nonce) + core::TokenSuffix(0));
+  }
+  return tokens;
+}
+
 }  // namespace
 
 ShownLock::ShownLock(KeyNodes& nodes, std::string name)
@@ -43,9 +55,16 @@ ShownLock::ShownLock(KeyNodes& nodes, std::string name)
   const std::vector<LockKey> keys = read.Of(0);
   lock_ = JudgeKeys(name_, keys, group_.quorum);
   for (const LockKey& key : keys) {
-    if (key.kind == LockKey::Kind::kLock) tokens_.emplace(key.token);
+    for (const std::string& token : TokensIn(key)) tokens_.insert(token);
+    has_unlisted_ |= !key.holders.is_complete();
   }
   digests_ = AskForeign(read, std::vector<std::string>(keys.size()));
+}
+
+absl::Status ShownLock::CheckRights() const {
+  if (!has_unlisted_) return absl::OkStatus();
+  return absl::PermissionDeniedError(
+      name_ + ": to remove readers or permits, the user needs the rights +hdel and +hgetall");
 }
 
 absl::Status ShownLock::Remove() {
@@ -64,7 +83,7 @@ absl::Status ShownLock::Remove() {
 
 LockKeys ShownLock::ReadKeys() {
   std::optional<LockKeys> read;
-  LockKeys::Read(nodes_, group_, {name_}, core::kMaxNodes,
+  LockKeys::Read(nodes_, group_, {name_}, core::kMaxNodes, LockKeys::Listed::kAll,
                  [&](const LockKeys& keys) { read = keys; });
   nodes_.RunUntil([&] { return read.has_value(); });
   return *std::move(read);
@@ -113,7 +132,9 @@ std::vector<std::string> ShownLock::AskForeign(const LockKeys& keys,
 bool ShownLock::Remains() {
   const LockKeys read = ReadKeys();
   for (const LockKey& key : read.Of(0)) {
-    if (key.kind == LockKey::Kind::kLock && tokens_.contains(std::string(key.token))) return true;
+    for (const std::string& token : TokensIn(key)) {
+      if (tokens_.contains(token)) return true;
+    }
   }
   const std::vector<std::string> digests =
       AskForeign(read, std::vector<std::string>(digests_.size()));

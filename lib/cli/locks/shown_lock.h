@@ -22,6 +22,9 @@ class ShownLock {
   // Absent if no node has a key.
   const std::optional<ListedLock>& lock() const { return lock_; }
 
+  // Fails if the nodes count readers or permits, but do not tell who they are.
+  absl::Status CheckRights() const;
+
   // Removes the keys from all nodes, unless they have changed. Locks of Holdfast are released, so
   // that their fences go on rising.
   // Errors: the nodes that answer still have some of the keys.
@@ -46,6 +49,7 @@ class ShownLock {
   std::set<std::string> tokens_;      // Of all holders and attempts.
   std::vector<std::string> digests_;  // By node; empty where no other program has a key.
   absl::Status status_;
+  bool has_unlisted_ = false;
   bool was_there_ = false;
 };
 

@@ -44,7 +44,8 @@ return absent
 bool IsOwnKey(std::string_view key) {
   return key == core::kGuardKey || key == core::kWaitsKey ||
          key.starts_with(core::kCounterPrefix) || key.starts_with(core::kRunsPrefix) ||
-         key.starts_with(core::kQueuePrefix) || key.starts_with(core::kWaitingPrefix);
+         key.starts_with(core::kQueuePrefix) || key.starts_with(core::kWaitingPrefix) ||
+         key.starts_with(core::kLimitPrefix) || key.starts_with(core::kWantedPrefix);
 }
 
 // What the surveys of a group's nodes share.
@@ -93,6 +94,7 @@ class NodeSurvey {
 
  private:
   using Names = std::vector<std::string>;
+  static constexpr auto kListed = LockKeys::Listed::kFew;
 
   void Scan() {
     scanning_ = true;
@@ -143,35 +145,38 @@ class NodeSurvey {
     return selected;
   }
 
-  // Mostly a quorum of nodes says who the holder is. All nodes are asked for the other names.
+  // Mostly a quorum of nodes says who the holder is. All nodes are asked for the other names,
+  // and for readers and permits, of which each may have another quorum.
   void ReadSome(const Names& names) {
     for (const std::string& name : names) shared_.NoteFound(name);
-    LockKeys::Read(nodes_, group_, names, group_.quorum, [this, names](const LockKeys& keys) {
-      std::vector<ListedLock> held;
-      Names others;
-      for (std::size_t i = 0; i < names.size(); ++i) {
-        auto lock = JudgeKeys(names[i], keys.Of(i), group_.quorum);
-        if (lock && lock->state == Verdict::State::kHeld) {
-          held.push_back(*std::move(lock));
-        } else {
-          others.push_back(names[i]);
-        }
-      }
-      shared_.Take(held);
-      others.empty() ? FinishPage() : ReadAll(others);
-    });
+    LockKeys::Read(
+        nodes_, group_, names, group_.quorum, kListed, [this, names](const LockKeys& keys) {
+          std::vector<ListedLock> held;
+          Names others;
+          for (std::size_t i = 0; i < names.size(); ++i) {
+            auto lock = JudgeKeys(names[i], keys.Of(i), group_.quorum);
+            if (lock && lock->state == Verdict::State::kHeld && lock->holders.count == 0) {
+              held.push_back(*std::move(lock));
+            } else {
+              others.push_back(names[i]);
+            }
+          }
+          shared_.Take(held);
+          others.empty() ? FinishPage() : ReadAll(others);
+        });
   }
 
   void ReadAll(const Names& names) {
-    LockKeys::Read(nodes_, group_, names, core::kMaxNodes, [this, names](const LockKeys& keys) {
-      std::vector<ListedLock> locks;
-      for (std::size_t i = 0; i < names.size(); ++i) {
-        auto lock = JudgeKeys(names[i], keys.Of(i), group_.quorum);
-        if (lock) locks.push_back(*std::move(lock));
-      }
-      shared_.Take(locks);
-      FinishPage();
-    });
+    LockKeys::Read(nodes_, group_, names, core::kMaxNodes, kListed,
+                   [this, names](const LockKeys& keys) {
+                     std::vector<ListedLock> locks;
+                     for (std::size_t i = 0; i < names.size(); ++i) {
+                       auto lock = JudgeKeys(names[i], keys.Of(i), group_.quorum);
+                       if (lock) locks.push_back(*std::move(lock));
+                     }
+                     shared_.Take(locks);
+                     FinishPage();
+                   });
   }
 
   SurveyedGroup& shared_;

@@ -1,4 +1,5 @@
 // `holdfast watch`: a line for each lock that is taken or let go.
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -10,6 +11,7 @@
 #include "absl/status/status.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
+#include "cli/holders.h"
 #include "cli/locks/key_nodes.h"
 #include "cli/locks/listed_lock.h"
 #include "cli/locks/listing.h"
@@ -29,6 +31,24 @@ constexpr std::chrono::milliseconds kPause{500};
 
 bool IsTaken(const ListedLock& lock) {
   return lock.state == Verdict::State::kHeld || lock.state == Verdict::State::kForeign;
+}
+
+bool HaveSameHolders(const ListedLock& a, const ListedLock& b) {
+  const std::vector<Holder>& ours = a.holders.listed;
+  const std::vector<Holder>& theirs = b.holders.listed;
+  return a.holder == b.holder && a.fence == b.fence &&
+         std::equal(ours.begin(), ours.end(), theirs.begin(), theirs.end(),
+                    [](const Holder& x, const Holder& y) { return x.nonce == y.nonce; });
+}
+
+std::vector<std::string> ChangeRow(ListedLock lock) {
+  std::string holder = lock.holder.empty() ? lock.note : Printable(lock.holder);
+  if (!lock.holders.listed.empty()) holder += ": " + OwnersText(lock.holders);
+  // The time of the oldest holder does not tell when another one came or went.
+  if (lock.holders.count > 0) {
+    lock.since = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
+  }
+  return {SinceText(lock), Printable(lock.name), IsTaken(lock) ? holder : "free"};
 }
 
 class LockWatch {
@@ -84,8 +104,7 @@ class LockWatch {
     }
     for (const auto& [name, lock] : taken) {
       const auto before = taken_.find(name);
-      const bool same = before != taken_.end() && before->second.holder == lock.holder &&
-                        before->second.fence == lock.fence;
+      const bool same = before != taken_.end() && HaveSameHolders(before->second, lock);
       if (!same) changes.push_back(lock);
     }
     taken_ = std::move(taken);
@@ -95,10 +114,7 @@ class LockWatch {
   std::string TextOf(const std::vector<ListedLock>& changes) {
     if (!json_) {
       std::vector<std::vector<std::string>> rows;
-      for (const ListedLock& lock : changes) {
-        const std::string holder = lock.holder.empty() ? lock.note : Printable(lock.holder);
-        rows.push_back({SinceText(lock), Printable(lock.name), IsTaken(lock) ? holder : "free"});
-      }
+      for (const ListedLock& lock : changes) rows.push_back(ChangeRow(lock));
       return table_.Add(rows);
     }
     std::string lines;

@@ -65,6 +65,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   run->command = behind_mark;
   AddNames(*sub, run->names)->required(false);  // CheckRun() knows more of the way out.
   AddWaitOptions(*sub, run->wait);
+  AddSharing(*sub, run->wait.sharing);
   AddDuration(*sub, "--ttl", run->wait.ttl,
               "Lease time, 10ms to the --max-ttl; extended while the command runs (default: the "
               "file's, or else 10s)");
@@ -87,8 +88,12 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
       "                   of the first\n"
       "  HOLDFAST_FENCES  the fences of all names, one on each line\n"
       "  HOLDFAST_INSTANT the time of --once-at, in UTC\n"
-      "Example:\n"
-      "  holdfast run -w 30s nightly-report -- ./report.sh --all");
+      "  HOLDFAST_MODE    exclusive, shared or permit\n"
+      "  HOLDFAST_SLOT    which of the permits it has, from 1 to HOLDFAST_MAX_HOLDERS\n"
+      "Examples:\n"
+      "  holdfast run -w 30s nightly-report -- ./report.sh --all\n"
+      "  holdfast run --shared prices -- ./export.sh\n"
+      "  holdfast run --max-holders 4 encoder -- ./encode.sh");
   return {sub, [run, sub] {
             const Arguments unexpected = sub->remaining();
             if (!unexpected.empty()) run->unexpected = UnexpectedText(unexpected[0], *sub);

@@ -56,6 +56,8 @@ void TakeNamesFromCommand(RunCommand& run) {
   run.command.erase(run.command.begin(), mark + 1);
 }
 
+bool IsOnce(const RunCommand& run) { return run.once_per || run.once_at; }
+
 absl::Status CheckRun(const RunCommand& run, const std::string& name) {
   const std::string usage =
       absl::StrCat("the command goes behind --, as in: holdfast ", name, " NAME -- CMD ARGS");
@@ -68,10 +70,14 @@ absl::Status CheckRun(const RunCommand& run, const std::string& name) {
     return absl::InvalidArgumentError(absl::StrCat("no name of a lock: ", usage));
   }
   if (run.command.empty()) return absl::InvalidArgumentError(absl::StrCat("no command: ", usage));
-  return absl::OkStatus();
+  const Sharing& sharing = run.wait.sharing;
+  if (IsOnce(run) && !sharing.is_exclusive()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        run.once_per ? "--once-per" : "--once-at", " runs the command on one host, and ",
+        sharing.shared ? "--shared" : "--max-holders", " on several: choose one"));
+  }
+  return CheckSharing(sharing, run.names.size());
 }
-
-bool IsOnce(const RunCommand& run) { return run.once_per || run.once_at; }
 
 absl::Status CheckTimes(const RunCommand& run) {
   if (run.once_per && *run.once_per < kShortestPeriod) {
@@ -126,7 +132,7 @@ LossPolicy MakePolicy(const RunCommand& run) {
 // With --on-lost=ignore, the client ends the lock after --max-hold, and the command runs on.
 // Otherwise the lock must last until the command has ended, which may be later.
 AcquireOptions OptionsFor(const RunCommand& run) {
-  AcquireOptions options = run.acquire;
+  AcquireOptions options = run.wait.sharing.AppliedTo(run.acquire);
   options.auto_extend = true;
   options.retry_delay = run.retry_delay;
   options.gives_way = run.gives_way;
@@ -143,10 +149,17 @@ ChildPlan MakePlan(const RunCommand& run, const Lock& lock, const Signals& signa
                    bool default_sigpipe) {
   ChildPlan plan{run.command,
                  {{"HOLDFAST_NAME", absl::StrJoin(lock.names(), "\n")},
+                  {"HOLDFAST_MODE", run.wait.sharing.mode()},
                   {"HOLDFAST_TOKEN", std::string(lock.token())},
                   {"HOLDFAST_FENCE", absl::StrCat(lock.fence())},
                   {"HOLDFAST_FENCES", absl::StrJoin(lock.fences(), "\n")}},
                  signals.caught()};
+  // Under another kind of lock these stay as they are: an outer `run` still holds that permit.
+  if (lock.slot() > 0) {
+    plan.environment.emplace_back("HOLDFAST_SLOT", absl::StrCat(lock.slot()));
+    plan.environment.emplace_back("HOLDFAST_MAX_HOLDERS",
+                                  absl::StrCat(run.wait.sharing.max_holders));
+  }
   if (run.once_at) {
     const std::string instant =
         absl::FormatTime(absl::RFC3339_sec, *run.once_at, absl::UTCTimeZone());

@@ -1,0 +1,75 @@
+// `holdfast resize`: changes the number of permits of a name.
+#include <memory>
+#include <string>
+
+#include "CLI/App.hpp"
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "cli/app.h"
+#include "cli/connect.h"
+#include "cli/exit_codes.h"
+#include "cli/report.h"
+#include "cli/verdict.h"
+#include "holdfast/blocking.h"
+#include "holdfast/errors.h"
+
+namespace holdfast::cli {
+namespace {
+
+struct ResizeCommand {
+  CommonOptions common;
+  std::string name;
+  int max_holders = 0;
+};
+
+int PermitsInUse(const BlockingClient& client, const std::string& name) {
+  const auto inspection = client.Inspect(name);
+  const Holders holders = inspection.ok() ? Judge(*inspection).holders : Holders();
+  return holders.max_holders > 0 ? holders.count : 0;
+}
+
+int Resize(const ResizeCommand& command) {
+  const bool json = command.common.json;
+  const int permits = command.max_holders;
+  const auto client = OpenBlockingClient(command.common);
+  if (!client.ok()) return ReportError(client.status(), json);
+  const absl::Status status = client->Resize(command.name, permits);
+  if (!status.ok()) {
+    const int code = ReportError(About(command.name, status), json);
+    if (!json && (IsNoQuorum(status) || IsUndecided(status))) {
+      Say("some nodes may have the new number: repeat this command when a quorum votes");
+    }
+    return code;
+  }
+  const int in_use = PermitsInUse(*client, command.name);
+  if (json) {
+    return PrintJson({{"name", command.name}, {"max_holders", permits}, {"holders", in_use}})
+               ? kExitOk
+               : kExitSystem;
+  }
+  Say(absl::StrCat(Printable(command.name), " has ", permits, permits == 1 ? " permit" : " permits",
+                   " now; all callers need --max-holders ", permits));
+  if (in_use > permits) {
+    Say(absl::StrCat(in_use, " holders keep their permits; new callers wait until ",
+                     in_use - permits + 1, " of them are done"));
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+Command AddResize(CLI::App& app) {
+  CLI::App* const sub = app.add_subcommand("resize", "Change the number of permits of a name");
+  const auto command = std::make_shared<ResizeCommand>();
+  sub->add_option("NAME", command->name, "Name of the lock")->required();
+  AddPermits(*sub, "N", command->max_holders, "The new number of permits")->required();
+  AddCommonOptions(*sub, command->common);
+  sub->footer(
+      "Holders keep their permits. Callers that ask with another number end with 78, also those "
+      "that already wait. So change their command lines, too:\n"
+      "  holdfast resize encoder 8\n"
+      "  holdfast run --max-holders 8 encoder -- ./encode.sh");
+  return {sub, [command] { return Resize(*command); }};
+}
+
+}  // namespace holdfast::cli

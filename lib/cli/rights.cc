@@ -1,0 +1,69 @@
+#include "cli/rights.h"
+
+#include <string>
+#include <utility>
+
+#include "cli/connect.h"
+#include "holdfast/batch.h"
+#include "holdfast/blocking_redis.h"
+#include "holdfast/command.h"
+#include "holdfast/endpoint.h"
+#include "holdfast/redis_errors.h"
+#include "holdfast/subscription.h"
+
+namespace holdfast::cli {
+namespace {
+
+absl::Status Refusal(const absl::Status& status) {
+  const auto error = GetRedisError(status);
+  return error && error->code == "NOPERM" ? status : absl::OkStatus();
+}
+
+absl::Status FirstRefusal(const BlockingRedis& redis, Batch batch) {
+  for (const auto& reply : redis.Pipeline(std::move(batch))) {
+    absl::Status refusal = Refusal(reply.status());
+    if (!refusal.ok()) return refusal;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TrySharing(const BlockingRedis& redis, const std::string& tag) {
+  const std::string key = tag + "holdfast:guard:doctor";
+  Batch batch;
+  batch.Add(holdfast::Command("HDEL", key, "nobody")).Add(holdfast::Command("HGETALL", key));
+  return FirstRefusal(redis, std::move(batch));
+}
+
+absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
+  const std::string queue = tag + "holdfast:wait:doctor";
+  const std::string channel = tag + "holdfast:to:doctor";
+  Batch batch;
+  batch.Add(holdfast::Command("ZADD", queue, "XX", 1, "nobody"))
+      .Add(holdfast::Command("ZRANGE", queue, 0, 0))
+      .Add(holdfast::Command("ZRANK", queue, "nobody"))
+      .Add(holdfast::Command("ZREM", queue, "nobody"))
+      .Add(holdfast::Command("PUBSUB", tag.empty() ? "NUMSUB" : "SHARDNUMSUB", channel))
+      .Add(holdfast::Command(tag.empty() ? "PUBLISH" : "SPUBLISH", channel, ""));
+  absl::Status refusal = FirstRefusal(redis, std::move(batch));
+  if (!refusal.ok() || !tag.empty()) return refusal;
+  return Refusal(redis.Subscribe(channel, [](const Message&) {}).status());
+}
+
+}  // namespace
+
+OptionalRights TryRights(const ClientOptions& options, const std::string& node) {
+  RedisOptions made = RedisOptionsOf(options);
+  const std::string tag = node.starts_with('{') ? node : "";
+  if (tag.empty()) {
+    auto endpoint = ParseUrl(node);
+    if (!endpoint.ok()) return {endpoint.status(), endpoint.status()};
+    made.server = *std::move(endpoint);
+  } else {
+    made.cluster = options.clusters.front();
+  }
+  const auto redis = BlockingRedis::Create(std::move(made));
+  if (!redis.ok()) return {redis.status(), redis.status()};
+  return {TryQueues(*redis, tag), TrySharing(*redis, tag)};
+}
+
+}  // namespace holdfast::cli

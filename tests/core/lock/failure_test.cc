@@ -30,6 +30,8 @@ Failure Example() {
   failure.votes[0].round_trip = std::chrono::microseconds(312);
   failure.queue_position = 3;
   failure.queue_length = 5;
+  failure.holders = 6;
+  failure.max_holders = 7;
   return failure;
 }
 
@@ -40,6 +42,8 @@ void ExpectSame(const Failure& a, const Failure& b) {
   EXPECT_EQ(a.remaining, b.remaining);
   EXPECT_EQ(a.queue_position, b.queue_position);
   EXPECT_EQ(a.queue_length, b.queue_length);
+  EXPECT_EQ(a.holders, b.holders);
+  EXPECT_EQ(a.max_holders, b.max_holders);
   ASSERT_EQ(a.votes.size(), b.votes.size());
   for (std::size_t i = 0; i < a.votes.size(); ++i) {
     EXPECT_EQ(a.votes[i].node, b.votes[i].node);
@@ -150,10 +154,10 @@ TEST(FailureTest, CutPayloadIsNoneOrEndsBetweenTwoVotes) {
 }
 
 TEST(FailureTest, NumbersThatAreNoKindAndNoVoteAreNone) {
-  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:n1:10:2:-1"));
-  EXPECT_EQ(Decoded("1:80:0:2:-11:01:0"), std::nullopt) << "kind 8";
-  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:0"), std::nullopt) << "kind -1";
-  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:n2:110:2:-1"), std::nullopt) << "vote 11";
+  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:n1:10:2:-1"));
+  EXPECT_EQ(Decoded("1:80:0:2:-11:01:01:01:0"), std::nullopt) << "kind 8";
+  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:0"), std::nullopt) << "kind -1";
+  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:n2:110:2:-1"), std::nullopt) << "vote 11";
 }
 
 TEST(FailureTest, RandomlyDamagedPayloadsDoNoHarm) {

@@ -79,5 +79,32 @@ TEST_F(InspectTest, CounterThatCannotBeIsNone) {
   EXPECT_EQ(View(0).counter, 0U);
 }
 
+TEST_F(InspectTest, ListsSeveralHoldersBySlot) {
+  Inspect();
+  Reply reply;
+  const auto answer = reply.AddArray(Reply::kNone);
+  for (const char* text : {"SHARED", ":900", ":2", ":70", ":4", ":5"}) {
+    AddElement(reply, answer, text);
+  }
+  const auto listed = reply.AddArray(answer);
+  for (const char* text : {":3", ":900", "x", ":1", ":-1", "y", ":4", ":100"}) {
+    AddElement(reply, listed, text);
+  }
+  h_.engine()->OnNodeReply(0, h_.At(0).tag, reply.root(), h_.now());
+  h_.Answer(1, {"SHARED", ":900", ":1", ":70", ":0", ":0", "no list"});
+  h_.Answer(2, {"SHARED"});
+  EXPECT_EQ(View(0).state, State::kHeld);
+  EXPECT_EQ(View(0).holder, "2 holders of 5 permits");
+  EXPECT_EQ(View(0).queue_length, 4);
+  ASSERT_EQ(View(0).leases.size(), 2U) << "the third is not complete";
+  EXPECT_EQ(View(0).leases[0].owner, "y");
+  EXPECT_EQ(View(0).leases[0].ttl, 0ms);
+  EXPECT_EQ(View(0).leases[1].slot, 3);
+  EXPECT_EQ(View(0).leases[1].ttl, 900ms);
+  EXPECT_EQ(View(1).holder, "1 reader");
+  EXPECT_TRUE(View(1).leases.empty());
+  EXPECT_EQ(View(2).holders, 0);
+}
+
 }  // namespace
 }  // namespace holdfast::core::inspect_test

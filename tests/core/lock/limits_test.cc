@@ -275,5 +275,25 @@ TEST(LimitsTest, ClientNameIsAWordOfAscii) {
   EXPECT_THAT(CheckWith([](auto& o) { o.client_name = "a\x1b"; }), IsRefusedFor("\"a\\x1b\""));
 }
 
+TEST(LimitsTest, TokenOfAReaderOrAPermitEndsWithItsSlot) {
+  EXPECT_THAT(CheckToken(std::string(32, 'a') + "-0"), IsOk());
+  EXPECT_THAT(CheckToken(std::string(32, 'a') + "-1001"), IsRefusedFor("the token"));
+  EXPECT_THAT(CheckToken(std::string(30, 'a') + "-1"), IsRefusedFor("the token"));
+}
+
+TEST(LimitsTest, ACallIsForAReaderAPermitOrAJob) {
+  EXPECT_THAT(CheckAcquire({.shared = true}, 30s), IsOk());
+  for (const int permits : {1, kMaxPermits}) {
+    EXPECT_THAT(CheckAcquire({.max_holders = permits}, 30s), IsOk());
+  }
+  for (const int permits : {-1, kMaxPermits + 1}) {
+    EXPECT_THAT(CheckAcquire({.max_holders = permits}, 30s), IsRefusedFor("max_holders"));
+  }
+  EXPECT_THAT(CheckPermits(0), IsRefusedFor("max_holders"));
+  EXPECT_THAT(CheckAcquire({.shared = true, .max_holders = 2}, 30s), IsRefusedFor("choose one"));
+  EXPECT_THAT(CheckAcquire({.firing = Firing(), .shared = true}, 30s), IsRefusedFor("a job"));
+  EXPECT_THAT(CheckAcquire({.firing = Firing(), .max_holders = 2}, 30s), IsRefusedFor("a job"));
+}
+
 }  // namespace
 }  // namespace holdfast::core::limits_test

@@ -291,5 +291,38 @@ TEST_F(QueueTest, UnfairCallsAndJobsTakeNoPlace) {
   EXPECT_EQ(h_.Waiting(0), "acquire acquire acquire");
 }
 
+// A ticket by the machine's uptime would be before those of all other clients.
+TEST(TicketTest, ACallFromBeforeAnyConnectionQueuesByTheClocksOfTheNodes) {
+  EngineHarness h(kNodes);
+  const auto began_us = (FloorMs(h.now()) + EngineHarness::kClockOffsetMs) * 1'000;
+  h.Acquire({.wait = 60s});
+  h.Advance(10ms);
+  for (int node = 0; node < kNodes; ++node) h.Up(node);
+  h.Advance(0ms);
+  EXPECT_EQ(h.At(0).arguments.at(kClient), "") << "no place without a ticket";
+  for (int node = 0; node < kNodes; ++node) h.Busy(node);
+  h.AnswerAll("ABSENT");
+  for (int node = 0; node < kNodes; ++node) h.engine()->OnListening(node, true, h.now());
+  h.Advance(0ms);
+  ASSERT_EQ(h.Waiting(0), "wait");
+  EXPECT_EQ(h.At(0).arguments.at(kTicket), std::to_string(began_us));
+}
+
+TEST_F(QueueTest, ExtensionsOfLocksFromQueuesAreJoined) {
+  Queue();
+  Tell(0);
+  Tell(1);
+  const LeaseId first = h_.id();
+  const LeaseId second = h_.Hold({.wait = 60s}, {"b"});
+  {
+    const auto turn = h_.engine();
+    for (const LeaseId id : {first, second}) h_.Extend(id, 10s);
+    for (const LeaseId id : {first, second}) h_.Release(id);
+  }
+  ASSERT_EQ(h_.Waiting(0), "extend extend leave leave");
+  EXPECT_EQ(h_.At(0).together, 2U);
+  EXPECT_EQ(h_.history().back().together, 1U) << "each release names its own place";
+}
+
 }  // namespace
 }  // namespace holdfast::core::queue_test

@@ -43,12 +43,31 @@ std::vector<std::int64_t> CountersOf(ReplyView reply, std::size_t names, bool fe
   return counters;
 }
 
+// The same for a permit, whose slot is noted.
+std::vector<std::int64_t> CountersOfPermit(ReplyView reply, int limit, bool fencing, int& slot) {
+  const auto grant = core::ReadGrantText(reply.at(1).text(), limit);
+  if (reply.at(0).text() != "SLOT" || !grant || (grant->counter > 0) != fencing) return {};
+  slot = grant->slots.front();
+  return {grant->counter};
+}
+
+// S4: grants of other slots confirm nothing.
+void KeepSlot(Attempt& attempt, int slot) {
+  attempt.slot = slot;
+  for (NodeAccount& account : attempt.nodes) {
+    if (account.slot != slot) account.certain_until = core::kLongAgo;
+  }
+  std::erase_if(attempt.grants, [&](int node) {
+    return attempt.nodes[static_cast<std::size_t>(node)].slot != slot;
+  });
+}
+
 }  // namespace
 
 // --- Answers -----------------------------------------------------------------------------------
 
 void World::NoteAnswer(int node, const Command& command, ReplyView reply) {
-  const std::string_view script = command.script->name;
+  const std::string_view script = command.verb;
   if (script == "acquire") return NoteGrant(node, command, reply);
   if (script == "extend") return NoteExtension(node, command, reply);
   if (script == "admit" || script == "open") return NoteState(node, command, reply);
@@ -68,8 +87,11 @@ void World::NoteGrant(int node, const Command& command, ReplyView reply) {
   account.refused = reply.is_error() && IsRefusedForKeys(reply.text());
   if (account.forgot || account.refused) account.told = false;
   if (reply.at(0).text() == "SHUT") nodes_[static_cast<std::size_t>(node)].pass.clear();
-  std::vector<std::int64_t> counters = CountersOf(reply, command.attempt->names, options_.fencing);
+  std::vector<std::int64_t> counters =
+      command.limit > 0 ? CountersOfPermit(reply, command.limit, options_.fencing, account.slot)
+                        : CountersOf(reply, command.attempt->names, options_.fencing);
   if (counters.empty()) return;
+  if (command.attempt->slot != 0 && account.slot != command.attempt->slot) return;
   account.granted = true;
   account.counters = std::move(counters);
   command.attempt->grants.push_back(node);
@@ -100,20 +122,21 @@ void World::NoteState(int node, const Command& command, ReplyView reply) {
 // --- What is sent ------------------------------------------------------------------------------
 
 // Rules 4 and 5, and admission.
-void World::NoteAcquire(int index, const ScriptCall& call, const core::AskedAlone& asked,
-                        bool alone, Attempt& attempt) {
+void World::NoteAcquire(int index, const Command& command, const core::AskedAlone& asked,
+                        bool alone) {
+  Attempt& attempt = *command.attempt;
   const Node& node = nodes_[static_cast<std::size_t>(index)];
-  Check(!node.pass.empty() && asked.arguments[3] == node.pass,
+  Check(!node.pass.empty() && command.pass == node.pass,
         "who was not admitted on this connection is asked for no grant");
   NodeAccount& account = attempt.nodes[static_cast<std::size_t>(index)];
   ++account.acquires;
   account.epoch = node.epoch;
-  const bool first = account.acquires == 1 && !call.with_text();
-  const bool to_who_forgot = account.forgot && call.with_text() && !account.with_text;
+  const bool first = account.acquires == 1 && !command.with_text;
+  const bool to_who_forgot = account.forgot && command.with_text && !account.with_text;
   const bool to_who_refused = account.refused && alone && !account.alone;
   Check(first || to_who_forgot || to_who_refused,
         "an acquire is sent once, and once more to who forgot the script, or refused its keys");
-  account.with_text = account.with_text || call.with_text();
+  account.with_text = account.with_text || command.with_text;
   account.alone = account.alone || account.refused;
   account.forgot = account.refused = false;  // Until it answers again.
   Check(!account.released, "no acquire comes behind its own release");
@@ -122,7 +145,12 @@ void World::NoteAcquire(int index, const ScriptCall& call, const core::AskedAlon
     if (waiting.ticket != ticket) continue;
     Check(!waiting.done || waiting.turn == turn_, "who got an answer asks no more");
     if (waiting.done && !waiting.ok) to_release_.push_back(&attempt);
-    if (waiting.attempt != nullptr && waiting.attempt != &attempt) CheckReleased(*waiting.attempt);
+    if (waiting.attempt != nullptr && waiting.attempt != &attempt) {
+      // In a queue, the release of the old attempt follows the new one.
+      const AcquireOptions& options = waiting.options;
+      const bool queues = options.fair && options.wait.count() > 0 && options.max_attempts == 0;
+      queues ? to_release_.push_back(waiting.attempt) : CheckReleased(*waiting.attempt);
+    }
     waiting.attempt = &attempt;
   }
 }
@@ -154,6 +182,10 @@ void World::OnAcquired(Call& call, const absl::StatusOr<LeaseId>& id) {
     return;
   }
   Check(call.attempt != nullptr, "what is granted was asked for");
+  const int slot = engine_.share(*id).slot;
+  const int permits = call.options.max_holders;
+  Check(slot <= permits && (slot > 0) == (permits > 0), "a permit has one of the slots");
+  KeepSlot(*call.attempt, slot);
   const Attempt& attempt = *call.attempt;
   Check(engine_.token(*id) == attempt.nonce, "a lock is that of the latest attempt");
   Check(static_cast<int>(attempt.grants.size()) >= quorum(), "a lock has a quorum of grants");

@@ -5,11 +5,14 @@
 // each, with spaces where it is easier to read:
 //
 //   u0 d0        node 0 connects, or its connection breaks
-//   g0 G0 b0     node 0 answers its oldest command well, with another counter, or badly
+//   g0 G0 b0     node 0 answers its oldest command well, with another counter and slot, or badly
 //   =0[…]        it answers this (reply_text.h)
 //   e02          it answers the error of that number
 //   *            all nodes answer everything well
 //   a3 A3        acquire one name, or two, with the options of that number
+//   l3 L3        the same as a reader
+//   p23          one of 2 permits, with the options of number 3
+//   D z2 K2      downgrade; resize to 2; attach the permit of slot 2, or with 0 a reader
 //   c x3 r q f k i   cancel, extend, release, release in the background, forget, attach, inspect
 //   >3 <3        time passes, or the process is stopped for that time
 //   +            the next thing happens in the same turn as the one after it
@@ -100,12 +103,35 @@ void StepOfNode(World& world, char what, std::string_view& rest) {
   }
 }
 
+int TakePermits(std::string_view& text) {
+  const int permits = TakeNumber(text, 10);
+  return permits == 0 ? kMaxPermits : permits;
+}
+
+void AcquireShare(World& world, char what, std::string_view& rest) {
+  const int permits = what == 'p' ? TakePermits(rest) : 0;
+  AcquireOptions options = Pick(kOptions, TakeByte(rest));
+  options.shared = permits == 0;
+  options.max_holders = permits;
+  world.Acquire(what == 'L' ? 2 : 1, options);
+}
+
 // What the user does.
 void StepOfUser(World& world, char what, std::string_view& rest) {
   switch (what) {
     case 'a':
     case 'A':
       return world.Acquire(what == 'a' ? 1 : 2, Pick(kOptions, TakeByte(rest)));
+    case 'l':
+    case 'L':
+    case 'p':
+      return AcquireShare(world, what, rest);
+    case 'D':
+      return world.Downgrade();
+    case 'z':
+      return world.Resize(TakePermits(rest));
+    case 'K':
+      return world.Attach(core::TokenSuffix(TakeNumber(rest, 10)));
     case 'c':
       return world.Cancel();
     case 'x':
@@ -116,7 +142,7 @@ void StepOfUser(World& world, char what, std::string_view& rest) {
     case 'f':
       return world.Forget();
     case 'k':
-      return world.Attach();
+      return world.Attach("");
     case 'i':
       return world.Inspect();
     case 's':

@@ -90,11 +90,15 @@ void World::AnswerWell(int index, std::int64_t more) {
   const Node& node = nodes_[static_cast<std::size_t>(index)];
   if (node.commands.empty()) return;
   const Command& command = node.commands.front();
-  const std::string_view script = command.script->name;
+  const std::string_view script = command.verb;
   std::string_view text = "['FREE' 1]";
   std::string grant;
-  if (script == "acquire") {
-    const bool several = command.attempt->names > 1;
+  if (script == "acquire" && command.limit > 0) {
+    const std::int64_t slot = 1 + (command.slot - 1 + more) % command.limit;
+    grant = "['SLOT' '" + std::to_string(command.hint + more) + "," + std::to_string(slot) + "']";
+    text = grant;
+  } else if (script == "acquire") {
+    const bool several = command.attempt->names > 1 || command.shares;
     if (several) grant = "['OK'";
     for (std::size_t i = 0; i < command.attempt->names; ++i) {
       grant += " " + std::to_string(command.hint + more);
@@ -103,7 +107,8 @@ void World::AnswerWell(int index, std::int64_t more) {
     text = grant;
   }
   if (script == "finalise") text = "'FINAL'";
-  if (script == "extend") text = "'EXTENDED'";
+  if (script == "extend" || script == "align") text = "'EXTENDED'";
+  if (script == "resize") text = "'RESIZED'";
   if (script == "release") text = "-1";
   if (script == "admit" || script == "open") {
     text = more == 0 ? "['STATE' '4711' 0 0 '0' 1000000 '42' '0' '']"
@@ -117,9 +122,12 @@ void World::AnswerWell(int index, std::int64_t more) {
 void World::AnswerBadly(int index) {
   const Node& node = nodes_[static_cast<std::size_t>(index)];
   if (node.commands.empty()) return;
-  const std::string_view script = node.commands.front().script->name;
+  const Command& command = node.commands.front();
+  const std::string_view script = command.verb;
   std::string_view text = "['HELD' 100 'other' 7]";
   if (script == "acquire") text = "['BUSY' 5000 'other:1' 1 1]";
+  if (script == "acquire" && command.limit > 0) text = "['BUSY' 5000 '' 0 1 0 0 2 2]";
+  if (script == "resize") text = "['SHUT']";
   if (script == "finalise") text = "'GONE'";
   if (script == "extend") text = "'ABSENT'";
   if (script == "release") text = "'FOREIGN'";
@@ -180,7 +188,7 @@ void World::Acquire(std::size_t count, const AcquireOptions& options) {
   engine_.Acquire(ticket_, call.names, call.options, std::move(done), now_);
 }
 
-void World::Attach() {
+void World::Attach(std::string_view suffix) {
   const std::vector<std::string> names = NamesOf(++ticket_, 1);
   std::string token(32, 'a');
   const std::string digits = std::to_string(ticket_);
@@ -188,7 +196,7 @@ void World::Attach() {
   Holder& holder = holders_.emplace_back(*this);
   holder.attempt = NewAttempt(token, 1);
   for (NodeAccount& node : holder.attempt->nodes) node.told = true;
-  holder.id = engine_.Attach(names, token, now_);
+  holder.id = engine_.Attach(names, token + std::string(suffix), now_);
   engine_.Observe(holder.id, &holder);
 }
 
@@ -197,6 +205,20 @@ void World::Extend(milliseconds ttl) {
   if (holder == nullptr) return;
   Call& call = NewCall(kCommandTimeout);
   engine_.Extend(holder->id, ttl, Told(call, nullptr, false), now_);
+}
+
+// Lock refuses it for permits, and for attached locks of which nothing is known.
+void World::Downgrade() {
+  const Holder* const holder = Latest();
+  if (holder == nullptr || holder->valid_until == core::kLongAgo) return;
+  if (engine_.share(holder->id).slot != 0) return;
+  engine_.Downgrade(holder->id, Told(NewCall(kCommandTimeout), nullptr, false), now_);
+}
+
+void World::Resize(int permits) {
+  Call& call = NewCall(kCommandTimeout);
+  auto done = [this, &call](const absl::Status& status) { End(call, status); };
+  engine_.Resize("a", permits, std::move(done), now_);
 }
 
 void World::Release(bool told) {
@@ -279,27 +301,18 @@ bool World::Send(int index, std::span<const core::Tag> tags, const ScriptCall& c
 
 World::Command World::NoteSent(int index, const ScriptCall& call, const core::AskedAlone& asked,
                                bool alone) {
-  const std::string_view script = call.script().name;
   Command command;
-  command.script = &call.script();
+  static_cast<Request&>(command) = ReadRequest(call.script().name, asked.arguments);
   command.with_text = call.with_text();
-  const bool of_lock =
-      script == "acquire" || script == "finalise" || script == "extend" || script == "release";
-  if (of_lock) {
-    const std::string_view nonce = asked.arguments[0];
+  const std::string_view script = command.verb;
+  if (const std::string_view nonce = command.nonce; !nonce.empty()) {
     command.attempt = AttemptOf(nonce);
     if (command.attempt == nullptr) command.attempt = NewAttempt(nonce, asked.keys.size() / 2);
     NodeAccount& account = command.attempt->nodes[static_cast<std::size_t>(index)];
     account.told = account.told || script == "acquire" || script == "extend";
     account.released = account.released || script == "release";
   }
-  if (script == "acquire" || script == "extend") {
-    command.ttl = milliseconds(std::stoll(asked.arguments[1]));
-  }
-  if (script == "acquire") {
-    command.hint = std::stoll(asked.arguments[4]);
-    NoteAcquire(index, call, asked, alone, *command.attempt);
-  }
+  if (script == "acquire") NoteAcquire(index, command, asked, alone);
   return command;
 }
 

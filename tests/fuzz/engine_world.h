@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/separate.h"
+#include "fuzz/engine_request.h"
 #include "lock/core/engine.h"
 
 namespace holdfast::fuzz {
@@ -35,6 +36,7 @@ struct NodeAccount {
   bool refused = false;    // or that a key is not there, or not for us: another call's, perhaps.
   bool told = false;       // It was sent what may leave a key, and did not say that it left none.
   bool granted = false;    // It said OK, with `counters`.
+  int slot = 0;            // Which it granted, of a permit.
   bool final = false;      // It said FINAL.
   bool released = false;   // It was sent a release.
   bool freed = false;      // It answered one.
@@ -47,6 +49,7 @@ struct Attempt {
   std::size_t names = 1;
   std::vector<NodeAccount> nodes;
   std::vector<int> grants = {};  // The nodes that granted, in that order.
+  int slot = 0;                  // Of a permit that was handed over.
 };
 
 // One call of the engine, which must call back once, and by its deadline.
@@ -92,7 +95,7 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   void Up(int node);
   void Down(int node);
   void Answer(int node, ReplyView reply);
-  void AnswerWell(int node, std::int64_t more);  // `more`: than its counter would be.
+  void AnswerWell(int node, std::int64_t more);  // `more`: than its counter and slot would be.
   void AnswerBadly(int node);
   void AnswerAll();
   void SetWitnesses(bool agreed);
@@ -102,9 +105,11 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   void Freeze(nanoseconds by) { now_ += by; }
 
   void Acquire(std::size_t names, const AcquireOptions& options);
-  void Attach();
+  void Attach(std::string_view suffix);  // What follows the nonce in the token.
   void Cancel() { engine_.Cancel(ticket_, now_); }
   void Extend(milliseconds ttl);
+  void Downgrade();
+  void Resize(int permits);
   void Release(bool told);
   void Forget();
   void Inspect();
@@ -128,14 +133,11 @@ class World final : core::Transport, core::Randomness, core::WallClock {
  private:
   friend Holder;
 
-  struct Command {
+  struct Command : Request {
     core::Tag tag = 0;
-    const core::Script* script = nullptr;
     Attempt* attempt = nullptr;
     TimePoint sent;
     bool with_text = false;
-    milliseconds ttl{0};
-    std::int64_t hint = 0;
   };
   struct Node {
     bool connected = false;
@@ -154,8 +156,7 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   Attempt* NewAttempt(std::string_view nonce, std::size_t names);
   void Ask();
   Command NoteSent(int node, const ScriptCall& call, const core::AskedAlone& asked, bool alone);
-  void NoteAcquire(int node, const ScriptCall& call, const core::AskedAlone& asked, bool alone,
-                   Attempt& attempt);
+  void NoteAcquire(int node, const Command& command, const core::AskedAlone& asked, bool alone);
   void NoteAnswer(int node, const Command& command, ReplyView reply);
   void NoteGrant(int node, const Command& command, ReplyView reply);
   void NoteExtension(int node, const Command& command, ReplyView reply);

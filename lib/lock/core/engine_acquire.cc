@@ -194,11 +194,15 @@ void Engine::FailAttempt(RoundNo r, Failure::Kind kind, const char* summary, Tim
   const bool cut_short = now >= acquisition.deadline;
   const bool waited = rounds_[r].kind == Round::Kind::kWait && rounds_[r].votes.queue_position > 0;
   if (!cut_short || waited || acquisition.attempts == 1) KeepResult(r, kind, summary);
+  // The subscriptions came while this attempt was under way, so OnListening() has passed it over.
+  const bool missed_queue = rounds_[r].kind == Round::Kind::kAcquire && acquisition.busy >= 0 &&
+                            IsListening() && MayQueue(acquisition);
   FreeIfDone(r, now);
   if (cut_short || !Retries(a, now)) {
     EndFired(a, now);
     return Refuse(a, acquisition.failed_as, LastFailureOf(acquisition));
   }
+  if (missed_queue) SetTimer(TimerKind::kAcquisition, a, now);
   if (report_.observer() == nullptr) return;
   report_.AttemptFailed(acquisition.names, LastFailureOf(acquisition));
 }

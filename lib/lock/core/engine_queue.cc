@@ -211,7 +211,10 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
   if (words.size() != 4) return;
   const std::string_view nonce = ToStd(words[0]), word = ToStd(words[1]);
   const auto found = queue_.leases.find(ToAbsl(nonce));
-  if (found == queue_.leases.end()) return OnStrayNotice(node, nonce, word, ToStd(words[3]), now);
+  // A release by the token alone leaves the places, so further nodes may grant them afterwards.
+  if (found == queue_.leases.end() || leases_[found->second].attached) {
+    return OnStrayNotice(node, nonce, word, ToStd(words[3]), now);
+  }
   LeaseSlot& lease = leases_[found->second];
   if (word != kWay) lease.gone_by = std::max(lease.gone_by, now + lease.ttl);
   const auto grant = ReadGrantText(word, lease.share.limit);
@@ -382,6 +385,7 @@ void Engine::Renew(AcquisitionNo a, TimePoint now) {
   const RoundNo old = acquisitions_[a].round;
   CastUnanswered(rounds_[old], now);
   KeepResult(old, KindOf(rounds_[old].votes), nullptr);
+  ClearTimer(TimerKind::kAcquisition, a);  // It would cut short an attempt that cannot queue.
   StartAttempt(a, now);
   // The new attempt may have failed already.
   if (const RoundNo r = acquisitions_[a].round; acquisitions_[a].used && r != RoundNo::kNone) {

@@ -243,7 +243,7 @@ void Engine::FreeIfDone(RoundNo r, TimePoint now) {
   ClearTimer(TimerKind::kRound, r);
   // Its last notices may still be on their way.
   const bool settled = round.kind == Round::Kind::kRelease && round.owed.none();
-  if (settled && lease.queued) queue_.settled.Add(lease.token());
+  if (settled && lease.queued && !lease.attached) queue_.settled.Add(lease.token());
   if (lease.wait == r) lease.wait = RoundNo::kNone;
   const LeaseNo index = round.lease;
   --lease.rounds;

@@ -131,6 +131,9 @@ void Engine::KeepReadersOut(AcquisitionNo a, TimePoint next_attempt, TimePoint n
   const bool readers = acquisition.votes.holders > 0 && acquisition.votes.max_holders == 0;
   if (!readers || acquisition.options->shared) return;
   if (MayQueue(acquisition) && (acquisition.attempts == 1 || IsListening())) return;
+  // It has only just lost its subscriptions, and queues again as soon as they are back. Readers
+  // would be kept out for the whole pause, even after its turn.
+  if (acquisition.votes.queue_position > 0) return;
   const auto pause = std::chrono::ceil<milliseconds>(next_attempt - now);
   const LeaseNo lease = NewLease(acquisition.names, std::min(pause + kWantMargin, kLongestWant));
   const RoundNo r = NewRound(Round::Kind::kWant, lease, now + options_.command_timeout);

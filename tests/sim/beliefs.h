@@ -1,4 +1,4 @@
-// Who believes to hold what, until when; and whether two ever did at once.
+// Who believes to hold what, until when; and whether two ever did at once who exclude each other.
 #ifndef HOLDFAST_TESTS_SIM_BELIEFS_H_
 #define HOLDFAST_TESTS_SIM_BELIEFS_H_
 
@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/time.h"
+#include "role.h"
 
 namespace holdfast::core {
 
@@ -18,28 +19,42 @@ class Beliefs {
 
   // `holder` holds `key` until `until` unless it ends its belief before. What is wrong with that,
   // or "". A belief can be prolonged while it lasts, but not brought back.
-  std::string Begin(const void* holder, std::string_view key, TimePoint until, TimePoint now) {
+  std::string Begin(const void* holder, std::string_view key, TimePoint until, TimePoint now,
+                    Role role = {}) {
     const Belief belief = {holder, std::string(key)};
-    const auto mine = until_.find(belief);
-    if (mine != until_.end() && mine->second <= now) return "a lock that was over came back";
+    const auto mine = claims_.find(belief);
+    if (mine != claims_.end() && mine->second.until <= now) return "a lock that was over came back";
     if (until <= now) return "a lock that is over was handed out";
-    for (const auto& [other, others_until] : until_) {
+    for (const auto& [other, claim] : claims_) {
       if (!exclusive_ || other.first == holder || other.second != key) continue;
-      if (others_until > now) return "two hold " + other.second + " at once";
+      if (claim.until <= now || !role.Excludes(claim.role)) continue;
+      const bool plain = role.writes() && claim.role.writes();
+      return "two hold " + other.second + " at once" +
+             (plain ? "" : ": " + claim.role.Text() + " and " + role.Text());
     }
-    until_[belief] = until;
+    claims_[belief] = {until, role};
     return "";
   }
 
+  void Downgrade(const void* holder) {
+    for (auto& [belief, claim] : claims_) {
+      if (belief.first == holder) claim.role.kind = Role::Kind::kReader;
+    }
+  }
+
   void End(const void* holder) {
-    std::erase_if(until_, [holder](const auto& entry) { return entry.first.first == holder; });
+    std::erase_if(claims_, [holder](const auto& entry) { return entry.first.first == holder; });
   }
 
  private:
   using Belief = std::pair<const void*, std::string>;  // Who holds what.
+  struct Claim {
+    TimePoint until;
+    Role role;
+  };
 
   bool exclusive_;
-  std::map<Belief, TimePoint> until_;
+  std::map<Belief, Claim> claims_;
 };
 
 }  // namespace holdfast::core

@@ -48,6 +48,12 @@ TEST_P(EngineRandomTest, KeepsItsPromisesWhateverHappens) {
   EXPECT_GT(seen.judged_on_nodes, n);
   EXPECT_GT(seen.writes, n / 4);
   EXPECT_GT(seen.late_writes, n / 100);
+  EXPECT_GT(seen.readers, n / 10);
+  EXPECT_GT(seen.permits, n / 10);
+  EXPECT_GT(seen.downgraded, n / 200);
+  EXPECT_GT(seen.resized, n / 200);
+  EXPECT_GT(seen.passed_on, n / 200);
+  EXPECT_GT(seen.turns, n / 50);
   // Of the rarest there is one in 250 schedules.
   for (int i = 0; kSchedules >= 4'000 && i < kFaults; ++i) {
     EXPECT_GT(seen.faults[static_cast<Fault>(i)], 0U) << NameOf(static_cast<Fault>(i));

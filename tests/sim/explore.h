@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "happenings.h"
+#include "shape.h"
 
 namespace holdfast::core {
 
@@ -16,6 +17,8 @@ struct Goal {
   std::uint64_t schedules = UINT64_MAX;
   std::chrono::seconds time{1'000'000'000};
   int jobs = 1;
+  // Seeds whose runs are set up in another way are left out.
+  bool (*wants)(const Shape&) = [](const Shape&) { return true; };
 };
 inline constexpr int kMostJobs = 64;
 

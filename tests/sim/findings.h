@@ -20,12 +20,14 @@ enum class Checker {
   kHeldOnQuorum,  // What is believed to be held, a quorum of nodes keeps from others.
   kProtocol,      // What no node should ever see.
   kFirings,       // A job runs once for each instant.
+  kPermits,       // There are no more permits than the nodes were told.
+  kTurns,         // Where nothing goes wrong, those who wait are served in order and at once.
 };
 
 constexpr std::string_view NameOf(Checker checker) {
-  constexpr std::string_view kNames[] = {"exclusion",      "tokens",   "store",
-                                         "history",        "liveness", "nothing left",
-                                         "held on quorum", "protocol", "firings"};
+  constexpr std::string_view kNames[] = {"exclusion", "tokens",       "store",          "history",
+                                         "liveness",  "nothing left", "held on quorum", "protocol",
+                                         "firings",   "permits",      "turns"};
   return kNames[static_cast<int>(checker)];
 }
 

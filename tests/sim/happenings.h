@@ -31,6 +31,12 @@ struct Happenings {
   std::uint64_t judged_on_nodes = 0;  // Beliefs, by what the nodes had.
   std::uint64_t jobs = 0;             // That ran for an instant.
   std::uint64_t notices = 0;          // Of turns in queues.
+  std::uint64_t readers = 0;
+  std::uint64_t permits = 0;
+  std::uint64_t downgraded = 0;
+  std::uint64_t resized = 0;
+  std::uint64_t passed_on = 0;  // By their tokens.
+  std::uint64_t turns = 0;      // Whose order and time were checked.
   nanoseconds held{0};
   FaultCounts faults = {};
 

@@ -25,14 +25,11 @@ class KeyWatch {
   explicit KeyWatch(Stage& stage) : stage_(stage) {}
 
   void OnRequest(const Request& request) {
-    const bool leaves = request.script == &kLeaveScript;
     if (request.releases()) released_.insert(request.nonce());
-    const bool takes = request.script == &kAcquireScript || request.script == &kWaitScript;
-    if (!takes && !leaves && request.script != &kExtendScript) return;
+    const std::string_view place = request.place_left();
+    if (!IsAcquire(request.script) && !request.extends() && place.empty()) return;
     // Until it has left the queue, it may get its turn.
-    const std::string& text = request.arguments[leaves ? 4 : 1];
-    const std::size_t at = leaves ? text.find(':', 1) + 1 : 0;
-    const milliseconds ttl(*ParseNumber<std::int64_t>(text.substr(at, text.find(':', at) - at)));
+    const milliseconds ttl = place.empty() ? request.ttl() : milliseconds(NumberAt(place, 2));
     TimePoint& gone_by = gone_by_[request.nonce()];
     gone_by = std::max(gone_by, stage_.world.now() + ModelLink::kCommandTimeout + ttl);
   }
@@ -60,10 +57,8 @@ class KeyWatch {
   void CheckNewConnection(ModelNode& node, const ModelLink& link) const {
     for (const ModelNode::Lock& lock : node.locks()) {
       if (!released_.contains(lock.nonce) || !MustBeGone(node, lock)) continue;
-      stage_.findings.Expect(link.IsOnItsWay(kReleaseScript, lock.nonce) ||
-                                 link.IsOnItsWay(kLeaveScript, lock.nonce) ||
-                                 link.IsOnItsWay(kWithdrawScript, lock.nonce),
-                             Checker::kNothingLeft, "a release was forgotten");
+      stage_.findings.Expect(link.IsReleaseOnItsWay(lock.nonce), Checker::kNothingLeft,
+                             "a release was forgotten");
     }
   }
 

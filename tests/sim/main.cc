@@ -1,9 +1,10 @@
 // The simulator: the lock protocol itself (lib/lock/core) and its scripts, by
 // many clients on many nodes, in virtual time, with all that can go wrong; each run from a seed.
 //
-//   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]
+//   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] [--only shares|line]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
+//     --only skips the seeds without readers or permits, or without a waiting line.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
 //     repeats one run, and tells what happens in it.
 //
@@ -13,6 +14,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <string>
+#include <string_view>
 #include <thread>
 
 #include "base/text.h"
@@ -26,9 +28,10 @@ namespace holdfast::core {
 namespace {
 
 int Usage() {
-  fprintf(stderr,
-          "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S]\n"
-          "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n");
+  fprintf(
+      stderr,
+      "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] [--only shares|line]\n"
+      "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n");
   return 2;
 }
 
@@ -45,6 +48,15 @@ bool Read(const char* text, Integer least, Integer most, Integer& into) {
   if (!number || *number < least || *number > most) return false;
   into = *number;
   return true;
+}
+
+bool ReadOnly(std::string_view kind, Goal& goal) {
+  if (kind == "shares") {
+    goal.wants = [](const Shape& shape) { return shape.shares(); };
+    return true;
+  }
+  goal.wants = [](const Shape& shape) { return shape.scene == Scene::kWaitingLine; };
+  return kind == "line";
 }
 
 bool ReadOption(int option, CommandLine& words) {
@@ -72,6 +84,8 @@ bool ReadOption(int option, CommandLine& words) {
       return true;
     case 'j':
       return Read(optarg, 1, kMostJobs, words.goal.jobs);
+    case 'o':
+      return ReadOnly(optarg, words.goal);
     case 'f':
       return Read<std::uint64_t>(optarg, 0, UINT64_MAX, words.goal.first_seed);
     default:
@@ -88,6 +102,7 @@ bool ReadWords(int argc, char** argv, CommandLine& words) {
                                     {"minutes", required_argument, nullptr, 'm'},
                                     {"jobs", required_argument, nullptr, 'j'},
                                     {"first-seed", required_argument, nullptr, 'f'},
+                                    {"only", required_argument, nullptr, 'o'},
                                     {nullptr, 0, nullptr, 0}};
   words.goal.first_seed = static_cast<std::uint64_t>(TestSeed()) << 24;
   words.goal.jobs = std::max(1, std::min<int>(std::thread::hardware_concurrency(), kMostJobs));

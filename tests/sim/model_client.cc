@@ -12,6 +12,24 @@ std::string FirstOf(std::string_view names) {
   return std::string(names.substr(0, names.find(',')));
 }
 
+// Each lease has as many keys and arguments as the others, behind the common ones.
+std::vector<AskedAlone> SeparateShares(const ScriptCall& call, std::size_t calls) {
+  const AskedAlone all = std::move(Separate(call, 1).front());
+  const auto keys = std::span(all.keys).subspan(1);
+  const auto own = std::span(all.arguments).subspan(kCommonShareArguments);
+  const auto common = std::span(all.arguments).first(kCommonShareArguments);
+  std::vector<AskedAlone> each(
+      calls, {.keys = {all.keys.front()}, .arguments = {common.begin(), common.end()}, .own = {}});
+  for (std::size_t i = 0; i < keys.size(); ++i)
+    each[i * calls / keys.size()].keys.push_back(keys[i]);
+  for (std::size_t i = 0; i < own.size(); ++i) {
+    AskedAlone& alone = each[i * calls / own.size()];
+    alone.arguments.push_back(own[i]);
+    alone.own.push_back(own[i]);
+  }
+  return each;
+}
+
 }  // namespace
 
 ModelClient::ModelClient(Stage& stage, const EngineOptions& options, std::int64_t unix_us)
@@ -118,10 +136,10 @@ void ModelClient::OnRedirectedGrant(Tag tag, ReplyView grant) {
 
 void ModelClient::OnAnswered(int node, const ModelLink::Unanswered& command, const Reply* reply) {
   deciding_ -= Decides(*command.script) ? 1 : 0;
-  if (command.script == &kExtendScript && reply != nullptr) {
-    keys_.OnExtendReply(command.nonce, node, reply->root());
+  if (!command.extended.empty() && reply != nullptr) {
+    keys_.OnExtendReply(command.extended, node, reply->root());
   }
-  if (command.script != &kAcquireScript && command.script != &kWaitScript) return;
+  if (!IsAcquire(command.script)) return;
   Votes& votes = votes_[command.tag];
   --votes.pending;
   if (reply == nullptr) return;
@@ -131,15 +149,15 @@ void ModelClient::OnAnswered(int node, const ModelLink::Unanswered& command, con
 }
 
 void ModelClient::OnExtended(const LockEvent& lock, nanoseconds, bool automatic) {
-  if (automatic) keeper_failed_.erase(FirstOf(lock.name));
+  if (automatic) keeper_failed_.erase({FirstOf(lock.name), lock.fence});
 }
 
 void ModelClient::OnExtendFailed(const LockEvent& lock, const absl::Status&, bool automatic) {
   if (!automatic) return;
   const std::string name = FirstOf(lock.name);
   // Whether it was of the lock that was forgotten is not known. If not, it was the other try.
-  keeper_failed_.erase(name);
-  if (now() > forgotten_until_[name]) keeper_failed_[name] = now();
+  keeper_failed_.erase({name, lock.fence});
+  if (now() > forgotten_until_[name]) keeper_failed_[{name, lock.fence}] = now();
 }
 
 void ModelClient::ExpectRest() {
@@ -225,7 +243,8 @@ void ModelClient::ScheduleWake() {
 std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
                                              const ScriptCall& call) const {
   std::vector<Request> requests;
-  for (AskedAlone& asked : Separate(call, tags.size())) {
+  const auto separate = IsShareCall(&call.script()) ? SeparateShares : Separate;
+  for (AskedAlone& asked : separate(call, tags.size())) {
     requests.push_back({.tag = tags[requests.size()],
                         .script = &call.script(),
                         .with_text = call.with_text(),
@@ -243,7 +262,7 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
 bool ModelClient::Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
                        TimePoint) {
   const std::vector<Request> requests = RequestsOf(tags, call);
-  const bool acquire = &call.script() == &kAcquireScript || &call.script() == &kWaitScript;
+  const bool acquire = IsAcquire(&call.script());
   for (const Request& request : requests) {
     keys_.OnRequest(request);
     if (acquire) stage_.tokens.Begin(request.nonce());
@@ -287,6 +306,7 @@ void ModelClient::ShortenRetention(Request& request) const {
   if (stage_.shape.retention.count() == 0) return;
   const std::string retention = std::to_string(stage_.shape.retention.count());
   if (request.script == &kAcquireScript) request.arguments.at(5) = retention;
+  if (IsShareCall(request.script)) request.arguments.at(4) = retention;
   if (request.script == &kFinaliseScript) request.arguments.at(1) = retention;
   if (request.script == &kReleaseScript) request.arguments.at(1) = retention;
 }

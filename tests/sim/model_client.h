@@ -9,8 +9,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "key_watch.h"
@@ -35,6 +37,7 @@ class ModelClient final : public Transport,
   const std::string& name() const override { return name_; }
   Engine& engine() override { return engine_; }
   ModelLink& link(int node) { return *links_[node]; }
+  bool listens() const { return !ears_.empty(); }
   // The subscription to the node's messages breaks, if there is one.
   void BreakEar(int node) {
     if (!ears_.empty()) ears_[static_cast<std::size_t>(node)]->Break();
@@ -76,9 +79,15 @@ class ModelClient final : public Transport,
 
   TimePoint woke() const { return woke_; }
 
-  // When an automatic extension of these failed last, if none has succeeded since.
-  std::optional<TimePoint> keeper_failed(const std::vector<std::string>& names) const {
-    const auto found = keeper_failed_.find(names.front());
+  // An observer knows a lock by its first name and its fence.
+  using Held = std::pair<std::string, std::int64_t>;
+  void NoteHeld(const Held& lock) { held_.insert(lock); }
+
+  // When an automatic extension of it failed last, if none has succeeded since. That is not known
+  // of readers or permits that have the same fence.
+  std::optional<TimePoint> keeper_failed(const Held& lock) const {
+    if (stage_.shape.shares() && held_.count(lock) > 1) return std::nullopt;
+    const auto found = keeper_failed_.find(lock);
     return found == keeper_failed_.end() ? std::nullopt : std::optional(found->second);
   }
 
@@ -119,8 +128,7 @@ class ModelClient final : public Transport,
   void ShortenRetention(Request& request) const;
   void ScheduleWake();
   static bool Decides(const Script& script) {
-    return &script == &kAcquireScript || &script == &kWaitScript || &script == &kFinaliseScript ||
-           &script == &kFireScript;
+    return IsAcquire(&script) || &script == &kFinaliseScript || &script == &kFireScript;
   }
 
   // At the end of this instant, with what else comes up in it.
@@ -162,8 +170,9 @@ class ModelClient final : public Transport,
   bool asked_ = false;          // Since the last call began.
   bool asking_ = false;         // AskSoon() was called.
   bool others_ = false;         // What is still to be asked may be for a call that has ended.
-  std::map<std::string, TimePoint, std::less<>> keeper_failed_;    // By the first name.
-  std::map<std::string, TimePoint, std::less<>> forgotten_until_;  // The same.
+  std::multiset<Held> held_;    // At any time.
+  std::map<Held, TimePoint> keeper_failed_;
+  std::map<std::string, TimePoint, std::less<>> forgotten_until_;  // By the first name.
   KeyWatch keys_;
   Engine engine_;
   std::vector<std::unique_ptr<ModelLink>> links_;

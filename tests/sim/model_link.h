@@ -29,7 +29,7 @@ class ModelLink {
   struct Unanswered {
     Tag tag = 0;
     const Script* script = nullptr;
-    std::string nonce;
+    std::string extended;  // The nonce, if it is an extension.
     TimePoint deadline;
     std::optional<Request> again = {};  // To be sent once more if it gets no answer.
     bool answered = false;              // By another node.
@@ -80,9 +80,9 @@ class ModelLink {
     return true;
   }
 
-  bool IsOnItsWay(const Script& script, std::string_view nonce) const {
+  bool IsReleaseOnItsWay(std::string_view nonce) const {
     const auto is_it = [&](const Request& next) {
-      return next.script == &script && next.nonce() == nonce;
+      return next.releases() && next.nonce() == nonce;
     };
     const auto& sent = connection_->to_node;
     return std::any_of(sent.begin(), sent.end(), is_it) ||
@@ -153,11 +153,9 @@ class ModelLink {
   using ConnectionPtr = std::shared_ptr<Connection>;
 
   void Expect(const Request& request) {
-    const bool acquire = request.script == &kAcquireScript || request.script == &kWaitScript;
-    const bool extend = request.script == &kExtendScript;
     const TimePoint deadline = world_.now() + kCommandTimeout;
     connection_->unanswered.push_back(
-        {request.tag, request.script, acquire || extend ? request.nonce() : "", deadline});
+        {request.tag, request.script, request.extends() ? request.nonce() : "", deadline});
     if (request.script == &kAcquireScript && stage_.mistake == Mistake::kAcquireResent) {
       connection_->unanswered.back().again = request;
     }
@@ -255,7 +253,9 @@ class ModelLink {
   // No question about the guard: one that was answered late is not repeated by the client either.
   void RepeatSoon(const Request& request, const ConnectionPtr& c) {
     const bool again = world_.random().Chance(80) && !world_.healed();
-    const bool about_lock = request.script == &kAcquireScript || request.script == &kFinaliseScript;
+    const bool about_lock = request.script == &kAcquireScript ||
+                            request.script == &kFinaliseScript ||
+                            request.script == &kShareAcquireScript;
     if (!again || !about_lock) return;
     ++stage_.happenings.faults[Fault::kRepeatedRequest];
     world_.After(Between(0, 60), [request, c] {

@@ -18,40 +18,10 @@
 #include "lock/core/key_set.h"
 #include "lua_node.h"
 #include "lua_runner.h"
+#include "request.h"
 #include "stage.h"
 
 namespace holdfast::core {
-
-// A call of a script on its way.
-struct Request {
-  Tag tag = 0;
-  const Script* script = nullptr;
-  bool with_text = false;
-  std::vector<std::string> keys;
-  std::vector<std::string> arguments;
-  TimePoint sent = {};
-  TimePoint deadline = {};  // When it must not take effect any more, if it grants or prolongs.
-  // What tells it from others of its kind; and whether the node gets it by the same call of the
-  // script as the one before it.
-  std::vector<std::string> own = {};
-  bool joined = false;
-
-  const std::string& nonce() const { return arguments.at(0); }
-  // Whether it gives a lock up, which may be over already.
-  bool releases() const {
-    return script == &kReleaseScript || script == &kWithdrawScript ||
-           (script == &kLeaveScript && arguments.at(5) != "keep");
-  }
-};
-
-// For traces: in short.
-std::string TextOf(ReplyView reply);
-std::string TextOf(const Request& request);
-
-// From the acquire script: all was free. Of a single lock that is its counter.
-inline bool IsNewGrant(ReplyView reply) {
-  return reply.type() == ReplyType::kInteger || reply.at(0).text() == "OK";
-}
 
 class ModelNode {
  public:
@@ -73,10 +43,13 @@ class ModelNode {
 
   static constexpr std::string_view kKeyPrefix = "lock:";
 
+  // A writer, a reader or a permit.
   struct Lock {
     std::string_view key;
     std::string_view nonce;
     std::int64_t rest_ms = 0;
+    bool shared = false;
+    int slot = 0;  // Negative: only claimed.
   };
 
   // `durable`: it forgets nothing over a restart. `tag`: it is that seat of a cluster, whichever
@@ -165,15 +138,15 @@ class ModelNode {
   // It would grant nothing below this.
   std::int64_t Knows(std::string_view name);
 
-  bool Holds(std::string_view name, std::string_view nonce);
+  bool Holds(std::string_view name, std::string_view nonce, Role role);
 
   // Views of what the node holds now.
   std::vector<Lock> locks();
   // Its key had been deleted, but is back since the node started from an old save.
   // It has just given this attempt its turn, and the client may not have heard of it.
-  bool ToldLately(std::string_view nonce) const {
+  bool ToldLately(std::string_view nonce, milliseconds within = milliseconds(1'000)) const {
     const auto told = told_.find(nonce);
-    return told != told_.end() && world_.now() < told->second + milliseconds(1'000);
+    return told != told_.end() && world_.now() < told->second + within;
   }
   bool revived(std::string_view nonce) const { return revived_.contains(nonce); }
 
@@ -189,7 +162,7 @@ class ModelNode {
   void NextLife();
   std::int64_t Publish(std::string_view channel, std::string_view text);
   std::string Identity() const;
-  std::vector<Lock> LocksOn(LuaNode& server);
+  std::vector<Lock> LocksOn(const LuaNode& server) const;
   void ForgetSinceSave();
   template <class Replace>
   void NoteRevived(Replace replace);
@@ -197,6 +170,10 @@ class ModelNode {
   std::int64_t UptimeS() const;
   std::string Ask(const std::vector<std::string_view>& command);
   std::string GuardField(std::string_view name) { return Ask({"HGET", GuardKeyOf(tag_), name}); }
+
+  // model_node_checks.cc
+  void CheckNotices(const Request& request, LuaNode& server);
+  void CheckHolders(const Request& request, ReplyView reply, LuaNode& server);
   void Check(const Request& request, ReplyView reply, bool connected, LuaNode& server);
   void OnReconfigured(ReplyView reply);
   void CheckGrant(const Request& request, ReplyView reply, LuaNode& server);
@@ -228,6 +205,7 @@ class ModelNode {
   RedisModel::Entries saved_;
   std::vector<Subscriber*> subscribers_;
   std::map<std::string, TimePoint, std::less<>> told_;  // By nonce.
+  std::vector<std::string> notices_;                    // Of the script that runs.
   std::set<std::string> released_;                      // Nonces.
   std::set<std::string, std::less<>> revived_;          // Nonces.
 };

@@ -75,13 +75,17 @@ void ModelUser::Acquire() {
   names_ = Names();
   options_ = Options();
   if (stage_.shape.jobs && random_.Chance(70)) BeJob();
+  if (stage_.shape.shares()) ChooseRole();
   asked_ = world_.now();
   const bool waits = options_.wait.count() > 0;
-  const auto call = client_.BeginCall(waits ? options_.wait : ModelLink::kCommandTimeout, !waits);
+  // If nodes grant different permits, there is another attempt.
+  const bool once = !waits && options_.max_holders == 0;
+  const auto call = client_.BeginCall(waits ? options_.wait : ModelLink::kCommandTimeout, once);
   const std::uint64_t ticket = reinterpret_cast<std::uintptr_t>(this) + call;
   if (random_.Chance(15)) CancelLater(ticket);
   if (stage_.trace.on()) {
-    Say("wants " + Joined(names_) + " for " + HumanDuration(options_.ttl) +
+    Say("wants " + Joined(names_) + " as " + Role::Of(options_).Text() + " for " +
+        HumanDuration(options_.ttl) +
         (waits ? ", and waits for " + HumanDuration(options_.wait) : ""));
   }
   engine().Acquire(
@@ -108,10 +112,11 @@ void ModelUser::ReleaseAnExtendingLock() {
 
 // By its token. Nodes may forget that it was released, but none that has a vote.
 void ModelUser::TakeOverAReleasedLock() {
-  if (!stage_.shape.steady() || stage_.released_nonce.empty()) return;
-  const std::string& nonce = *stage_.taken_over.insert(stage_.released_nonce).first;
-  if (stage_.trace.on()) Say("takes over what was released: " + nonce);
-  const LeaseId id = engine().Attach(stage_.released_names, nonce, client_.now());
+  if (!stage_.shape.steady() || stage_.released_token.empty()) return;
+  const std::string& token = stage_.released_token;
+  stage_.taken_over.insert(token.substr(0, kNonceDigits));
+  if (stage_.trace.on()) Say("takes over what was released: " + token);
+  const LeaseId id = engine().Attach(stage_.released_names, token, client_.now());
   const auto call = client_.BeginCall(ModelLink::kCommandTimeout);
   const auto done = [this, call](const absl::Status& status) {
     client_.EndCall(call);
@@ -139,11 +144,14 @@ void ModelUser::Hold(LeaseId id) {
   acquired_ = world_.now();
   hold_.reset();
   seen_.reset();
+  TakeRole();
   CheckTokens();
   RunJob();
   if (options_.firing && options_.firing->overlap == Overlap::kAllow) return RunOnWithoutLock();
   engine().Observe(id, this);
-  if (stage_.trace.on()) Say("holds " + Joined(names_) + " with token " + std::to_string(token_));
+  if (stage_.trace.on())
+    Say("holds " + Joined(names_) + " as " + role_.Text() + " with token " +
+        std::to_string(token_));
   Continue();
 }
 
@@ -152,6 +160,7 @@ void ModelUser::CheckTokens() {
   const std::span<const std::int64_t> fences = engine().fences(id_);
   Expect(fences.size() == names_.size(), Checker::kTokens, "not as many tokens as names");
   token_ = fences.front();
+  client_.NoteHeld({names_.front(), token_});
   for (std::size_t i = 0; i < fences.size(); ++i) {
     if (!client_.fencing()) {
       Expect(fences[i] == 0, Checker::kTokens, "a token without fencing");
@@ -160,14 +169,16 @@ void ModelUser::CheckTokens() {
     const bool known = stage_.IsKnown(names_[i], fences[i]);
     ++(known ? happenings_.compared : happenings_.unknown);
     const std::string wrong =
-        stage_.tokens.Finish(engine().token(id_), names_[i], fences[i], known);
+        stage_.tokens.Finish(engine().token(id_), names_[i], fences[i], known, role_);
     if (!wrong.empty()) stage_.findings.Add(Checker::kTokens, wrong);
     if (!known) stage_.history_broken = true;
-    if (known && names_[i] == kHot && stage_.tokens.IsOfThisHistory(engine().token(id_))) {
+    if (known && role_.writes() && names_[i] == kHot &&
+        stage_.tokens.IsOfThisHistory(engine().token(id_))) {
       OpenStore(fences[i]);
     }
   }
-  if (names_.front() == kHot) hold_ = stage_.history.Begin(asked_, world_.now(), token_);
+  if (role_.writes() && names_.front() == kHot)
+    hold_ = stage_.history.Begin(asked_, world_.now(), token_);
 }
 
 void ModelUser::OpenStore(std::int64_t token) {
@@ -197,6 +208,7 @@ void ModelUser::NextStep() {
          "held, although too many nodes have said that it is gone");
   if (random_.Chance(50)) WriteToStore();
   if (lost_ && random_.Chance(50)) return Release();
+  if (stage_.shape.shares() && ChangesHands()) return;
   const bool bounded = options_.max_hold.count() > 0;
   const bool keep = options_.auto_extend &&
                     (world_.healed() ? stage_.shape.patient : random_.Chance(Persists() ? 95 : 80));
@@ -214,8 +226,9 @@ bool ModelUser::Calm(milliseconds more) const {
 
 void ModelUser::Extend() {
   const auto call = client_.BeginCall(ModelLink::kCommandTimeout);
-  const auto done = [this, call](const absl::Status& status) {
+  const auto done = [this, call, limit = engine().share(id_).limit](const absl::Status& status) {
     client_.EndCall(call);
+    if (status.ok() && limit > 0) stage_.limit.OnExtended(limit, world_.now());
     happenings_.extended += status.ok() ? 1 : 0;
   };
   if (stage_.trace.on()) Say("extends " + Joined(names_));
@@ -242,7 +255,7 @@ void ModelUser::CheckKept() {
   if (!options_.auto_extend || options_.max_hold.count() > 0 || lost_) return;
   // Another user of this client may hold the same name, and fail.
   if (stage_.shape.clocks_step) return;
-  const auto failed = client_.keeper_failed(names_);
+  const auto failed = client_.keeper_failed({names_.front(), token_});
   if (!failed || *failed < acquired_ || client_.woke() >= *failed) return;
   const nanoseconds most = std::max<nanoseconds>(options_.ttl / 20, milliseconds(5)) +
                            ModelLink::kCommandTimeout + milliseconds(1);
@@ -265,14 +278,13 @@ void ModelUser::Release() {
   }
   // That a lock is lost is said without asking anybody.
   const auto call = client_.BeginCall(over ? milliseconds(0) : ModelLink::kCommandTimeout);
-  const auto done = [this, call, over,
-                     nonce = std::string(engine().token(id_))](const auto& status) {
+  const auto done = [this, call, over, token = Token()](const auto& status) {
     client_.EndCall(call);
     Expect(!over || !status.ok(), Checker::kLiveness, "a loss is final");
     if (status.ok()) {
       ++happenings_.released;
       stage_.released_names = names_;
-      stage_.released_nonce = nonce;
+      stage_.released_token = token;
     }
     Pause(100);
   };
@@ -294,7 +306,7 @@ void ModelUser::Forget() {
 }
 
 void ModelUser::CheckNodes() {
-  for (const std::string& name : names_) stage_.CheckHeldOnQuorum(name, engine().token(id_));
+  for (const std::string& name : names_) stage_.CheckHeldOnQuorum(name, engine().token(id_), role_);
 }
 
 // The last moment to write to the store.
@@ -334,7 +346,7 @@ void ModelUser::Believe() {
   const TimePoint until = client_.ToWorld(valid_until_);
   believes_ = true;
   for (const std::string& name : names_) {
-    const std::string wrong = stage_.beliefs.Begin(this, name, until, world_.now());
+    const std::string wrong = stage_.beliefs.Begin(this, name, until, world_.now(), role_);
     if (!wrong.empty()) stage_.findings.Add(Checker::kExclusion, wrong);
   }
   CheckNodes();

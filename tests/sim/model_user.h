@@ -77,6 +77,15 @@ class ModelUser final : public LeaseObserver {
   void CheckNodes();
   void EndBelief();
 
+  // model_user_shares.cc
+  void ChooseRole();
+  void Resize();
+  void TakeRole();
+  bool ChangesHands();
+  void Downgrade();
+  void PassOn();
+  std::string Token();
+
   bool OnValidity(TimePoint valid_until, TimePoint lost_at) override;
   void OnLost() override;
 
@@ -93,6 +102,7 @@ class ModelUser final : public LeaseObserver {
   std::vector<std::string> names_;
   AcquireOptions options_;
   LeaseId id_;
+  Role role_;
   TimePoint asked_;
   TimePoint acquired_;
   TimePoint valid_until_;

@@ -92,6 +92,7 @@ const RedisModel::Command* RedisModel::FindCommand(std::string_view name) {
       {"TYPE", 2, &RedisModel::Type},         {"EXISTS", -2, &RedisModel::Exists},
       {"ZRANGE", -4, &RedisModel::ZRange},    {"ZREM", -3, &RedisModel::ZRem},
       {"ZADD", -4, &RedisModel::ZAdd},        {"ZRANK", 3, &RedisModel::ZRank},
+      {"HDEL", -3, &RedisModel::HDel},        {"HGETALL", 2, &RedisModel::HGetAll},
       {"PUBLISH", 3, &RedisModel::Publish},   {"SPUBLISH", 3, &RedisModel::Publish},
       {"PUBSUB", -2, &RedisModel::PubSub},    {"INFO", -1, &RedisModel::Info},
       {"FLUSHALL", -1, &RedisModel::FlushAll}};
@@ -319,6 +320,28 @@ void RedisModel::HSet(const Call& call) {
     added += hash->insert_or_assign(std::string(call.argv[i]), call.argv[i + 1]).second ? 1 : 0;
   }
   call.AnswerInteger(added);
+}
+
+void RedisModel::HDel(const Call& call) {
+  Hash* hash = nullptr;
+  if (!FindHash(call, hash)) return;
+  if (hash == nullptr) return call.AnswerInteger(0);
+  const auto before = std::ssize(*hash);
+  for (const std::string_view name : call.argv.subspan(2)) hash->erase(std::string(name));
+  call.AnswerInteger(before - std::ssize(*hash));
+  if (hash->empty()) entries_.erase(entries_.find(call.argv[1]));
+}
+
+// By name. Redis promises no order.
+void RedisModel::HGetAll(const Call& call) {
+  Hash* hash = nullptr;
+  if (!FindHash(call, hash)) return;
+  const std::size_t array = call.reply.AddArray(Reply::kNone);
+  if (hash == nullptr) return;
+  for (const auto& [name, value] : *hash) {
+    call.reply.AddText(array, ReplyType::kString, name);
+    call.reply.AddText(array, ReplyType::kString, value);
+  }
 }
 
 }  // namespace holdfast::core

@@ -94,7 +94,9 @@ class RedisModel {
   void Exists(const Call& call);
   void FlushAll(const Call& call);
   void Get(const Call& call);
+  void HDel(const Call& call);
   void HGet(const Call& call);
+  void HGetAll(const Call& call);
   void HMGet(const Call& call);
   void HSet(const Call& call);
   void MGet(const Call& call);

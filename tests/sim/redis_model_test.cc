@@ -53,6 +53,8 @@ const std::vector<std::vector<Texts>> kCommands = {
     {{"PEXPIRE"}, kKeys, kBadTtls},
     {{"TYPE"}, kKeys},
     {{"EXISTS"}, kKeys, kKeys, kKeys},
+    {{"HDEL"}, kKeys, kFields},
+    {{"HDEL"}, kKeys, kFields, kFields, kFields},
     {{"HGET"}, kKeys, kFields},
     {{"HMGET"}, kKeys, kFields, kFields, {"absent"}},
     {{"HSET"}, kKeys, kFields, kValues},
@@ -61,7 +63,8 @@ const std::vector<std::vector<Texts>> kCommands = {
 const std::vector<Texts> kWrongCounts = {
     {"GET"},        {"GET", "k", "l"}, {"MGET"}, {"SET", "k"},       {"TIME", "k"},
     {"DEL"},        {"PTTL"},          {"TYPE"}, {"EXISTS"},         {"HGET", "k"},
-    {"HMGET", "k"}, {"PEXPIRE", "k"},  {"HSET"}, {"HSET", "k", "f"}, {"HSET", "k", "f", "v", "g"}};
+    {"HMGET", "k"}, {"PEXPIRE", "k"},  {"HSET"}, {"HSET", "k", "f"}, {"HSET", "k", "f", "v", "g"},
+    {"HDEL", "k"},  {"HGETALL"}};
 
 Texts RandomCommand(RandomWords& random) {
   if (random.OneIn(20)) return random.Of(kWrongCounts);
@@ -80,6 +83,19 @@ TEST(RedisModelTest, AnswersCommandsAsRedisDoes) {
     for (int j = 0; j < 100; ++j) twins.Command(RandomCommand(random));
     twins.Compare();
   }
+}
+
+// The fields are set in the order of their names, in which the model lists them.
+TEST(RedisModelTest, ListsAHashAsRedisDoes) {
+  Twins twins;
+  twins.Reset();
+  const std::vector<Texts> changes = {
+      {"HSET", "k", "f", "1", "g", ""}, {"HDEL", "k", "f"}, {"HDEL", "k", "g"}, {"SET", "k", "v"}};
+  for (const Texts& change : changes) {
+    twins.Command(change);
+    twins.Command({"HGETALL", "k"});
+  }
+  twins.Compare();
 }
 
 TEST(AreAlikeTest, OnlyTimesMayDiffer) {

@@ -36,6 +36,9 @@ void Print(const Goal& goal, const Explored& explored) {
          seen.histories, seen.judged_on_nodes, seen.writes, seen.late_writes);
   printf("jobs: %" PRIu64 " ran for their instants; queues: %" PRIu64 " turns were told\n",
          seen.jobs, seen.notices);
+  printf("holders: %" PRIu64 " readers, %" PRIu64 " permits, %" PRIu64 " downgrades, %" PRIu64
+         " resizes, %" PRIu64 " passed on; %" PRIu64 " turns checked\n",
+         seen.readers, seen.permits, seen.downgraded, seen.resized, seen.passed_on, seen.turns);
   PrintFaults(seen.faults);
   printf("%d findings\n", explored.bad_seed ? 1 : 0);
 }

@@ -13,9 +13,11 @@
 #include "model_client.h"
 #include "model_node.h"
 #include "model_user.h"
+#include "permit_probe.h"
 #include "probe.h"
 #include "stage.h"
 #include "trouble.h"
+#include "waiting_line.h"
 
 namespace holdfast::core {
 namespace {
@@ -54,12 +56,14 @@ class Schedule {
   ModelClients clients_;
   std::vector<std::unique_ptr<ModelUser>> users_;
   std::optional<Trouble> trouble_;
+  std::optional<WaitingLine> line_;
+  std::optional<PermitProbe> permit_probe_;
 };
 
 Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace)
     : world_(plan.seed),
       plan_(plan),
-      shape_(DrawShape(world_.random())),
+      shape_(DrawShape(plan.seed, world_.random())),
       stage_{.world = world_,
              .shape = shape_,
              .happenings = happenings,
@@ -67,17 +71,15 @@ Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std
              .trace = Trace(world_, trace),
              .store = FencedStore(lua),
              .beliefs = Beliefs(!shape_.clocks_step),
-             .quick_network = plan.quick_network,
+             .quick_network = plan.quick_network || shape_.scene == Scene::kWaitingLine,
              .mistake = plan.mistake},
       random_(world_.NewStream()) {
   ++happenings.runs;
-  DrawStep(plan.seed, shape_);
-  DrawJobs(plan.seed, shape_);
-  DrawQueues(plan.seed, shape_);
   AddNodes(lua);
   for (int i = 0; i < shape_.clients; ++i) AddClient();
   if (shape_.scene == Scene::kTokenForgotten) AddIdleClient();
   if (shape_.stranger) AddStranger();
+  if (shape_.scene == Scene::kWaitingLine) line_.emplace(stage_, clients_);
   trouble_.emplace(stage_, clients_, plan_.without, [this] { AddClient(); });
   if (shape_.next_max_ttl.count() > 0) ReconfigureIn(milliseconds(600));
 }
@@ -101,6 +103,7 @@ void Schedule::ComeToRest() {
   world_.Heal();
   if (stage_.trace.on()) stage_.trace.Say("trouble", "is over");
   for (const auto& client : clients_) client->LeadNamesHome();
+  if (line_) world_.RunUntil(world_.now() + line_->first_hold());
   const TimePoint healed = world_.now();
   const auto run_until = [&](milliseconds pause) {
     world_.RunUntil(healed + pause);
@@ -116,11 +119,14 @@ void Schedule::ComeToRest() {
   }
   if (!run_until(9s)) return;
   if (stage_.last_run > 0) {
-    const auto forgot = [](const auto& each) { return each->forgot(); };
     const auto died = [](const auto& each) { return each->dead(); };
-    ProbeJob(*clients_[first], std::none_of(stage_.nodes.begin(), stage_.nodes.end(), forgot) &&
-                                   std::none_of(clients_.begin(), clients_.end(), died));
+    ProbeJob(*clients_[first],
+             !stage_.AnyNodeForgot() && std::none_of(clients_.begin(), clients_.end(), died));
     if (!run_until(11s)) return;
+  }
+  if (shape_.permit_percent > 0 && must_succeed) {
+    permit_probe_.emplace(*clients_[first]);
+    if (!run_until(18s)) return;
   }
   CheckEnd();
 }
@@ -187,7 +193,8 @@ EngineOptions Schedule::Options() {
   options.owner = "client " + std::to_string(clients_.size());
   options.command_timeout = ModelLink::kCommandTimeout;
   options.connect_timeout = 500ms;
-  options.fencing = random_.Chance(90) || shape_.scene == Scene::kClockSetLate;
+  options.fencing = random_.Chance(90) || shape_.scene == Scene::kClockSetLate ||
+                    shape_.scene == Scene::kWaitingLine;
   return options;
 }
 
@@ -239,6 +246,7 @@ void Schedule::Reconfigure() {
 }
 
 void Schedule::AddUsers(ModelClient& client) {
+  if (shape_.scene == Scene::kWaitingLine) return;
   for (int i = 1 + random_.Below(shape_.users); i > 0; --i) {
     users_.push_back(std::make_unique<ModelUser>(client));
   }

@@ -20,6 +20,12 @@ struct Outcome {
   bool good() const { return checker.empty(); }
 };
 
+// How the run of this seed is set up.
+inline Shape ShapeOf(std::uint64_t seed) {
+  Random random(seed);
+  return DrawShape(seed, random);
+}
+
 // Same plan, same run. Writes what happens to `trace`, if there is one.
 Outcome Simulate(const Plan& plan, LuaRunner& lua, Happenings& happenings,
                  std::FILE* trace = nullptr);

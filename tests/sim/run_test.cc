@@ -48,6 +48,9 @@ constexpr Regression kRegressions[] = {
      "a release counted as confirmed by when its answer was heard, not by when it was sent"},
     {50620974596361178, "a release ended well after the loss was due, and may have been told"},
     {16849503, "a server counted twice that was started again between two of its names' answers"},
+    {2000940, "a writer that lost its subscriptions for a moment kept readers from a free lock"},
+    {27021677, "a caller paused although its subscriptions had come during its attempt"},
+    {26003931, "of the grants to places that were left behind, only the first was released"},
 };
 
 TEST(RunTest, BugsThatWereFoundAreGone) {

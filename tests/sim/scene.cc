@@ -48,6 +48,16 @@ void SetCarriedOutTwice(Shape& shape) {
   shape.trouble = milliseconds(900);
 }
 
+void SetWaitingLine(Random& random, Shape& shape) {
+  SetPlainNodes(shape);
+  shape.queues = true;
+  shape.in_step = false;
+  shape.clients = 4 + random.Below(3);
+  shape.line = static_cast<Line>(random.Below(kLines));
+  shape.trouble = milliseconds(1'500);
+  if (shape.line == Line::kLongHold) shape.max_ttl = milliseconds(60'000);
+}
+
 }  // namespace
 
 Scene DrawScene(Random& random) {
@@ -92,6 +102,13 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       SetPlainNodes(shape);
       shape.trouble = milliseconds(2'500);
       return;
+    case Scene::kOwnMajorities:
+      SetPlainNodes(shape);
+      shape.clients = 3;
+      shape.trouble = milliseconds(700);
+      return;
+    case Scene::kWaitingLine:
+      return SetWaitingLine(random, shape);
     case Scene::kStillNew:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(1'000);

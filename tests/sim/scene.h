@@ -21,7 +21,19 @@ enum class Scene {
   kHiddenFlush,      // Durable nodes lose all their data, and start again before anybody asks.
   kLateCopy,         // Copies that lack the last writes take the places of durable nodes.
   kClockSetLate,     // Nodes start with their clocks an hour behind, which are set right soon.
+  kOwnMajorities,    // Each client is cut off from another node, and all want permits.
+  kWaitingLine,      // Many wait for one lock, and hardly anything goes wrong (waiting_line.h).
 };
+
+// What happens in Scene::kWaitingLine besides.
+enum class Line {
+  kPlain,
+  kBrokenEars,     // Subscriptions break.
+  kLongHold,       // The first holder stays for longer than nodes remember a silent client.
+  kQuitter,        // A caller gives up while it reaches no node, so its places stay.
+  kPollingWriter,  // One writer polls among readers that overlap.
+};
+inline constexpr int kLines = 5;
 
 Scene DrawScene(Random& random);
 

@@ -52,6 +52,11 @@ bool Trouble::PlayScene() {
       world_.After(milliseconds(200) + UpTo(milliseconds(400)),
                    [this] { StartAQuorumInThePast(); });
       return true;
+    case Scene::kOwnMajorities:
+      CutEachClientOff();
+      return true;
+    case Scene::kWaitingLine:
+      return true;
     case Scene::kNone:
       return false;
   }
@@ -79,6 +84,15 @@ void Trouble::FailOverAQuorum() {
     }
   }
   add_client_();
+}
+
+// No node hears of all holders, so none can count them.
+void Trouble::CutEachClientOff() {
+  const nanoseconds pause = stage_.shape.trouble / 2 + UpTo(stage_.shape.trouble);
+  if (!Strikes(Fault::kBlockedConnection, "each client to another node")) return;
+  for (std::size_t i = 0; i < clients_.size(); ++i) {
+    clients_[i]->link(static_cast<int>(i % stage_.nodes.size())).Block(pause);
+  }
 }
 
 void Trouble::MoveAName() {
@@ -140,7 +154,7 @@ void Trouble::CutPowerAfter(const std::string& before) {
   const nanoseconds soon = UpTo(milliseconds(40));
   world_.After(soon, [this, before] {
     if (world_.healed()) return;
-    const std::string& released = stage_.released_nonce;
+    const std::string& released = stage_.released_token;
     if (released != before) CutPower();
     CutPowerAfter(released);
   });

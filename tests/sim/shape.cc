@@ -12,9 +12,7 @@ milliseconds DrawLength(Random& random) {
   return milliseconds(1'500 + random.Below(2'500));
 }
 
-}  // namespace
-
-Shape DrawShape(Random& random) {
+Shape DrawGround(Random& random) {
   Shape shape;
   shape.seats = random.Chance(25);
   shape.clocks_step = !shape.seats && random.Chance(30);
@@ -38,12 +36,15 @@ Shape DrawShape(Random& random) {
   return shape;
 }
 
+// Some runs become such in which requests are joined. By a stream of its own: the others stay what
+// they were under their seeds.
 void DrawStep(std::uint64_t seed, Shape& shape) {
   if (shape.scene != Scene::kNone || !Random(~seed).Chance(15)) return;
   shape.in_step = true;
   shape.users = 3;
 }
 
+// Others become such in which jobs run once for each instant.
 void DrawJobs(std::uint64_t seed, Shape& shape) {
   shape.jobs = !shape.in_step && !shape.clocks_step && shape.scene != Scene::kClockSetLate &&
                Random(~seed * 3).Chance(25);
@@ -52,8 +53,43 @@ void DrawJobs(std::uint64_t seed, Shape& shape) {
   shape.overlaps = shape.jobs && Random(~seed * 7).Chance(30);
 }
 
+// In others, clients wait in the queues of locks.
 void DrawQueues(std::uint64_t seed, Shape& shape) {
   shape.queues = !shape.jobs && Random(~seed * 5).Chance(40);
+}
+
+// In others, there are readers, permits or both.
+void DrawShares(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 11);
+  if (shape.jobs || !random.Chance(30)) return;
+  const int scene = random.Below(100);
+  if (shape.scene == Scene::kNone && !shape.stranger && scene < 10) {
+    SetScene(scene < 6 ? Scene::kOwnMajorities : Scene::kWaitingLine, random, shape);
+  }
+  const int mix = shape.scene == Scene::kOwnMajorities ? 0 : random.Below(5);
+  constexpr int kReaders[] = {0, 0, 35, 50, 75};
+  constexpr int kPermits[] = {100, 85, 40, 0, 0};
+  shape.reader_percent = kReaders[mix];
+  shape.permit_percent = kPermits[mix];
+  shape.permits = random.Chance(50) ? 2 : 1 + random.Below(4);
+  if (shape.scene == Scene::kWaitingLine) {
+    if (random.Chance(30)) shape.reader_percent = shape.permit_percent = 0;
+    return;
+  }
+  shape.resizes = shape.permit_percent > 0 && random.Chance(25);
+  shape.other_limits = shape.permit_percent > 0 && random.Chance(20);
+  if (!shape.in_step) ++shape.users;
+}
+
+}  // namespace
+
+Shape DrawShape(std::uint64_t seed, Random& random) {
+  Shape shape = DrawGround(random);
+  DrawStep(seed, shape);
+  DrawJobs(seed, shape);
+  DrawQueues(seed, shape);
+  DrawShares(seed, shape);
+  return shape;
 }
 
 }  // namespace holdfast::core

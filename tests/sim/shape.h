@@ -45,24 +45,22 @@ struct Shape {
   bool jobs = false;        // Most locks are for jobs, by clocks that are about right.
   bool overlaps = false;    // Runs of a job may overlap, as Overlap::kAllow has it.
   milliseconds trouble{0};  // How long things go wrong, before there is time to come to rest.
+  Line line = Line::kPlain;
+  int reader_percent = 0;  // Of the calls.
+  int permit_percent = 0;  // The same. The rest are writers.
+  int permits = 0;         // How many there are at first.
+  bool resizes = false;
+  bool other_limits = false;  // Some callers are wrong about the number of permits.
 
+  bool shares() const { return reader_percent + permit_percent > 0; }
   // Whether locks are excluded by time alone, with clocks that can be relied on.
   bool steady() const { return !seats && !clocks_step; }
   // Whether every client gets what it is entitled to, once nothing goes wrong any more.
   bool fair() const { return !stranger && scene != Scene::kReconfigured; }
 };
 
-Shape DrawShape(Random& random);
-
-// Some runs become such in which requests are joined. By a stream of its own: the others stay what
-// they were under their seeds.
-void DrawStep(std::uint64_t seed, Shape& shape);
-
-// Others become such in which jobs run once for each instant.
-void DrawJobs(std::uint64_t seed, Shape& shape);
-
-// In others, clients wait in the queues of locks.
-void DrawQueues(std::uint64_t seed, Shape& shape);
+// `random`: the first stream of `seed`.
+Shape DrawShape(std::uint64_t seed, Random& random);
 
 // One run. Whoever looks for the cause of a finding takes things away as long as it stays.
 struct Plan {

@@ -46,16 +46,20 @@ void Stage::LookAtTokens() {
   }
 }
 
-void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce) {
+void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role) {
   // Of a seat there may be two servers; and locks are deleted where clocks step.
   if (shape.seats || shape.clocks_step) return;
   ++happenings.judged_on_nodes;
   const auto keeps = std::count_if(nodes.begin(), nodes.end(), [&](const auto& node) {
-    return node->is_shut() || node->Holds(name, nonce);
+    return node->is_shut() || node->Holds(name, nonce, role);
   });
   if (keeps >= shape.quorum) return;
   findings.Add(Checker::kHeldOnQuorum, std::string(name) + " is held, and only " +
                                            std::to_string(keeps) + " nodes keep others from it");
+}
+
+bool Stage::AnyNodeForgot() const {
+  return std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return node->forgot(); });
 }
 
 }  // namespace holdfast::core

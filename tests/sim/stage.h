@@ -16,6 +16,8 @@
 #include "findings.h"
 #include "happenings.h"
 #include "history.h"
+#include "permit_limit.h"
+#include "role.h"
 #include "shape.h"
 #include "tokens.h"
 #include "trace.h"
@@ -36,10 +38,11 @@ struct Stage {
   Beliefs beliefs = Beliefs();
   Tokens tokens = {};
   History history = {};         // Of the name that most want.
+  PermitLimit limit = {};       // The same.
   bool history_broken = false;  // Nodes forgot tokens: the later ones do not follow the earlier.
   // The latest that a quorum of nodes confirmed to be released; "" if none was.
   std::vector<std::string> released_names = {};
-  std::string released_nonce = {};
+  std::string released_token = {};
   std::set<std::int64_t> runs = {};  // The instants for which the job ran,
   std::int64_t last_run = 0;         // and the latest for which somebody wanted to run it.
   std::int64_t caught_up_to = 0;     // A new job may count as run up to then.
@@ -63,7 +66,9 @@ struct Stage {
 
   // Somebody believes to hold this, under this nonce: so many nodes must keep it from all others
   // that no quorum is left for them.
-  void CheckHeldOnQuorum(std::string_view name, std::string_view nonce);
+  void CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role = {});
+
+  bool AnyNodeForgot() const;
 };
 
 }  // namespace holdfast::core

@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
+
+#include "role.h"
 
 namespace holdfast::core {
 
@@ -18,9 +21,9 @@ class Tokens {
   void Begin(std::string_view nonce) { attempts_.try_emplace(std::string(nonce), *this); }
 
   // That attempt gave its client `token` for `name`. What is wrong with that, or "". `known`: the
-  // nodes will not forget it.
+  // nodes will not forget it. Only those who may hold the lock together may get the same token.
   std::string Finish(std::string_view nonce, std::string_view name, std::int64_t token,
-                     bool known = true) {
+                     bool known = true, Role role = {}) {
     const auto attempt = attempts_.find(nonce);
     if (attempt == attempts_.end()) return "a lock that was never asked for";
     if (token <= 0) return "no token";
@@ -31,7 +34,11 @@ class Tokens {
       return Text(name, token) + ", after " + std::to_string(largest->second);
     }
     if (!known) return "";
-    if (!given_[std::string(name)].insert(token).second) return Text(name, token) + ", twice";
+    std::vector<Role>& others = given_[{std::string(name), token}];
+    for (const Role& other : others) {
+      if (role.Excludes(other)) return Text(name, token) + ", twice";
+    }
+    others.push_back(role);
     std::int64_t& mine = largest_[std::string(name)];
     mine = std::max(mine, token);
     return "";
@@ -70,7 +77,7 @@ class Tokens {
 
   std::uint64_t history_ = 0;
   Largest largest_;
-  std::map<std::string, std::set<std::int64_t>> given_;
+  std::map<std::pair<std::string, std::int64_t>, std::vector<Role>> given_;
   std::map<std::string, Attempt, std::less<>> attempts_;  // By nonce.
 };
 

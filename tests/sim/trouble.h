@@ -62,6 +62,7 @@ class Trouble {
   // scene_trouble.cc
   bool PlayScene();
   void FailOverAQuorum();
+  void CutEachClientOff();
   void MoveAName();
   void RestartADoubledNode();
   bool IsIdle(const ModelClient& client) const { return &client == idle_; }

@@ -73,6 +73,13 @@ bool AreAlikeNumbers(std::int64_t a, std::int64_t b, std::int64_t now_us) {
 
 bool AreAlikeTexts(std::string_view a, std::string_view b, std::int64_t now_us) {
   if (a == b) return true;
+  // Readers and permits have their expiries among other fields.
+  const std::size_t i = a.find(':');
+  const std::size_t j = b.find(':');
+  if (i != a.npos && j != b.npos) {
+    return AreAlikeTexts(a.substr(0, i), b.substr(0, j), now_us) &&
+           AreAlikeTexts(a.substr(i + 1), b.substr(j + 1), now_us);
+  }
   const auto x = ParseNumber<std::int64_t>(a);
   const auto y = ParseNumber<std::int64_t>(b);
   return x && y && AreAlikeNumbers(*x, *y, now_us);

@@ -51,10 +51,13 @@ target_link_libraries(holdfast_core_mutants PUBLIC absl::status absl::statusor a
 # Shows which checkers of the simulator notice which mutant, and how soon.
 add_executable(sim_mutants main.cc)
 target_include_directories(sim_mutants PRIVATE .. ../..)
+target_compile_definitions(sim_mutants
+  PRIVATE HOLDFAST_MUTANT_SEEDS="${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt")
 target_link_libraries(sim_mutants PRIVATE holdfast_core_mutants holdfast_sim holdfast_flags)
 
 # One for each checker, which notices it soon. scripts/soak takes all mutants.
 add_test(NAME sim_mutants COMMAND sim_mutants absent_key_still_counts acquire_deadline_ignored
   attached_extended_in_quarantine attempt_not_undone counter_expires_without_high_water_mark
-  drift_zero fire_without_comparison)
+  drift_zero fire_without_comparison permit_grants_of_any_slot permit_limit_not_checked
+  queue_new_ticket)
 set_tests_properties(sim_mutants PROPERTIES LABELS sim TIMEOUT 120)

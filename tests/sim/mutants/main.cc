@@ -1,8 +1,10 @@
 // Switches on one mutant after the other, and simulates until a checker notices it. The same run
 // without the mutant must be good.
-//   sim_mutants [--schedules N] [--jobs J] [NAME...]
+//   sim_mutants [--schedules N] [--jobs J] [--keep-seeds] [NAME...]
 // All of them, or those named; each for at most N schedules (400000).
-// The first seed comes from HOLDFAST_TEST_SEED, or differs each time. Exit 1 if one stays alive.
+// A mutant first gets the seed that killed it before (seeds.txt, which --keep-seeds writes). If
+// that makes another run by now, most further runs are set up like it. Their seeds come from
+// HOLDFAST_TEST_SEED, or differ each time. Exit 1 if one stays alive.
 #include <getopt.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -17,10 +19,13 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
+#include <map>
 #include <new>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <tuple>
 #include <vector>
 
 #include "base/text.h"
@@ -48,7 +53,18 @@ struct Board {
   Hunt hunts[400];
 };
 
+using Seeds = std::map<std::string, std::uint64_t, std::less<>>;  // By mutant.
+
+Seeds ReadSeeds() {
+  Seeds seeds;
+  std::ifstream file(HOLDFAST_MUTANT_SEEDS);
+  for (std::string name; file >> name;) file >> seeds[name];
+  return seeds;
+}
+
 struct Settings {
+  Seeds seeds = ReadSeeds();
+  bool keep_seeds = false;
   std::uint64_t first_seed = static_cast<std::uint64_t>(TestSeed()) << 24;
   std::uint64_t schedules = 400'000;
   int jobs = std::max(1U, std::thread::hardware_concurrency());
@@ -63,13 +79,30 @@ Outcome RunWith(const Mutant* mutant, std::uint64_t seed) {
   return Simulate({.seed = seed, .mistake = mistake}, lua, happenings);
 }
 
+// Returns the first seed from `seed` on whose run is of the same kind as that of `model`.
+std::uint64_t NextLike(std::uint64_t model, std::uint64_t seed) {
+  const auto kind = [](const Shape& shape) {
+    return std::tuple(shape.scene, shape.line, shape.seats, shape.clocks_step, shape.queues,
+                      shape.jobs, shape.in_step, shape.stranger, shape.permit_percent,
+                      shape.shares(), shape.resizes, shape.trouble > shape.max_ttl);
+  };
+  const auto wanted = kind(ShapeOf(model));
+  while (kind(ShapeOf(seed)) != wanted) ++seed;
+  return seed;
+}
+
 void HuntFor(const Mutant& mutant, const Settings& settings, Hunt& hunt) {
   mutants::Select(mutant.name);
   LuaRunner lua(&mutants::ScriptOf);
   Happenings happenings;
   const Mistake mistake = MistakeOf(mutant.name);
+  const auto known = settings.seeds.find(mutant.name);
+  const bool led = known != settings.seeds.end();
+  std::uint64_t next = settings.first_seed;
   while (hunt.schedules < settings.schedules && !hunt.killed) {
-    hunt.seed = settings.first_seed + hunt.schedules++;
+    if (led && hunt.schedules % 4 != 0) next = NextLike(known->second, next);
+    hunt.seed = led && hunt.schedules == 0 ? known->second : next++;
+    ++hunt.schedules;
     const Outcome outcome = Simulate({.seed = hunt.seed, .mistake = mistake}, lua, happenings);
     hunt.killed = !outcome.good();
     snprintf(hunt.how, sizeof hunt.how, "%s: %s", outcome.checker.c_str(), outcome.text.c_str());
@@ -106,6 +139,20 @@ bool Print(const Mutant& mutant, const Hunt& hunt) {
   return good;
 }
 
+bool KeepSeeds(const Settings& settings, const Board& board) {
+  Seeds seeds = ReadSeeds();
+  for (std::size_t i = 0; i < settings.mutants.size(); ++i) {
+    const Hunt& hunt = board.hunts[i];
+    if (hunt.killed && !hunt.unjust) seeds[std::string(settings.mutants[i]->name)] = hunt.seed;
+  }
+  std::ofstream file(HOLDFAST_MUTANT_SEEDS);
+  for (const Mutant& mutant : mutants::All()) {
+    const auto seed = seeds.find(mutant.name);
+    if (seed != seeds.end()) file << mutant.name << ' ' << seed->second << '\n';
+  }
+  return file.flush().good();
+}
+
 int Run(const Settings& settings) {
   void* memory =
       mmap(nullptr, sizeof(Board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -125,6 +172,7 @@ int Run(const Settings& settings) {
   }
   if (!ended) printf("a process crashed\n");
   printf("%" PRIu64 " schedules; %d mutants alive\n", schedules, alive);
+  if (settings.keep_seeds && !KeepSeeds(settings, board)) return perror(HOLDFAST_MUTANT_SEEDS), 2;
   return ended && alive == 0 ? 0 : 1;
 }
 
@@ -140,8 +188,13 @@ bool AddMutant(std::string_view name, Settings& settings) {
 bool ReadWords(int argc, char** argv, Settings& settings) {
   static const option kOptions[] = {{"schedules", required_argument, nullptr, 'n'},
                                     {"jobs", required_argument, nullptr, 'j'},
+                                    {"keep-seeds", no_argument, nullptr, 'k'},
                                     {nullptr, 0, nullptr, 0}};
   for (int option; (option = getopt_long(argc, argv, "", kOptions, nullptr)) != -1;) {
+    if (option == 'k') {
+      settings.keep_seeds = true;
+      continue;
+    }
     const auto number = ParseNumber<std::uint64_t>(optarg == nullptr ? "" : optarg);
     if (!number || *number == 0 || (option == 'j' && *number > 64)) return false;
     if (option == 'n') settings.schedules = *number;
@@ -161,6 +214,6 @@ bool ReadWords(int argc, char** argv, Settings& settings) {
 int main(int argc, char** argv) {
   holdfast::core::Settings settings;
   if (holdfast::core::ReadWords(argc, argv, settings)) return holdfast::core::Run(settings);
-  fprintf(stderr, "usage: sim_mutants [--schedules N] [--jobs J] [NAME...]\n");
+  fprintf(stderr, "usage: sim_mutants [--schedules N] [--jobs J] [--keep-seeds] [NAME...]\n");
   return 2;
 }

@@ -1,0 +1,270 @@
+// What a node checks of the requests that reach it, and of its own answers.
+#include <algorithm>
+#include <utility>
+
+#include "base/text.h"
+#include "model_node.h"
+
+namespace holdfast::core {
+
+void ModelNode::FailOver() {
+  old_.emplace(Old{.node = node_, .life = life_});
+  NextLife();
+  ForgetSinceSave();
+  promoted_ = std::to_string(life_);
+  for (const Lock& lock : locks()) revived_.emplace(lock.nonce);
+}
+
+void ModelNode::Follow(const ModelNode& master) {
+  CopyData(master);
+  replica_ = true;
+}
+
+void ModelNode::BeMaster(const ModelNode& master) {
+  CopyData(master);
+  replica_ = false;
+  promoted_ = std::to_string(life_);
+}
+
+// Nobody who undid a lock on its master knows that it is here, too.
+void ModelNode::CopyData(const ModelNode& master) {
+  NextLife();
+  node_.redis().Copy(master.node_.redis());
+  for (const Lock& lock : locks()) revived_.emplace(lock.nonce);
+}
+
+// It will be shut for a while.
+void ModelNode::NextLife() {
+  BreakSubscriptions();
+  ++life_;
+  forgot_ = true;
+}
+
+std::string ModelNode::Identity() const {
+  const std::string& run_id = node_.redis().run_id();
+  return promoted_.empty() ? run_id : run_id + ":" + promoted_;
+}
+
+void ModelNode::SetClockBack(nanoseconds by) {
+  StepClock(-by);
+  for (const Lock& lock : locks()) revived_.emplace(lock.nonce);
+}
+
+// Replicas have copies of its data, and may take its place.
+void ModelNode::BeFollowed() { node_.redis().SetFollowed(true); }
+
+void ModelNode::Start() {
+  up_ = true;
+  started_us_ = UnixUs();
+}
+
+void ModelNode::DeleteLock(const std::string& key) { Ask({"DEL", key}); }
+
+void ModelNode::SetLock(std::string_view name, std::string_view value, milliseconds ttl) {
+  const std::string key = tag_ + std::string(kKeyPrefix) + std::string(name);
+  Ask({"SET", key, value, "PX", Digits(ttl.count()).view()});
+}
+
+bool ModelNode::is_shut() {
+  return GuardField("run_id") != Identity() || GuardField("pass").empty() || replica_;
+}
+
+bool ModelNode::is_new() {
+  const auto young = ParseNumber<std::int64_t>(GuardField("young"));
+  return is_shut() || young.value_or(0) > UnixUs() / 1000;
+}
+
+// A node that missed a downgrade has the reader as a writer.
+bool ModelNode::Holds(std::string_view name, std::string_view nonce, Role role) {
+  const std::string key = tag_ + std::string(kKeyPrefix) + std::string(name);
+  return std::ranges::any_of(LocksOn(node_), [&](const Lock& lock) {
+    return lock.key == key && lock.nonce == nonce && lock.slot == role.slot &&
+           !(lock.shared && role.writes());
+  });
+}
+
+std::int64_t ModelNode::Knows(std::string_view name) {
+  KeySet keys;
+  const std::string text(name);
+  keys.Assign(std::span(&text, 1), kKeyPrefix, std::span(&tag_, 1));
+  const auto counter = ParseNumber<std::int64_t>(Ask({"GET", keys.counter(0, 0)}));
+  const auto mark = ParseNumber<std::int64_t>(GuardField("hwm"));
+  return std::max(counter.value_or(0), mark.value_or(0));
+}
+
+std::string ModelNode::Ask(const std::vector<std::string_view>& command) {
+  Reply reply;
+  node_.redis().Execute(command, UnixUs(), reply);
+  return std::string(reply.root().text());
+}
+
+std::vector<ModelNode::Lock> ModelNode::locks() {
+  node_.redis().Live(UnixUs());
+  return LocksOn(node_);
+}
+
+std::vector<ModelNode::Lock> ModelNode::LocksOn(const LuaNode& server) const {
+  const std::string prefix = tag_ + std::string(kKeyPrefix);
+  const std::int64_t now_ms = UnixUs() / 1000;
+  std::vector<Lock> locks;
+  for (const auto& [key, entry] : server.redis().entries()) {
+    if (!key.starts_with(prefix) || entry.expires_ms < now_ms) continue;
+    if (const auto* value = std::get_if<std::string>(&entry.value)) {
+      const std::string_view nonce = std::string_view(*value).substr(0, value->find(':'));
+      locks.push_back({key, nonce, entry.expires_ms - now_ms});
+      continue;
+    }
+    for (const auto& [nonce, holder] : std::get<RedisModel::Hash>(entry.value)) {
+      const std::int64_t rest_ms = std::min(NumberAt(holder, 1), entry.expires_ms) - now_ms;
+      if (nonce.size() != kNonceDigits || rest_ms < 0) continue;
+      locks.push_back({key, nonce, rest_ms, true, static_cast<int>(NumberAt(holder, 2))});
+    }
+  }
+  return locks;
+}
+
+void ModelNode::Fail(std::string_view what, const Request& request) const {
+  stage_.findings.Add(Checker::kProtocol, std::string(request.script->name) + " on " + name_ +
+                                              ": " + std::string(what));
+}
+
+void ModelNode::Check(const Request& request, ReplyView reply, bool connected, LuaNode& server) {
+  if (reply.is_error()) {
+    if (!reply.text().starts_with("NOSCRIPT")) Fail(reply.text(), request);
+    return;
+  }
+  if (IsShareCall(request.script)) CheckHolders(request, reply, server);
+  // The client is to release the lock by handing it over.
+  const bool kept = reply.integer() == -2 || reply.integer() == -3;
+  if (request.releases() && !kept) {
+    // By somebody else it may be released before all that its client sent has come.
+    if (!stage_.taken_over.contains(request.nonce())) released_.insert(request.nonce());
+    // What was queued under another name of the server is released under that name.
+    const bool other_name =
+        !request.place_left().empty() && stage_.shape.scene == Scene::kOneServerTwice;
+    if (LocksOf(request, server) > 0 && !other_name) {
+      Fail("released, and still there", request);
+    }
+  }
+  if (request.script == &kAdmitScript && request.arguments.at(7) == "1") OnReconfigured(reply);
+  if (reply.text() == "EXTENDED") {
+    CheckInTime(request);
+    if (&server == &node_) CheckTtl(request);
+  }
+  if (!IsAcquire(request.script)) return;
+  CheckGrant(request, reply, server);
+  if (!connected || !IsNewGrant(reply)) return;
+  // What is owed under a name that led elsewhere before comes by another way.
+  if (stage_.shape.scene == Scene::kOneServerTwice) return;
+  if (released_.contains(request.nonce())) Fail("overtaken by its release", request);
+}
+
+// All of the locks or none. (What is carried out twice may find one of its own, and another gone.)
+void ModelNode::CheckGrant(const Request& request, ReplyView reply, LuaNode& server) {
+  if (stage_.shape.duplicates) return;
+  if (reply.at(0).text() == "OWN") {
+    // Who has two names of a server is stopped by what it may count, not by being asked once.
+    if (stage_.shape.scene != Scene::kOneServerTwice) Fail("sent twice", request);
+    return;
+  }
+  const bool granted = IsNewGrant(reply);
+  const int names = static_cast<int>(request.keys.size() - 1) / 2;
+  if (LocksOf(request, server) != (granted ? names : 0)) Fail("granted in part", request);
+  if (!granted) return;
+  if (static_cast<int>(reply.size()) !=
+      (names == 1 && !IsShareCall(request.script) ? 0 : 1 + names)) {
+    Fail("not as many tokens as names", request);
+  }
+  if (replica_) Fail("granted by a replica", request);
+  if (&server == &node_ && GuardField("run_id") != Identity()) {
+    Fail("granted by one that was admitted as another", request);
+  }
+  CheckInTime(request);
+  if (&server == &node_) CheckTtl(request);
+}
+
+// Whoever gives its nodes another configuration while clients of the old one run sees to it that it
+// is not forgotten: it would let these in again, with another idea of how long locks may last.
+void ModelNode::OnReconfigured(ReplyView reply) {
+  if (reply.at(0).text() != "STATE") return;
+  forgot_ = true;
+  Save();
+}
+
+// Once the node has forgotten a lock, it waits for no longer than its configuration says.
+void ModelNode::CheckTtl(const Request& request) {
+  constexpr std::string_view kName = " max_ttl=";
+  const std::string fingerprint = GuardField("fingerprint");
+  const std::size_t at = fingerprint.find(kName);
+  if (at == std::string::npos) return Fail("by one without a configuration", request);
+  const std::string_view from = std::string_view(fingerprint).substr(at + kName.size());
+  const auto longest = ParseNumber<std::int64_t>(from.substr(0, from.find(' ')));
+  if (request.ttl().count() > longest.value_or(0))
+    Fail("for longer than a quarantine lasts", request);
+}
+
+bool ModelNode::IsClosed() { return GuardField("pass").empty() && has_guard(); }
+
+// Only what was read when its quarantine was over makes a safe floor. And it has a history only
+// by the word of so many others that one of them must know each token. (One that forgot since
+// may have given its word before.)
+void ModelNode::CheckOpening(const Request& request) {
+  if (stage_.shape.clocks_step) return;
+  const auto age = static_cast<double>((world_.now() - request.sent).count()) * clock_rate_;
+  const std::int64_t sent_ms = (UnixUs() - static_cast<std::int64_t>(age) / 1000) / 1000 + 1;
+  const auto till = ParseNumber<std::int64_t>(GuardField("till"));
+  if (sent_ms < till.value_or(0)) Fail("asked before its quarantine was over", request);
+  if (is_new()) return;
+  const auto grown = std::count_if(stage_.nodes.begin(), stage_.nodes.end(), [&](const auto& node) {
+    return node.get() != this && (node->forgot_ || !node->is_new());
+  });
+  if (grown < stage_.shape.nodes - stage_.shape.quorum + 1) {
+    Fail("opened as one with a history, on too few words", request);
+  }
+}
+
+void ModelNode::CheckInTime(const Request& request) const {
+  if (stage_.shape.clocks_step || world_.now() <= request.deadline) return;
+  Fail("took effect too late", request);
+}
+
+int ModelNode::LocksOf(const Request& request, LuaNode& server) const {
+  return static_cast<int>(std::ranges::count_if(LocksOn(server), [&](const Lock& lock) {
+    return lock.nonce == request.nonce() && std::ranges::count(request.keys, lock.key) > 0;
+  }));
+}
+
+// A hand-over is a grant, and what a notice says is true.
+void ModelNode::CheckNotices(const Request& request, LuaNode& server) {
+  for (const std::string& notice : std::exchange(notices_, {})) {
+    const std::int64_t counter = NumberAt(notice, 1);
+    if (counter == 0) continue;
+    if (&server == &node_ && is_shut()) Fail("handed over by a node that is shut", request);
+    const auto is_told = [&](const Lock& lock) { return notice.starts_with(lock.nonce); };
+    if (std::ranges::none_of(LocksOn(server), is_told)) Fail("a notice without a key", request);
+    const bool has_fence = request.releases() && request.keys.size() == 3;
+    if (has_fence && counter <= NumberAt(request.arguments.back(), 0)) {
+      Fail("handed over below the fence of the release", request);
+    }
+  }
+}
+
+// S1: the key ends with its last holder. S6: permits from before a resize count, too.
+void ModelNode::CheckHolders(const Request& request, ReplyView reply, LuaNode& server) {
+  const std::string& key = request.keys.at(1);
+  const auto entry = server.redis().entries().find(key);
+  if (entry == server.redis().entries().end()) return;
+  int holders = 0;
+  std::int64_t longest_ms = 0;
+  for (const Lock& lock : LocksOn(server)) {
+    if (lock.key != key) continue;
+    ++holders;
+    longest_ms = std::max(longest_ms, lock.rest_ms);
+  }
+  stage_.findings.Expect(entry->second.expires_ms <= UnixUs() / 1000 + longest_ms + 1,
+                         Checker::kNothingLeft, "a key outlives its holders");
+  stage_.findings.Expect(reply.at(0).text() != "SLOT" || holders <= request.limit(),
+                         Checker::kPermits, "a node grants a permit although all are out");
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,89 @@
+// What clients ask of nodes, and where the scripts have which argument.
+#ifndef HOLDFAST_TESTS_SIM_REQUEST_H_
+#define HOLDFAST_TESTS_SIM_REQUEST_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/text.h"
+#include "base/time.h"
+#include "lock/core/scripts.h"
+#include "redis/core/pipeline.h"
+#include "redis/core/reply.h"
+
+namespace holdfast::core {
+
+inline bool IsAcquire(const Script* script) {
+  return script == &kAcquireScript || script == &kWaitScript || script == &kShareAcquireScript;
+}
+
+// Whether it takes the arguments of scripts/parts/share_call.lua.
+inline bool IsShareCall(const Script* script) {
+  return script == &kShareAcquireScript || script == &kShareExtendScript ||
+         script == &kShareReleaseScript || script == &kShareResizeScript;
+}
+// So many of them come before those of the first lease.
+inline constexpr std::size_t kCommonShareArguments = 7;
+
+// The number that is the field `index` of a text with colons, or 0.
+inline std::int64_t NumberAt(std::string_view text, int index) {
+  for (; index > 0; --index) text.remove_prefix(text.find(':') + 1);
+  return ParseNumber<std::int64_t>(text.substr(0, text.find_first_of(":,"))).value_or(0);
+}
+
+// A call of a script on its way.
+struct Request {
+  Tag tag = 0;
+  const Script* script = nullptr;
+  bool with_text = false;
+  std::vector<std::string> keys;
+  std::vector<std::string> arguments;
+  TimePoint sent = {};
+  TimePoint deadline = {};  // When it must not take effect any more, if it grants or prolongs.
+  // What tells it from others of its kind; and whether the node gets it by the same call of the
+  // script as the one before it.
+  std::vector<std::string> own = {};
+  bool joined = false;
+
+  const std::string& nonce() const {
+    return arguments.at(IsShareCall(script) ? kCommonShareArguments : 0);
+  }
+  // Of one that acquires or extends.
+  milliseconds ttl() const {
+    return milliseconds(NumberAt(arguments.at(IsShareCall(script) ? 0 : 1), 0));
+  }
+  // The number of permits, or 0.
+  std::int64_t limit() const {
+    return IsShareCall(script) ? NumberAt(arguments.at(kCommonShareArguments + 2), 0) : 0;
+  }
+  // The place in a queue that it gives up, or "".
+  std::string_view place_left() const {
+    if (script == &kShareReleaseScript) return arguments.at(kCommonShareArguments + 4);
+    return script == &kLeaveScript ? arguments.at(4) : std::string_view();
+  }
+  bool extends() const {
+    return script == &kExtendScript || (script == &kShareExtendScript && ttl().count() > 0);
+  }
+  // Whether it gives a lock up, which may be over already.
+  bool releases() const {
+    return script == &kReleaseScript || script == &kWithdrawScript ||
+           script == &kShareReleaseScript || (script == &kLeaveScript && arguments.at(5) != "keep");
+  }
+};
+
+// For traces: in short.
+std::string TextOf(ReplyView reply);
+std::string TextOf(const Request& request);
+
+// From a script that acquires: all was free. Of a single lock that is its counter.
+inline bool IsNewGrant(ReplyView reply) {
+  return reply.type() == ReplyType::kInteger || reply.at(0).text() == "OK" ||
+         reply.at(0).text() == "SLOT";
+}
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_TESTS_SIM_REQUEST_H_

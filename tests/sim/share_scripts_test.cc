@@ -1,0 +1,92 @@
+// The scripts for readers and permits with random words: the model answers as a real server does,
+// and is left with the same data.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "core/seed.h"
+#include "lock/core/scripts.h"
+#include "random_words.h"
+#include "twins.h"
+
+namespace holdfast::core::share_scripts_test {
+namespace {
+
+const Texts kKeys = {"guard", "lock:a", "holdfast:fence:a"};
+const Texts kNonces = {std::string(32, 'a'), std::string(32, 'b'), std::string(32, 'c')};
+// So long, and so different, that the time the test takes does not count.
+const Texts kTtls = {"100000", "200000", "400000"};
+constexpr char kFarAway[] = "9000000000000";
+
+void AddLease(RandomWords& random, unsigned limit, Texts& arguments) {
+  const std::string slot = std::to_string(limit == 0 ? 0 : 1 + random.Below(limit));
+  const std::string place = ":c1:100000:7/" + std::to_string(limit) + "/" + slot;
+  arguments.insert(arguments.end(),
+                   {random.Of(kNonces), random.Of<std::string>({"0", "1", "50"}),
+                    std::to_string(limit), slot, random.OneIn(3) ? place : "",
+                    std::to_string(random.Below(4)), random.OneIn(3) ? "70" : "0"});
+}
+
+void CallShare(const Script& script, unsigned limit, RandomWords& random, Twins& twins) {
+  const bool only_moves = &script == &kShareExtendScript && random.OneIn(3);
+  // A refused permit hears a bound of the first expiry, which may or may not be exact (ReadAll).
+  const std::string& ttl =
+      limit == 0 && &script == &kShareAcquireScript ? random.Of(kTtls) : kTtls[1];
+  Texts keys = {kKeys[0]};
+  Texts arguments = {only_moves ? "0" : ttl,
+                     random.OneIn(20) ? "1" : kFarAway,
+                     random.OneIn(20) ? "" : "7",
+                     random.OneIn(20) ? "" : "8",
+                     "604800000",
+                     "me:too",
+                     "1"};
+  for (int leases = random.OneIn(4) ? 2 : 1; leases > 0; --leases) {
+    keys.insert(keys.end(), {kKeys[1], kKeys[2]});
+    AddLease(random, limit, arguments);
+  }
+  twins.Eval(script, keys, arguments);
+}
+
+void CallAny(unsigned usual_limit, RandomWords& random, Twins& twins) {
+  const unsigned limit = random.OneIn(8) ? random.Below(4) : usual_limit;
+  const unsigned kind = random.Below(30);
+  if (kind < 10) return CallShare(kShareAcquireScript, limit, random, twins);
+  if (kind < 16) return CallShare(kShareExtendScript, limit, random, twins);
+  if (kind < 23) return CallShare(kShareReleaseScript, limit, random, twins);
+  if (kind < 24) return CallShare(kShareResizeScript, 1 + random.Below(3), random, twins);
+  if (kind < 25) return twins.Eval(kWantScript, kKeys, {random.Of(kTtls)});
+  const std::string& nonce = random.Of(kNonces);
+  if (kind < 27) return twins.Eval(kFinaliseScript, kKeys, {nonce, "604800000", "50", "60"});
+  twins.Eval(kAcquireScript, kKeys, {nonce, "200000", kFarAway, "7", "1", "604800000", "you"});
+}
+
+// Not the summary: when its bounds are made exact depends on which holders share a millisecond.
+void ReadAll(Twins& twins) {
+  twins.Command({"HMGET", kKeys[1], kNonces[0], kNonces[1], kNonces[2]});
+  twins.Command({"PTTL", kKeys[1]});
+  twins.Command({"MGET", kKeys[1], kKeys[2], "holdfast:limit:a", "holdfast:wanted:a"});
+  twins.Command({"ZRANGE", "holdfast:wait:a", "0", "0", "WITHSCORES"});
+}
+
+TEST(ShareScriptsTest, RunOnTheModelAsOnRedis) {
+  const std::uint32_t seed = TestSeed();
+  SCOPED_TRACE(SeedText(seed));
+  RandomWords random(seed);
+  Twins twins;
+  for (unsigned i = 0; i < 60 && !HasFailure(); ++i) {
+    twins.Reset();
+    twins.Command({"HSET", kKeys[0], "pass", "7", "config", "8"});
+    for (int j = 0; j < 20; ++j) {
+      CallAny(i % 4, random, twins);
+      ReadAll(twins);
+    }
+    twins.Compare();
+  }
+  for (const char* word : {"OK", "SLOT", "LIMIT", "BUSY", "EXTENDED", "ABSENT", "RESIZED"}) {
+    EXPECT_TRUE(twins.words().contains(word)) << word;
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::core::share_scripts_test

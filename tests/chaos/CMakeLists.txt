@@ -1,6 +1,6 @@
 # Many processes against servers that come and go: long, so each run is an entry of its own.
 file(GLOB chaos_sources CONFIGURE_DEPENDS *.cc)
-list(FILTER chaos_sources EXCLUDE REGEX "/(chaos|cluster|holder|jobs)\\.cc$|_test\\.cc$")
+list(FILTER chaos_sources EXCLUDE REGEX "/(chaos|cluster|holder|jobs|shares)\\.cc$|_test\\.cc$")
 add_library(holdfast_chaos OBJECT ${chaos_sources})
 compile_in_units(holdfast_chaos)
 target_link_libraries(holdfast_chaos PUBLIC holdfast_test_support PRIVATE holdfast_flags)
@@ -18,15 +18,18 @@ target_link_libraries(chaos_clock PRIVATE holdfast_flags)
 add_executable(chaos chaos.cc)
 add_executable(chaos_cluster cluster.cc)
 add_executable(chaos_jobs jobs.cc)
+add_executable(chaos_shares shares.cc)
 add_executable(chaos_holder holder.cc)
-foreach(program chaos chaos_cluster chaos_jobs chaos_holder)
+foreach(program chaos chaos_cluster chaos_jobs chaos_shares chaos_holder)
   target_link_libraries(${program} PRIVATE holdfast holdfast_test_support holdfast_chaos
     holdfast_flags)
 endforeach()
 add_dependencies(chaos holdfast_program chaos_holder chaos_clock)
+add_dependencies(chaos_shares chaos_clock)
 
 # The judge of the runs, with bad histories.
-add_executable(judge_test judge_test.cc)
+add_executable(judge_test judge_test.cc share_judge_test.cc)
+compile_in_units(judge_test)
 target_link_libraries(judge_test PRIVATE holdfast holdfast_test_support holdfast_chaos
   holdfast_flags GTest::gtest_main)
 gtest_discover_tests(judge_test PROPERTIES LABELS chaos TIMEOUT 60 DISCOVERY_TIMEOUT 60)
@@ -48,3 +51,4 @@ endfunction()
 holdfast_chaos_test(nodes 300 chaos 3 15)
 holdfast_chaos_test(cluster 600 chaos_cluster 3 15)
 holdfast_chaos_test(jobs 300 chaos_jobs 3 15)
+holdfast_chaos_test(shares 300 chaos_shares 3 6)

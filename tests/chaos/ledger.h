@@ -47,6 +47,9 @@ struct Hold {
   std::int64_t asked = 0;   // Nothing was sent for this lock before.
   std::int64_t from = 0;
   std::int64_t until = 0;  // Moved on while it lasts: whoever is killed has had it until here.
+  int slot = 0;            // Of a permit.
+  bool reads = false;
+  bool downgraded = false;  // It reads, and goes on from a hold as a writer.
 };
 
 // An attempt to write a value that only the newest holder may write.

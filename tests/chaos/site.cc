@@ -30,8 +30,8 @@ Durability DurabilityOf(int node) {
 
 }  // namespace
 
-Site::Site(int nodes, std::uint64_t seed, std::string& why)
-    : count_(nodes), network_(nodes + kClientHosts, seed, why) {
+Site::Site(int nodes, std::uint64_t seed, std::string& why, int client_hosts)
+    : count_(nodes), client_hosts_(client_hosts), network_(nodes + client_hosts, seed, why) {
   if (!why.empty()) return;
   std::mt19937_64 random(seed);
   for (int node = 0; node < nodes; ++node) StartNode(node, random);

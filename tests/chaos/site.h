@@ -22,7 +22,7 @@ inline constexpr int kMostNodes = kMostHosts - kClientHosts;
 class Site {
  public:
   // `why` is left empty, or says what keeps this machine from it.
-  Site(int nodes, std::uint64_t seed, std::string& why);
+  Site(int nodes, std::uint64_t seed, std::string& why, int client_hosts = kClientHosts);
 
   int size() const { return static_cast<int>(nodes_.size()); }
   RedisServer& node(int node) { return *nodes_[static_cast<std::size_t>(node)]; }
@@ -37,7 +37,7 @@ class Site {
   const NetworkNamespace& client_host(int client) const {
     return network_.host(ClientHost(client));
   }
-  int ClientHost(int client) const { return count_ + client % kClientHosts; }
+  int ClientHost(int client) const { return count_ + client % client_hosts_; }
 
   // What makes or uses sockets of a node's own host.
   std::string Command(int node, const std::vector<std::string>& argv);
@@ -49,6 +49,7 @@ class Site {
   void StartNode(int node, std::mt19937_64& random);
 
   const int count_;
+  const int client_hosts_;
   Network network_;
   std::vector<ClockFile> clocks_;
   std::vector<std::unique_ptr<RedisServer>> nodes_;

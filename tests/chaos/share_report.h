@@ -1,0 +1,39 @@
+// The figures of a chaos run with several holders.
+#ifndef HOLDFAST_TESTS_CHAOS_SHARE_REPORT_H_
+#define HOLDFAST_TESTS_CHAOS_SHARE_REPORT_H_
+
+#include <cstdint>
+#include <limits>
+#include <vector>
+
+#include "chaos/ledger.h"
+
+namespace holdfast::testing {
+
+// A part of a run, by BootTime. By default all of it.
+struct Period {
+  std::int64_t from = 0;
+  std::int64_t until = std::numeric_limits<std::int64_t>::max();
+};
+
+// Those that began in the period.
+std::vector<Hold> HoldsOf(const Ledger& ledger, int name, Period period = {});
+
+struct ShareFigures {
+  int granted = 0;
+  int writers = 0;
+  int downgrades = 0;
+  int most_at_once = 0;
+  // In nanoseconds, also of calls that got nothing.
+  std::int64_t median_wait = 0;
+  std::int64_t longest_wait = 0;
+  std::int64_t longest_wait_to_write = 0;
+};
+ShareFigures FiguresOf(const std::vector<Hold>& holds);
+
+// A table with a line for each of kShareUses.
+void PrintShareFigures(const char* title, const Ledger& ledger, Period period);
+
+}  // namespace holdfast::testing
+
+#endif  // HOLDFAST_TESTS_CHAOS_SHARE_REPORT_H_

@@ -1,0 +1,176 @@
+// Processes read, write, downgrade and take permits: at first with each client host cut off from
+// other nodes, then without cuts, and at last with cuts that come and go, while nodes and processes
+// are killed and stopped. share_judge.h says what must hold.
+//
+//   chaos_shares NODES SECONDS [--seed S]
+//
+// Exit 0: no violation; 77: this machine does not permit the networks that it takes.
+#include <algorithm>
+#include <cinttypes>
+#include <cstdio>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "chaos/client_faults.h"
+#include "chaos/crew.h"
+#include "chaos/cuts.h"
+#include "chaos/ledger.h"
+#include "chaos/namespaces.h"
+#include "chaos/node_faults.h"
+#include "chaos/processes.h"
+#include "chaos/report.h"
+#include "chaos/run_options.h"
+#include "chaos/share_judge.h"
+#include "chaos/share_report.h"
+#include "chaos/share_use.h"
+#include "chaos/share_worker.h"
+#include "chaos/site.h"
+#include "support/eventually.h"
+
+namespace holdfast::testing {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int kSkipped = 77;  // ctest knows it.
+constexpr int kProcesses = 10;
+constexpr int kHoldsPerSecond = 5'000;  // Far more than the processes can take.
+
+using Mischiefs = std::vector<Mischief*>;
+
+class Run {
+ public:
+  Run(const RunOptions& options, Site& site)
+      : options_(options),
+        site_(site),
+        ledger_(options.seconds * kHoldsPerSecond),
+        shift_({.options = {.nodes = site.urls(),
+                            .max_ttl = 1s,
+                            .connect_timeout = 800ms,
+                            .command_timeout = 800ms},
+                .seed = options.seed}),
+        crew_(ledger_) {}
+
+  bool Do() {
+    if (const Inside host(site_.client_host(0)); !Install(shift_.options, site_.size())) {
+      return false;
+    }
+    // Before anybody queues: for some seconds after a cut, nodes hand locks to callers that cannot
+    // hear of it, and a short run would see little else.
+    Cuts cuts(site_, options_.seed + 3);
+    StartClients();
+    NodeFaults nodes(site_, options_.seed + 1, true);
+    ClientFaults clients(crew_, options_.seed + 2);
+    const Period cut = Pass(40, {});
+    cuts.Heal();
+    const Period calm = Pass(15, {});
+    const Mischiefs all = {&cuts, &nodes, &clients};
+    const std::int64_t troubled = Pass(45, all).from;
+    End(all);
+    PrintShareFigures("cuts", ledger_, cut);
+    PrintShareFigures("no cuts", ledger_, calm);
+    PrintShareFigures("cuts and faults", ledger_, {troubled, BootTime()});
+    bool proves = true;
+    for (int name = 0; name < std::ssize(kShareUses); ++name) proves &= Proves(name, cut);
+    return Judge() && proves;
+  }
+
+ private:
+  void StartClients() {
+    for (int number = 0; number < kProcesses; ++number) {
+      crew_.AddWorker([this, number] {
+        const Inside host(site_.client_host(number));
+        return Fork([&] { return WorkOnShares(number, shift_, ledger_); });
+      });
+    }
+  }
+
+  // Lets so many percent of the run's time pass.
+  Period Pass(int percent, const Mischiefs& mischiefs) {
+    const std::int64_t start = BootTime();
+    const std::int64_t end = start + std::int64_t{10'000'000} * percent * options_.seconds;
+    while (BootTime() < end) {
+      crew_.Step();
+      for (Mischief* mischief : mischiefs) mischief->Step();
+      Yield();
+    }
+    return {start, BootTime()};
+  }
+
+  void End(const Mischiefs& mischiefs) {
+    ledger_.Close();
+    for (Mischief* mischief : mischiefs) mischief->Heal();
+    crew_.Join();
+    for (const Mischief* mischief : mischiefs) {
+      for (const auto& [kind, count] : mischief->counts()) printf("%4d %s\n", count, kind.c_str());
+    }
+  }
+
+  // Whether enough happened to the name that a fault could have shown.
+  bool Proves(int name, Period with_cuts) const {
+    const ShareUse& use = kShareUses[name];
+    const ShareFigures all = FiguresOf(HoldsOf(ledger_, name));
+    const ShareFigures cut = FiguresOf(HoldsOf(ledger_, name, with_cuts));
+    bool good = true;
+    const auto expect = [&](const char* what, int seen, int least) {
+      if (seen >= least) return;
+      printf("FAILED: %s: only %d %s, which proves nothing: at least %d were to be\n",
+             LockName(name).c_str(), seen, what, least);
+      good = false;
+    };
+    expect("holds", all.granted, options_.seconds / 2);
+    if (!use.queues) return good;  // Callers that poll are promised no turn.
+    // On a busy machine, a short run may never have all of many permits out.
+    const int permits = options_.seconds < 20 ? std::min(use.permits, 2) : use.permits;
+    expect("holders at once", all.most_at_once, use.readers ? 2 : permits);
+    expect("holds under the cuts", cut.granted, options_.seconds / 2);
+    if (use.readers || use.permits > 0) expect("at once under the cuts", cut.most_at_once, 2);
+    if (use.readers) expect("writers under the cuts", cut.writers, 1 + options_.seconds / 10);
+    if (use.readers) expect("downgrades", all.downgrades, 1);
+    return good;
+  }
+
+  bool Judge() const {
+    std::vector<std::string> violations;
+    for (int name = 0; name < std::ssize(kShareUses); ++name) {
+      for (const auto& text : ShareViolations(HoldsOf(ledger_, name), kShareUses[name].permits)) {
+        violations.push_back(LockName(name) + ": " + text);
+      }
+    }
+    for (const std::string& failure : crew_.failures()) printf("FAILED: %s\n", failure.c_str());
+    PrintViolations(violations);
+    return violations.empty() && crew_.failures().empty();
+  }
+
+  const RunOptions options_;
+  Site& site_;
+  Ledger ledger_;
+  const Shift shift_;
+  Crew crew_;
+};
+
+int Start(const RunOptions& options) {
+  printf("%d nodes, %d s, seed %" PRIu64 "\n", options.servers, options.seconds, options.seed);
+  std::string why = LeaveNetwork();
+  if (why.empty()) {
+    fflush(stdout);  // Not once more by each child.
+    Site site(options.servers, options.seed, why, options.servers);
+    if (why.empty()) return Run(options, site).Do() ? EXIT_SUCCESS : EXIT_FAILURE;
+  }
+  printf("SKIPPED: this machine does not permit networks of one's own: %s\n", why.c_str());
+  return kSkipped;
+}
+
+}  // namespace
+}  // namespace holdfast::testing
+
+int main(int argc, char** argv) {
+  const auto options = holdfast::testing::ParseRunOptions(argc, argv);
+  if (options && !options->clock_steps && options->servers >= 3 &&
+      2 * options->servers <= holdfast::testing::kMostHosts) {
+    return holdfast::testing::Start(*options);
+  }
+  fprintf(stderr, "usage: chaos_shares NODES SECONDS [--seed S], with 3 to 6 nodes\n");
+  return 2;
+}

@@ -92,8 +92,9 @@ class Client {
 
   // Changes the number of permits that the nodes remember for `name`. From then on, callers with
   // another `AcquireOptions::max_holders` fail with IsMisconfigured, also those that already wait.
-  // Holders keep and extend their permits. If the number is lowered, new callers wait until fewer
-  // permits than the new number are out.
+  // Holders keep and extend their permits. If the number is lowered, each node grants a permit
+  // only while it has fewer holders than the new number. A node may not know all older holders, so
+  // the new number is a strict bound only once these are gone.
   // Signature: void(absl::Status). Succeeds if a quorum of nodes has the number. The other nodes
   //   learn it from later holders.
   // Errors: IsNoQuorum, IsUndecided, IsMisconfigured, kInvalidArgument, kPermissionDenied. Some

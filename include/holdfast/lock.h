@@ -63,13 +63,14 @@ class Lock {
   // The fence never changes, and is below 2^53. It is 0 without `ClientOptions::fencing`, and for
   // an attached lock. For a lock on several names, this is the fence of the first name.
   // Holders that may hold the lock together are not ordered by their fences, and may have equal
-  // ones: readers among each other, and permits with different slots.
+  // ones: readers among each other, and permits with different slots. So a resource keeps one fence
+  // for each slot, and does not remember the fences of readers.
   std::uint64_t fence() const;
   // Returns one fence for each of names(), in the same order.
   std::span<const std::uint64_t> fences() const;
 
   // Returns which permit this is, from 1 to `AcquireOptions::max_holders`. No other holder has the
-  // same slot at the same time. Returns 0 for other locks.
+  // same slot at the same time. A later Resize does not change it. Returns 0 for other locks.
   int slot() const;
   // Returns whether the holder is a reader, by `AcquireOptions::shared` or after Downgrade.
   bool shared() const;
@@ -112,9 +113,9 @@ class Lock {
 
   // Turns an exclusive lock into a shared one, with no moment at which a writer could take it.
   // Readers may join from the call on, whatever its result, so finish all writes before. The fence
-  // and the validity stay, and token() changes. There is no way back: two readers that both waited
-  // to become the writer would wait for each other.
-  // Signature: void(absl::Status). Completes when a quorum of nodes admits readers.
+  // and the validity stay, but token() changes, and the old token no longer works. A reader stays a
+  // reader. There is no way back: two readers that both waited to become the writer would wait for
+  // each other. Signature: void(absl::Status). Completes when a quorum of nodes admits readers.
   // Errors:
   //   - Those of Extend. Unless the lock is lost, it is held as a shared one, and the next
   //     Downgrade or extension tells the remaining nodes.

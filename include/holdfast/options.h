@@ -234,6 +234,7 @@ struct AcquireOptions {
   // queue. That gives a chance to clients that poll, such as programs that were built with an
   // earlier version, and other libraries. It happens after each hold of more than 9 s, and about
   // once in 9 s after shorter ones. If false, the next in the queue gets the lock at once.
+  // Readers and permits never give way.
   bool gives_way = true;
 
   // Whether the client extends the lock by itself: by `ttl`, after each third of the ttl, until the
@@ -253,7 +254,8 @@ struct AcquireOptions {
   // Whether the caller is a reader. Any number of readers hold the lock together. A caller without
   // this option is a writer, and holds it alone. While a writer waits, new readers wait behind it,
   // so a reader must not wait for the same lock a second time. See also holdfast/shared_mutex.h.
-  // Limits: not with `max_holders` or `firing`.
+  // Limits: not with `max_holders` or `firing`. A writer that polls holds readers back for at most
+  //   5 s after each attempt. Readers and permits need two more rights (docs/operations.md).
   bool shared = false;
 
   // If not 0, the caller asks for one of so many permits, and `Lock::slot` says which one it got.

@@ -11,6 +11,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <mutex>
 #include <stop_token>
 #include <string>
 
@@ -41,18 +42,20 @@ class Semaphore {
   Semaphore(BlockingClient client, std::string name, int max_holders,
             SemaphoreOptions options = {});
 
-  // Waits for a permit. Callers are served in the order in which they came.
+  // Waits for a permit. Callers are served in order, as `AcquireOptions::fair` describes.
   // Errors: those of `Client::Acquire`. IsHeldByOther: no permit was free in time. IsMisconfigured
   //   with `Failure::max_holders`: the nodes know that number of permits instead.
   // Cancellation: as in `BlockingClient::Acquire`.
   absl::StatusOr<BlockingLock> Acquire(std::chrono::milliseconds wait = kWaitForever,
                                        std::stop_token cancel = {}) const;
 
-  // Takes a permit if one is free and no other caller waits for it.
+  // Takes a permit if one is free and no other caller waits for it. If many callers race for the
+  // last permits, the error may be IsUndecided.
   absl::StatusOr<BlockingLock> TryAcquire() const { return Acquire(std::chrono::milliseconds(0)); }
 
-  // Changes the number of permits on the nodes, as `Client::Resize` does. If that succeeds, later
-  // calls of this object use the new number.
+  // Changes the number of permits on the nodes, as `Client::Resize` does. If that succeeds, the
+  // calls of this object use the new number; those that wait go to the end of the queue. Other
+  // users of the name are refused until they make a Semaphore with the new number.
   absl::Status Resize(int max_holders);
 
   const std::string& name() const { return name_; }
@@ -62,6 +65,7 @@ class Semaphore {
   const BlockingClient client_;
   const std::string name_;
   const SemaphoreOptions options_;
+  mutable std::mutex resizing_;
   std::atomic<int> max_holders_;
 };
 

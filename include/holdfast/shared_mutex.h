@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SHARED_MUTEX_H_
 #define HOLDFAST_SHARED_MUTEX_H_
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -25,8 +26,9 @@ namespace holdfast {
 // own lease, which can be lost while it is held: see `lost()` and `fence()`.
 //
 // Threads: any member except the destructor may be called from any thread. As in the standard, a
-//   thread must unlock what it has locked itself. A SharedMutex is not recursive: a reading thread
-//   that locks it again, in either way, fails with kFailedPrecondition.
+//   thread must unlock what it has locked itself. A SharedMutex is not recursive: a thread
+//   that holds it and locks it again, in either way, fails with kFailedPrecondition. Writers of one
+//   object wait for each other inside the process, so readers may come between them.
 // Destruction: as for Mutex.
 // Exceptions: only LockError from lock() and lock_shared(), and std::bad_alloc.
 class SharedMutex {
@@ -39,13 +41,13 @@ class SharedMutex {
   [[nodiscard]] bool try_lock() { return try_lock_for(std::chrono::milliseconds(0)); }
   template <class Rep, class Period>
   [[nodiscard]] bool try_lock_for(const std::chrono::duration<Rep, Period>& wait) {
-    return CheckNotReading().ok() && writer_.try_lock_for(wait);
+    return CheckNotHeld().ok() && NoteWriter(writer_.try_lock_for(wait));
   }
   template <class Clock, class Duration>
   [[nodiscard]] bool try_lock_until(const std::chrono::time_point<Clock, Duration>& deadline) {
-    return CheckNotReading().ok() && writer_.try_lock_until(deadline);
+    return CheckNotHeld().ok() && NoteWriter(writer_.try_lock_until(deadline));
   }
-  void unlock() noexcept { writer_.unlock(); }
+  void unlock() noexcept;
 
   // For readers, with the same times and errors. If the calling thread does not read,
   // unlock_shared() releases nothing, and `status()` is kFailedPrecondition.
@@ -65,7 +67,8 @@ class SharedMutex {
 
   // Makes the writer a reader, with no moment at which another writer could take the lock. The
   // thread must call unlock_shared() later, whatever `status()` returns: that is the result of
-  // `Lock::Downgrade`. Does nothing if there is no writer.
+  // `Lock::Downgrade`. If the thread is not the writer, nothing changes, and `status()` is
+  // kFailedPrecondition.
   //
   //   writing.release()->unlock_and_lock_shared();
   //   std::shared_lock reading(prices, std::adopt_lock);
@@ -82,12 +85,14 @@ class SharedMutex {
 
  private:
   const BlockingLock* Reader() const;
-  absl::Status CheckNotReading();
+  absl::Status CheckNotHeld();
   absl::Status ReadWithin(std::chrono::milliseconds wait);
+  bool NoteWriter(bool locked);
   void AddReader(BlockingLock lock);
   absl::Status Note(absl::Status status);
 
   Mutex writer_;
+  std::atomic<std::thread::id> writing_;
   mutable std::mutex guard_;  // Guards `readers_`. Not held during calls of the client.
   std::map<std::thread::id, BlockingLock> readers_;
 };

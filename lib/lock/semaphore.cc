@@ -1,5 +1,6 @@
 #include "holdfast/semaphore.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "lock/core/limits.h"
@@ -15,17 +16,30 @@ Semaphore::Semaphore(BlockingClient client, std::string name, int max_holders,
 
 absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
                                                 std::stop_token cancel) const {
-  const AcquireOptions options = {.ttl = options_.ttl,
-                                  .wait = wait,
-                                  .auto_extend = true,
-                                  .max_hold = options_.max_hold,
-                                  .max_holders = max_holders_};
+  const auto start = std::chrono::steady_clock::now();
+  AcquireOptions options = {.ttl = options_.ttl,
+                            .wait = wait,
+                            .auto_extend = true,
+                            .max_hold = options_.max_hold,
+                            .max_holders = max_holders_};
   // The client would take 0 for an exclusive lock.
   if (absl::Status status = core::CheckPermits(options.max_holders); !status.ok()) return status;
-  return client_.Acquire(name_, options, std::move(cancel));
+  while (true) {
+    absl::StatusOr<BlockingLock> permit = client_.Acquire(name_, options, cancel);
+    if (!IsMisconfigured(permit.status())) return permit;
+    // A Resize() of this object may be the cause, and may not have returned yet.
+    const std::lock_guard guard(resizing_);
+    if (options.max_holders == max_holders_) return permit;
+    options.max_holders = max_holders_;
+    const auto left = wait - (std::chrono::steady_clock::now() - start);
+    options.wait = std::max(std::chrono::ceil<std::chrono::milliseconds>(left), {});
+  }
 }
 
 absl::Status Semaphore::Resize(int max_holders) {
+  // This fails in a callback of the client, which must not wait for another Resize().
+  if (absl::Status status = client_.GetStats().status(); !status.ok()) return status;
+  const std::lock_guard guard(resizing_);
   absl::Status status = client_.Resize(name_, max_holders);
   if (status.ok()) max_holders_ = max_holders;
   return status;

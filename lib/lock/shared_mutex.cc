@@ -19,8 +19,19 @@ SharedMutex::SharedMutex(BlockingClient client, Names names, MutexOptions option
     : writer_(std::move(client), std::move(names), options) {}
 
 void SharedMutex::lock() {
-  if (absl::Status status = CheckNotReading(); !status.ok()) throw LockError(std::move(status));
+  if (absl::Status status = CheckNotHeld(); !status.ok()) throw LockError(std::move(status));
   writer_.lock();
+  NoteWriter(true);
+}
+
+bool SharedMutex::NoteWriter(bool locked) {
+  if (locked) writing_ = std::this_thread::get_id();
+  return locked;
+}
+
+void SharedMutex::unlock() noexcept {
+  writing_ = std::thread::id();
+  writer_.unlock();
 }
 
 void SharedMutex::lock_shared() {
@@ -31,7 +42,7 @@ void SharedMutex::lock_shared() {
 
 // If the threads shared one lease, they could pass it on for ever while a writer waits.
 absl::Status SharedMutex::ReadWithin(std::chrono::milliseconds wait) {
-  if (absl::Status status = CheckNotReading(); !status.ok()) return status;
+  if (absl::Status status = CheckNotHeld(); !status.ok()) return status;
   auto lock = writer_.client_.Acquire(writer_.names_, {.ttl = writer_.options_.ttl,
                                                        .wait = wait,
                                                        .auto_extend = true,
@@ -52,6 +63,11 @@ void SharedMutex::unlock_shared() noexcept {
 }
 
 void SharedMutex::unlock_and_lock_shared() {
+  if (writing_ != std::this_thread::get_id()) {
+    return Note(MisusedSharedMutex(writer_.names_, "only the writing thread can become a reader"))
+        .IgnoreError();
+  }
+  writing_ = std::thread::id();
   std::unique_lock guard(writer_.guard_);
   std::optional<BlockingLock> lock = std::exchange(writer_.lock_, std::nullopt);
   guard.unlock();
@@ -83,10 +99,10 @@ const BlockingLock* SharedMutex::Reader() const {
   return found == readers_.end() ? nullptr : &found->second;
 }
 
-absl::Status SharedMutex::CheckNotReading() {
-  if (Reader() == nullptr) return absl::OkStatus();
+absl::Status SharedMutex::CheckNotHeld() {
+  if (Reader() == nullptr && writing_ != std::this_thread::get_id()) return absl::OkStatus();
   return Note(MisusedSharedMutex(
-      writer_.names_, "this thread reads already, and might wait for itself: unlock it first"));
+      writer_.names_, "this thread holds it already, and might wait for itself: unlock it first"));
 }
 
 void SharedMutex::AddReader(BlockingLock lock) {

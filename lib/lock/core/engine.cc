@@ -44,6 +44,7 @@ void Engine::OnNodeReady(int node, const Greeting& greeting, TimePoint now) {
   met_.set(node);
   greeting.one_slot ? one_slot_.set(node) : one_slot_.reset(node);
   nodes_[node].clock_offset_ms = greeting.clock_offset_ms;
+  nodes_[node].fine_offset_us.reset();
   backlogs_.OnConnected(node);
   admission_.OnConnected(node, greeting, now);
   // Rule 4: what the last connection may have left behind is released before anything new is asked.

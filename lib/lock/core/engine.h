@@ -170,6 +170,7 @@ class Engine {
  private:
   struct Node {
     std::int64_t clock_offset_ms = 0;
+    std::optional<std::int64_t> fine_offset_us;  // For tickets. See ReadQueueTime().
     std::string queue_pass;  // The pass under which it has our places in queues.
     TimePoint guard_asked;
     // The last standing that was reported to the observer.
@@ -269,7 +270,7 @@ class Engine {
   bool ReadCounters(Round& round, int node, ReplyView reply);
   void Confirm(Round& round, int node);
   void CountGrant(Round& round, int node, const Grant& grant);
-  void ReadBusy(Round& round, int node, ReplyView reply);
+  void ReadBusy(Round& round, int node, ReplyView reply, TimePoint now);
   void ReadFinaliseReply(Round& round, int node, ReplyView reply);
   void ReadFireReply(Round& round, int node, ReplyView reply, TimePoint now);
   void ReadLate(Round& round, int node, ReplyView reply, TimePoint now);
@@ -306,6 +307,7 @@ class Engine {
   bool MayQueue(const Acquisition& acquisition) const;
   bool IsListening() const { return queue_.listening.count() >= quorum(); }
   std::int64_t TicketOf(const Acquisition& acquisition) const;
+  void ReadQueueTime(const Round& round, int node, std::int64_t node_us, TimePoint now);
   void Enqueue(AcquisitionNo a, RoundNo r, TimePoint now);
   void HandOver(RoundNo r, int node, TimePoint now);
   void DropPlaces(LeaseNo lease, TimePoint now);
@@ -335,6 +337,10 @@ class Engine {
   void JudgeDisagreement(RoundNo r, TimePoint now);
   void AwaitPinnedSlot(RoundNo r, TimePoint now);
   void KeepReadersOut(AcquisitionNo a, TimePoint next_attempt, TimePoint now);
+  void Want(AcquisitionNo a, milliseconds time, TimePoint now);
+  bool Parks(AcquisitionNo a, TimePoint now);
+  void Unpark(AcquisitionNo a);
+  void WakeParked(const std::string& name);
   void ReadResizeReply(Round& round, int node, ReplyView reply, TimePoint now);
   void JudgeResize(RoundNo r, TimePoint now);
 

@@ -32,6 +32,7 @@ void Engine::Acquire(std::uint64_t ticket, std::span<const std::string> names,
   acquisition.ticket = 0;
   acquisition.splits = 0;
   acquisition.refreshed = false;
+  acquisition.wants = false;
   acquisition.likeliest_slot = 0;
   acquisition.disagreements = 0;
   if (ticket != 0) tickets_[ticket] = a;
@@ -43,6 +44,8 @@ void Engine::Acquire(std::uint64_t ticket, std::span<const std::string> names,
 // attempt failed, so it comes first in the stream of each node.
 void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   Acquisition& acquisition = acquisitions_[a];
+  const bool shares = acquisition.options->shared || acquisition.options->max_holders > 0;
+  if (shares && Parks(a, now)) return;
   ++acquisition.attempts;
   ++report_.counters().attempts;
   // The first call of a client overtakes nobody: programs that start, take a lock and end would
@@ -63,7 +66,7 @@ void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   }
   acquisition.round = r;
   if (queues) Enqueue(a, r, now);
-  if (acquisition.options->shared || acquisition.options->max_holders > 0) WishShare(a, r);
+  if (shares) WishShare(a, r);
   if (acquisition.options->firing) AskFired(a, lease, now);
   Begin(r, now);
 }
@@ -180,6 +183,7 @@ void Engine::Win(RoundNo r, TimePoint now) {
   ++open_leases_;
   ++report_.counters().held;
   report_.Acquired(lease, now - acquisition.started, acquisition.attempts);
+  if (acquisition.wants) Want(a, milliseconds(0), now);
   if (!keeps_lock) LetOthersRun(id.slot, options, now);
   FreeIfDone(r, now);
   EndFired(a, now);
@@ -296,6 +300,7 @@ void Engine::Refuse(AcquisitionNo a, Failure::Kind kind, absl::Status status) {
 void Engine::Finish(AcquisitionNo a, absl::StatusOr<LeaseId> result) {
   Acquisition& acquisition = acquisitions_[a];
   AcquireDone done = std::move(acquisition.done);
+  if (acquisition.parked) Unpark(a);
   if (acquisition.in_line) EndWait(a);
   if (acquisition.call != 0) tickets_.erase(acquisition.call);
   acquisitions_.GiveBack(a);

@@ -22,7 +22,7 @@ constexpr char kChannelPrefix[] = "holdfast:to:";
 // A notice with this text in place of the counter: the lock is free, and left to clients that know
 // no queues for kWayTime.
 constexpr std::string_view kWay = "way";
-// With this text: the attempt is out of the queue, because the number of permits has changed.
+// With this text: the node will not serve the attempt, so the client has to ask again.
 constexpr std::string_view kOut = "out";
 
 // The shortest pause before an attempt is made anew that too few nodes have granted.
@@ -49,6 +49,8 @@ constexpr milliseconds kMargin{500};
 
 // How often a wait looks whether it has become the first of this client for its lock.
 constexpr milliseconds kStandBy{1'000};
+
+std::int64_t MicrosOf(TimePoint time) { return time.time_since_epoch().count() / 1'000; }
 
 bool IsForeign(const Votes& votes) {
   if (votes.holders > 0) return false;
@@ -77,12 +79,22 @@ void Engine::StartListening() {
 std::int64_t Engine::TicketOf(const Acquisition& acquisition) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
   for (int node = 0; node < nodes(); ++node) {
-    if (ready_.test(node)) offsets.push_back(nodes_[node].clock_offset_ms);
+    const Node& each = nodes_[node];
+    if (ready_.test(node))
+      offsets.push_back(each.fine_offset_us.value_or(each.clock_offset_ms * 1'000));
   }
   if (offsets.empty()) return 0;
   const auto middle = offsets.begin() + std::ssize(offsets) / 2;
   std::nth_element(offsets.begin(), middle, offsets.end());
-  return acquisition.started.time_since_epoch().count() / 1'000 + *middle * 1'000;
+  return MicrosOf(acquisition.started) + *middle;
+}
+
+// The handshake tells a node's clock only to some milliseconds, which would let one client overtake
+// the others at each turn. The node has read `node_us` between the request and its answer.
+void Engine::ReadQueueTime(const Round& round, int node, std::int64_t node_us, TimePoint now) {
+  std::optional<std::int64_t>& offset = nodes_[node].fine_offset_us;
+  const std::int64_t known = offset.value_or(nodes_[node].clock_offset_ms * 1'000);
+  offset = std::min(std::max(known, node_us - MicrosOf(now)), node_us - MicrosOf(round.sent));
 }
 
 // An attempt that is made anew keeps the ticket.
@@ -138,6 +150,7 @@ void Engine::EndWait(AcquisitionNo a) {
   const auto waits = queue_.waits.find(acquisition.names[acquisition.busy]);
   waits->second.erase({acquisition.ticket, a});
   if (waits->second.empty()) queue_.waits.erase(waits);
+  if (!queue_.parked.empty()) WakeParked(acquisition.names[acquisition.busy]);
 }
 
 bool Engine::IsFirstHere(AcquisitionNo a) const {

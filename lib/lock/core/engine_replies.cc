@@ -155,7 +155,7 @@ void Engine::ReadAcquireReply(Round& round, int node, ReplyView reply, TimePoint
   if (!permit && (answer == "OK" || answer == "OWN")) return ReadGrant(round, node, reply);
   if (permit && answer == "SLOT") return ReadSlot(round, node, reply, now);
   if (permit && answer == "LIMIT") return ReadLimit(round, node, reply);
-  if (answer == "BUSY") return ReadBusy(round, node, reply);
+  if (answer == "BUSY") return ReadBusy(round, node, reply, now);
   if (answer == "SHUT") return ReadShut(round, node, now);
   ReadLate(round, node, reply, now);
 }
@@ -223,14 +223,18 @@ void Engine::See(std::int64_t counter) {
   }
 }
 
-void Engine::ReadBusy(Round& round, int node, ReplyView reply) {
+void Engine::ReadBusy(Round& round, int node, ReplyView reply, TimePoint now) {
   round.votes.views.resize(nodes());
   NodeView& view = round.votes.views[node];
   view.ttl = TtlOf(reply.at(1));
   view.holder = reply.at(2).text();
   view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(reply.at(3).integer(), 0));
   See(reply.at(3).integer());
-  if (reply.size() > 8) ReadBusyHolders(reply, leases_[round.lease].share, view, round.votes);
+  if (reply.size() > 8 && reply.at(7).integer() >= 0) {
+    ReadBusyHolders(reply, leases_[round.lease].share, view, round.votes);
+  }
+  const std::int64_t node_us = reply.at(9).integer();
+  if (node_us > 0 && node_us / 1'000 <= kMaxUnixMs) ReadQueueTime(round, node, node_us, now);
   const KeySet& keys = leases_[round.lease].keys;
   const std::int64_t which = reply.at(4).integer();
   view.reason.clear();

@@ -295,6 +295,7 @@ bool Engine::Tell(int node, TimePoint now) {
                                             .one_slot = one_slot_.test(node),
                                             .client = queue_.client,
                                             .queue_pass = nodes_[node].queue_pass,
+                                            .now = now,
                                             .notifies = queues});
   const bool urgent = first.kind == Round::Kind::kRelease;
   if (!transport_.Send(node, outbox_.tags(), call, urgent, now)) return false;

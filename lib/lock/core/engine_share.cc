@@ -19,6 +19,10 @@ constexpr int kMostDisagreements = 6;
 // for longer than kLongestWant: the writer may be gone.
 constexpr milliseconds kWantMargin{100};
 constexpr milliseconds kLongestWant{5'000};
+constexpr int kWantCycle = 32;  // In attempts.
+
+// How many calls of a client wait in the queue of one name as readers, or for permits.
+constexpr int kMostPlaces = 32;
 
 }  // namespace
 
@@ -124,21 +128,70 @@ void Engine::AwaitPinnedSlot(RoundNo r, TimePoint now) {
   SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(end, acquisition.deadline));
 }
 
-// S3: a writer that polls has no place in the queue, which would keep new readers out. A client
-// that can queue subscribes after its first attempt.
+// S3: a place in the queue keeps new readers and permits out. But a writer that polls has none, and
+// a writer of several names has only one.
 void Engine::KeepReadersOut(AcquisitionNo a, TimePoint next_attempt, TimePoint now) {
   const Acquisition& acquisition = acquisitions_[a];
-  const bool readers = acquisition.votes.holders > 0 && acquisition.votes.max_holders == 0;
-  if (!readers || acquisition.options->shared) return;
-  if (MayQueue(acquisition) && (acquisition.attempts == 1 || IsListening())) return;
-  // It has only just lost its subscriptions, and queues again as soon as they are back. Readers
-  // would be kept out for the whole pause, even after its turn.
+  const AcquireOptions& options = *acquisition.options;
+  if (acquisition.votes.holders == 0 || options.shared || options.max_holders > 0) return;
+  // A client that can queue subscribes after its first attempt.
+  const bool queues = MayQueue(acquisition) && (acquisition.attempts == 1 || IsListening());
+  const bool several = acquisition.names.size() > 1;
+  if (queues && !several) return;
+  // The client has just lost its subscriptions, and queues again as soon as they are back.
   if (acquisition.votes.queue_position > 0) return;
-  const auto pause = std::chrono::ceil<milliseconds>(next_attempt - now);
-  const LeaseNo lease = NewLease(acquisition.names, std::min(pause + kWantMargin, kLongestWant));
+  // A reader of one name may wait for another one, so the names must not be barred for ever.
+  if (several && !queues && acquisition.attempts % kWantCycle >= kWantCycle * 3 / 4) return;
+  const nanoseconds time = queues ? now - acquisition.started : next_attempt - now;
+  Want(a, std::min(std::chrono::ceil<milliseconds>(time) + kWantMargin, kLongestWant), now);
+}
+
+void Engine::Want(AcquisitionNo a, milliseconds time, TimePoint now) {
+  acquisitions_[a].wants = true;
+  const LeaseNo lease = NewLease(acquisitions_[a].names, time);
   const RoundNo r = NewRound(Round::Kind::kWant, lease, now + options_.command_timeout);
   rounds_[r].active = false;
   Launch(r, now);
+}
+
+// A node may serve thousands of readers at once, but a client does not count notices that come in a
+// crowd. So only its first calls for a name take places. The others keep their tickets, and ask
+// when one of those has ended, or when their time is nearly over.
+bool Engine::Parks(AcquisitionNo a, TimePoint now) {
+  Acquisition& acquisition = acquisitions_[a];
+  if (acquisition.parked) Unpark(a);
+  const TimePoint last_chance = acquisition.deadline - kLastChance;
+  if (acquisition.in_line || acquisition.busy < 0 || now >= last_chance || !MayQueue(acquisition)) {
+    return false;
+  }
+  const std::string& name = acquisition.names[acquisition.busy];
+  const auto line = queue_.waits.find(name);
+  if (line == queue_.waits.end() || std::ssize(line->second) < kMostPlaces) return false;
+  if (acquisition.ticket == 0) acquisition.ticket = TicketOf(acquisition);
+  if (acquisition.ticket < std::next(line->second.begin(), kMostPlaces - 1)->first) return false;
+  acquisition.parked = true;
+  queue_.parked[name].emplace(acquisition.ticket, a);
+  SetTimer(TimerKind::kAcquisition, a, last_chance);
+  return true;
+}
+
+void Engine::Unpark(AcquisitionNo a) {
+  Acquisition& acquisition = acquisitions_[a];
+  acquisition.parked = false;
+  const auto line = queue_.parked.find(acquisition.names[acquisition.busy]);
+  line->second.erase({acquisition.ticket, a});
+  if (line->second.empty()) queue_.parked.erase(line);
+}
+
+void Engine::WakeParked(const std::string& name) {
+  const auto line = queue_.parked.find(name);
+  if (line == queue_.parked.end()) return;
+  const AcquisitionNo a = line->second.begin()->second;
+  Unpark(a);
+  Acquisition& acquisition = acquisitions_[a];
+  acquisition.in_line = true;
+  queue_.waits[name].emplace(acquisition.ticket, a);
+  SetTimer(TimerKind::kAcquisition, a, acquisition.started);  // That is, at once.
 }
 
 // S7: a node that misses this still keeps writers out, so the validity does not change.

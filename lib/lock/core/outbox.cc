@@ -263,7 +263,7 @@ void Outbox::WriteShare(const Round& round, const Recipient& to) {
   const Share& share = lease.share;
   const bool acquires = Acquires(round.kind);
   const bool has_place = to.notifies || (lease.queued && round.kind == Round::Kind::kRelease);
-  const bool recent = share.asked > round.sent - kLongestWitness;
+  const bool recent = share.asked > to.now - kLongestWitness && to.now <= round.deadline;
   const std::int64_t asked_ms = recent ? FloorMs(share.asked) + to.clock_offset_ms : 0;
   call_.Argument(lease.token());
   call_.Argument(round.hint);

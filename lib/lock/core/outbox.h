@@ -46,7 +46,8 @@ class Outbox {
     bool one_slot = false;             // The node needs all keys in one slot (one_slot.h).
     std::string_view client = {};      // Our name in queues.
     std::string_view queue_pass = {};  // The pass of our places in queues.
-    bool notifies = false;             // The node can tell us that our turn has come.
+    TimePoint now = {};
+    bool notifies = false;  // The node can tell us that our turn has come.
   };
 
   // `has_seats`: the nodes are seats, whose keys differ.

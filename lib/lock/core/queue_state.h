@@ -48,7 +48,9 @@ struct QueueState {
   RecentNonces detached{100'000};  // Nonces of such leases that others may have taken over.
   RecentNonces settled{1'000};     // Nonces that no node has any more.
   // The acquisitions that wait for a name, by their tickets.
-  absl::flat_hash_map<std::string, std::set<std::pair<std::int64_t, AcquisitionNo>>> waits;
+  using Line = std::set<std::pair<std::int64_t, AcquisitionNo>>;
+  absl::flat_hash_map<std::string, Line> waits;
+  absl::flat_hash_map<std::string, Line> parked;  // Those that have not asked for a place yet.
 };
 
 }  // namespace holdfast::core

@@ -129,7 +129,7 @@ struct RoundFacts {
     kPresent,  // Says that the client is there, since it waits in queues.
     kAlign,    // Moves a permit to the slot that its quorum agreed on.
     kResize,   // Sets the number of permits.
-    kWant,     // Keeps new readers out, for a writer that polls.
+    kWant,     // Keeps new readers and permits out, for a writer without a place.
     kExtend,
     kRelease,
     kInspect
@@ -221,7 +221,9 @@ struct Acquisition {
   bool refreshed = false;   // The last attempt was granted late, and was made anew.
   Votes votes;
 
-  // These are for permits (engine_share.cc).
+  // These are for readers and permits (engine_share.cc).
+  bool parked = false;     // It is in QueueState::parked.
+  bool wants = false;      // A writer has told the nodes to keep new holders out.
   int likeliest_slot = 0;  // For the next attempt, if the nodes granted different slots.
   int disagreements = 0;   // How often they did.
 };

@@ -70,8 +70,7 @@ std::optional<Share> ShareOfToken(std::string_view token) {
 
 std::string HoldersText(int holders, int limit) {
   if (limit == 0) return absl::StrCat(holders, holders == 1 ? " reader" : " readers");
-  return absl::StrCat(holders, holders == 1 ? " holder of " : " holders of ", limit,
-                      limit == 1 ? " permit" : " permits");
+  return absl::StrCat(holders, " of ", limit, limit == 1 ? " permit" : " permits");
 }
 
 }  // namespace holdfast::core

@@ -51,7 +51,7 @@ std::string TokenSuffix(int slot);
 // Returns what a token says of its lease, or nullopt if the text after the nonce is malformed.
 std::optional<Share> ShareOfToken(std::string_view token);
 
-// Returns "3 readers" or "4 holders of 5 permits".
+// Returns "3 readers" or "4 of 5 permits".
 std::string HoldersText(int holders, int limit);
 
 }  // namespace holdfast::core

@@ -94,7 +94,7 @@ TEST_F(InspectTest, ListsSeveralHoldersBySlot) {
   h_.Answer(1, {"SHARED", ":900", ":1", ":70", ":0", ":0", "no list"});
   h_.Answer(2, {"SHARED"});
   EXPECT_EQ(View(0).state, State::kHeld);
-  EXPECT_EQ(View(0).holder, "2 holders of 5 permits");
+  EXPECT_EQ(View(0).holder, "2 of 5 permits");
   EXPECT_EQ(View(0).queue_length, 4);
   ASSERT_EQ(View(0).leases.size(), 2U) << "the third is not complete";
   EXPECT_EQ(View(0).leases[0].owner, "y");

@@ -52,7 +52,7 @@ TEST(ReaderTest, ARefusalSaysWhoHoldsTheLock) {
   EXPECT_EQ(refusal({}, ":3", ":0").holder, "3 readers");
   EXPECT_EQ(refusal({}, ":3", ":0").holders, 3);
   EXPECT_EQ(refusal({.shared = true}, ":3", ":0").holder, "3 readers with a writer waiting");
-  EXPECT_EQ(refusal({.shared = true}, ":2", ":5").holder, "2 holders of 5 permits");
+  EXPECT_EQ(refusal({.shared = true}, ":2", ":5").holder, "2 of 5 permits");
   EXPECT_EQ(refusal({.shared = true}, ":0", ":0").holder, "a caller whose turn comes first");
   EXPECT_EQ(refusal({.max_holders = 2}, ":3", ":0").holder, "3 readers");
   EXPECT_EQ(refusal({.max_holders = 2}, ":4", ":5").max_holders, 2) << "after a resize";

@@ -60,8 +60,8 @@ TEST(ShareTest, ATokenTellsTheKindAndTheSlot) {
 TEST(ShareTest, HoldersInWords) {
   EXPECT_EQ(HoldersText(1, 0), "1 reader");
   EXPECT_EQ(HoldersText(3, 0), "3 readers");
-  EXPECT_EQ(HoldersText(1, 1), "1 holder of 1 permit");
-  EXPECT_EQ(HoldersText(4, 5), "4 holders of 5 permits");
+  EXPECT_EQ(HoldersText(1, 1), "1 of 1 permit");
+  EXPECT_EQ(HoldersText(4, 5), "4 of 5 permits");
 }
 
 }  // namespace

@@ -142,6 +142,69 @@ TEST_F(PermitsTest, TheNumberIsLoweredWhilePermitsAreOut) {
   EXPECT_EQ(semaphore.Acquire(15s).value().slot(), 2);
 }
 
+TEST_F(PermitsTest, AHolderWhoseClockHasDriftedDoesNotUndoAResize) {
+  const BlockingLock permit = Take(OneOf(9));
+  ASSERT_THAT(bob_.Resize("a", 2), IsOk());
+  const std::int64_t asked = std::stoll(nodes_[0].Command({"TIME"})) * 1'000 + 3'600'000;
+  EXPECT_EQ(nodes_[0].Command({"EVAL",
+                               std::string(core::kShareReleaseScript.text),
+                               "3",
+                               "holdfast:guard",
+                               "lock:a",
+                               "holdfast:fence:lock:a",
+                               "1000",
+                               std::to_string(asked + kPatience.count()),
+                               "",
+                               "",
+                               "1000",
+                               "alice",
+                               "1",
+                               NonceOf(permit),
+                               "0",
+                               "9",
+                               "1",
+                               "",
+                               std::to_string(asked),
+                               "0"}),
+            "-1");
+  EXPECT_TRUE(nodes_[0].Command({"GET", "holdfast:limit:lock:a"}).starts_with("2:"));
+}
+
+TEST_F(PermitsTest, TheNumberOfADetachedPermitIsRemembered) {
+  ASSERT_THAT(bob_.Attach("a", Take(OneOf(2)).Detach())->Release(), IsOk());
+  ASSERT_TRUE(BecomesFree());
+  EXPECT_THAT(bob_.Acquire("a", OneOf(50)), FailsAs(IsMisconfigured));
+}
+
+TEST_F(PermitsTest, TheWaitersOfASemaphoreFollowItsResize) {
+  const BlockingLock only = Take(OneOf(1));
+  Semaphore semaphore(bob_, "a", 1);
+  Waiter next = std::async(std::launch::async, [&] { return semaphore.Acquire(15s); });
+  ASSERT_TRUE(OnAllNodes({"EXISTS", "holdfast:wait:lock:a"}, "1"));
+  ASSERT_THAT(semaphore.Resize(2), IsOk());
+  EXPECT_EQ(next.get().value().slot(), 2);
+}
+
+TEST_F(PermitsTest, AWriterThatPollsDoesNotStarve) {
+  auto permit = alice_.Acquire("a", OneOf(9));
+  Waiter writer = std::async(std::launch::async,
+                             [&] { return bob_.Acquire("a", {.wait = 15s, .fair = false}); });
+  while (permit.ok() && Waits(writer)) permit = alice_.Acquire("a", OneOf(9));
+  EXPECT_THAT(writer.get(), IsOk());
+}
+
+TEST_F(PermitsTest, ASuccessorThatCannotBeToldKeepsNothing) {
+  ASSERT_THAT(alice_.Resize("a", 1), IsOk());
+  for (const AcquireOptions& options : {OneOf(1), kToWrite}) {
+    BlockingLock holder = Take(options);
+    Waiter next = Wait(options, 1);
+    ASSERT_TRUE(OnAllNodes({"ACL", "SETUSER", "default", "-publish"}, "OK"));
+    EXPECT_THAT(holder.Release(), IsOk());
+    EXPECT_THAT(next.get(), IsOk());
+    ASSERT_TRUE(BecomesFree());
+  }
+}
+
 TEST_F(PermitsTest, WhatMakesNoSenseIsRefused) {
   const auto invalid = StatusIs(absl::StatusCode::kInvalidArgument);
   for (const int permits : {-1, 0, kMaxPermits + 1}) {

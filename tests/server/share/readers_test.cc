@@ -1,4 +1,5 @@
 // Shared locks (docs/protocol.md, S1 to S3 and S7).
+#include <asio/io_context.hpp>
 #include <atomic>
 #include <shared_mutex>
 #include <thread>
@@ -87,6 +88,62 @@ TEST_F(ReadersTest, AWriterThatPollsDoesNotStarve) {
   EXPECT_THAT(writer.get(), IsOk());
 }
 
+TEST_F(ReadersTest, AWriterOfSeveralNamesDoesNotStarve) {
+  auto a = alice_.Acquire("a", kToRead), b = alice_.Acquire("b", kToRead);
+  Waiter writer = std::async(std::launch::async, [&] {
+    return bob_.Acquire({"a", "b"}, {.wait = 15s});
+  });
+  while (Waits(writer)) {
+    auto next_a = alice_.Acquire("a", kToRead), next_b = alice_.Acquire("b", kToRead);
+    a = std::move(next_a);
+    b = std::move(next_b);
+  }
+  EXPECT_THAT(writer.get(), IsOk());
+}
+
+TEST_F(ReadersTest, ACrowdOfOneClientEntersWithFewCallsEach) {
+  constexpr int kReaders = 1'000;
+  BlockingLock writer = Take(kToWrite);
+  asio::io_context io;
+  const auto client =
+      Client::Create(io.get_executor(), {.nodes = nodes_.urls(), .command_timeout = kPatience});
+  std::vector<absl::StatusOr<Lock>> readers;
+  for (int i = 0; i < kReaders; ++i) {
+    client->Acquire("a", {.ttl = kPatience, .wait = 4 * kPatience, .shared = true},
+                    [&](absl::StatusOr<Lock> reader) { readers.push_back(std::move(reader)); });
+  }
+  ASSERT_TRUE(Eventually([&] {
+    io.poll();
+    return nodes_.CountWith("holdfast:wait:lock:a") == 3;
+  }));
+  const int calls = ScriptCalls(nodes_[0]);
+  ASSERT_THAT(writer.Release(), IsOk());
+  while (std::ssize(readers) < kReaders) io.run_one();
+  for (const auto& reader : readers) ASSERT_THAT(reader, IsOk());
+  EXPECT_LT(ScriptCalls(nodes_[0]) - calls, 8 * kReaders);
+}
+
+TEST_F(ReadersTest, ManyThatExpireAreNotSweptOneByOne) {
+  BlockingLock living = Take(kToRead);
+  constexpr char kAddDying[] =
+      "local time = redis.call('TIME') local now = time[1] * 1000 + math.floor(time[2] / 1000) "
+      "for i = 1, 5000 do "
+      "redis.call('HSET', KEYS[1], string.format('%032x', i), '1:' .. now + i .. ':0:dead') end "
+      "redis.call('HSET', KEYS[1], 'holders', '5001:0:1:1:')";
+  nodes_[0].Command({"EVAL", kAddDying, "1", "lock:a"});
+  nodes_[2].Kill();
+  const auto took = TimeOf([&] {
+    for (int i = 0; i < 30; ++i) EXPECT_THAT(living.Extend(kPatience), IsOk());
+  });
+  EXPECT_LE(nodes_[0].CallsOf("hgetall"), 1 + took / 150ms);
+}
+
+TEST_F(ReadersTest, AnExpiredReaderThatIsNotSweptYetStaysExpired) {
+  BlockingLock reader = Take(kToRead);
+  ASSERT_TRUE(OnAllNodes({"HSET", "lock:a", NonceOf(reader), "1:1:0:alice"}, "0"));
+  EXPECT_THAT(reader.Extend(kPatience), FailsAs(IsLost));
+}
+
 TEST_F(ReadersTest, ADowngradeAdmitsReadersAndNoWriter) {
   BlockingLock lock = Take(kToWrite);
   Waiter reader = Wait(kToRead, 1), writer = Wait(kToWrite, 2);
@@ -168,6 +225,8 @@ TEST_F(ReadersTest, EachThreadOfASharedMutexHasItsOwnLease) {
   reading.unlock();
   EXPECT_EQ(mutex.valid_for(), 0ns);
   EXPECT_TRUE(other.try_lock_for(kPatience));
+  EXPECT_THROW(other.lock_shared(), LockError);
+  std::thread([&] { other.unlock_and_lock_shared(); }).join();
   EXPECT_FALSE(mutex.try_lock_shared());
 }
 

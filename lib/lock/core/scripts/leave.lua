@@ -4,9 +4,25 @@
 --            nonce, for how long locks are left to clients that know no queues (ms), or 'keep' to leave the
 --            queue alone; then for each lock its fence (0: none)
 -- Answers as release does.
--- include hand_over
+-- include node
+-- include successor
 
 local nonce, retention, pass, hint, place, way = unpack(ARGV)
+
+if #KEYS == 3 and way == '0' and pass ~= '' and pass == guard[1] then
+  local value, mine = redis.pcall('GET', lock), nonce .. ':' .. ARGV[7] .. ':'
+  if type(value) == 'string' and string.sub(value, 1, #mine) == mine then
+    local done, untold = pass_on('$', hint, retention, 0, function(next_nonce, ttl, owner)
+      redis.call('SET', lock, next_nonce .. ':' .. hint .. ':' .. owner, 'PX', ttl)
+      return hint
+    end)
+    if done then
+      return -1
+    end
+    nonce = untold or nonce
+  end
+end
+-- include hand_over
 
 local function give_way()
   local next_nonce, client = string.match(first_place() or '', '^(%x+):(%x+):')
@@ -19,13 +35,16 @@ end
 -- Returns -1 if the lock was ours.
 local function release(fence)
   local held = redis.pcall('GET', lock)
-  local by, c = string.match(type(held) == 'string' and held or '', '^(%x+):(%d*)')
-  local ours = by == nonce
+  local ours = type(held) == 'string' and string.sub(held, 1, 33) == nonce .. ':'
   if ours then
     redis.call('DEL', lock)
-  elseif type(held) == 'string' then
-    return 'FOREIGN'
+  else
+    redis.pcall('ZREM', queue, nonce .. place)
+    if type(held) == 'string' then
+      return 'FOREIGN'
+    end
   end
+  local c = ours and string.match(held, '^%d+', 34)
 
   -- The release itself must not fail for the counter, or for the queue.
   if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
@@ -41,8 +60,9 @@ end
 local answer = way == 'keep' and 'ABSENT' or -1
 for n = 1, (#KEYS - 1) / 2 do
   turn_to(n)
-  redis.pcall('ZREM', queue, nonce .. place)
-  if way ~= 'keep' then
+  if way == 'keep' then
+    redis.pcall('ZREM', queue, nonce .. place)
+  else
     local released = release(ARGV[6 + n])
     answer = answer == -1 and released or answer
   end

@@ -2,30 +2,47 @@
 -- The time of a lease is its ticket, or 0 if it has none. For its slot, see room_for().
 -- Answers a reader {'OK', c, ...}, and a permit {'SLOT', '<c>,<its slot>,<further free slots>'}. Answers
 -- {'LIMIT', n} if the node knows another number of permits. BUSY, SHUT and LATE are as in wait.
--- include share_call
+-- include node
 -- include refusal
+
+-- Where permits are scarce, most calls only take a place in the queue. They end here, in two thirds of the time.
+if ARGV[12] ~= '' and ARGV[10] ~= '0' and ARGV[3] ~= '' and ARGV[3] == guard[1] and now_ms <= ARGV[2] + 0 then
+  local nonce, _, limit, _, place, ticket = unpack(ARGV, 8)
+  local found = redis.pcall('HMGET', lock, 'holders', nonce)
+  local soonest = found[1] and not found[2] and string.match(found[1], '^' .. limit .. ':' .. limit .. ':(%d+)')
+  local left = soonest and soonest - now_ms or -1
+  if left >= 0 and string.match(redis.call('GET', tag .. 'holdfast:limit:' .. name) or limit, '^%d+') == limit then
+    enqueue(nonce .. place, ticket, string.match(place, '%x+'), ARGV[6])
+    local answer = busy(1, left, nil, nonce .. place, 0)
+    answer[8], answer[9] = limit + 0, limit + 0
+    return answer
+  end
+end
+-- include share_call
 
 -- S3: whether a caller that came earlier waits for the lock. Callers that poll may use the way that is left to them.
 local function is_behind(lease)
   local mine = lease.time ~= '0' and tonumber(lease.time) or math.huge
-  local first, ticket = first_place()
-  if first and tonumber(ticket) < mine then
+  local first = first_place(mine)
+  if first then
     hand_over(lease.hint, retention, nil, mine)
-    first, ticket = first_place()
+    first = first_place(mine)
   end
-  return first and tonumber(ticket) < mine and (lease.place or way_left(first) == 0)
+  return first and (lease.place or way_left(first) == 0)
 end
 
 local function refuse(lease, i)
   if lease.place then
     enqueue(lease.place, lease.time, string.match(lease.place, ':(%x+):'), owner)
   end
-  local answer, all = busy(i, lease.place), known.holders
-  if all and lease.limit > 0 and all.limit > 0 and all.count > 0 then
-    answer[2] = all.soonest - now_ms
-  elseif all and (lease.limit == 0 or all.count == 0) then
-    local wanted = redis.call('PTTL', key_for('holdfast:wanted:'))
-    answer[2] = wanted >= 0 and wanted or answer[2]
+  local all, left = known.holders, redis.call('PTTL', lock)
+  local way = left == -2 and way_left(first_place()) or 0
+  left = left == -2 and math.max(way, 1) or left
+  local answer = busy(i, left, redis.pcall('GET', lock), lease.place, math.min(way, 1))
+  if all then
+    local wanted, permits = wanted_for(), lease.limit > 0 and all.limit > 0 and all.count > 0
+    answer[2] = wanted >= 0 and wanted or permits and all.soonest - now_ms or left
+    answer[8], answer[9] = all.count, all.limit
   end
   return answer
 end
@@ -47,7 +64,7 @@ local function acquire(lease)
     room = room_for(lease.limit, lease.slot) and not is_behind(lease) and room_for(lease.limit, lease.slot)
     -- A proxy may repeat a request. The nonce is not granted twice.
     if known.holders and known.holders.find(lease.nonce) then
-      return busy(i)
+      return busy(i, ttl)
     end
     if not room then
       return refuse(lease, i)
@@ -62,7 +79,7 @@ local function acquire(lease)
     end
     local digits = join(lease.nonce, owner, ttl, lease.hint, retention, lease.limit, room)
     if lease.limit > 0 then
-      return {'SLOT', digits .. ',' .. table.concat(room, ',')}
+      return {'SLOT', grant_text(digits, room)}
     end
     answer[i + 1] = tonumber(digits)
   end

@@ -2,6 +2,7 @@
 -- exclusive lock of the same nonce into a shared one, and moves a permit to the slot that its quorum agreed on.
 -- With ttl 0 it does only that. For the time of a lease, see confirm_limit().
 -- Answers as extend does.
+-- include node
 -- include share_call
 
 -- S7: the reader lasts at least as long as the exclusive lock would have.
@@ -53,13 +54,14 @@ local function extend(lease)
   if now_ms > deadline then
     return {'LATE', now_ms}
   end
-  if guard[4] ~= config then
+  if redis.call('HGET', KEYS[1], 'config') ~= config then
     return {'SHUT'}
   end
   for i = 1, names do
     turn_to(lease.locks + i)
     local all = holders()
-    if all and not all.find(lease.nonce) then
+    local holder = all and all.find(lease.nonce)
+    if all and not (holder and holder.expiry >= now_ms) then
       return 'ABSENT'
     end
     if not all and not (lease.slot == 0 and exclusive_grant(lease.nonce)) then
@@ -72,7 +74,7 @@ local function extend(lease)
     turn_to(lease.locks + i)
     local confirmed, has_room = prolong(lease)
     answer = confirmed and answer or 'ABSENT'
-    if lease.limit > 0 then
+    if lease.slot > 0 then
       pcall(confirm_limit, lease)
     end
     if has_room and open then

@@ -1,6 +1,36 @@
 -- Releases the lease of a reader or a permit, or an attempt to get it, and its place in the queue. Hands the locks
 -- over. For the time of a lease, see confirm_limit().
 -- Answers as release does.
+-- include node
+-- include successor
+
+-- If all permits are out and none has expired, the next caller gets the same slot. Returns whether it has.
+local function pass_permit_on(nonce, hint, limit, slot, _, _, fence)
+  local found = redis.pcall('HMGET', lock, 'holders', nonce)
+  local head, soonest, latest, slots = string.match(found[1] or '', '^(' .. limit .. ':' .. limit .. ':(%d+):)(%d+)(:1+)$')
+  local mine = head and #slots == limit + 1 and string.find(found[2] or '', '^' .. fence .. ':%d+:' .. slot .. ':')
+  local kept = mine and now_ms <= soonest + 0 and
+               redis.pcall('MGET', tag .. 'holdfast:limit:' .. name, tag .. 'holdfast:wanted:' .. name)
+  local since = kept and not kept[2] and string.match(kept[1] or '', '^' .. limit .. ':(%d+)$')
+  -- Once a minute, confirm_limit() has to keep the number from expiring.
+  if not since or now_ms > since + 60000 then
+    return false
+  end
+  local done, untold = pass_on('/' .. limit .. '/%d+$', hint, ARGV[5], latest - now_ms, function(next_nonce, ttl, owner)
+    local expiry = string.format('%.0f', now_ms + ttl)
+    redis.call('HDEL', lock, nonce)
+    redis.call('HSET', lock, next_nonce, hint .. ':' .. expiry .. ':' .. slot .. ':' .. owner,
+               'holders', head .. expiry .. slots)
+    redis.call('PEXPIRE', lock, ttl)
+    return hint .. ',' .. slot
+  end)
+  ARGV[8] = untold or nonce
+  return done
+end
+
+if #KEYS == 3 and ARGV[10] ~= '0' and ARGV[3] ~= '' and ARGV[3] == guard[1] and pass_permit_on(unpack(ARGV, 8)) then
+  return -1
+end
 -- include share_call
 
 -- Returns the counter of the grant if the lease had the lock.
@@ -9,7 +39,7 @@ local function remove(nonce)
   local holder = all and all.find(nonce)
   if holder then
     all.remove(nonce, holder)
-    return holder.c
+    return holder.expiry >= now_ms and holder.c
   end
   local c = not all and exclusive_grant(nonce)
   if c then
@@ -22,17 +52,17 @@ local function release(lease)
   local answer = -1
   for i = 1, names do
     turn_to(lease.locks + i)
-    if lease.place then
+    local c, fence = remove(lease.nonce), ARGV[lease.fences + i]
+    if lease.place and not c then
       redis.pcall('ZREM', queue, lease.place)
     end
-    local c, fence = remove(lease.nonce), ARGV[lease.fences + i]
     answer = c and answer or 'ABSENT'
 
     -- The release itself must not fail for any of this.
     if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
       pcall(write_counter, fence, retention)
     end
-    if lease.limit > 0 and lease.slot > 0 then
+    if lease.slot > 0 and (c or lease.limit > 0) then
       pcall(confirm_limit, lease)
     end
     if open and (c or known.holders) then

@@ -1,12 +1,13 @@
 -- Sets the number of permits of a lock to the limit of the lease. Holders keep their permits.
 -- Answers 'RESIZED'. SHUT and LATE are as in extend.
+-- include node
 -- include share_call
 
 return each_lease(function(lease)
   if now_ms > deadline then
     return {'LATE', now_ms}
   end
-  if guard[4] ~= config then
+  if redis.call('HGET', KEYS[1], 'config') ~= config then
     return {'SHUT'}
   end
   -- S6: until the deadline, other nodes may still grant permits by the old number. The rest allows for holders

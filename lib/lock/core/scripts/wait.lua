@@ -4,7 +4,7 @@
 --            (ms), owner, client ('' takes no place), ticket
 -- Answers as acquire does for one lock. BUSY also has the caller's position in the queue, or 0 without a place,
 -- and the length of the queue.
--- include hand_over
+-- include node
 -- include refusal
 
 local nonce, ttl, deadline, pass, hint, retention, owner, client, ticket = unpack(ARGV)
@@ -15,15 +15,30 @@ if pass == '' or guard[1] ~= pass then
   return {'SHUT'}
 end
 
-local free = redis.call('PTTL', lock) == -2
-local others = free and first_place()
 local place = client ~= '' and nonce .. ':' .. client .. ':' .. ttl .. ':' .. pass
-if place and (others or not free) then
+local held = redis.pcall('GET', lock)
+if held then
+  -- A proxy may repeat a request. A nonce that has the lock gets no place.
+  if place and not (type(held) == 'string' and string.sub(held, 1, 32) == nonce) then
+    enqueue(place, ticket, client, owner)
+  end
+  return busy(1, redis.call('PTTL', lock), held, place, 0)
+end
+
+-- Most calls have ended by now, and need not make these functions.
+-- include hand_over
+local others = first_place()
+if place and others then
   enqueue(place, ticket, client, owner)
 end
 local digits, refusal = others and hand_over(hint, retention, place)
 -- The others may all be dead. (If one has the lock now, it is not free.)
-if free and not digits and not (others and first_place()) then
+if not digits and not (others and first_place()) then
   digits, refusal = take(nonce, owner, ttl, hint, retention)
 end
-return tonumber(digits) or refusal or busy(1, place)
+if digits or refusal then
+  return tonumber(digits) or refusal
+end
+local way = way_left(first_place())
+local left = redis.call('PTTL', lock)
+return busy(1, left >= 0 and left or math.max(way, wanted_for(), 1), redis.pcall('GET', lock), place, math.min(way, 1))

@@ -1,37 +1,21 @@
 -- Grants a lock: to one holder alone, to a reader, or as a permit.
-local time = redis.call('TIME')
-local now_us = time[1] * 1000000 + time[2]
-local now_ms = math.floor(now_us / 1000)
 -- include holders
 
--- The lock that the functions below are about, and what has been read of it.
-local lock, counter, queue, known
-local function key_for(kind)
-  return (string.gsub(counter, 'holdfast:fence:', kind, 1))
-end
-local function turn_to(n)
-  if lock ~= KEYS[2 * n] then
-    lock, counter, known = KEYS[2 * n], KEYS[2 * n + 1], {}
-    queue = key_for('holdfast:wait:')
-  end
-end
-turn_to(1)
-
-local guard = redis.call('HMGET', KEYS[1], 'pass', 'hwm', 'floor', 'config')
 local hwm = tonumber(guard[2]) or 0
 
--- An absent counter, or rubbish in its place, stands at the high-water mark.
-local function read_counter()
+-- An absent counter, or rubbish in its place, stands at `absent` or the high-water mark.
+local function read_counter(absent)
   local text = redis.pcall('GET', counter)
-  local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
-  return c and c < 2 ^ 53 and c or hwm
+  local c = type(text) == 'string' and string.match(text, '^%d+$') and text + 0
+  return c and c < 2 ^ 53 and c or absent or hwm
 end
 
 local function write_counter(digits, retention)
   redis.call('SET', counter, digits, 'PX', retention)
-  if tonumber(digits) > hwm then
+  local c = digits + 0
+  if c > hwm then
     redis.call('HSET', KEYS[1], 'hwm', digits)
-    hwm = tonumber(digits)
+    hwm = c
   end
 end
 
@@ -40,7 +24,7 @@ local function next_counter(hint)
   if hint == '0' then
     return hint
   end
-  local c, told = math.max(read_counter(), tonumber(guard[3]) or 0) + 1, tonumber(hint)
+  local c, told = math.max(read_counter(), tonumber(guard[3]) or 0) + 1, hint + 0
   -- A client's clock may be wrong by years.
   if told >= c and told <= now_us + 86400 * 1000000 then
     return hint
@@ -72,20 +56,25 @@ end
 -- S6: returns the number of permits that this node knows, or nil. Until a holder has confirmed the number, the
 -- node only knows it from the attempts that it has granted.
 local function read_limit()
-  known.limit = known.limit or redis.call('GET', key_for('holdfast:limit:')) or ''
+  known.limit = known.limit or redis.call('GET', tag .. 'holdfast:limit:' .. name) or ''
   local all = holders()
   return tonumber(string.match(known.limit, '^(%d+):')) or all and all.count > 0 and all.limit > 0 and all.limit or nil
+end
+
+-- S3: returns for how many ms a writer keeps new holders out, or a negative number.
+local function wanted_for()
+  return redis.call('PTTL', tag .. 'holdfast:wanted:' .. name)
 end
 
 -- Returns the free slots for a further holder, which is to get the first one. Returns nil if the holder must wait.
 -- `limit` is 0 for a reader. `slot` is where the search begins; if it is negative, no other slot will do.
 local function room_for(limit, slot)
   local all = holders()
-  if not all or all.count > 0 and (all.limit == 0) ~= (limit == 0) then
+  if not all or all.count > 0 and (all.limit == 0) ~= (limit == 0) or wanted_for() >= 0 then
     return nil
   end
   if limit == 0 then
-    return redis.call('PTTL', key_for('holdfast:wanted:')) < 0 and {0} or nil
+    return {0}
   end
   local free = all.count < limit and all.free_slots(limit, math.abs(slot)) or {}
   return free[1] and (slot > 0 or free[1] == -slot) and free or nil
@@ -100,4 +89,8 @@ local function join(nonce, owner, ttl, hint, retention, limit, room)
   holders().limit = limit
   holders().put(nonce, {c = digits, expiry = now_ms + ttl, slot = room[1], owner = owner})
   return digits
+end
+
+local function grant_text(digits, room)
+  return string.format('%s' .. string.rep(',%d', #room), digits, unpack(room))
 end

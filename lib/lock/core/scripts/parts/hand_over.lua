@@ -4,31 +4,18 @@
 -- holdfast:client:<client> has the owner's name for as long as that client is there.
 -- include grant
 
--- At a cluster's seat, the keys and channels that are made here begin with its hash tag, too.
-local tag = string.match(KEYS[1], '^{[^}]*}') or ''
-
--- Returns false if the user has no right to do so.
-local function tell(client, nonce, word)
-  local notice = nonce .. ':' .. word .. ':' .. guard[1] .. ':' .. lock
-  return type(redis.pcall(tag == '' and 'PUBLISH' or 'SPUBLISH', tag .. 'holdfast:to:' .. client, notice)) == 'number'
-end
-
--- Whether the client listens on this server. Replicas get all that is published, too, so nothing may be told
--- before that is known. nil if the user has no right to ask.
-local function listens(client)
-  local count = redis.pcall('PUBSUB', tag == '' and 'NUMSUB' or 'SHARDNUMSUB', tag .. 'holdfast:to:' .. client)[2]
-  return count and count > 0
-end
-
--- Returns the place and its ticket; nil if the queue is empty, or if the user has no right to queues.
-local function first_place()
+-- nil if the queue is empty, or if the user has no right to queues. With `before`, only a smaller ticket counts.
+local function first_place(before)
+  if not before then
+    return redis.pcall('ZRANGE', queue, '0', '0')[1]
+  end
   local first = redis.pcall('ZRANGE', queue, '0', '0', 'WITHSCORES')
-  return first[1], first[2]
+  return first[1] and first[2] + 0 < before and first[1] or nil
 end
 
 -- Leaves the free lock to clients that know no queues for so many ms.
 local function open_way(ms, times)
-  redis.call('ZADD', queue, 0, string.format('way:%.0f:%d:%.0f:%d', now_ms + ms, ms, read_counter(), times))
+  redis.call('ZADD', queue, 0, string.format('way:%.0f:%d:%.0f:%d', now_ms + ms, ms, read_counter(0), times))
 end
 
 -- Returns the time in ms for which the lock is still left to others, given the first member of its queue.
@@ -42,7 +29,7 @@ local function way_left(first)
     return tonumber(until_ms) - now_ms
   end
   redis.call('ZREM', queue, first)
-  if tonumber(c) == read_counter() or tonumber(times) >= 5 then
+  if tonumber(c) == read_counter(0) or tonumber(times) >= 5 then
     return 0
   end
   open_way(tonumber(ms), times + 1)
@@ -51,7 +38,7 @@ end
 
 -- Serves the first place of the queue. Returns whether the next place may be served, too. If the place is
 -- `mine`, also returns the counter of its grant.
-local function serve(first, ticket, hint, retention, mine)
+local function serve(first, hint, retention, mine)
   local nonce, client, ttl, shown, limit, slot = string.match(first, '^(%x+):(%x+):(%d+):([^/]*)/?(%d*)/?(%-?%d*)$')
   local owner = nonce and shown == guard[1] and redis.call('GET', tag .. 'holdfast:client:' .. client) or false
   local there = owner and (first == mine or listens(client))
@@ -69,14 +56,14 @@ local function serve(first, ticket, hint, retention, mine)
   end
 
   local room = limit and room_for(limit, tonumber(slot))
-  if not room and (limit or known.holders and known.holders.count > 0) then
+  if not room and (limit or redis.call('PTTL', lock) ~= -2) then
     return false
   end
   -- Before the lock is set: a server whose memory is full lets a script write on after its first write.
   redis.call('ZREM', queue, first)
   if room then
     local digits = join(nonce, owner, ttl, hint, retention, limit, room)
-    if tell(client, nonce, digits .. ',' .. table.concat(room, ',')) then
+    if tell(client, nonce, grant_text(digits, room)) then
       return limit == 0 or holders().count < limit
     end
     holders().remove(nonce, holders().find(nonce))
@@ -89,7 +76,7 @@ local function serve(first, ticket, hint, retention, mine)
       redis.call('DEL', lock)
     end
   end
-  redis.call('ZADD', queue, ticket, first)
+  redis.call('ZADD', queue, '1', first)
   return false
 end
 
@@ -98,13 +85,18 @@ end
 -- counter if that caller has the lock now. With `before`, only smaller tickets are served.
 local function hand_over(hint, retention, mine, before)
   for _ = 1, 1000 do
-    local first, ticket = first_place()
-    if not first or way_left(first) > 0 or before and tonumber(ticket) >= before then
+    local first = first_place(before)
+    if not first or way_left(first) > 0 then
       return nil
     end
-    local more, digits = serve(first, ticket, hint, retention, mine)
+    local more, digits = serve(first, hint, retention, mine)
     if not more then
       return digits
     end
+  end
+  -- The server has other work, too. The next caller asks again, which goes on with the queue.
+  local nonce, client = string.match(first_place() or '', '^(%x+):(%x+):')
+  if client then
+    tell(client, nonce, 'out')
   end
 end

@@ -1,8 +1,9 @@
 -- While readers or permits hold a lock, its key is a hash (docs/protocol.md, Several holders):
 --   <nonce>   <c>:<expiry>:<slot>:<owner> of one holder. A reader has slot 0. A negative slot is only claimed.
---   holders   <count>:<limit>:<soonest>:<latest>:<slots>. Readers have limit 0. No holder expires before
---             `soonest` or after `latest`. `slots` has a digit for each slot: how many holders name it.
--- Returns the holders of `key`, without those that have expired. Returns nil if the key is of another kind.
+--   holders   <count>:<limit>:<soonest>:<latest>:<slots>. Readers have limit 0. Expired holders are removed
+--             after `soonest`, and none lasts beyond `latest`. `slots` has a digit for each slot: how many holders
+--             name it.
+-- Returns the holders of `key`, or nil if the key is of another kind.
 -- The functions are made here, so that plain locks do not pay for them.
 local function read_holders(key)
   local all = {count = 0, limit = 0, soonest = 0, latest = 0, slots = ''}
@@ -49,7 +50,7 @@ local function read_holders(key)
     redis.call('PEXPIRE', key, math.max(all.latest - now_ms, 1))
   end
 
-  -- Only this function reads all holders. Among many holders it runs about once in a ttl.
+  -- Only this function reads all holders. While many of them live, it runs about once in a ttl.
   local function sweep()
     local fields = redis.call('HGETALL', key)
     all.count, all.slots = 0, ''
@@ -64,10 +65,15 @@ local function read_holders(key)
     if all.count == 0 then
       return redis.call('DEL', key)
     end
+    -- If many expire one after the other, a sweep for each of them would stall the server.
+    if all.count > 32 then
+      all.soonest = math.max(all.soonest, now_ms + math.floor(all.count / 5))
+    end
     all.set_expiry()
     redis.call('HSET', key, 'holders', summarise())
   end
 
+  -- The holder may have expired.
   function all.find(nonce)
     return all.count > 0 and parse(redis.call('HGET', key, nonce)) or nil
   end

@@ -6,7 +6,7 @@
 -- include hand_over
 
 local ttl, deadline, pass, config, retention, owner, names = unpack(ARGV, 1, 7)
-ttl, deadline, names = tonumber(ttl), tonumber(deadline), tonumber(names)
+ttl, deadline, names = ttl + 0, deadline + 0, names + 0
 local open = pass ~= '' and guard[1] == pass
 
 -- Calls `answer(lease)` for each lease, as if it came alone. Returns the answer, or of several an array.
@@ -15,7 +15,7 @@ local function each_lease(answer)
   for at = 8, #ARGV, 6 + names do
     local nonce, hint, limit, slot, place, when = unpack(ARGV, at, at + 5)
     answers[#answers + 1] = answer({
-      nonce = nonce, hint = hint, limit = tonumber(limit), slot = tonumber(slot), time = when,
+      nonce = nonce, hint = hint, limit = limit + 0, slot = slot + 0, time = when,
       place = place ~= '' and nonce .. place, locks = names * #answers, fences = at + 5})
   end
   return answers[2] and answers or answers[1]
@@ -32,20 +32,21 @@ end
 -- The node keeps the number of permits for a week after their last use.
 local function write_limit(limit, since)
   known.limit = string.format('%d:%.0f', limit, since)
-  redis.call('SET', key_for('holdfast:limit:'), known.limit, 'PX', '604800000')
+  redis.call('SET', tag .. 'holdfast:limit:' .. name, known.limit, 'PX', '604800000')
 end
 
 -- S6: the holder of a permit knows that a quorum had its limit at `lease.time`. The later word counts.
 local function confirm_limit(lease)
   read_limit()
   local limit, since = string.match(known.limit, '^(%d+):(%d+)$')
-  local told = tonumber(lease.time)
-  if tonumber(limit) == lease.limit then
-    if now_ms > since + 1000 then
-      write_limit(lease.limit, math.max(since, told))
-    end
-  elseif not limit or told > tonumber(since) then
-    write_limit(lease.limit, told)
+  -- The holder's idea of this node's clock may have drifted. The time from its request to the deadline has not.
+  local told = math.max(lease.time - math.max(deadline - now_ms, 0), 0)
+  -- A permit that was taken over by its token knows neither the limit nor the time.
+  local number = lease.limit > 0 and lease.limit or holders().limit
+  if tonumber(limit) == number then
+    write_limit(number, math.max(since, told))
+  elseif number > 0 and (not limit or told > tonumber(since)) then
+    write_limit(number, told)
   end
 end
 

@@ -106,5 +106,17 @@ TEST_F(TokensTest, BeginAnewWhereAllIsForgotten) {
   EXPECT_THAT(tokens_.Finish("4", "x", 3), HasSubstr("after 3"));
 }
 
+TEST(RoleTest, OnlyReadersAndDifferentPermitsGoTogether) {
+  const Role reader = {.kind = Role::Kind::kReader};
+  const Role first = {.kind = Role::Kind::kPermit, .slot = 1};
+  const Role second = {.kind = Role::Kind::kPermit, .slot = 2};
+  for (const Role& any : {Role(), reader, first}) {
+    EXPECT_TRUE(Role().Excludes(any) && any.Excludes(Role()));
+    EXPECT_TRUE(first.Excludes(any) && any.Excludes(first));
+  }
+  EXPECT_FALSE(reader.Excludes(reader));
+  EXPECT_FALSE(first.Excludes(second));
+}
+
 }  // namespace
 }  // namespace holdfast::core::beliefs_test

@@ -1,5 +1,6 @@
 // What a node checks of the requests that reach it, and of its own answers.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/text.h"
@@ -142,7 +143,10 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
     // What was queued under another name of the server is released under that name.
     const bool other_name =
         !request.place_left().empty() && stage_.shape.scene == Scene::kOneServerTwice;
-    if (LocksOf(request, server) > 0 && !other_name) {
+    // A release by the token does not know the place, and may give it its turn.
+    const bool its_turn = request.script == &kShareReleaseScript && request.place_left().empty() &&
+                          ToldLately(request.nonce(), milliseconds(1));
+    if (LocksOf(request, server) > 0 && !other_name && !its_turn) {
       Fail("released, and still there", request);
     }
   }
@@ -249,16 +253,21 @@ void ModelNode::CheckNotices(const Request& request, LuaNode& server) {
   }
 }
 
-// S1: the key ends with its last holder. S6: permits from before a resize count, too.
+// S1: the key ends with its last holder. S4, S5: a slot has one holder, and a claim confirms
+// nothing. S6: permits from before a resize count, too.
 void ModelNode::CheckHolders(const Request& request, ReplyView reply, LuaNode& server) {
   const std::string& key = request.keys.at(1);
   const auto entry = server.redis().entries().find(key);
   if (entry == server.redis().entries().end()) return;
+  std::set<int> slots;
   int holders = 0;
   std::int64_t longest_ms = 0;
   for (const Lock& lock : LocksOn(server)) {
     if (lock.key != key) continue;
     ++holders;
+    if (lock.slot > 0 && !slots.insert(lock.slot).second) Fail("two have one slot", request);
+    const bool confirmed = reply.text() == "EXTENDED" && lock.nonce == request.nonce();
+    if (confirmed && lock.slot != request.slot()) Fail("confirmed without the slot", request);
     longest_ms = std::max(longest_ms, lock.rest_ms);
   }
   stage_.findings.Expect(entry->second.expires_ms <= UnixUs() / 1000 + longest_ms + 1,

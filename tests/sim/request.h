@@ -59,6 +59,8 @@ struct Request {
   std::int64_t limit() const {
     return IsShareCall(script) ? NumberAt(arguments.at(kCommonShareArguments + 2), 0) : 0;
   }
+  // Of a reader or a permit.
+  std::int64_t slot() const { return NumberAt(arguments.at(kCommonShareArguments + 3), 0); }
   // The place in a queue that it gives up, or "".
   std::string_view place_left() const {
     if (script == &kShareReleaseScript) return arguments.at(kCommonShareArguments + 4);

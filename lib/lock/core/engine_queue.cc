@@ -75,13 +75,14 @@ void Engine::StartListening() {
 }
 
 // The ticket is the start of the wait by the nodes' clocks, which all clients know. Returns 0 while
-// no node is connected.
+// no node was ever connected.
 std::int64_t Engine::TicketOf(const Acquisition& acquisition) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
   for (int node = 0; node < nodes(); ++node) {
     const Node& each = nodes_[node];
-    if (ready_.test(node))
+    if (met_.test(node)) {
       offsets.push_back(each.fine_offset_us.value_or(each.clock_offset_ms * 1'000));
+    }
   }
   if (offsets.empty()) return 0;
   const auto middle = offsets.begin() + std::ssize(offsets) / 2;

@@ -83,7 +83,8 @@ TEST(ReaderTest, NobodyElseKeepsReadersOut) {
     return h.Waiting(0);
   };
   EXPECT_EQ(after_refusal({}, ":0"), "release") << "it does not wait";
-  EXPECT_EQ(after_refusal({.wait = 9s, .fair = false}, ":2"), "release") << "permits hold it";
+  EXPECT_EQ(after_refusal({.wait = 9s, .fair = false}, ":2"), "release want")
+      << "permits wait, too";
   EXPECT_EQ(after_refusal({.wait = 9s, .fair = false, .shared = true}, ":0"), "share_release");
 }
 

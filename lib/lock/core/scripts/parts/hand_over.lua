@@ -4,13 +4,11 @@
 -- holdfast:client:<client> has the owner's name for as long as that client is there.
 -- include grant
 
--- nil if the queue is empty, or if the user has no right to queues. With `before`, only a smaller ticket counts.
+-- Returns the place and its ticket; nil if the queue is empty, or if the user has no right to queues.
+-- With `before`, only a smaller ticket counts.
 local function first_place(before)
-  if not before then
-    return redis.pcall('ZRANGE', queue, '0', '0')[1]
-  end
   local first = redis.pcall('ZRANGE', queue, '0', '0', 'WITHSCORES')
-  return first[1] and first[2] + 0 < before and first[1] or nil
+  return first[1] and (not before or first[2] + 0 < before) and first[1] or nil, first[2]
 end
 
 -- Leaves the free lock to clients that know no queues for so many ms.
@@ -38,7 +36,7 @@ end
 
 -- Serves the first place of the queue. Returns whether the next place may be served, too. If the place is
 -- `mine`, also returns the counter of its grant.
-local function serve(first, hint, retention, mine)
+local function serve(first, ticket, hint, retention, mine)
   local nonce, client, ttl, shown, limit, slot = string.match(first, '^(%x+):(%x+):(%d+):([^/]*)/?(%d*)/?(%-?%d*)$')
   local owner = nonce and shown == guard[1] and redis.call('GET', tag .. 'holdfast:client:' .. client) or false
   local there = owner and (first == mine or listens(client))
@@ -76,7 +74,7 @@ local function serve(first, hint, retention, mine)
       redis.call('DEL', lock)
     end
   end
-  redis.call('ZADD', queue, '1', first)
+  redis.call('ZADD', queue, ticket, first)
   return false
 end
 
@@ -85,11 +83,11 @@ end
 -- counter if that caller has the lock now. With `before`, only smaller tickets are served.
 local function hand_over(hint, retention, mine, before)
   for _ = 1, 1000 do
-    local first = first_place(before)
+    local first, ticket = first_place(before)
     if not first or way_left(first) > 0 then
       return nil
     end
-    local more, digits = serve(first, hint, retention, mine)
+    local more, digits = serve(first, ticket, hint, retention, mine)
     if not more then
       return digits
     end

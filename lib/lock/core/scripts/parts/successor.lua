@@ -5,6 +5,7 @@
 -- Raises the counter. Calls `grant(nonce, ttl, owner)`, which puts the caller in place of the holder and returns the
 -- text for the notice.
 -- Returns true if all is done. If the client cannot be told, returns false and the nonce that must be released now.
+-- That client gets its place back when it asks again.
 local function pass_on(kind, hint, retention, least_ttl, grant)
   local first = redis.pcall('ZRANGE', queue, '0', '0')[1]
   local nonce, client, ttl = string.match(first or '', '^(%x+):(%x+):(%d+):' .. guard[1] .. kind)
@@ -25,6 +26,5 @@ local function pass_on(kind, hint, retention, least_ttl, grant)
   if tell(client, nonce, grant(nonce, ttl, found[1])) then
     return true
   end
-  redis.pcall('ZADD', queue, '1', first)
   return false, nonce
 end

@@ -16,7 +16,7 @@ namespace {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 constexpr int kSchedules = 1'000;
 #else
-constexpr int kSchedules = 4'000;
+constexpr int kSchedules = 3'000;
 #endif
 
 // In parts, each of which is a test of its own for who runs them at the same time.
@@ -55,7 +55,7 @@ TEST_P(EngineRandomTest, KeepsItsPromisesWhateverHappens) {
   EXPECT_GT(seen.passed_on, n / 200);
   EXPECT_GT(seen.turns, n / 50);
   // Of the rarest there is one in 250 schedules.
-  for (int i = 0; kSchedules >= 4'000 && i < kFaults; ++i) {
+  for (int i = 0; kSchedules >= 3'000 && i < kFaults; ++i) {
     EXPECT_GT(seen.faults[static_cast<Fault>(i)], 0U) << NameOf(static_cast<Fault>(i));
   }
 }

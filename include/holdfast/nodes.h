@@ -60,7 +60,7 @@ struct NodeView {
     std::chrono::milliseconds ttl{0};
   };
   int holders = 0;
-  int max_holders = 0;             // The number of permits; 0 for readers.
+  int max_holders = 0;             // The number of permits, also of a free name; 0 for readers.
   std::vector<Lease> leases = {};  // At most 100 of the holders, by slot and owner.
 };
 

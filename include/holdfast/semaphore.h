@@ -29,9 +29,10 @@ struct SemaphoreOptions {
   std::chrono::milliseconds max_hold{0};
 };
 
-// A fixed number of permits under one name. A permit is the lock of one slot: it is a lease that
+// A limited number of permits under one name. A permit is the lock of one slot: it is a lease that
 // can be lost, and its fence is above those of all earlier holders of that slot. Unlike with
-// std::counting_semaphore, only its holder gives a permit back, and that of a dead holder expires.
+// std::counting_semaphore, only its holder gives a permit back. If the holder dies, the permit
+// expires.
 //
 // Threads: any member except the destructor may be called from any thread.
 // Lifetime: permits may outlive the Semaphore.
@@ -43,8 +44,8 @@ class Semaphore {
             SemaphoreOptions options = {});
 
   // Waits for a permit. Callers are served in order, as `AcquireOptions::fair` describes.
-  // Errors: those of `Client::Acquire`. IsHeldByOther: no permit was free in time. IsMisconfigured
-  //   with `Failure::max_holders`: the nodes know that number of permits instead.
+  // Errors: those of `Client::Acquire`. IsHeldByOther: no permit was free in time. IsMisconfigured:
+  //   the nodes may have another number of permits, which is in `Failure::max_holders`.
   // Cancellation: as in `BlockingClient::Acquire`.
   absl::StatusOr<BlockingLock> Acquire(std::chrono::milliseconds wait = kWaitForever,
                                        std::stop_token cancel = {}) const;

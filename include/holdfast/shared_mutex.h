@@ -27,8 +27,8 @@ namespace holdfast {
 //
 // Threads: any member except the destructor may be called from any thread. As in the standard, a
 //   thread must unlock what it has locked itself. A SharedMutex is not recursive: a thread
-//   that holds it and locks it again, in either way, fails with kFailedPrecondition. Writers of one
-//   object wait for each other inside the process, so readers may come between them.
+//   that holds it and locks it again, in either way, fails with kFailedPrecondition. Only one
+//   writer of an object queues on the nodes, so readers may overtake its other writers.
 // Destruction: as for Mutex.
 // Exceptions: only LockError from lock() and lock_shared(), and std::bad_alloc.
 class SharedMutex {
@@ -36,7 +36,8 @@ class SharedMutex {
   // An invalid name or ttl is reported when the SharedMutex is locked.
   SharedMutex(BlockingClient client, Names names, MutexOptions options = {});
 
-  // For writers. These functions are described in Mutex.
+  // For writers. These functions are described in Mutex. As there, unlock() does not check which
+  // thread calls it.
   void lock();
   [[nodiscard]] bool try_lock() { return try_lock_for(std::chrono::milliseconds(0)); }
   template <class Rep, class Period>
@@ -49,7 +50,7 @@ class SharedMutex {
   }
   void unlock() noexcept;
 
-  // For readers, with the same times and errors. If the calling thread does not read,
+  // For readers, with the same times and errors. If the calling thread holds no shared lock,
   // unlock_shared() releases nothing, and `status()` is kFailedPrecondition.
   void lock_shared();
   [[nodiscard]] bool try_lock_shared() { return try_lock_shared_for(std::chrono::milliseconds(0)); }
@@ -65,20 +66,21 @@ class SharedMutex {
   }
   void unlock_shared() noexcept;
 
-  // Makes the writer a reader, with no moment at which another writer could take the lock. The
-  // thread must call unlock_shared() later, whatever `status()` returns: that is the result of
-  // `Lock::Downgrade`. If the thread is not the writer, nothing changes, and `status()` is
+  // Makes the writer a reader, with no moment at which another writer could take the lock. Finish
+  // all writes first. `status()` has the result of `Lock::Downgrade`. Call unlock_shared() later
+  // even if that failed. If the thread is not the writer, nothing changes, and `status()` is
   // kFailedPrecondition.
   //
   //   writing.release()->unlock_and_lock_shared();
   //   std::shared_lock reading(prices, std::adopt_lock);
   void unlock_and_lock_shared();
 
-  // Returns the result of the last call above, of any thread.
+  // Returns the result of the last call above, of any thread. If threads share the object, check
+  // `lost()` before you unlock it instead.
   absl::Status status() const { return writer_.status(); }
 
-  // The properties of the calling thread's lease if it reads. Otherwise those of the writer's
-  // lease, as in Mutex.
+  // The properties of the calling thread's lease if it holds a shared lock. Otherwise those of the
+  // writer's lease, as in Mutex.
   std::stop_token lost() const;
   std::uint64_t fence() const;
   std::chrono::nanoseconds valid_for() const;

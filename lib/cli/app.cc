@@ -147,7 +147,7 @@ CLI::Option* AddPermits(CLI::App& app, const std::string& name, int& permits,
   const auto take = [&permits, name](const std::string& value) {
     if (absl::SimpleAtoi(value, &permits) && permits >= 1 && permits <= kMaxPermits) return;
     throw CLI::ValidationError(
-        name, absl::StrCat("'", value, "' is no number of permits from 1 to ", kMaxPermits));
+        name, absl::StrCat("'", value, "' is not a whole number from 1 to ", kMaxPermits));
   };
   return app
       .add_option_function<std::string>(name, take, absl::StrCat(text, " (1 to ", kMaxPermits, ")"))

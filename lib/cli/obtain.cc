@@ -115,9 +115,9 @@ absl::Status AboutRefusal(const std::string& name, const absl::Status& status, i
   });
   return Reworded(status, status.code(),
                   absl::StrCat(Printable(name), " has ", known, known == 1 ? " permit" : " permits",
-                               ", not ", asked, ": use --max-holders ", known,
-                               ", or change it for all callers: holdfast resize ",
-                               plain ? name : "NAME", " ", asked));
+                               ", not ", asked, ": use --max-holders ", known, ". Only if ", known,
+                               " is wrong for all callers: holdfast resize ", plain ? name : "NAME",
+                               " ", asked));
 }
 
 // One wait for a lock. Its handlers share it, because some of them may run after its end.

@@ -22,10 +22,10 @@ struct ResizeCommand {
   int max_holders = 0;
 };
 
-int PermitsInUse(const BlockingClient& client, const std::string& name) {
+Holders PermitsOf(const BlockingClient& client, const std::string& name) {
   const auto inspection = client.Inspect(name);
   const Holders holders = inspection.ok() ? Judge(*inspection).holders : Holders();
-  return holders.max_holders > 0 ? holders.count : 0;
+  return holders.max_holders > 0 ? holders : Holders();
 }
 
 int Resize(const ResizeCommand& command) {
@@ -33,6 +33,7 @@ int Resize(const ResizeCommand& command) {
   const int permits = command.max_holders;
   const auto client = OpenBlockingClient(command.common);
   if (!client.ok()) return ReportError(client.status(), json);
+  const int before = PermitsOf(*client, command.name).max_holders;
   const absl::Status status = client->Resize(command.name, permits);
   if (!status.ok()) {
     const int code = ReportError(About(command.name, status), json);
@@ -41,14 +42,15 @@ int Resize(const ResizeCommand& command) {
     }
     return code;
   }
-  const int in_use = PermitsInUse(*client, command.name);
+  const int in_use = PermitsOf(*client, command.name).count;
   if (json) {
     return PrintJson({{"name", command.name}, {"max_holders", permits}, {"holders", in_use}})
                ? kExitOk
                : kExitSystem;
   }
   Say(absl::StrCat(Printable(command.name), " has ", permits, permits == 1 ? " permit" : " permits",
-                   " now; all callers need --max-holders ", permits));
+                   " now (", before > 0 ? absl::StrCat(before) : "none known",
+                   " before); all callers need --max-holders ", permits));
   if (in_use > permits) {
     Say(absl::StrCat(in_use, " holders keep their permits; new callers wait until ",
                      in_use - permits + 1, " of them are done"));

@@ -100,6 +100,18 @@ Verdict HeldBy(State state, const std::string& by, Ttls ttls, const Inspection& 
   return verdict;
 }
 
+// Returns the number of permits that a quorum knows, or 0.
+int RememberedPermits(const Inspection& inspection) {
+  const std::vector<NodeView>& views = inspection.nodes;
+  for (const NodeView& view : views) {
+    const auto same = [&](const NodeView& other) { return other.max_holders == view.max_holders; };
+    if (std::count_if(views.begin(), views.end(), same) >= inspection.quorum) {
+      return view.max_holders;
+    }
+  }
+  return 0;
+}
+
 Verdict JudgeCount(const Count& count, const Inspection& inspection) {
   const auto quorum = static_cast<std::size_t>(inspection.quorum);
   const std::size_t nodes = inspection.nodes.size();
@@ -122,7 +134,11 @@ Verdict JudgeCount(const Count& count, const Inspection& inspection) {
   }
   if (count.free >= quorum) {
     const std::string on = count.free == nodes ? "" : OnNodes(count.free, inspection);
-    return {.state = State::kFree, .summary = "free" + on};
+    Verdict verdict = {.state = State::kFree, .summary = "free" + on};
+    const int permits = verdict.holders.max_holders = RememberedPermits(inspection);
+    if (permits > 0)
+      absl::StrAppend(&verdict.summary, ", ", permits, permits == 1 ? " permit" : " permits");
+    return verdict;
   }
   if (nodes - count.silent < quorum) return {.summary = TooFewVote(count, inspection)};
   return {

@@ -56,7 +56,7 @@ TEST(SharingUsage, WhatMakesNoSenseIsRefused) {
       {{"run", kPermit, "--once-at=2027-03-28T02:30:00Z", "a", "--", "true"}, "--once-at runs"},
       {{"acquire", kPermit, "a", "b"}, "a permit has one name"},
       {{"acquire", "--max-holders=0", "a"}, "from 1 to 1000"},
-      {{"acquire", "--max-holders=10m", "a"}, "'10m' is no number of permits"},
+      {{"acquire", "--max-holders=10m", "a"}, "'10m' is not a whole number"},
       {{"resize", "a", "1001"}, "from 1 to 1000"},
       {{"resize", "a"}, "N is required"}};
   for (const auto& [words, text] : cases) {
@@ -134,7 +134,7 @@ TEST_F(SharingTest, AnotherNumberOfPermitsNeedsAResize) {
   EXPECT_EQ(refused.exit_status, 78);
   EXPECT_THAT(refused.err, AllOf(HasSubstr("a has 2 permits, not 3"),
                                  HasSubstr("holdfast resize a 3"), Not(HasSubstr("reconfigure"))));
-  EXPECT_EQ(Run({"resize", "a", "3"}).exit_status, 0);
+  EXPECT_THAT(Run({"resize", "a", "3"}).err, HasSubstr("has 3 permits now (2 before)"));
   EXPECT_EQ(Try("--max-holders=3"), 0);
   EXPECT_EQ(Json::parse(Run({"acquire", "--json", kPermit, "a"}).out)["error"]["max_holders"], 3);
   EXPECT_THAT(Run({"resize", "--", "a", "1"}).err, HasSubstr("2 holders keep their permits"));

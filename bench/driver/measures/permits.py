@@ -11,12 +11,11 @@ from driver.workers import Workers
 CONTENDERS = 64
 PERMITS = 4  # As in bench/load/worker.cc.
 SECONDS = 2
-# The kind of worker, and its hold in µs. Where servers and load share the processors, a hand-over
-# takes longer the more of them there are. So the first two have about as many in a second.
-CONTESTANTS = {"plain lock, 1 ms": ("unyielding", 1_000),
-               "permits, 5 ms": ("permit", 5_000),
-               "permits, 1 ms": ("permit", 1_000)}
-PLAIN, ALIKE, _ = CONTESTANTS
+# The kind of worker, and its hold in µs. With holds of 1 ms, four permits change hands so often
+# that a hand-over mostly waits for a processor on a small machine. So they have no bound.
+CONTESTANTS = {"plain lock, 5 ms": ("unyielding", 5_000), "permits, 5 ms": ("permit", 5_000),
+               "plain lock, 1 ms": ("unyielding", 1_000), "permits, 1 ms": ("permit", 1_000)}
+PLAIN, ALIKE, *_ = CONTESTANTS
 
 
 def hand_overs(results: list[Contention]) -> list[int]:
@@ -52,6 +51,6 @@ def run(bench: Bench, figures: Figures) -> None:
     figures.bound("permits: hand-over p50, permit / plain lock",
                   statistics.median(a / b for a, b in zip(times[ALIKE], times[PLAIN])), at_most=1.2)
     figures.bound("permits: Jain's index", min(
-        statistics.median(values) for values in metrics["Jain's index", ""].values()),
-        at_least=0.98)
+        statistics.median(values) for name, values in metrics["Jain's index", ""].items()
+        if name.startswith("permits")), at_least=0.98)
     figures.bound("permits: slots with two holders", overlaps, at_most=0)

@@ -86,6 +86,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
       "  HOLDFAST_FENCE   a number greater than that of any earlier holder, for the\n"
       "                   systems that the command writes to; of several names, that\n"
       "                   of the first\n"
+      "                   (permits: of the same slot; readers have no order)\n"
       "  HOLDFAST_FENCES  the fences of all names, one on each line\n"
       "  HOLDFAST_INSTANT the time of --once-at, in UTC\n"
       "  HOLDFAST_MODE    exclusive, shared or permit\n"

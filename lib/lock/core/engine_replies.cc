@@ -339,6 +339,7 @@ void Engine::ReadInspectReply(Round& round, int node, ReplyView reply) {
     view.reason = reply.at(2).text();
   } else if (free) {
     view.state = NodeView::State::kFree;
+    view.max_holders = CountOf(reply.at(3));
   } else {
     return round.votes.Cast(node, Vote::kError, kUnknownAnswer);
   }

@@ -153,7 +153,7 @@ absl::Status CheckToken(std::string_view token) {
   // The token is not shown, because it is a secret.
   return InvalidArgument(
       "the token is not made of 32 lower-case hexadecimal digits (followed by a hyphen and a "
-      "number for a reader or a permit)");
+      "number up to 1000 for a reader or a permit)");
 }
 
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl) {

@@ -70,6 +70,7 @@ std::optional<Share> ShareOfToken(std::string_view token) {
 
 std::string HoldersText(int holders, int limit) {
   if (limit == 0) return absl::StrCat(holders, holders == 1 ? " reader" : " readers");
+  if (holders > limit) return absl::StrCat(holders, " permits (the limit is now ", limit, ")");
   return absl::StrCat(holders, " of ", limit, limit == 1 ? " permit" : " permits");
 }
 

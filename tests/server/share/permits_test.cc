@@ -113,6 +113,7 @@ TEST_F(PermitsTest, ANodeThatGrantedAnotherSlotComesToHaveTheRightOne) {
 TEST_F(PermitsTest, AnotherNumberIsRefusedWithBothEvenWhenAllAreFree) {
   ASSERT_THAT(Take(OneOf(5)).Release(), IsOk());
   ASSERT_TRUE(BecomesFree());
+  EXPECT_EQ(bob_.Inspect("a")->nodes[0].max_holders, 5);
   const absl::Status refused = Semaphore(bob_, "a", 3).Acquire().status();
   ASSERT_THAT(refused, FailsAs(IsMisconfigured));
   EXPECT_EQ(GetFailure(refused)->max_holders, 5);

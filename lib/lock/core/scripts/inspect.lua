@@ -3,7 +3,8 @@
 -- Answers {'FREE', c, w}, {'HELD', pttl, owner, c, w}, or {'FOREIGN', pttl, what, c, w} for a key that is no
 -- lock of ours but counts as held (pttl -1: for ever). c is the fencing counter, 0 where there is none. w is
 -- the length of the queue, 0 if the user has no right to queues. If readers or permits hold the lock, answers
--- {'SHARED', pttl, their number, c, w, their limit, {slot, pttl, owner, ...} of at most 100 of them}.
+-- {'SHARED', pttl, their number, c, w, their limit, {slot, pttl, owner, ...} of at most 100 of them}. FREE ends with
+-- the number of permits if the node remembers one.
 local text = redis.pcall('GET', KEYS[2])
 local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
 c = c and c < 2 ^ 53 and c or 0
@@ -16,9 +17,12 @@ if w > 0 and string.sub(redis.call('ZRANGE', queue, 0, 0)[1], 1, 4) == 'way:' th
   w = w - 1
 end
 
+local kept = redis.pcall('GET', (string.gsub(KEYS[2], 'holdfast:fence:', 'holdfast:limit:', 1)))
+local permits = type(kept) == 'string' and tonumber(string.match(kept, '^(%d+):')) or nil
+
 local kind = redis.call('TYPE', KEYS[1]).ok
 if kind == 'none' then
-  return {'FREE', c, w}
+  return {'FREE', c, w, permits}
 end
 local pttl = redis.call('PTTL', KEYS[1])
 local summary = kind == 'hash' and redis.pcall('HGET', KEYS[1], 'holders')
@@ -36,9 +40,7 @@ if count then
       table.insert(listed, string.sub(owner, 1, 256))
     end
   end
-  local kept = limit ~= '0' and redis.pcall('GET', (string.gsub(KEYS[2], 'holdfast:fence:', 'holdfast:limit:', 1)))
-  limit = type(kept) == 'string' and string.match(kept, '^(%d+):') or limit
-  return {'SHARED', pttl, tonumber(count), c, w, tonumber(limit), listed}
+  return {'SHARED', pttl, tonumber(count), c, w, limit ~= '0' and permits or tonumber(limit), listed}
 end
 if kind ~= 'string' then
   return {'FOREIGN', pttl, 'a ' .. kind, c, w}

@@ -78,8 +78,9 @@ std::string OwnersText(const Holders& holders) {
   std::string text;
   int named = 0;
   for (const Holder& holder : holders.listed) {
-    if (named == kMostNamedOwners)
+    if (named == kMostNamedOwners) {
       return absl::StrCat(text, " and ", holders.count - named, " more");
+    }
     absl::StrAppend(&text, named++ == 0 ? "" : ", ", ShownOwner(holder));
   }
   return text;
@@ -87,8 +88,9 @@ std::string OwnersText(const Holders& holders) {
 
 std::string HoldersTable(const Holders& holders, const std::string& indent) {
   if (holders.count == 0) return "";
-  if (holders.listed.empty())
+  if (holders.listed.empty()) {
     return indent + "to see who they are, the user needs the right +hgetall\n";
+  }
   Rows rows = {{"SLOT", "HOLDER", "LEFT"}};
   for (const Holder& holder : holders.listed) {
     rows.push_back(

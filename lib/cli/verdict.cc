@@ -136,8 +136,9 @@ Verdict JudgeCount(const Count& count, const Inspection& inspection) {
     const std::string on = count.free == nodes ? "" : OnNodes(count.free, inspection);
     Verdict verdict = {.state = State::kFree, .summary = "free" + on};
     const int permits = verdict.holders.max_holders = RememberedPermits(inspection);
-    if (permits > 0)
+    if (permits > 0) {
       absl::StrAppend(&verdict.summary, ", ", permits, permits == 1 ? " permit" : " permits");
+    }
     return verdict;
   }
   if (nodes - count.silent < quorum) return {.summary = TooFewVote(count, inspection)};

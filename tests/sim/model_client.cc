@@ -20,8 +20,9 @@ std::vector<AskedAlone> SeparateShares(const ScriptCall& call, std::size_t calls
   const auto common = std::span(all.arguments).first(kCommonShareArguments);
   std::vector<AskedAlone> each(
       calls, {.keys = {all.keys.front()}, .arguments = {common.begin(), common.end()}, .own = {}});
-  for (std::size_t i = 0; i < keys.size(); ++i)
+  for (std::size_t i = 0; i < keys.size(); ++i) {
     each[i * calls / keys.size()].keys.push_back(keys[i]);
+  }
   for (std::size_t i = 0; i < own.size(); ++i) {
     AskedAlone& alone = each[i * calls / own.size()];
     alone.arguments.push_back(own[i]);

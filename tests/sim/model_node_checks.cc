@@ -203,8 +203,9 @@ void ModelNode::CheckTtl(const Request& request) {
   if (at == std::string::npos) return Fail("by one without a configuration", request);
   const std::string_view from = std::string_view(fingerprint).substr(at + kName.size());
   const auto longest = ParseNumber<std::int64_t>(from.substr(0, from.find(' ')));
-  if (request.ttl().count() > longest.value_or(0))
+  if (request.ttl().count() > longest.value_or(0)) {
     Fail("for longer than a quarantine lasts", request);
+  }
 }
 
 bool ModelNode::IsClosed() { return GuardField("pass").empty() && has_guard(); }

@@ -149,9 +149,10 @@ void ModelUser::Hold(LeaseId id) {
   RunJob();
   if (options_.firing && options_.firing->overlap == Overlap::kAllow) return RunOnWithoutLock();
   engine().Observe(id, this);
-  if (stage_.trace.on())
+  if (stage_.trace.on()) {
     Say("holds " + Joined(names_) + " as " + role_.Text() + " with token " +
         std::to_string(token_));
+  }
   Continue();
 }
 
@@ -177,8 +178,9 @@ void ModelUser::CheckTokens() {
       OpenStore(fences[i]);
     }
   }
-  if (role_.writes() && names_.front() == kHot)
+  if (role_.writes() && names_.front() == kHot) {
     hold_ = stage_.history.Begin(asked_, world_.now(), token_);
+  }
 }
 
 void ModelUser::OpenStore(std::int64_t token) {

@@ -29,8 +29,9 @@ WaitingLine::WaitingLine(Stage& stage, const ModelClients& clients)
     } else {
       After(milliseconds(150) + UpTo(milliseconds(400)), caller, &WaitingLine::Acquire);
     }
-    if (line_ == Line::kBrokenEars)
+    if (line_ == Line::kBrokenEars) {
       After(UpTo(stage.shape.trouble), caller, &WaitingLine::BreakEars);
+    }
   }
 }
 

@@ -109,8 +109,9 @@ bool BenchResult::is_sound() const {
 
 std::string CheckedText(const BenchResult& result) {
   const LoadPlan& plan = result.runs.back().plan;
-  if (plan.with_writer)
+  if (plan.with_writer) {
     return "The writer was always alone, and fences rose between it and the readers";
+  }
   if (plan.sharing.shared) return "There was no writer, and so no exclusion to check";
   if (plan.sharing.max_holders > 0) {
     return absl::StrCat("No two clients held the same slot (of ", plan.sharing.max_holders,

@@ -2,17 +2,19 @@
 -- The time of a lease is its ticket, or 0 if it has none. For its slot, see room_for().
 -- Answers a reader {'OK', c, ...}, and a permit {'SLOT', '<c>,<its slot>,<further free slots>'}. Answers
 -- {'LIMIT', n} if the node knows another number of permits. BUSY, SHUT and LATE are as in wait.
+-- Keys and arguments: parts/share_call.lua.
 -- include node
 -- include refusal
 
 -- Where permits are scarce, most calls only take a place in the queue. They end here, in two thirds of the time.
-if ARGV[12] ~= '' and ARGV[10] ~= '0' and ARGV[3] ~= '' and ARGV[3] == guard[1] and now_ms <= ARGV[2] + 0 then
-  local nonce, _, limit, _, place, ticket = unpack(ARGV, 8)
-  local found = redis.pcall('HMGET', lock, 'holders', nonce)
+do
+  local _, deadline, pass, _, _, owner, _, nonce, _, limit, _, place, ticket = unpack(ARGV, 1, 13)
+  local may_queue = place ~= '' and limit ~= '0' and pass ~= '' and pass == guard[1] and now_ms <= deadline + 0
+  local found = may_queue and redis.pcall('HMGET', lock, 'holders', nonce) or {}
   local soonest = found[1] and not found[2] and string.match(found[1], '^' .. limit .. ':' .. limit .. ':(%d+)')
   local left = soonest and soonest - now_ms or -1
   if left >= 0 and string.match(redis.call('GET', tag .. 'holdfast:limit:' .. name) or limit, '^%d+') == limit then
-    enqueue(nonce .. place, ticket, string.match(place, '%x+'), ARGV[6])
+    enqueue(nonce .. place, ticket, string.match(place, '%x+'), owner)
     local answer = busy(1, left, nil, nonce .. place, 0)
     answer[8], answer[9] = limit + 0, limit + 0
     return answer
@@ -61,6 +63,7 @@ local function acquire(lease)
     if limit and limit ~= lease.limit then
       return {'LIMIT', limit}
     end
+    -- is_behind() serves earlier callers, which may use up the room.
     room = room_for(lease.limit, lease.slot) and not is_behind(lease) and room_for(lease.limit, lease.slot)
     -- A proxy may repeat a request. The nonce is not granted twice.
     if known.holders and known.holders.find(lease.nonce) then

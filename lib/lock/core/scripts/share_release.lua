@@ -1,13 +1,17 @@
 -- Releases the lease of a reader or a permit, or an attempt to get it, and its place in the queue. Hands the locks
 -- over. For the time of a lease, see confirm_limit().
--- Answers as release does.
+-- Answers as release does. Keys and arguments: parts/share_call.lua.
 -- include node
 -- include successor
 
 -- If all permits are out and none has expired, the next caller gets the same slot. Returns whether it has.
-local function pass_permit_on(nonce, hint, limit, slot, _, _, fence)
+local function pass_permit_on(_, _, pass, _, retention, _, _, nonce, hint, limit, slot, _, _, fence)
+  if limit == '0' or pass == '' or pass ~= guard[1] then
+    return false
+  end
   local found = redis.pcall('HMGET', lock, 'holders', nonce)
-  local head, soonest, latest, slots = string.match(found[1] or '', '^(' .. limit .. ':' .. limit .. ':(%d+):)(%d+)(:1+)$')
+  local full = limit .. ':' .. limit
+  local head, soonest, latest, slots = string.match(found[1] or '', '^(' .. full .. ':(%d+):)(%d+)(:1+)$')
   local mine = head and #slots == limit + 1 and string.find(found[2] or '', '^' .. fence .. ':%d+:' .. slot .. ':')
   local kept = mine and now_ms <= soonest + 0 and
                redis.pcall('MGET', tag .. 'holdfast:limit:' .. name, tag .. 'holdfast:wanted:' .. name)
@@ -16,7 +20,8 @@ local function pass_permit_on(nonce, hint, limit, slot, _, _, fence)
   if not since or now_ms > since + 60000 then
     return false
   end
-  local done, untold = pass_on('/' .. limit .. '/%d+$', hint, ARGV[5], latest - now_ms, function(next_nonce, ttl, owner)
+  local any_slot = '/' .. limit .. '/%d+$'
+  local done, untold = pass_on(any_slot, hint, retention, latest - now_ms, function(next_nonce, ttl, owner)
     local expiry = string.format('%.0f', now_ms + ttl)
     redis.call('HDEL', lock, nonce)
     redis.call('HSET', lock, next_nonce, hint .. ':' .. expiry .. ':' .. slot .. ':' .. owner,
@@ -28,7 +33,7 @@ local function pass_permit_on(nonce, hint, limit, slot, _, _, fence)
   return done
 end
 
-if #KEYS == 3 and ARGV[10] ~= '0' and ARGV[3] ~= '' and ARGV[3] == guard[1] and pass_permit_on(unpack(ARGV, 8)) then
+if #KEYS == 3 and pass_permit_on(unpack(ARGV)) then
   return -1
 end
 -- include share_call

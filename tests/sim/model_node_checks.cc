@@ -116,8 +116,10 @@ std::vector<ModelNode::Lock> ModelNode::LocksOn(const LuaNode& server) const {
       continue;
     }
     for (const auto& [nonce, holder] : std::get<RedisModel::Hash>(entry.value)) {
-      const std::int64_t rest_ms = std::min(NumberAt(holder, 1), entry.expires_ms) - now_ms;
+      const std::int64_t rest_ms = NumberAt(holder, 1) - now_ms;
       if (nonce.size() != kNonceDigits || rest_ms < 0) continue;
+      stage_.findings.Expect(now_ms + rest_ms <= entry.expires_ms, Checker::kProtocol,
+                             "a key expires before one of its holders");
       locks.push_back({key, nonce, rest_ms, true, static_cast<int>(NumberAt(holder, 2))});
     }
   }

@@ -97,8 +97,9 @@ TEST_F(SchedulerTest, OfTwoMachinesOneRunsAJobEachTime) {
   stop.request_stop();
   one.join();
   two.join();
-  for (const auto& [planned, count] : runs)
+  for (const auto& [planned, count] : runs) {
     EXPECT_EQ(count, 1) << planned.time_since_epoch().count();
+  }
   EXPECT_THAT(PrometheusText(first.GetStats(), R"(zone="a")"),
               HasSubstr(R"(holdfast_job_runs_total{zone="a",job="job",result="ran"} )" +
                         std::to_string(mine.Of("ran").size())));

@@ -24,8 +24,6 @@ endif()
 # One program and one ctest label for each folder; one ctest entry for each test, so that those that
 # wait for servers run side by side. Tests that only compute are one entry.
 set(computing core config model schedule)
-# Tests that keep a processor busy begin first and run one at a time, beside those that wait.
-set(busy COST 10 RESOURCE_LOCK processor)
 function(holdfast_tests folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*_test.cc)
   if(HOLDFAST_SANITIZE STREQUAL "thread")
@@ -41,12 +39,9 @@ function(holdfast_tests folder)
   compile_in_units(${folder}_test FOLDERS)
   if(folder IN_LIST computing)
     add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1)
-    set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout} ${busy})
+    set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})
   else()
-    if(NOT folder STREQUAL "sim")
-      set(busy "")
-    endif()
-    gtest_discover_tests(${folder}_test PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout} ${busy}
+    gtest_discover_tests(${folder}_test PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout}
       DISCOVERY_TIMEOUT 60)
   endif()
 endfunction()

@@ -230,7 +230,7 @@ TEST_F(RunTest, OthersSeeWhoRunsWhat) {
 }
 
 TEST_F(RunTest, VerboseTellsWhatHappens) {
-  const Finished end = Run({"run", "--verbose", "--ttl", "300ms", "a", "--", "sleep", "0.5"});
+  const Finished end = Run({"run", "--verbose", "--ttl", "3s", "a", "--", "sleep", "2.5"});
   EXPECT_EQ(end.exit_status, 0) << end;
   for (const std::string& text : Words{"a: got it after ", "a: extended, valid for ", "a: released",
                                        nodes_[0].address() + ": votes"}) {

@@ -98,7 +98,7 @@ function(compile_in_units target)
   endforeach()
 endfunction()
 
-set(scripts acquire finalise release extend inspect admit open fire withdraw ended pause wait leave present
+set(scripts acquire acquire_all finalise release extend inspect admit open fire withdraw ended pause wait leave present
   share_acquire share_extend share_release share_resize want fenced_set)
 file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua)
 list(TRANSFORM scripts PREPEND ${PROJECT_SOURCE_DIR}/lib/lock/core/scripts/)

@@ -33,7 +33,7 @@ struct AskedAlone {
 
 // Whether that argument is one that joined calls differ in. The scripts say it at their heads.
 inline bool IsOwn(const Script& script, std::size_t argument) {
-  if (&script == &kAcquireScript) return argument == 0 || argument == 4;
+  if (script.name.starts_with("acquire")) return argument == 0 || argument == 4;
   if (&script == &kReleaseScript) return argument != 1;
   if (script.name.starts_with("share_")) return argument >= 7;
   return argument == 0;

@@ -27,7 +27,7 @@ inline Request ReadRequest(std::string_view script, const std::vector<std::strin
   Request request;
   request.shares = script.starts_with("share_");
   std::string_view& verb = request.verb = script.substr(request.shares ? 6 : 0);
-  if (verb == "wait") verb = "acquire";
+  if (verb == "wait" || verb == "acquire_all") verb = "acquire";
   if (verb == "leave") verb = "release";
   const bool lasts = verb == "acquire" || verb == "extend";
   if (!lasts && verb != "finalise" && verb != "release") return request;

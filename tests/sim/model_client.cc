@@ -306,7 +306,7 @@ void ModelClient::HoldUpTheOpening(int node) {
 void ModelClient::ShortenRetention(Request& request) const {
   if (stage_.shape.retention.count() == 0) return;
   const std::string retention = std::to_string(stage_.shape.retention.count());
-  if (request.script == &kAcquireScript) request.arguments.at(5) = retention;
+  if (IsPlainAcquire(request.script)) request.arguments.at(5) = retention;
   if (IsShareCall(request.script)) request.arguments.at(4) = retention;
   if (request.script == &kFinaliseScript) request.arguments.at(1) = retention;
   if (request.script == &kReleaseScript) request.arguments.at(1) = retention;

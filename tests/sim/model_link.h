@@ -156,7 +156,7 @@ class ModelLink {
     const TimePoint deadline = world_.now() + kCommandTimeout;
     connection_->unanswered.push_back(
         {request.tag, request.script, request.extends() ? request.nonce() : "", deadline});
-    if (request.script == &kAcquireScript && stage_.mistake == Mistake::kAcquireResent) {
+    if (IsPlainAcquire(request.script) && stage_.mistake == Mistake::kAcquireResent) {
       connection_->unanswered.back().again = request;
     }
     if (!connection_->watched) WatchDeadline(connection_, deadline);
@@ -253,7 +253,7 @@ class ModelLink {
   // No question about the guard: one that was answered late is not repeated by the client either.
   void RepeatSoon(const Request& request, const ConnectionPtr& c) {
     const bool again = world_.random().Chance(80) && !world_.healed();
-    const bool about_lock = request.script == &kAcquireScript ||
+    const bool about_lock = IsPlainAcquire(request.script) ||
                             request.script == &kFinaliseScript ||
                             request.script == &kShareAcquireScript;
     if (!again || !about_lock) return;
@@ -274,7 +274,7 @@ class ModelLink {
     }
     host_.OnAnswered(index_, command, &reply);
     if (command.answered) return;
-    const bool granted = command.script == &kAcquireScript && IsNewGrant(reply.root());
+    const bool granted = IsPlainAcquire(command.script) && IsNewGrant(reply.root());
     if (granted && c->life > 0) host_.OnRedirectedGrant(command.tag, reply.root());
     host_.engine().OnNodeReply(index_, command.tag, reply.root(), host_.now());
   }

@@ -16,8 +16,13 @@
 
 namespace holdfast::core {
 
+// Whether the script takes exclusive locks, and no place in a queue.
+inline bool IsPlainAcquire(const Script* script) {
+  return script == &kAcquireScript || script == &kAcquireAllScript;
+}
+
 inline bool IsAcquire(const Script* script) {
-  return script == &kAcquireScript || script == &kWaitScript || script == &kShareAcquireScript;
+  return IsPlainAcquire(script) || script == &kWaitScript || script == &kShareAcquireScript;
 }
 
 // Whether it takes the arguments of scripts/parts/share_call.lua.

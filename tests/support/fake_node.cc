@@ -21,8 +21,8 @@ std::string Lower(std::string text) {
   return text;
 }
 
-std::array<const core::Script*, 7> Scripts() {
-  return {&core::kAdmitScript,    &core::kOpenScript,   &core::kAcquireScript,
+std::array<const core::Script*, 8> Scripts() {
+  return {&core::kAdmitScript,    &core::kOpenScript,   &core::kAcquireScript, &core::kAcquireAllScript,
           &core::kFinaliseScript, &core::kExtendScript, &core::kReleaseScript,
           &core::kInspectScript};
 }

@@ -32,7 +32,7 @@ struct HandshakeStep {
   };
 };
 
-const Script* const kScripts[] = {&kAdmitScript,    &kOpenScript,    &kAcquireScript,
+const Script* const kScripts[] = {&kAdmitScript,    &kOpenScript,    &kAcquireScript, &kAcquireAllScript,
                                   &kFinaliseScript, &kReleaseScript, &kExtendScript,
                                   &kInspectScript};
 

@@ -23,7 +23,7 @@ const Script& ScriptOf(Round::Kind kind, const LeaseSlot& lease) {
   const bool shares = lease.share.shares;
   switch (kind) {
     case Round::Kind::kAcquire:
-      return shares ? kShareAcquireScript : kAcquireScript;
+      return shares ? kShareAcquireScript : AcquireScriptFor(lease.keys.size());
     case Round::Kind::kWait:
       return shares ? kShareAcquireScript : kWaitScript;
     case Round::Kind::kFinalise:

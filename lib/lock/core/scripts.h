@@ -3,11 +3,14 @@
 #ifndef HOLDFAST_LOCK_CORE_SCRIPTS_H_
 #define HOLDFAST_LOCK_CORE_SCRIPTS_H_
 
+#include <cstddef>
+
 #include "redis/core/script_call.h"
 
 namespace holdfast::core {
 
 extern const Script kAcquireScript;
+extern const Script kAcquireAllScript;
 extern const Script kReleaseScript;
 extern const Script kExtendScript;
 extern const Script kInspectScript;
@@ -27,6 +30,11 @@ extern const Script kShareReleaseScript;
 extern const Script kShareResizeScript;
 extern const Script kWantScript;
 extern const Script kFencedSetScript;
+
+// Returns the script that takes an exclusive lock on so many names.
+inline const Script& AcquireScriptFor(std::size_t names) {
+  return names == 1 ? kAcquireScript : kAcquireAllScript;
+}
 
 }  // namespace holdfast::core
 

@@ -251,7 +251,7 @@ TEST_F(QueueTest, ACallForSeveralNamesWaitsForTheOneThatIsHeld) {
     AnswerReleases();
   };
   h_.Acquire({.ttl = 10s, .wait = 60s}, {"a", "b"});
-  EXPECT_EQ(h_.Waiting(0), "acquire");
+  EXPECT_EQ(h_.Waiting(0), "acquire_all");
   refuse();
   for (int node = 0; node < kNodes; ++node) h_.engine()->OnListening(node, true, h_.now());
   h_.Advance(0ms);
@@ -262,7 +262,7 @@ TEST_F(QueueTest, ACallForSeveralNamesWaitsForTheOneThatIsHeld) {
   Tell(0);
   Tell(1);
   EXPECT_FALSE(h_.done()) << "it has one name of two";
-  ASSERT_EQ(h_.Waiting(0), "leave acquire");
+  ASSERT_EQ(h_.Waiting(0), "leave acquire_all");
   EXPECT_EQ(h_.At(0).arguments.at(2), "") << "nobody else is to get b";
   EXPECT_EQ(h_.history().back().keys.size(), 5U);
   for (int node = 0; node < kNodes; ++node) {
@@ -286,9 +286,9 @@ TEST_F(QueueTest, UnfairCallsAndJobsTakeNoPlace) {
   h_.Acquire({.wait = 60s, .fair = false});
   EXPECT_EQ(h_.Waiting(0), "acquire");
   h_.Acquire({.wait = 60s}, {"a", "b"});
-  EXPECT_EQ(h_.Waiting(0), "acquire acquire");
+  EXPECT_EQ(h_.Waiting(0), "acquire acquire_all");
   h_.Acquire();
-  EXPECT_EQ(h_.Waiting(0), "acquire acquire acquire");
+  EXPECT_EQ(h_.Waiting(0), "acquire acquire_all acquire");
 }
 
 // A ticket by the machine's uptime would be before those of all other clients.

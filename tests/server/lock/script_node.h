@@ -49,7 +49,7 @@ class ScriptNode {
 
   std::string Acquire(const AcquireCall& call) {
     return Run(
-        core::kAcquireScript, WithGuard(call.names),
+        core::AcquireScriptFor(call.names.size()), WithGuard(call.names),
         {call.nonce, call.ttl, call.deadline, call.pass, call.hint, call.retention, call.owner});
   }
 

@@ -169,9 +169,9 @@ class Client {
   explicit Client(std::shared_ptr<detail::ClientHandle> handle) : handle_(std::move(handle)) {}
 
   const asio::any_io_executor& executor() const;
-  std::uint64_t NextTicket() const;
-  static void Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t ticket);
-  void StartAcquire(std::uint64_t ticket, Names&& names, const AcquireOptions& options,
+  std::uint64_t NextCallId() const;
+  static void Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t call_id);
+  void StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& options,
                     detail::Completion<absl::StatusOr<Lock>> done) const;
   void StartResize(std::string name, int max_holders, detail::Completion<absl::Status> done) const;
   void StartInspect(std::string name, detail::Completion<absl::StatusOr<Inspection>> done) const;
@@ -189,12 +189,12 @@ auto Client::Acquire(Names names, AcquireOptions options,
   // The state is passed as arguments, so that only tokens that start later copy it.
   return asio::async_initiate<CompletionToken, void(absl::StatusOr<Lock>)>(
       [](auto handler, const Client& client, Names wanted, const AcquireOptions& how) {
-        std::uint64_t ticket = 0;  // 0: the call cannot be cancelled.
+        std::uint64_t call_id = 0;  // 0: the call cannot be cancelled.
         detail::OnCancel(handler, [&] {
-          ticket = client.NextTicket();
-          return [weak = std::weak_ptr(client.handle_), ticket] { Cancel(weak, ticket); };
+          call_id = client.NextCallId();
+          return [weak = std::weak_ptr(client.handle_), call_id] { Cancel(weak, call_id); };
         });
-        client.StartAcquire(ticket, std::move(wanted), how,
+        client.StartAcquire(call_id, std::move(wanted), how,
                             detail::MakeCompletion<absl::StatusOr<Lock>, detail::Hop::kPostTimed>(
                                 std::move(handler), client.executor()));
       },

@@ -102,16 +102,16 @@ asio::any_io_executor Client::get_executor() const { return executor(); }
 
 const asio::any_io_executor& Client::executor() const { return handle_->state().executor(); }
 
-std::uint64_t Client::NextTicket() const { return handle_->state().NextTicket(); }
+std::uint64_t Client::NextCallId() const { return handle_->state().NextCallId(); }
 
-void Client::Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t ticket) {
+void Client::Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t call_id) {
   const auto handle = client.lock();
   if (handle == nullptr) return;
   handle->state().RunOnAll(
-      [ticket](core::Engine& engine, core::TimePoint now) { engine.Cancel(ticket, now); });
+      [call_id](core::Engine& engine, core::TimePoint now) { engine.Cancel(call_id, now); });
 }
 
-void Client::StartAcquire(std::uint64_t ticket, Names&& names, const AcquireOptions& options,
+void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& options,
                           detail::Completion<absl::StatusOr<Lock>> done) const {
   absl::Status status = core::CheckNames(names.list());
   if (status.ok()) status = core::CheckAcquire(options, handle_->state().options().max_ttl);
@@ -129,7 +129,7 @@ void Client::StartAcquire(std::uint64_t ticket, Names&& names, const AcquireOpti
   auto lock = std::allocate_shared<detail::LockState>(
       detail::RecyclingAllocator<detail::LockState>(), handle_->state(), *group, std::move(names),
       std::move(done));
-  detail::LockState::Acquire(std::move(lock), ticket, options);
+  detail::LockState::Acquire(std::move(lock), call_id, options);
 }
 
 void Client::StartResize(std::string name, int max_holders,

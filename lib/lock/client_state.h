@@ -108,7 +108,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   net::LossWatch& watch() const { return *watch_; }  // Valid after Start().
   // Valid while there is a handle.
   const std::shared_ptr<RedisHandle>& redis() const { return redis_; }
-  std::uint64_t NextTicket() { return next_ticket_.fetch_add(1); }
+  std::uint64_t NextCallId() { return next_call_id_.fetch_add(1); }
 
  private:
   void CancelAll();
@@ -131,7 +131,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   const asio::any_io_executor strand_;
   const ClientOptions options_;
   const int fork_generation_;
-  std::atomic<std::uint64_t> next_ticket_ = 1;
+  std::atomic<std::uint64_t> next_call_id_ = 1;
   std::weak_ptr<ClientHandle> handle_;
   const std::shared_ptr<net::PollSet> polls_;
   std::vector<std::shared_ptr<net::ClusterSeats>> clusters_;

@@ -49,11 +49,11 @@ void LockState::Open(core::Engine& engine, core::LeaseId id) {
   engine.Observe(id, this);
 }
 
-void LockState::Acquire(std::shared_ptr<LockState> lock, std::uint64_t ticket,
+void LockState::Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
                         const AcquireOptions& options) noexcept {
   LockState& state = *lock;
   state.of_job_ = options.firing.has_value();
-  state.call_ = ToAcquire{std::move(lock), ticket, options};
+  state.call_ = ToAcquire{std::move(lock), call_id, options};
   state.client_.Run(state);
 }
 
@@ -82,7 +82,7 @@ void LockState::Run(ToAcquire& call) {
     lock.OnAcquired(std::move(self), engine, id);
   };
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
-    engine.Acquire(call.ticket, names(), call.options, std::move(done), now);
+    engine.Acquire(call.call_id, names(), call.options, std::move(done), now);
   });
 }
 

@@ -60,7 +60,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
 
   // Acquires the lock for the `done` of the constructor. The call does not keep the client alive:
   // when the client shuts down, the call is cancelled.
-  static void Acquire(std::shared_ptr<LockState> lock, std::uint64_t ticket,
+  static void Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
                       const AcquireOptions& options) noexcept;
 
   // Returns true only for the first caller, which must then release or detach the lock.
@@ -88,7 +88,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // saves an allocation for each call.
   struct ToAcquire {
     std::shared_ptr<LockState> lock;
-    std::uint64_t ticket;
+    std::uint64_t call_id;
     AcquireOptions options;  // The engine refers to them until it has the lock.
   };
   struct ToRelease {

@@ -253,8 +253,7 @@ class ModelLink {
   // No question about the guard: one that was answered late is not repeated by the client either.
   void RepeatSoon(const Request& request, const ConnectionPtr& c) {
     const bool again = world_.random().Chance(80) && !world_.healed();
-    const bool about_lock = IsPlainAcquire(request.script) ||
-                            request.script == &kFinaliseScript ||
+    const bool about_lock = IsPlainAcquire(request.script) || request.script == &kFinaliseScript ||
                             request.script == &kShareAcquireScript;
     if (!again || !about_lock) return;
     ++stage_.happenings.faults[Fault::kRepeatedRequest];

@@ -56,9 +56,9 @@ std::int64_t ModelNode::UptimeS() const {
 Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
   LuaNode& server = ServerOf(life);
   for (const Script* script :
-       {&kAcquireScript, &kAcquireAllScript, &kFinaliseScript, &kExtendScript, &kReleaseScript, &kInspectScript,
-        &kAdmitScript, &kOpenScript, &kFireScript, &kWithdrawScript, &kEndedScript, &kWaitScript,
-        &kLeaveScript, &kPresentScript, &kShareAcquireScript, &kShareExtendScript,
+       {&kAcquireScript, &kAcquireAllScript, &kFinaliseScript, &kExtendScript, &kReleaseScript,
+        &kInspectScript, &kAdmitScript, &kOpenScript, &kFireScript, &kWithdrawScript, &kEndedScript,
+        &kWaitScript, &kLeaveScript, &kPresentScript, &kShareAcquireScript, &kShareExtendScript,
         &kShareReleaseScript, &kShareResizeScript, &kWantScript}) {
     server.Load(*script);
   }

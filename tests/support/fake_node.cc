@@ -22,9 +22,9 @@ std::string Lower(std::string text) {
 }
 
 std::array<const core::Script*, 8> Scripts() {
-  return {&core::kAdmitScript,    &core::kOpenScript,   &core::kAcquireScript, &core::kAcquireAllScript,
-          &core::kFinaliseScript, &core::kExtendScript, &core::kReleaseScript,
-          &core::kInspectScript};
+  return {&core::kAdmitScript,      &core::kOpenScript,     &core::kAcquireScript,
+          &core::kAcquireAllScript, &core::kFinaliseScript, &core::kExtendScript,
+          &core::kReleaseScript,    &core::kInspectScript};
 }
 
 std::string LoadedSha(const std::string& text) {

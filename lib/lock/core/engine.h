@@ -84,11 +84,11 @@ class Engine {
   TimePoint wake_by() const { return timers_.none_before(); }
   void OnTimer(TimePoint now);
 
-  // Cancel() finds an acquisition by its `ticket`. An acquisition with ticket 0 cannot be
+  // Cancel() finds an acquisition by its `call_id`. An acquisition with id 0 cannot be
   // cancelled. `names` and `options` must stay valid until `done` is called or destroyed.
-  void Acquire(std::uint64_t ticket, std::span<const std::string> names,
+  void Acquire(std::uint64_t call_id, std::span<const std::string> names,
                const AcquireOptions& options, AcquireDone done, TimePoint now);
-  void Cancel(std::uint64_t ticket, TimePoint now);
+  void Cancel(std::uint64_t call_id, TimePoint now);
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
   // Turns an exclusive lease into a reader. The lease must not be that of a job, and an attached
@@ -311,21 +311,24 @@ class Engine {
   void Enqueue(AcquisitionNo a, RoundNo r, TimePoint now);
   void HandOver(RoundNo r, int node, TimePoint now);
   void DropPlaces(LeaseNo lease, TimePoint now);
-  void OnStrayNotice(int node, std::string_view nonce, std::string_view word, std::string_view key,
-                     TimePoint now);
   void EndWait(AcquisitionNo a);
   bool ChooseQueue(AcquisitionNo a);
   void TakeAll(AcquisitionNo a, TimePoint now);
   bool IsFirstHere(AcquisitionNo a) const;
-  void StartListening();
-  void ShowPresence(TimePoint now);
-  void LoseQueue(int node, TimePoint now);
   void JudgeWait(RoundNo r, TimePoint now);
   nanoseconds SplitPause(const Round& round, int splits) const;
   void AwaitRest(RoundNo r, TimePoint now);
   void AwaitTurn(RoundNo r, TimePoint now);
   void OnWaitTimer(AcquisitionNo a, TimePoint now);
   void Renew(AcquisitionNo a, TimePoint now);
+
+  // engine_notices.cc: subscriptions and notices
+  void StartListening();
+  void KeepPresence(TimePoint now);
+  void ShowPresence(TimePoint now);
+  void LoseQueue(int node, TimePoint now);
+  void OnStrayNotice(int node, std::string_view nonce, std::string_view word, std::string_view key,
+                     TimePoint now);
 
   // engine_share.cc: readers and permits
   void WishShare(AcquisitionNo a, RoundNo r);
@@ -404,7 +407,7 @@ class Engine {
   Pool<LeaseSlot, LeaseNo> leases_;
   Pool<Round, RoundNo> rounds_;
   Pool<Acquisition, AcquisitionNo> acquisitions_;
-  absl::flat_hash_map<std::uint64_t, AcquisitionNo> tickets_;
+  absl::flat_hash_map<std::uint64_t, AcquisitionNo> calls_;
   QueueState queue_;
   bool has_asked_ = false;  // For a lock.
   Outbox outbox_;

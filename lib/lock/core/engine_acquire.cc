@@ -12,30 +12,20 @@ constexpr std::chrono::seconds kFailOver{30};
 
 }  // namespace
 
-void Engine::Acquire(std::uint64_t ticket, std::span<const std::string> names,
+void Engine::Acquire(std::uint64_t call_id, std::span<const std::string> names,
                      const AcquireOptions& options, AcquireDone done, TimePoint now) {
   const AcquisitionNo a = acquisitions_.Take();
   Acquisition& acquisition = acquisitions_[a];
-  acquisition.call = ticket;
+  static_cast<AcquisitionFacts&>(acquisition) = {};
+  acquisition.call_id = call_id;
   acquisition.done = std::move(done);
   acquisition.names = names;
   acquisition.options = &options;
   acquisition.started = now;
   acquisition.deadline = now + (options.wait.count() > 0 ? options.wait : options_.command_timeout);
-  acquisition.attempts = 0;
-  acquisition.round = RoundNo::kNone;
-  acquisition.fired = RoundNo::kNone;
   acquisition.marked.clear();
-  acquisition.final = false;
   acquisition.busy = names.size() == 1 ? 0 : -1;
-  acquisition.in_line = false;
-  acquisition.ticket = 0;
-  acquisition.splits = 0;
-  acquisition.refreshed = false;
-  acquisition.wants = false;
-  acquisition.likeliest_slot = 0;
-  acquisition.disagreements = 0;
-  if (ticket != 0) tickets_[ticket] = a;
+  if (call_id != 0) calls_[call_id] = a;
   if (cancels_all_) return CancelAcquisition(a, kClosed, now);
   StartAttempt(a, now);
 }
@@ -302,15 +292,15 @@ void Engine::Finish(AcquisitionNo a, absl::StatusOr<LeaseId> result) {
   AcquireDone done = std::move(acquisition.done);
   if (acquisition.parked) Unpark(a);
   if (acquisition.in_line) EndWait(a);
-  if (acquisition.call != 0) tickets_.erase(acquisition.call);
+  if (acquisition.call_id != 0) calls_.erase(acquisition.call_id);
   acquisitions_.GiveBack(a);
   ++callbacks_;
   done(*this, std::move(result));
 }
 
-void Engine::Cancel(std::uint64_t ticket, TimePoint now) {
-  const auto found = tickets_.find(ticket);
-  if (found != tickets_.end()) CancelAcquisition(found->second, "cancelled", now);
+void Engine::Cancel(std::uint64_t call_id, TimePoint now) {
+  const auto found = calls_.find(call_id);
+  if (found != calls_.end()) CancelAcquisition(found->second, "cancelled", now);
 }
 
 void Engine::CancelAcquisition(AcquisitionNo a, const char* summary, TimePoint now) {

@@ -32,9 +32,9 @@ struct HandshakeStep {
   };
 };
 
-const Script* const kScripts[] = {&kAdmitScript,    &kOpenScript,    &kAcquireScript, &kAcquireAllScript,
-                                  &kFinaliseScript, &kReleaseScript, &kExtendScript,
-                                  &kInspectScript};
+const Script* const kScripts[] = {&kAdmitScript,      &kOpenScript,     &kAcquireScript,
+                                  &kAcquireAllScript, &kFinaliseScript, &kReleaseScript,
+                                  &kExtendScript,     &kInspectScript};
 
 NodeProblem ProblemAt(Tag tag, std::string_view error) {
   return tag == HandshakeStep::kAuth ? AuthProblemOf(error) : ProblemOf(error);

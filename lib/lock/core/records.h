@@ -193,19 +193,16 @@ struct RunningProbe {
   RoundNo round = RoundNo::kNone;
 };
 
-// A call of Acquire. Each attempt has its own lease and its own round.
-struct Acquisition {
-  bool used = false;
+// The members that have their defaults in each new acquisition.
+struct AcquisitionFacts {
   int attempts = 0;
   RoundNo round = RoundNo::kNone;  // kNone: between two attempts.
   RoundNo fired = RoundNo::kNone;  // The kFired round of the latest attempt, if it is under way.
-  std::uint64_t call = 0;          // See Engine::Cancel(); 0: it cannot be cancelled.
+  std::uint64_t call_id = 0;       // See Engine::Cancel(); 0: it cannot be cancelled.
   TimePoint started;
   TimePoint deadline;
-  AcquireDone done;
   std::span<const std::string> names;       // Owned by the caller.
   const AcquireOptions* options = nullptr;  // Owned by the caller.
-  std::vector<std::string> marked;          // The nonces of attempts that may have left marks.
 
   // Why the latest attempt failed. The text is only created if it is needed.
   Failure::Kind failed_as = Failure::Kind::kOther;
@@ -219,13 +216,20 @@ struct Acquisition {
   int splits = 0;           // Attempts in a row that too few nodes granted.
   bool splitting = false;   // The present attempt is such a one.
   bool refreshed = false;   // The last attempt was granted late, and was made anew.
-  Votes votes;
 
   // These are for readers and permits (engine_share.cc).
   bool parked = false;     // It is in QueueState::parked.
   bool wants = false;      // A writer has told the nodes to keep new holders out.
   int likeliest_slot = 0;  // For the next attempt, if the nodes granted different slots.
   int disagreements = 0;   // How often they did.
+};
+
+// A call of Acquire. Each attempt has its own lease and its own round.
+struct Acquisition : AcquisitionFacts {
+  bool used = false;
+  AcquireDone done;
+  std::vector<std::string> marked;  // The nonces of attempts that may have left marks.
+  Votes votes;                      // The votes of the latest attempt that failed.
 };
 
 }  // namespace holdfast::core

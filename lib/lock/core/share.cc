@@ -58,7 +58,8 @@ int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice) {
   return best.empty() ? 0 : best[choice % best.size()];
 }
 
-std::string TokenSuffix(int slot) { return absl::StrCat("-", slot); }
+// Each exclusive lock asks for slot 0, in case of a downgrade. So that one is not formatted.
+std::string TokenSuffix(int slot) { return slot == 0 ? "-0" : absl::StrCat("-", slot); }
 
 std::optional<Share> ShareOfToken(std::string_view token) {
   if (token.size() <= kNonceDigits) return Share();

@@ -49,8 +49,9 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   // are checked to be last.
   std::vector<std::string> Commands() {
     std::vector<std::string> commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
-    for (const Script* script : {&kInspectScript, &kExtendScript, &kReleaseScript, &kFinaliseScript,
-                                 &kAcquireAllScript, &kAcquireScript, &kOpenScript, &kAdmitScript}) {
+    for (const Script* script :
+         {&kInspectScript, &kExtendScript, &kReleaseScript, &kFinaliseScript, &kAcquireAllScript,
+          &kAcquireScript, &kOpenScript, &kAdmitScript}) {
       EXPECT_EQ(commands.back(), "['SCRIPT' 'LOAD' '" + std::string(script->text) + "']");
       commands.pop_back();
     }
@@ -79,8 +80,9 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     if (!seat_) Receive(slots_);
   }
   State ReceiveHashes() {
-    for (const Script* script : {&kAdmitScript, &kOpenScript, &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
-                                 &kReleaseScript, &kExtendScript, &kInspectScript}) {
+    for (const Script* script :
+         {&kAdmitScript, &kOpenScript, &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
+          &kReleaseScript, &kExtendScript, &kInspectScript}) {
       EXPECT_EQ(handshake_.state(), State::kUnderWay);
       Receive(Bulk(script->sha1));
     }

@@ -146,7 +146,8 @@ Texts LeftBehind(const Texts& keys) {
     // A client that was killed leaves its places in queues to the next hand-over.
     const bool of_ours = key.find("holdfast:fence:") != std::string::npos ||
                          key.ends_with("holdfast:guard") || key == "holdfast:guard:waits" ||
-                         key.starts_with("holdfast:client:") || key.starts_with("holdfast:wait:");
+                         key.starts_with("holdfast:client:") || key.starts_with("holdfast:wait:") ||
+                         key.starts_with("holdfast:way:");
     return !of_ours;
   });
   return left;

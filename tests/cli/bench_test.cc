@@ -43,7 +43,7 @@ TEST_F(BenchTest, MeasuresAndLeavesNothingBehind) {
   EXPECT_EQ(result["runs"][1]["names"], 2);
   EXPECT_EQ(result["runs"][2]["names"], 1) << "all want the same lock";
   for (const auto& node : nodes_) {
-    // That its clients waited in queues is forgotten in 5 s; that any did, in 10 minutes.
+    // This key lasts for 10 minutes. The other keys of queues expire within 10 s.
     node->Command({"DEL", "holdfast:guard:waits"});
     EXPECT_TRUE(Eventually([&] {
       return node->Command({"KEYS", "*"}) == "holdfast:guard\n";

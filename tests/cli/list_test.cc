@@ -108,7 +108,8 @@ TEST_F(ListTest, WithoutAPrefixTheKeysOfTheProtocolAreNoLocks) {
   for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
   const Finished job = Run({"run", "--once-per", "1h", "--key-prefix", "", "b", "--", "true"});
   ASSERT_EQ(job.exit_status, 0) << job;
-  for (const char* key : {"holdfast:guard:waits", "holdfast:wait:a", "holdfast:client:1"}) {
+  for (const char* key :
+       {"holdfast:guard:waits", "holdfast:wait:a", "holdfast:way:1:a", "holdfast:client:1"}) {
     nodes_[0].Command({"SET", key, "1"});
   }
   EXPECT_EQ(NamesOf(List({"--key-prefix", ""})), Words{"a"});

@@ -45,7 +45,8 @@ bool IsOwnKey(std::string_view key) {
   return key == core::kGuardKey || key == core::kWaitsKey ||
          key.starts_with(core::kCounterPrefix) || key.starts_with(core::kRunsPrefix) ||
          key.starts_with(core::kQueuePrefix) || key.starts_with(core::kWaitingPrefix) ||
-         key.starts_with(core::kLimitPrefix) || key.starts_with(core::kWantedPrefix);
+         key.starts_with(core::kWayPrefix) || key.starts_with(core::kLimitPrefix) ||
+         key.starts_with(core::kWantedPrefix);
 }
 
 // What the surveys of a group's nodes share.

@@ -306,9 +306,10 @@ class Engine {
   // engine_queue.cc: waiting in the queues of locks
   bool MayQueue(const Acquisition& acquisition) const;
   bool IsListening() const { return queue_.listening.count() >= quorum(); }
-  std::int64_t TicketOf(const Acquisition& acquisition) const;
+  std::int64_t NodeMicros(TimePoint time) const;
   void ReadQueueTime(const Round& round, int node, std::int64_t node_us, TimePoint now);
   void Enqueue(AcquisitionNo a, RoundNo r, TimePoint now);
+  void PlanHandOver(Round& release, TimePoint now);
   void HandOver(RoundNo r, int node, TimePoint now);
   void DropPlaces(LeaseNo lease, TimePoint now);
   void EndWait(AcquisitionNo a);

@@ -46,7 +46,6 @@ void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   const LeaseNo lease =
       NewLease(queues ? acquisition.names.subspan(acquisition.busy, 1) : acquisition.names,
                acquisition.options->ttl);
-  leases_[lease].gives_way = acquisition.options->gives_way;
   const RoundNo r =
       NewRound(queues ? Round::Kind::kWait : Round::Kind::kAcquire, lease, acquisition.deadline);
   rounds_[r].acquisition = a;
@@ -162,6 +161,8 @@ void Engine::Win(RoundNo r, TimePoint now) {
   const Acquisition& acquisition = acquisitions_[a];
   const AcquireOptions& options = *acquisition.options;
   const bool keeps_lock = lease.job == nullptr || lease.job->firing.overlap != Overlap::kAllow;
+  lease.gives_way = options.gives_way;
+  lease.wanted_since = acquisition.started;
   lease.kept = options.auto_extend && keeps_lock;
   if (options.max_hold.count() > 0) lease.kept_until = now + options.max_hold;
   SetTimer(TimerKind::kLease, id.slot, lease.valid_until - lease.margin);

@@ -20,6 +20,7 @@ LeaseId Engine::Attach(std::span<const std::string> names, std::string_view toke
   lease.share = ShareOfToken(token).value_or(Share());
   lease.phase = LeaseSlot::Phase::kHeld;
   lease.attached = true;
+  lease.gives_way = true;
   lease.open = true;
   ++open_leases_;
   ++report_.counters().held;
@@ -209,7 +210,7 @@ void Engine::StartRelease(LeaseNo index, StatusDone done, TimePoint now) {
   if (lease.queued) {
     // Until a node has heard of the release, it may give the attempt its turn.
     lease.gone_by = std::max(lease.gone_by, now + lease.ttl);
-    rounds_[r].hint = options_.fencing ? NextHint(now) : 0;
+    PlanHandOver(rounds_[r], now);
   }
   rounds_[r].active = static_cast<bool>(done);
   rounds_[r].done = std::move(done);

@@ -48,9 +48,9 @@ bool Engine::MayQueue(const Acquisition& acquisition) const {
          one_slot_.none();
 }
 
-// The ticket is the start of the wait by the nodes' clocks, which all clients know. Returns 0 while
-// no node was ever connected.
-std::int64_t Engine::TicketOf(const Acquisition& acquisition) const {
+// Returns `time` in µs by the nodes' clocks, which all clients know. Returns 0 while no node was
+// ever connected.
+std::int64_t Engine::NodeMicros(TimePoint time) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
   for (int node = 0; node < nodes(); ++node) {
     const Node& each = nodes_[node];
@@ -61,7 +61,7 @@ std::int64_t Engine::TicketOf(const Acquisition& acquisition) const {
   if (offsets.empty()) return 0;
   const auto middle = offsets.begin() + std::ssize(offsets) / 2;
   std::nth_element(offsets.begin(), middle, offsets.end());
-  return MicrosOf(acquisition.started) + *middle;
+  return MicrosOf(time) + *middle;
 }
 
 // The handshake tells a node's clock only to some milliseconds, which would let one client overtake
@@ -72,13 +72,13 @@ void Engine::ReadQueueTime(const Round& round, int node, std::int64_t node_us, T
   offset = std::min(std::max(known, node_us - MicrosOf(now)), node_us - MicrosOf(round.sent));
 }
 
-// An attempt that is made anew keeps the ticket.
+// The ticket is the start of the wait. An attempt that is made anew keeps the ticket.
 void Engine::Enqueue(AcquisitionNo a, RoundNo r, TimePoint now) {
   Acquisition& acquisition = acquisitions_[a];
   acquisition.splitting = false;
   if (acquisition.ticket == 0) {
     if (acquisition.in_line) EndWait(a);
-    acquisition.ticket = TicketOf(acquisition);
+    acquisition.ticket = NodeMicros(acquisition.started);
   }
   if (!std::exchange(acquisition.in_line, true)) {
     queue_.waits[acquisition.names[acquisition.busy]].emplace(acquisition.ticket, a);
@@ -139,12 +139,25 @@ void Engine::TakeAll(AcquisitionNo a, TimePoint now) {
   FreeIfDone(won, now);
 }
 
+// All nodes get the same hint and period, so they agree on the next counter, and leave the lock to
+// polling clients at the same time. Most releases name no period, which saves the nodes work.
+void Engine::PlanHandOver(Round& release, TimePoint now) {
+  const LeaseSlot& lease = leases_[release.lease];
+  release.hint = options_.fencing ? NextHint(now) : 0;
+  if (!lease.gives_way) return;
+  const std::int64_t period = NodeMicros(now) / kWayEveryUs * kWayEveryUs;
+  if (lease.wanted_since == kNever || NodeMicros(lease.wanted_since) < period)
+    release.way_us = period;
+}
+
 // Others wait for a lock that this client got without waiting. So the node has kept it.
 void Engine::HandOver(RoundNo r, int node, TimePoint now) {
   Round& round = rounds_[r];
   LeaseSlot& lease = leases_[round.lease];
-  if (!std::exchange(lease.queued, true)) queue_.leases[std::string(lease.token())] = round.lease;
-  if (round.hint == 0 && options_.fencing) round.hint = NextHint(now);
+  if (!std::exchange(lease.queued, true)) {
+    queue_.leases[std::string(lease.token())] = round.lease;
+    PlanHandOver(round, now);
+  }
   AddQuestion(r, NodeSet().set(node), false, now);
 }
 

@@ -167,7 +167,7 @@ bool Engine::Parks(AcquisitionNo a, TimePoint now) {
   const std::string& name = acquisition.names[acquisition.busy];
   const auto line = queue_.waits.find(name);
   if (line == queue_.waits.end() || std::ssize(line->second) < kMostPlaces) return false;
-  if (acquisition.ticket == 0) acquisition.ticket = TicketOf(acquisition);
+  if (acquisition.ticket == 0) acquisition.ticket = NodeMicros(acquisition.started);
   if (acquisition.ticket < std::next(line->second.begin(), kMostPlaces - 1)->first) return false;
   acquisition.parked = true;
   queue_.parked[name].emplace(acquisition.ticket, a);

@@ -31,6 +31,7 @@ inline constexpr milliseconds kRunsRetention = std::chrono::hours(24 * 400);
 // The keys of queues, which the scripts make (docs/protocol.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";
+inline constexpr std::string_view kWayPrefix = "holdfast:way:";
 inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";
 
 // The scripts make these keys, too (docs/protocol.md, Several holders).

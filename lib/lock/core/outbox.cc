@@ -80,6 +80,13 @@ std::string PlaceText(const LeaseSlot& lease, const Outbox::Recipient& to) {
   return place;
 }
 
+// See scripts/leave.lua.
+std::string WayText(const Round& round, const LeaseSlot& lease) {
+  if (round.way_us == 0) return "0";
+  return absl::StrCat(kWayTime.count(), ":", round.way_us,
+                      lease.wanted_since == kNever ? ":0" : ":1");
+}
+
 bool HasTtl(Round::Kind kind) { return Acquires(kind) || kind == Round::Kind::kExtend; }
 
 }  // namespace
@@ -234,14 +241,11 @@ void Outbox::WritePlace(const Round& round, const Recipient& to) {
     call_.Argument(to.notifies ? to.client : std::string_view());
     return call_.Argument(lease.ticket);
   }
-  const std::int64_t fence = lease.fences.front();
-  const bool gives_way =
-      lease.gives_way && fence > 0 && round.hint / kWayEveryUs != fence / kWayEveryUs;
   call_.Argument(lease.retaken ? std::string_view() : to.pass);
   call_.Argument(round.hint);
   call_.Argument(PlaceText(lease, to));
   if (round.kind == Round::Kind::kDrop) return call_.Argument("keep");
-  call_.Argument(gives_way ? kWayTime.count() : 0);
+  call_.Argument(WayText(round, lease));
   for (const std::int64_t each : lease.fences) call_.Argument(each);
 }
 

@@ -82,10 +82,11 @@ struct LeaseFacts {
   milliseconds ttl{0};
   nanoseconds margin{0};  // The holder is notified this long before the end.
   LeaseObserver* observer = nullptr;
-  bool fires = false;       // The instant of its job may be marked, although the job does not run.
-  bool unlocked = false;    // Its job runs on without the lock. See Overlap::kAllow.
-  bool queued = false;      // Nodes may have it in the lock's queue.
-  bool gives_way = true;    // See AcquireOptions::gives_way.
+  bool fires = false;      // The instant of its job may be marked, although the job does not run.
+  bool unlocked = false;   // Its job runs on without the lock. See Overlap::kAllow.
+  bool queued = false;     // Nodes may have it in the lock's queue.
+  bool gives_way = false;  // See AcquireOptions::gives_way.
+  TimePoint wanted_since = kNever;  // When its caller began to wait; kNever if it was attached.
   bool retaken = false;     // Its caller takes the lock again at once, so nobody else gets it.
   std::int64_t ticket = 0;  // Its place in the queue: the smallest ticket is served first.
   RoundNo wait = RoundNo::kNone;  // The kWait round, while its grants count.
@@ -162,6 +163,7 @@ struct RoundFacts {
   TimePoint sent;                                    // Read before the first byte was sent.
   milliseconds ttl{0};                               // kAcquire, kExtend
   std::int64_t hint = 0;                             // kAcquire, kWait, kRelease
+  std::int64_t way_us = 0;                           // kRelease: see Engine::PlanHandOver().
   TimePoint deadline;
 };
 

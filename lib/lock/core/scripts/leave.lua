@@ -1,8 +1,10 @@
 -- Releases locks, or an attempt to take them, and its places in queues. Hands the locks over.
 --   KEYS     the guard, then for each lock: the lock, its counter
 --   ARGV     nonce, retention of the counters (ms), pass ('': hands nothing over), hint, the place without its
---            nonce, for how long locks are left to clients that know no queues (ms), or 'keep' to leave the
---            queue alone; then for each lock its fence (0: none)
+--            nonce, the way; then for each lock its fence (0: none)
+-- The way is '0' for a plain hand-over, 'keep' to give up only the places, or <ms>:<period>:<waited>. With that, the
+-- lock may be left to polling clients for <ms>. <period> is the start of the present period in µs. <waited> is 1 if
+-- the holder is known to have wanted the lock before then.
 -- Answers as release does.
 -- include node
 -- include successor
@@ -24,12 +26,16 @@ if #KEYS == 3 and way == '0' and pass ~= '' and pass == guard[1] then
 end
 -- include hand_over
 
+-- Gives way once in a period, if the lock was wanted when the period began. Otherwise hands the lock over.
 local function give_way()
-  local next_nonce, client = string.match(first_place() or '', '^(%x+):(%x+):')
-  if client then
-    open_way(tonumber(way), 1)
-    tell(client, next_nonce, 'way')
+  local ms, period, waited = string.match(way, '^(%d+):(%d+):(%d)$')
+  local next_nonce, client = string.match(first_place(waited == '0' and period + 0) or '', '^(%x+):(%x+):')
+  local given = tag .. 'holdfast:way:' .. period .. ':' .. name
+  if not (client and redis.call('SET', given, '1', 'NX', 'PX', '10000')) then
+    return hand_over(hint, retention)
   end
+  open_way(tonumber(ms), 1)
+  tell(client, next_nonce, 'way')
 end
 
 -- Returns -1 if the lock was ours.

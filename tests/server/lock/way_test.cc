@@ -1,0 +1,76 @@
+// Clients that poll get a lock whose queue never empties (docs/protocol.md, Queues).
+#include <gmock/gmock.h>
+
+#include <chrono>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "server/lock/script_node.h"
+#include "support/clients.h"
+#include "support/eventually.h"
+#include "support/redis_server.h"
+#include "support/status_matchers.h"
+
+namespace holdfast::testing::way_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr char kQueue[] = "holdfast:wait:lock:a";
+
+class WayScriptTest : public ::testing::Test {
+ protected:
+  // Takes the lock, and releases it while a caller with the ticket 100 waits.
+  bool GivesWay(const std::string& way) {
+    node_.SetGuard("pass", kPass);
+    const std::string fence = node_.Acquire({});
+    node_.Command({"DEL", kQueue});
+    node_.Command({"ZADD", kQueue, "100", kBob + ":feed:20000:" + kPass});
+    EXPECT_EQ(node_.Run(core::kLeaveScript, {kGuard, LockKey("a"), CounterKey("a")},
+                        {kAlice, "604800000", kPass, "1", "", way, fence}),
+              "-1");
+    return node_.Command({"ZRANGE", kQueue, "0", "0"}).starts_with("way:");
+  }
+
+  ScriptNode node_;
+};
+
+TEST_F(WayScriptTest, ANodeGivesWayOnceInAPeriod) {
+  EXPECT_FALSE(GivesWay("0"));
+  EXPECT_TRUE(GivesWay("300:50:1"));
+  EXPECT_FALSE(GivesWay("300:50:1"));
+  EXPECT_TRUE(GivesWay("300:60:1"));
+}
+
+TEST_F(WayScriptTest, AfterAReleaseByTokenTheFirstWaiterMustBeOlderThanThePeriod) {
+  EXPECT_FALSE(GivesWay("300:100:0"));
+  EXPECT_TRUE(GivesWay("300:101:0"));
+}
+
+// The parameter is ClientOptions::fencing.
+class WayTest : public ::testing::TestWithParam<bool> {};
+
+TEST_P(WayTest, AnotherLibraryGetsALockThatIsAlwaysWanted) {
+  RedisServer server;
+  const auto contend = [&](const std::stop_token& stop) {
+    const BlockingClient client = NewClient({.nodes = {server.url()}, .fencing = GetParam()});
+    while (!stop.stop_requested()) {
+      const auto lock = client.Acquire("a", {.wait = kPatience});
+      ASSERT_THAT(lock, IsOk());
+      std::this_thread::sleep_for(50ms);  // The work.
+    }
+  };
+  std::vector<std::jthread> contenders(4);
+  for (std::jthread& contender : contenders) contender = std::jthread(contend);
+  ASSERT_TRUE(Eventually([&] { return server.Command({"ZCARD", kQueue}) == "3"; }));
+  EXPECT_TRUE(Eventually([&] {
+    return server.Command({"SET", "lock:a", "foreign", "NX", "PX", "100"}) == "OK";
+  }));
+}
+
+INSTANTIATE_TEST_SUITE_P(Fencing, WayTest, ::testing::Bool());
+
+}  // namespace
+}  // namespace holdfast::testing::way_test

@@ -10,8 +10,8 @@ from typing import NoReturn
 from driver import report
 from driver.figures import Figures, progress
 from driver.machine import describe
-from driver.measures import (contention, data, faults, free_locks, fsync, holding, micro, others,
-                             peers, permits, program, seats, server_cost, waiting)
+from driver.measures import (contention, data, earlier, faults, free_locks, fsync, holding, micro,
+                             others, peers, permits, program, seats, server_cost, waiting)
 from driver.options import Bench, Options
 
 # They run in this order, which is that of what has to be shown.
@@ -19,7 +19,8 @@ MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
     "program": program.run, "free_locks": free_locks.run, "peers": peers.run,
     "server_cost": server_cost.run, "faults": faults.run, "holding": holding.run,
     "micro": micro.run, "data": data.run, "contention": contention.run, "waiting": waiting.run,
-    "permits": permits.run, "seats": seats.run, "fsync": fsync.run, "others": others.run}
+    "permits": permits.run, "earlier": earlier.run, "seats": seats.run, "fsync": fsync.run,
+    "others": others.run}
 NOT_CHECKED = ("seats", "fsync")
 # These measures need no library but ours.
 NO_WORSE = ("program", "free_locks", "holding", "micro", "data")
@@ -29,6 +30,7 @@ def parse(arguments: Sequence[str]) -> Options:
     parser = argparse.ArgumentParser(prog="scripts/bench")
     parser.add_argument("--program", required=True)
     parser.add_argument("--modules", default="")
+    parser.add_argument("--against", default="")
     parser.add_argument("--check", action="store_true")
     parser.add_argument("--no-worse", action="store_true")
     parser.add_argument("--peers", action="store_true")
@@ -41,6 +43,8 @@ def parse(arguments: Sequence[str]) -> Options:
     if unknown:
         parser.exit(64, f"scripts/bench: --only does not know {', '.join(sorted(unknown))}; it "
                     f"knows {', '.join(MEASURES)}\n")
+    if "earlier" in options.only.split(",") and not options.against:
+        parser.exit(64, "scripts/bench: --only earlier needs --against COMMIT\n")
     return options
 
 

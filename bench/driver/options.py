@@ -13,6 +13,7 @@ class Options(argparse.Namespace):
     """The command line, as argparse fills it in."""
     program: str
     modules: str
+    against: str
     check: bool
     no_worse: bool
     peers: bool
@@ -28,13 +29,14 @@ class Bench:
     def __init__(self, options: Options) -> None:
         self.program = options.program
         self.modules = options.modules
+        self.against = options.against  # The folder with the programs of an earlier commit.
         self.peers = options.peers
         self.check = options.check or options.no_worse
         self.quick = options.quick
         self.cores = Cores()
         self.start = time.monotonic()
         self.slice_seconds = 0.1 if self.check or self.quick else 0.3
-        self.contend_seconds = 2 if self.check or self.quick else 12
+        self.contend_seconds = 2 if self.check or self.quick else 9
 
     def elapsed(self) -> float:
         return time.monotonic() - self.start

@@ -1,5 +1,6 @@
 """One lock that many processes want, each holding it for a millisecond."""
 import itertools
+import statistics
 import time
 from collections.abc import Sequence
 from typing import NamedTuple, TypedDict
@@ -13,7 +14,7 @@ from driver.workers import Worker, Workers
 NODES = 3
 HOLD_US = 1_000
 WAY_EVERY_S = 9
-SECONDS_FOR_LONGEST = 10  # Those that poll may wait for longer than a short run takes.
+UNYIELDING = "holdfast, gives no way"
 SHOWN = (("acquisitions", "/s"), ("hand-over p50", "ms"), ("Jain's index", ""),
          ("longest wait", "ms"), ("commands per acquisition", ""))
 NODE_LIBRARIES = ("redlock-4", "redlock-5", "sesamecare")
@@ -108,47 +109,60 @@ def of_node(library: str) -> Peer:
                 workers.start_node(library, urls_of(servers)), SCRIPTS)
 
 
-def contestants(bench: Bench) -> dict[str, Peer]:
+def our_contestants(bench: Bench) -> dict[str, Peer]:
     made = {"holdfast": ours("contender"), "holdfast polling": ours("polling"),
             "ring": ours("ring"), "holdfast, 5 nodes": ours("contender", 5),
             "holdfast polling, 5 nodes": ours("polling", 5)}
     if bench.contend_seconds >= WAY_EVERY_S:
-        made["holdfast, gives no way"] = ours("unyielding")
-    if bench.modules:
-        made |= {library: of_node(library) for library in NODE_LIBRARIES}
-    if bench.peers:
-        made |= PEERS
+        made[UNYIELDING] = ours("unyielding")
     return made
+
+
+def other_contestants(bench: Bench) -> dict[str, Peer]:
+    made = {library: of_node(library) for library in NODE_LIBRARIES if bench.modules}
+    return made | PEERS if bench.peers else made
+
+
+def measure_all(bench: Bench, figures: Figures, contenders: int) -> Metrics:
+    """Most bounds are for 8 contenders, so our contestants take several turns there."""
+    others = other_contestants(bench)
+    turns = [*our_contestants(bench).items()] * (bench.rounds(5) if contenders == 8 else 1)
+    metrics: Metrics = {}
+    for name, peer in [*turns, *others.items()]:
+        if name in others and bench.is_late():
+            figures.show(f"{contenders} contenders, {name}: left out for lack of time")
+            continue
+        progress(f"{contenders} contenders, {name}")
+        for key, value in measure(bench, peer, contenders).items():
+            metrics.setdefault(key, {}).setdefault(name, []).append(value)
+    metrics["longest wait", "ms"] = {name: [max(waits)]
+                                     for name, waits in metrics["longest wait", "ms"].items()}
+    return metrics
 
 
 def run(bench: Bench, figures: Figures) -> None:
     for contenders in (2, 8, 64):
-        metrics: Metrics = {}
-        for name, peer in contestants(bench).items():
-            if bench.is_late():
-                figures.show(f"{contenders} contenders, {name}: left out, the machine is too busy")
-                continue
-            progress(f"{contenders} contenders, {name}")
-            for key, value in measure(bench, peer, contenders).items():
-                metrics.setdefault(key, {})[name] = [value]
+        metrics = measure_all(bench, figures, contenders)
         for (metric, unit), values in metrics.items():
-            figures.add("contention", {"contenders": contenders}, metric, unit, values)
+            added = figures.add("contention", {"contenders": contenders}, metric, unit, values)
             if (metric, unit) in SHOWN:
-                figures.show(f"{contenders} contenders, {named(metric, unit)}: " + ", ".join(
-                    f"{name} {number(value)}" for name, (value,) in values.items()))
+                figures.show(f"{contenders} contenders, {named(metric, unit)}: " + "; ".join(
+                    f"{name} {number(value)}" for name, value in added.medians.items()))
         if contenders > 2:
             hold_to(figures, contenders, metrics)
-        if contenders == 8 and bench.contend_seconds >= SECONDS_FOR_LONGEST:
+        # Polling callers may wait for longer than a short run takes.
+        if contenders == 8 and bench.contend_seconds >= WAY_EVERY_S:
             hold_longest(figures, metrics)
 
 
 def hold_longest(figures: Figures, metrics: Metrics) -> None:
-    for nodes in ("", ", 5 nodes"):
-        waits = metrics["longest wait", "ms"]
-        if "holdfast" + nodes in waits and "holdfast polling" + nodes in waits:
-            figures.bound(f"8 contenders: longest wait, queue / polling{nodes}",
-                          waits["holdfast" + nodes][0] / waits["holdfast polling" + nodes][0],
-                          at_most=0.05)
+    waits, rates = metrics["longest wait", "ms"], metrics["acquisitions", "/s"]
+    for queue, polling in (("holdfast", "holdfast polling"), (UNYIELDING, "holdfast polling"),
+                           ("holdfast, 5 nodes", "holdfast polling, 5 nodes")):
+        figures.bound(f"8 contenders: longest wait, {queue} / {polling}",
+                      waits[queue][0] / waits[polling][0], at_most=0.05)
+    cost = 1 - statistics.median(rates["holdfast"]) / statistics.median(rates[UNYIELDING])
+    figures.show(f"8 contenders: giving way to polling clients costs {cost:.1%} of the turns")
 
 
 def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
@@ -156,12 +170,10 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
     where = f"{contenders} contenders: "
 
     def of(metric: str, unit: str, name: str) -> float:
-        return metrics.get((metric, unit), {}).get(name, [0.0])[0]
+        return statistics.median(metrics[metric, unit][name])
 
     for nodes in ("", ", 5 nodes"):
         queue, polling = "holdfast" + nodes, "holdfast polling" + nodes
-        if not of("acquisitions", "/s", polling) or not of("acquisitions", "/s", queue):
-            continue
         figures.bound(f"{where}acquisitions, queue / polling{nodes}",
                       of("acquisitions", "/s", queue) / of("acquisitions", "/s", polling),
                       at_least=0.9 if contenders == 8 else 0.85)
@@ -170,7 +182,7 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
             figures.bound(f"{where}calls for a hand-over and node{nodes}",
                           of("commands per acquisition", "", queue) / (5 if nodes else NODES),
                           at_most=2.1)
-    if contenders == 8 and of("hand-over p50", "ms", "ring"):
+    if contenders == 8:
         figures.bound(f"{where}hand-over p50, queue / ring",
                       of("hand-over p50", "ms", "holdfast") / of("hand-over p50", "ms", "ring"),
                       at_most=2.5)

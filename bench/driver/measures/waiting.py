@@ -37,6 +37,13 @@ class Scene(NamedTuple):
                   "return redis.call('GET', 'holdfast:client:' .. client) or ''")
         return self.process_of(lambda: ask(self.servers.ports[0], "EVAL", script, "1", QUEUE))
 
+    def await_queue(self) -> None:
+        """Returns when most of the workers are in the queue."""
+        deadline = time.monotonic() + 5
+        while int(ask(self.servers.ports[0], "ZCARD", QUEUE)[1:]) < len(self.workers) - 2:
+            if time.monotonic() > deadline:
+                raise RuntimeError("the contenders do not queue")
+
     def process_of(self, owner: Callable[[], str]) -> int:
         deadline = time.monotonic() + 5
         while time.monotonic() < deadline:
@@ -99,21 +106,24 @@ class Fault(NamedTuple):
 
 # While nobody else comes, a node leaves the lock free for 300 ms every 9 s (docs/protocol.md).
 WAY_MS = 320
+# A few round trips, with room for a busy processor. No waiter asks again by itself before this.
+AT_ONCE_MS = 50
 FAULTS = (
-    Fault("nothing", lambda scene: None, 1, WAY_MS),
-    Fault("the next waiter is killed", kill_waiter, 20, WAY_MS + 20),
-    Fault("the holder is killed", kill_holder, 20, TTL_MS + 50 + WAY_MS),
+    Fault("nothing", lambda scene: None, 1, AT_ONCE_MS),
+    Fault("the next waiter is killed", kill_waiter, 20, AT_ONCE_MS + 20),
+    Fault("the holder is killed", kill_holder, 20, TTL_MS + AT_ONCE_MS),
     Fault("the next waiter is stopped", stop_waiter, 20, 5_000 + TTL_MS),
-    Fault("the subscriptions to one node are cut", cut_one, 1, WAY_MS),
-    Fault("all subscriptions are cut", cut_all, 1, WAY_MS),
-    Fault("a node is stopped for 2 s", stop_node, 1, WAY_MS),
+    Fault("the subscriptions to one node are cut", cut_one, 1, AT_ONCE_MS),
+    Fault("all subscriptions are cut", cut_all, 1, AT_ONCE_MS),
+    Fault("a node is stopped for 2 s", stop_node, 1, AT_ONCE_MS),
     Fault("a foreign holder deletes its key early", foreign_holder, 1, 300 + 300))
 
 
 def longest_time_without(bench: Bench, fault: Fault) -> float:
-    """Returns the longest time in ms in which nobody got the lock."""
+    """Returns the longest time in ms in which nobody got the lock. The contenders give no way,
+    since that pause would hide the shorter ones."""
     with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
-        scene = Scene(servers, [workers.start_ours("contender", servers.urls)
+        scene = Scene(servers, [workers.start_ours("unyielding", servers.urls)
                                 for _ in range(CONTENDERS)])
         for worker in scene.workers:
             worker.ready()
@@ -140,7 +150,7 @@ def lose_notices(bench: Bench, figures: Figures) -> None:
             Workers(bench) as workers:
         proxies = [stack.enter_context(LossyProxy(port, 0.05)) for port in servers.ports]
         urls = [proxy.url for proxy in proxies]
-        results = contend([workers.ours("contender", urls) for _ in range(CONTENDERS)],
+        results = contend([workers.ours("unyielding", urls) for _ in range(CONTENDERS)],
                           SECONDS, 1_000)
     figures.bound(f"5 % of the notices are lost ({sum(proxy.lost for proxy in proxies)}): longest "
                   "time without a new holder", longest_gap(results), at_most=TTL_MS, unit=" ms")
@@ -161,7 +171,7 @@ def poll_beside_queue(bench: Bench, figures: Figures) -> None:
         scene = Scene(servers, [workers.ours("contender", servers.urls) for _ in range(CONTENDERS)])
         for worker in scene.workers:
             worker.send("contend", 30, 1_000)
-        scene.next_waiter()
+        scene.await_queue()
         waits = []
         for _ in range(2):  # The second wait begins just after a chance, so it is the longest.
             time.sleep(WAY_MS / 1_000)

@@ -1,0 +1,90 @@
+"""This version beside the earlier commit that `--against` names."""
+import os
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from driver.figures import Case, Figures, progress
+from driver.machine import Cores
+from driver.measures.contention import HOLD_US, NODES, WAY_EVERY_S, holds_of, summary
+from driver.measures.free_locks import HOWS, by_turns, cpu_per_pair, rates
+from driver.measures.program import seconds_of
+from driver.measures.waiting import CONTENDERS, WAY_MS, Scene
+from driver.options import Bench
+from driver.servers import Servers
+from driver.workers import Pairs, Workers
+
+OLD_PROGRAMS = 4
+OLD_HOLD_S = 1.2
+
+
+def free_locks(bench: Bench, figures: Figures, in_flight: int, how: str) -> None:
+    """Two processes of the same program differ by some percent, so each round starts new ones."""
+    cores = Cores(least=2) if in_flight == 1 else bench.cores
+    programs = {"before": os.path.join(bench.against, "holdfast_bench"), "now": bench.program}
+    measured: dict[str, list[Pairs]] = {name: [] for name in programs}
+    for _ in range(bench.rounds(8)):
+        with Servers(cores, NODES) as servers, Workers(bench, cores) as workers:
+            words = ["worker", "async", ",".join(servers.urls), how]
+            contestants = {name: workers.start(name, [program, *words]).ready()
+                           for name, program in programs.items()}
+            for name, slices in by_turns(contestants, in_flight, 0.05, 10).items():
+                measured[name] += slices
+    case: Case = {"nodes": NODES, "in flight": in_flight, "script": how}
+    rate = figures.add("earlier", case, "throughput", "pairs/s", rates(measured), "before")
+    figures.add("earlier", case, "client CPU per pair", "µs", cpu_per_pair(measured), "before")
+    figures.bound(f"{in_flight} in flight, {how}: time for a free lock, now / before",
+                  1 / rate.ratios["now"], at_most=1.03)
+
+
+def old_run(bench: Bench, servers: Servers, *command: str) -> list[str]:
+    return [os.path.join(bench.against, "holdfast"), "run", "--nodes", ",".join(servers.urls),
+            "--membership", "bench", "-w", "60s", "contended", "--", *command]
+
+
+def programs_beside_queue(bench: Bench, figures: Figures) -> None:
+    seconds = 2 * WAY_EVERY_S
+    with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
+        scene = Scene(servers, [workers.ours("contender", servers.urls) for _ in range(CONTENDERS)])
+        # The programs that begin just after a chance wait longest.
+        time.sleep((WAY_MS / 1_000 - time.time()) % WAY_EVERY_S)
+        for worker in scene.workers:
+            worker.send("contend", seconds, HOLD_US)
+        scene.await_queue()
+        with ThreadPoolExecutor(OLD_PROGRAMS) as pool:
+            longest = max(pool.map(lambda command: seconds_of(command, os.environ),
+                                   [old_run(bench, servers, "true")] * OLD_PROGRAMS))
+        found = summary([worker.answer() for worker in scene.workers], None, seconds)
+    figures.bound(f"{OLD_PROGRAMS} earlier programs beside a queue: longest wait", longest,
+                  at_most=10, unit=" s")
+    figures.show(f"the queue beside them: {found['acquisitions', '/s']:.0f} acquisitions a second, "
+                 f"longest wait {found['longest wait', 'ms']:.0f} ms")
+
+
+def old_holder(bench: Bench, figures: Figures) -> None:
+    """A version without queues hands nothing over, so the waiters must find the free lock."""
+    with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
+        waiters = [workers.ours("unyielding", servers.urls) for _ in range(CONTENDERS)]
+        command = old_run(bench, servers, "sh", "-c", f"echo; sleep {OLD_HOLD_S}; echo")
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as holder:
+            assert holder.stdout
+            holder.stdout.readline()
+            for worker in waiters:
+                worker.send("contend", 2, HOLD_US)
+            if not holder.stdout.readline():
+                raise RuntimeError("the earlier program did not run its command")
+            ended = time.monotonic_ns()
+        acquired = holds_of([worker.answer() for worker in waiters])[0].acquired
+    figures.bound(f"an earlier program releases after {OLD_HOLD_S} s: time without a new holder",
+                  (acquired - ended) * 1e-6, at_most=OLD_HOLD_S * 1_000, unit=" ms")
+
+
+def run(bench: Bench, figures: Figures) -> None:
+    if not bench.against:
+        return
+    progress("beside the earlier commit")
+    for in_flight in (1, 64):
+        for how in HOWS:
+            free_locks(bench, figures, in_flight, how)
+    programs_beside_queue(bench, figures)
+    old_holder(bench, figures)

@@ -34,11 +34,11 @@ namespace holdfast {
 struct AtomizeLimits {
   std::chrono::milliseconds ttl{5'000};
   std::chrono::milliseconds wait{5'000};
-  // 0: no limit, so a function that hangs keeps the lock from all other processes.
+  // 0: no limit, so a function that hangs locks out all other processes.
   std::chrono::milliseconds max_hold{0};
   std::chrono::milliseconds retry_delay = AcquireOptions{}.retry_delay;
   std::chrono::milliseconds retry_jitter = AcquireOptions{}.retry_jitter;
-  // As in AcquireOptions: calls run beside other readers, or up to so many at a time.
+  // As in AcquireOptions: each call is a reader, or takes one of `max_holders` permits.
   bool shared = false;
   int max_holders = 0;
 };
@@ -50,17 +50,18 @@ struct AtomizeOptions {
   Names channel = "default";
   std::chrono::milliseconds ttl = AtomizeLimits{}.ttl;
   std::chrono::milliseconds wait = AtomizeLimits{}.wait;
-  // 0: no limit, so a function that hangs keeps the lock from all other processes.
+  // 0: no limit, so a function that hangs locks out all other processes.
   std::chrono::milliseconds max_hold{0};
   std::chrono::milliseconds retry_delay = AtomizeLimits{}.retry_delay;
   std::chrono::milliseconds retry_jitter = AtomizeLimits{}.retry_jitter;
-  // As in AcquireOptions: calls run beside other readers, or up to so many at a time.
+  // As in AcquireOptions: each call is a reader, or takes one of `max_holders` permits.
   bool shared = false;
   int max_holders = 0;
 };
 
-// The result of Atomize. Copies are cheap and share the function. Several threads may call it at
-// once. Calls with different channels run in parallel, so the function must be callable as const.
+// The result of Atomize. Copies are cheap and share the function.
+// Threads: several threads may call an Atomized at once. Calls with different channels run in
+//   parallel, so the function must be callable as const.
 template <class Function, class Channel>
 class Atomized {
  public:
@@ -69,7 +70,7 @@ class Atomized {
             State{std::move(client), options, std::move(channel), std::move(function)})) {}
 
   // Acquires the lock, calls the function with `args`, and releases the lock. If the function takes
-  // a `const Held&`, that comes before `args`.
+  // a `const Held&`, that parameter comes before `args`.
   // Result: the result of the function. void becomes absl::Status, and R becomes absl::StatusOr<R>,
   //   unless R is a Status or a StatusOr already.
   // Errors: those of `Client::Acquire` if the function was not called. Otherwise the function's own
@@ -78,6 +79,7 @@ class Atomized {
   //   worked at the same time. `Held` lets the function notice and prevent that.
   // Time: up to `wait` for the lock (see `Client::Acquire`), the time of the function, and up to
   //   the client's command timeout for the release.
+  // Cancellation: see CancelledBy.
   template <class... Args>
   detail::HeldResult<Function, Args...> operator()(Args&&... args) const {
     using Result = detail::HeldResult<Function, Args...>;
@@ -97,8 +99,8 @@ class Atomized {
     }
   }
 
-  // Returns the same function, with calls that end with kCancelled if `cancel` is requested to stop
-  // while they wait for the lock. A running function is not interrupted.
+  // Returns a copy whose calls can be cancelled. A stop request on `cancel` ends the wait for the
+  // lock with kCancelled. A running function is not interrupted.
   Atomized CancelledBy(std::stop_token cancel) const {
     Atomized cancellable = *this;
     cancellable.cancel_ = std::move(cancel);
@@ -121,8 +123,9 @@ auto Atomize(BlockingClient client, AtomizeOptions options, Function function) {
                                                   acquire, std::move(function));
 }
 
-// `channel` is called before each call, with the same arguments as const. It must be callable as
-// const, and must return a string or a vector of strings.
+// Like the overload above, but `channel` computes the lock's names for each call from the call's
+// arguments, which are passed as const. `channel` must be callable as const, and must return a
+// string or a vector of strings.
 template <class Channel, class Function>
 auto Atomize(BlockingClient client, Channel channel, AtomizeLimits limits, Function function) {
   static_assert(!std::is_convertible_v<Channel, Names>,

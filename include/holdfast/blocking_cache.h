@@ -85,7 +85,7 @@ class BlockingCache {
 
   // See `Cache::GetOrCompute`. The calling thread runs `compute`, which returns a std::string or an
   // absl::StatusOr<std::string>, and may use the cache.
-  // Exceptions: those of `compute` are thrown on, after the lock is released.
+  // Exceptions: an exception from `compute` is rethrown after the lock is released.
   // Cancellation: a stop request on `cancel` cancels the call.
   using Compute = absl::AnyInvocable<absl::StatusOr<std::string>()>;
   absl::StatusOr<std::string> GetOrCompute(std::string_view key, ComputeOptions options,

@@ -1,4 +1,4 @@
-// The Redis client for threads that wait.
+// The Redis client for threads that block.
 //
 //   auto redis = BlockingRedis::Create({.url = "redis://localhost"});
 //   if (!redis.ok()) return redis.status();
@@ -32,7 +32,7 @@ class IoThread;
 
 struct BlockingRedisNode;
 
-// `Watch` for threads that wait.
+// `Watch` for threads that block.
 class BlockingWatch {
  public:
   BlockingWatch(BlockingWatch&&) noexcept = default;
@@ -55,7 +55,7 @@ class BlockingWatch {
   Watch watch_;
 };
 
-// `Subscription` for threads that wait. Its handler is a callback in the sense of BlockingRedis.
+// `Subscription` for threads that block. Its handler is a callback in the sense of BlockingRedis.
 class BlockingSubscription {
  public:
   BlockingSubscription(BlockingSubscription&&) noexcept = default;
@@ -75,8 +75,8 @@ class BlockingSubscription {
   Subscription subscription_;
 };
 
-// `Redis` for threads that wait: each call blocks its caller. Errors, times and limits are those of
-// `Redis`. The client has a thread of its own for the connections.
+// `Redis` for threads that block. Errors, times and limits are the same as for `Redis`. The client
+// has its own thread for the connections.
 //
 // Callbacks (`on_event`, and handlers of subscriptions) run one at a time: on the thread of the
 // client, or on a thread that waits in a call of the client and does the work of that thread
@@ -117,9 +117,9 @@ class BlockingRedis {
   absl::Status Quit() const;
   void Disconnect() const;
 
-  // The client underneath, whose handlers are callbacks in the sense above. It must not outlive
-  // this object. After this call the thread does all its work itself, so that calls of this client
-  // cost a little more.
+  // Returns the underlying asynchronous client, which must not outlive this object. The rules for
+  // callbacks above apply to that client's handlers. After this call, blocked callers no longer do
+  // the work of the client's thread, so blocking calls cost a little more.
   const Redis& async() const;
 
  private:
@@ -133,7 +133,7 @@ class BlockingRedis {
   Redis redis_;
 };
 
-// As RedisNode, for threads that wait.
+// As RedisNode, for threads that block.
 struct BlockingRedisNode {
   std::string address = {};
   std::string id = {};

@@ -62,11 +62,14 @@ using CacheCall = absl::AnyInvocable<void(Completion<Result>)>;
 // Completion, lifetime, fork(2) and gcc 12: as for `Client` (holdfast/client.h).
 class Cache {
  public:
-  // Uses the Redis client `redis`. GetOrCompute fails with kFailedPrecondition, because it needs a
-  // lock client.
+  // Creates a cache on `redis`. GetOrCompute needs a lock client, so on this cache it fails with
+  // kFailedPrecondition.
+  // Errors: kInvalidArgument for invalid options.
   static absl::StatusOr<Cache> Create(Redis redis, CacheOptions options = {});
 
-  // Uses the lock client's server for data (see `Client::redis`), or `redis`.
+  // Creates a cache that supports GetOrCompute. The data is stored through `redis` if given, or
+  // else through `locks.redis()`.
+  // Errors: kInvalidArgument for invalid options; without `redis`, the errors of `Client::redis`.
   static absl::StatusOr<Cache> Create(Client locks, CacheOptions options = {});
   static absl::StatusOr<Cache> Create(Client locks, Redis redis, CacheOptions options = {});
 
@@ -166,11 +169,11 @@ class Cache {
     return Start(MakePersist(key), std::forward<CompletionToken>(completion_token));
   }
 
-  // Takes the result of a computation, once, on any thread. If it is destroyed without a call, the
-  // computation counts as kCancelled.
+  // The callback for the result of a computation. Call a Done once, on any thread. If a Done is
+  // destroyed without a call, the computation counts as kCancelled.
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
-  // Starts a computation. It is called on the cache's executor and must not block. If it throws,
-  // the computation fails with kInternal.
+  // A function that starts a computation. The function is called on the cache's executor and must
+  // not block. If the function throws, the computation fails with kInternal.
   using Compute = absl::AnyInvocable<void(Done)>;
 
   // Returns the value if it is fresh. Otherwise computes it under a lock, so that only one process
@@ -277,7 +280,7 @@ class Cache {
     return Start(MakePing(), std::forward<CompletionToken>(completion_token));
   }
 
-  // Returns the Redis client, for other commands. It does not use the prefix and the codec.
+  // Returns the Redis client, for other commands. The client applies neither prefix nor codec.
   const Redis& redis() const;
   const std::string& prefix() const;
 

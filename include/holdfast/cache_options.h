@@ -86,8 +86,8 @@ struct IncrementOptions {
 static_assert(std::is_trivially_destructible_v<IncrementOptions>);
 
 struct ScanOptions {
-  // How many keys the server examines for one reply, 1 to 100,000. It serves no other client
-  // meanwhile.
+  // How many keys the server examines for one reply, 1 to 100,000. The server serves no other
+  // client meanwhile.
   int page = 1'000;
   // If there are more keys, Scan fails with kResourceExhausted.
   std::size_t max_keys = 1'000'000;

@@ -1,4 +1,5 @@
-// A client for locks. It connects to all nodes, or to the seats of a cluster.
+// A client for locks. A client connects to all nodes, or to the seats of a cluster. (A seat is a
+// fixed slot whose master casts one vote: see `ClientOptions::seats`.)
 //
 //   asio::io_context io;
 //   absl::StatusOr<Client> client = Client::Create(io.get_executor(), {.nodes = {…}});
@@ -71,7 +72,7 @@ class Client {
   // are locked together by one request to each node: all or none.
   // Signature: void(absl::StatusOr<Lock>).
   // Errors: IsHeldByOther, IsUndecided, IsNoQuorum, IsMisconfigured, kCancelled, kInvalidArgument,
-  //   kPermissionDenied.
+  //   kPermissionDenied. With `options.firing`, also IsAlreadyRun.
   // Cancellation: completes with kCancelled, unless the lock has been acquired by then.
   // Time: at most `options.wait`, or the command timeout if `wait` is 0.
   // Waiting: see AcquireOptions::fair. The client also waits while too few nodes can be reached.
@@ -90,25 +91,27 @@ class Client {
   // Errors: kInvalidArgument for an invalid name or a malformed token.
   absl::StatusOr<Lock> Attach(Names names, std::string_view token) const;
 
-  // Changes the number of permits that the nodes remember for `name`. From then on, callers with
-  // another `AcquireOptions::max_holders` fail with IsMisconfigured, also those that already wait.
-  // Holders keep and extend their permits. If the number is lowered, each node grants a permit
-  // only while it has fewer holders than the new number. A node may not know all older holders, so
-  // the new number is a strict bound only once these are gone.
-  // Signature: void(absl::Status). Succeeds if a quorum of nodes has the number. The other nodes
-  //   learn it from later holders.
-  // Errors: IsNoQuorum, IsUndecided, IsMisconfigured, kInvalidArgument, kPermissionDenied. Some
-  //   nodes may have the new number all the same, so repeat the call.
-  // Limits: 1 to kMaxPermits.
+  // Changes the number of permits that the nodes store for `name`. From then on, callers with a
+  // different `AcquireOptions::max_holders` fail with IsMisconfigured, including waiting callers.
+  // Holders keep and extend their permits. If the number is lowered, each node grants a permit only
+  // while it has fewer holders than the new number. A node may not know all older holders, so the
+  // new number is a strict bound only once those holders are gone.
+  // Signature: void(absl::Status). Succeeds if a quorum of nodes has stored the number. The other
+  //   nodes learn the number from later holders.
+  // Errors: IsNoQuorum, IsUndecided, IsMisconfigured, kInvalidArgument, kPermissionDenied. After an
+  //   error, some nodes may have the new number anyway, so repeat the call.
+  // Limits: `max_holders` is 1 to kMaxPermits.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Resize(std::string_view name, int max_holders, CompletionToken&& completion_token) const;
 
   // Asks all nodes, or the seats of the name's group, who holds `name`.
   // Signature: void(absl::StatusOr<Inspection>). A node that does not answer is part of the result,
   //   not an error.
+  // Errors: kInvalidArgument for an invalid name.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Inspection>)) CompletionToken>
   auto Inspect(std::string_view name, CompletionToken&& completion_token) const;
-  // std::string_view would take two names in braces for a pair of iterators.
+  // This overload is deleted because std::string_view would mistake two names in braces for a pair
+  // of iterators.
   template <class CompletionToken>
   void Inspect(std::initializer_list<const char*>, CompletionToken&&) const = delete;
 
@@ -121,7 +124,7 @@ class Client {
                 CompletionToken>
   auto Nodes(CompletionToken&& completion_token) const;
 
-  // Tests whether each node, or each seat of all groups, can do what locks need. Each of them
+  // Tests whether each node, or each seat of all groups, can do what locks need. Each node
   // takes, extends and releases a lock under `key_prefix` that nobody else uses. The test fails if
   // a server is out of memory or denies a command, for example.
   // Signature: void(absl::StatusOr<std::vector<NodeVote>>), in the order of Nodes(). The vote is
@@ -150,16 +153,16 @@ class Client {
                 CompletionToken>
   auto Reconfigure(CompletionToken&& completion_token) const;
 
-  // Returns the client for other commands than locks. It uses the server or cluster of
+  // Returns a client for ordinary Redis commands. That client uses the server or cluster of
   // `ClientOptions::cache`, or else the only node or cluster of the locks. All calls return the
-  // same client. The first call opens its connections, which are separate from those of the locks.
+  // same client. The first call opens the client's connections, which the locks do not share.
   // Errors: kFailedPrecondition if there are several nodes or clusters, and no `cache`.
   absl::StatusOr<Redis> redis() const;
 
-  // Closes the client for all its copies, and does not block. Calls that wait for a lock, and all
-  // later calls but GetStats, fail with kCancelled. Locks stay valid, and can be extended and
-  // released. When the last Lock was released or destroyed, the connections are closed, also those
-  // of redis(). Then the context of the executor has nothing left to do.
+  // Closes the client and all its copies, without blocking. Calls that wait for a lock, and all
+  // later calls except GetStats, fail with kCancelled. Held locks stay valid, and can be extended
+  // and released. Once the last Lock is released or destroyed, all connections are closed,
+  // including the connections of redis(). The client then no longer keeps the executor busy.
   void Close() const;
 
   using executor_type = asio::any_io_executor;

@@ -88,8 +88,9 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
 
 }  // namespace detail
 
-// The result of CoAtomize. Copies are cheap and share the function. Several threads may call it at
-// once, so the function must be callable as const.
+// The result of CoAtomize. Copies are cheap and share the function.
+// Threads: several threads may call a CoAtomized at once, so the function must be callable as
+//   const.
 template <class Function, class Channel>
 class CoAtomized {
  public:

@@ -1,4 +1,4 @@
-// Coroutines that many machines start, and one of them runs.
+// Runs a coroutine on only one of the machines that start it.
 //
 //   absl::Status done = co_await holdfast::CoRunOnce(client, "report", {.instant = due}, report);
 #ifndef HOLDFAST_CO_SCHEDULE_H_

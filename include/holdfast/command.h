@@ -90,7 +90,7 @@ class Command {
     return *this;
   }
 
-  // Adds arguments at the end. They may be words of this command.
+  // Appends arguments, which may be words of this command.
   template <detail::CommandArgument... Arguments>
   Command& Add(const Arguments&... arguments) & {
     // A copy, since a word of this command moves when the command grows.
@@ -102,7 +102,7 @@ class Command {
     return std::move(Add(arguments...));
   }
 
-  // Adds each element of a container; of a map each key and its value. The elements must not be
+  // Appends each element of a container, or each key and value of a map. The elements must not be
   // words of this command.
   template <class Range>
   Command& AddAll(const Range& arguments) & {
@@ -124,8 +124,8 @@ class Command {
   std::size_t size() const { return size_; }  // The number of words: the name and the arguments.
   bool empty() const { return size_ == 0; }
 
-  // The i-th word, where word 0 is the name; "" if there is none. Takes as many steps as there are
-  // words before it. Views are valid until the command is changed.
+  // Returns the i-th word, where word 0 is the name, or "" if there is none. Takes O(i) time. Views
+  // are valid until the command is changed.
   std::string_view word(std::size_t i) const;
   std::vector<std::string_view> words() const;
 
@@ -134,7 +134,7 @@ class Command {
   // For messages: the name and the number of arguments, without their values.
   std::string Describe() const;
 
-  // Appends the command in the form in which it is sent; the size of that form in bytes.
+  // AppendTo appends the RESP encoding to `out`. encoded_size returns the encoding's size in bytes.
   void AppendTo(std::string& out) const;
   std::size_t encoded_size() const;
 

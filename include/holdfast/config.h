@@ -18,7 +18,7 @@
 
 namespace holdfast {
 
-// Options that a file does not set have their defaults. They may be changed before use.
+// Options that a file does not set have their defaults. You may change any option before use.
 struct Config {
   // `locks.nodes` is empty if the file names a cluster instead, which is in `locks.clusters`.
   // `locks.cache` is the server or the cluster for data, for `Client::redis` and `Redis::Create`.
@@ -26,8 +26,8 @@ struct Config {
   AcquireOptions lock = {};
   AtomizeOptions atomize = {};
   CacheOptions cache = {};  // Files can set only `prefix` and `ttl`.
-  // For the program `holdfast`, which ignores `lock`: the times that `run` and `acquire` have
-  // without flags. Files can set only `ttl` and `wait`.
+  // The default times of `holdfast run` and `holdfast acquire`, which ignore `lock`. Files can set
+  // only `ttl` and `wait`.
   AcquireOptions program = {.wait = kWaitForever};
 
   // Settings of the file that have no effect here: "FILE:LINE: 'lazyConnect' has no effect".
@@ -44,15 +44,16 @@ struct Config {
 // Limits: 1 MiB, and 32 levels.
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name);
 
-// Reads a file as ParseConfig does. `path` may have the same ending, unless there is a file of that
-// name. Blocks while reading.
-// Errors: also those of the system, such as kNotFound and kPermissionDenied. A path that is not a
-//   regular file is kInvalidArgument.
+// Reads a file, and parses it as ParseConfig does. A "#section" suffix of `path` selects a section,
+// unless a file has that full name. Blocks while reading.
+// Errors: the errors of ParseConfig and of the system, such as kNotFound and kPermissionDenied. A
+//   path that is not a regular file is kInvalidArgument.
 absl::StatusOr<Config> ReadConfigFile(const std::string& path);
 
 // Reads the options from the environment variables in docs/configuration.md. HOLDFAST_CONFIG names
-// a file, and the other variables override its options. Errors: as above, with the name of the
-// variable. Threads: no other thread may set environment variables meanwhile.
+// a file, and the other variables override its options.
+// Errors: as for ReadConfigFile, with the name of the variable.
+// Threads: no other thread may set environment variables meanwhile.
 absl::StatusOr<Config> ConfigFromEnvironment();
 
 }  // namespace holdfast

@@ -1,4 +1,4 @@
-// When a job is due, in the words of crontab(5) or by an interval.
+// The schedule of a job, in crontab(5) syntax or as an interval.
 //
 //   absl::StatusOr<CronTimes> times = CronTimes::Parse("30 2 * * mon-fri", "Europe/Berlin");
 //   std::chrono::sys_seconds next = times->After(now);
@@ -18,8 +18,8 @@ namespace detail {
 struct CronRule;
 }  // namespace detail
 
-// The times of a job. Those of Parse are as crontab(5) has them, in a time zone. Copies are cheap,
-// and any thread may call any member.
+// The times at which a job is due. Parse follows crontab(5), in a given time zone. Copies are
+// cheap, and any thread may call any member.
 //
 // Changes of the clocks (daylight saving) are handled as Debian's cron(8) does:
 //   If the minute or the hour begins with `*`, the job runs by real time: at each local time that
@@ -42,8 +42,9 @@ class CronTimes {
   //   number of the field's values: `*/90` minutes would mean every hour.
   static absl::StatusOr<CronTimes> Parse(std::string_view fields, std::string_view zone = "UTC");
 
-  // Returns the times at which `period` has passed again since 1970-01-01 00:00 UTC, which are the
-  // same on all machines. Errors: kInvalidArgument if `period` is not 1 s to 366 days.
+  // Returns a schedule that is due at each multiple of `period` since 1970-01-01 00:00 UTC, so all
+  // machines compute the same times.
+  // Errors: kInvalidArgument if `period` is not 1 s to 366 days.
   static absl::StatusOr<CronTimes> Every(std::chrono::seconds period);
 
   // Returns the first time after `time` at which the job is due.

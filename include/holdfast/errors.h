@@ -38,7 +38,7 @@ namespace holdfast {
 
 // The answer of one node in the round that decided.
 enum class Vote : std::uint8_t {
-  kPending,   // The other nodes had decided before it answered.
+  kPending,   // The other nodes had decided before this node answered.
   kGranted,   // The node did what was asked.
   kHeld,      // Acquire: another client holds the lock there.
   kAbsent,    // Extend, release: the node does not have the lock any more.
@@ -104,8 +104,8 @@ struct Failure {
   int max_holders = 0;
 };
 
-// Returns the payload of `status`, or nullopt if there is none. There is one whenever a function
-// below returns true. OK, kInvalidArgument and errors of other libraries have none.
+// Returns the payload of `status`, or nullopt if there is none. A status has a payload whenever a
+// function below returns true. OK, kInvalidArgument and errors of other libraries have no payload.
 std::optional<Failure> GetFailure(const absl::Status& status);
 
 // The list of codes at the top of this file describes these errors.
@@ -113,13 +113,13 @@ bool IsHeldByOther(const absl::Status& status);
 bool IsUndecided(const absl::Status& status);
 bool IsNoQuorum(const absl::Status& status);
 bool IsLost(const absl::Status& status);
-// So many nodes refuse this client's configuration, are replicas, or are left out by the client's
-// filter, that no quorum is possible. Or they know another `AcquireOptions::max_holders`.
+// No quorum is possible, because too many nodes refuse this client's configuration, are replicas,
+// are left out by the client's filter, or store a different `AcquireOptions::max_holders`.
 bool IsMisconfigured(const absl::Status& status);
 // Another client has started the job for `Firing::instant` or a later one, or the job is paused.
 bool IsAlreadyRun(const absl::Status& status);
 
-// Deprecated: the old name of IsHeldByOther().
+// Deprecated: use IsHeldByOther().
 inline bool IsHeld(const absl::Status& status) { return IsHeldByOther(status); }
 
 }  // namespace holdfast

@@ -25,20 +25,20 @@
 namespace holdfast {
 
 struct LeaderOptions {
-  // If the leader dies, another one leads after this time at the latest, plus 50 ms, or plus
-  // `retry_delay` where there are no queues.
+  // The ttl of the leader's lock. If the leader dies, another machine leads within `ttl` plus 50
+  // ms, or within `ttl` plus `retry_delay` if the candidates poll.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
-  // How often the others try to become leader where there are no queues (AcquireOptions::fair).
+  // The pause between attempts of a candidate that has to poll (see AcquireOptions::fair).
   std::chrono::milliseconds retry_delay{50};
 };
 
-// The time for which a machine leads. It is valid until the function returns.
+// One period of leadership. A Term is valid until the leader's function returns.
 class Term {
  public:
   Term(std::uint64_t fence, std::stop_token stop) : fence_(fence), stop_(std::move(stop)) {}
 
-  // The number of the term, which is larger than those of all earlier leaders. Pass it to all that
-  // the leader changes (see Lock::fence).
+  // Returns the number of the term, which is larger than the numbers of all earlier terms. Pass the
+  // number to every resource that the leader changes (see Lock::fence).
   std::uint64_t fence() const { return fence_; }
   // Fires when the function should return: shortly before another machine may lead, or on the stop
   // request to Leader::Run().
@@ -57,20 +57,22 @@ class Leader {
   Leader& operator=(const Leader&) = delete;
 
   // Waits until this machine leads, and calls `function` with a `const Term&` or without arguments.
-  // If the lead is lost, it waits again, and calls the function again. When the function returns
-  // for another reason, another machine may lead at once.
-  // Result: that of the function, which returns void or absl::Status.
-  // Errors: those of `Client::Acquire` that waiting does not change, such as kPermissionDenied.
-  // Cancellation: after a stop request on `stop` it returns as soon as the function does, or at
+  // If leadership is lost, Run waits to lead again, and calls the function again. When the function
+  // returns for another reason, Run returns, and another machine may lead at once.
+  // Result: the result of the function, which returns void or absl::Status.
+  // Errors: the errors of `Client::Acquire` that waiting cannot fix, such as kPermissionDenied.
+  // Cancellation: after a stop request on `stop`, Run returns as soon as the function does, or at
   //   once with OK if this machine does not lead.
-  // Exceptions: those of the function. The lead is then given up.
+  // Exceptions: if the function throws, Run gives up leadership and rethrows.
   // Threads: one call at a time.
   template <class Function>
   absl::Status Run(Function function, const std::stop_token& stop = {}) {
     return Stand(detail::ToStatusCall<Term>(std::move(function)), stop);
   }
 
-  // Returns the fence of the present term if this machine leads, else 0. Any thread may ask.
+  // Returns the fence of the current term if this machine leads, else 0. Without
+  // `ClientOptions::fencing`, the result is always 0.
+  // Threads: any thread may call term().
   std::uint64_t term() const { return term_; }
 
  private:

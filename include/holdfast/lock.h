@@ -41,6 +41,7 @@ class LockState;
 //   Lock may only be destroyed or assigned to.
 // Destruction: starts a release in the background, and never blocks or throws. Call Release to get
 //   the result.
+// Cancellation: Extend, Downgrade and Release cannot be cancelled.
 // Exceptions: only std::bad_alloc.
 class Lock {
  public:
@@ -61,16 +62,17 @@ class Lock {
   // smaller than one it has seen (`FencedSet` for Redis; `… WHERE fence <= :fence` in SQL). Then a
   // holder that was stopped, and does not know yet that it lost the lock, can do no harm.
   // The fence never changes, and is below 2^53. It is 0 without `ClientOptions::fencing`, and for
-  // an attached lock. For a lock on several names, this is the fence of the first name.
-  // Holders that may hold the lock together are not ordered by their fences, and may have equal
-  // ones: readers among each other, and permits with different slots. So a resource keeps one fence
-  // for each slot, and does not remember the fences of readers.
+  // an attached lock. For a lock on several names, fence() returns the fence of the first name.
+  // Limits: fences do not order concurrent holders. Two readers, or two permits with different
+  //   slots, may have equal fences. So a resource must keep one fence for each slot, and must not
+  //   store the fences of readers.
   std::uint64_t fence() const;
   // Returns one fence for each of names(), in the same order.
   std::span<const std::uint64_t> fences() const;
 
-  // Returns which permit this is, from 1 to `AcquireOptions::max_holders`. No other holder has the
-  // same slot at the same time. A later Resize does not change it. Returns 0 for other locks.
+  // Returns the number of this permit, from 1 to `AcquireOptions::max_holders`, or 0 if the lock is
+  // not a permit. No other holder has the same slot at the same time. A later Resize does not
+  // change the slot.
   int slot() const;
   // Returns whether the holder is a reader, by `AcquireOptions::shared` or after Downgrade.
   bool shared() const;
@@ -93,11 +95,11 @@ class Lock {
   // The margin is for stopping the work. It is too late for an extension then: extend the lock at a
   // third of its ttl, or set `AcquireOptions::auto_extend`. The validity of an attached lock is not
   // watched before its first extension.
-  // Callbacks: run on the client's executor. If that is busy for a quarter of the margin, they run
-  //   on a thread of the library, possibly in parallel with your handlers, even if the executor has
-  //   only one thread: set a flag, or post the rest of the work. Callbacks must be short, and must
-  //   not throw. If a callback should not run when you end the lock yourself, destroy the
-  //   std::stop_callback before.
+  // Callbacks: run on the client's executor. If the executor is busy for a quarter of the margin,
+  //   callbacks run on a thread of the library, possibly in parallel with your handlers, even if
+  //   the executor has only one thread: set a flag, or post the rest of the work. Callbacks must be
+  //   short, and must not throw. If a callback should not run when you end the lock yourself,
+  //   destroy the std::stop_callback first.
   std::stop_token lost() const;
 
   // Makes the lock last for `ttl` from now. Never shortens the lock.
@@ -111,17 +113,19 @@ class Lock {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Extend(std::chrono::milliseconds ttl, CompletionToken&& completion_token);
 
-  // Turns an exclusive lock into a shared one, with no moment at which a writer could take it.
-  // Readers may join from the call on, whatever its result, so finish all writes before. The fence
-  // and the validity stay, but token() changes, and the old token no longer works. A reader stays a
-  // reader. There is no way back: two readers that both waited to become the writer would wait for
-  // each other. Signature: void(absl::Status). Completes when a quorum of nodes admits readers.
+  // Turns an exclusive lock into a shared lock, with no gap in which a writer could take the lock.
+  // Readers may join as soon as the call starts, even if the call fails, so finish all writes
+  // first. The fence and the validity do not change, but token() does, and the old token no longer
+  // works. If the holder is a reader already, it stays a reader.
+  // Signature: void(absl::Status). Completes when a quorum of nodes admits readers.
   // Errors:
-  //   - Those of Extend. Unless the lock is lost, it is held as a shared one, and the next
-  //     Downgrade or extension tells the remaining nodes.
-  //   - kFailedPrecondition without a payload: this is a permit, the lock of a job, or an attached
-  //     lock that was not extended yet. Nothing has changed.
+  //   - The errors of Extend. Unless the lock is lost, it is now held as a shared lock, and the
+  //     next Downgrade or extension tells the remaining nodes.
+  //   - kFailedPrecondition without a payload: the lock is a permit, the lock of a job, or an
+  //     attached lock that was not extended yet. Nothing has changed.
   // Time: up to the command timeout.
+  // Limits: a reader cannot upgrade, because two readers that both waited to become the writer
+  //   would deadlock.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Downgrade(CompletionToken&& completion_token);
 
@@ -138,13 +142,13 @@ class Lock {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Release(CompletionToken&& completion_token);
 
-  // Says that the job of `AcquireOptions::firing` did not start, so that another client may run it
-  // for this instant when the lock is released. Call it before Release, or before the Lock is
-  // destroyed.
+  // Records that the job of `AcquireOptions::firing` did not start, so that another client may run
+  // the job for this instant once the lock is released. Call NotRun before you release or destroy
+  // the Lock.
   void NotRun() noexcept;
 
-  // Says how the job of `AcquireOptions::firing` ended, for `holdfast jobs`: "ok", "exit 3". Call
-  // it before Release, or before the Lock is destroyed, and not at the same time as these.
+  // Records how the job of `AcquireOptions::firing` ended, for `holdfast jobs`: "ok", "exit 3".
+  // SetOutcome must return before you release or destroy the Lock.
   // Limits: longer texts are cut off after 64 bytes. Colons and control characters become spaces.
   void SetOutcome(std::string_view how);
 

@@ -56,8 +56,8 @@ class LockError : public std::runtime_error {
 struct MutexOptions {
   // The ttl of the lock, which is extended automatically while the Mutex is locked.
   std::chrono::milliseconds ttl{10'000};
-  // The longest time that the lock is held. After that it is lost, even if the Mutex is still
-  // locked. 0: no limit, so a thread that hangs keeps the lock from all other processes.
+  // The longest time that the lock is held. The lock is then lost, even if the Mutex is still
+  // locked. 0: no limit, so a thread that hangs locks out all other processes.
   std::chrono::milliseconds max_hold{0};
 };
 static_assert(std::is_trivially_destructible_v<MutexOptions>);
@@ -115,8 +115,8 @@ class Mutex {
   // before.
   absl::Status status() const;
 
-  // The properties of the held lock, as in Lock. If the Mutex is not held, they are a token that
-  // has fired, 0, and 0.
+  // These functions describe the held lock, as in Lock. If the Mutex is not held, lost() has
+  // already fired, and fence() and valid_for() are 0.
   std::stop_token lost() const;
   std::uint64_t fence() const;
   std::chrono::nanoseconds valid_for() const;

@@ -52,8 +52,8 @@ struct NodeView {
   // The number of callers in the lock's queue. Also 0 if the user has no right to queues.
   int queue_length = 0;
 
-  // The rest is set if readers or permits hold the lock. Then `holder` is a text for people, such
-  // as "3 readers", and `ttl` is the time until the last of them expires.
+  // The fields below are set if readers or permits hold the lock. Then `holder` is a text for
+  // people, such as "3 readers", and `ttl` is the time until the last lease expires.
   struct Lease {
     std::string owner;
     int slot = 0;  // As Lock::slot.
@@ -64,8 +64,8 @@ struct NodeView {
   std::vector<Lease> leases = {};  // At most 100 of the holders, by slot and owner.
 };
 
-// The views of all nodes at about the same time. They are for people, and prove nothing about the
-// present.
+// The views of all nodes at about the same time. Use the views only for diagnosis, because the lock
+// may have changed since.
 struct Inspection {
   // The number of nodes that a holder needs. If all nodes answer and fewer of them name a client,
   // that client usually does not hold the lock: it tried to acquire it, or is releasing it.

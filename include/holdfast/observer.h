@@ -33,8 +33,8 @@ struct LockEvent {
 //   asynchronous client, but not of a BlockingClient.
 // Exceptions: an exception leaves the run() of the executor. The client is then closed, all its
 //   locks are lost, and later calls fail.
-// Order: OnLost or OnReleased ends a lock. It gets one of them, never both. If an extension is
-//   under way when the lock is lost, OnExtendFailed follows OnLost. A detached lock gets neither.
+// Order: a lock ends with either OnLost or OnReleased, never both. A detached lock gets neither. If
+//   an extension is under way when the lock is lost, OnExtendFailed follows OnLost.
 class Observer {
  public:
   virtual ~Observer() = default;
@@ -52,7 +52,7 @@ class Observer {
   // `why` names the nodes that failed. An automatic extension is tried again while there is time.
   virtual void OnExtendFailed(const LockEvent&, const absl::Status& /*why*/, bool /*automatic*/) {}
   // The lock was lost. The call comes at about the time when `lost()` fires, or later if the
-  // executor was busy. It does not come if the holder released or detached the lock.
+  // executor was busy. OnLost is not called if the holder released or detached the lock.
   virtual void OnLost(const LockEvent&, std::string_view /*why*/) {}
   // The holder released the lock. `status` is the result of Release; a release in the background is
   // reported as OK when it starts.

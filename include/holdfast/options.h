@@ -74,8 +74,8 @@ struct ClientOptions {
   std::map<std::string, std::string> zones = {};
 
   // The `cluster-node-timeout` of clusters whose servers do not answer CONFIG GET, at most 10 min.
-  // It must be the same in all clients. If a server reports a longer time, that counts. 0: the time
-  // that the server reports, or else 15 s, the default of Redis.
+  // The value must be the same in all clients. If a server reports a longer time, the longer time
+  // applies. 0: the time that the server reports, or else 15 s, the default of Redis.
   std::chrono::milliseconds cluster_node_timeout{0};
 
   // For servers with `rediss://`.
@@ -127,8 +127,8 @@ struct ClientOptions {
   // must be up.
   int tolerate_forgetful = 0;
 
-  // Whether locks get fences (`Lock::fence`). These cost the nodes a second key for each
-  // name, until an hour after its last use. Without fencing, fences are 0. If the fences of a lock
+  // Whether locks get fences (`Lock::fence`). Fencing costs the nodes a second key for each name,
+  // until an hour after the name's last use. Without fencing, fences are 0. If the fences of a lock
   // are used, all clients that take this lock must have this option.
   bool fencing = true;
 
@@ -153,7 +153,7 @@ struct ClientOptions {
   // list. For a single cluster it is "cluster", because its clients may name different nodes.
   std::string membership = {};
 
-  // Is notified of events (holdfast/observer.h). May be null.
+  // The receiver of events (holdfast/observer.h), or null.
   std::shared_ptr<Observer> observer = {};
 };
 
@@ -163,45 +163,47 @@ inline constexpr std::chrono::milliseconds kWaitForever = std::chrono::hours(24 
 // The largest `AcquireOptions::max_holders`.
 inline constexpr int kMaxPermits = 1'000;
 
-// What happens if a job is due while its last run goes on, on any machine.
+// The policy for a job that is due while its previous run is still in progress, on any machine.
 enum class Overlap : std::uint8_t {
-  kSkip,   // It does not run for this instant: the error is IsHeldByOther, at once.
-  kQueue,  // It waits for the end of the last run, as long as `AcquireOptions::wait` says.
-  // It runs as well. The job's lock is only held until the run begins, and is free for the next run
-  // from then on. So nothing can be lost: Lock::lost() fires when `AcquireOptions::max_hold` is
-  // over or the Lock is released, and Lock::Extend does nothing.
+  kSkip,   // The new run is skipped: the call fails at once with IsHeldByOther.
+  kQueue,  // The new run waits for the previous run to end, for up to `AcquireOptions::wait`.
+  // The runs overlap. The job's lock is held only until a run begins, and is then free for the next
+  // run. So there is no lock to lose: Lock::lost() fires when `AcquireOptions::max_hold` is over or
+  // the Lock is released, and Lock::Extend does nothing.
   kAllow,
 };
 
-// A planned run of a job that many machines start, and one of them shall run. Nodes remember for
-// which instant each job has run (docs/protocol.md, Once per firing). For functions that run so,
-// see holdfast/schedule.h.
+// A planned run of a job that many machines start but only one machine may run. The nodes remember
+// the instants for which each job has run (docs/protocol.md, Once per firing). To run a function
+// this way, see holdfast/schedule.h.
 //
-// The lock is only granted if nobody has got it for an instant that is later, or earlier by less
-// than `apart`. Otherwise the error is IsAlreadyRun, as it is while the job is paused
-// (`holdfast jobs pause`). If the job does not start although you got the lock, say so by
-// Lock::NotRun().
+// Acquire fails with IsAlreadyRun in these cases:
+//   - A caller already got the lock for this instant or a later one.
+//   - A caller already got the lock for an instant that is less than `apart` earlier.
+//   - The job is paused (`holdfast jobs pause`).
+// If you get the lock but do not start the job, call Lock::NotRun().
 struct Firing {
   using Time = std::chrono::sys_time<std::chrono::milliseconds>;
 
-  // The time for which the job is planned, or at which it is started: in the last 31 days.
+  // The planned time or the start time of the run, at most 31 days ago.
   Time instant{};
 
-  // If machines start a job by their own clocks, their instants differ. Those that are less than
-  // `apart` from each other are the same run: half the time between two runs is right. All machines
-  // must have the same `apart`, which is at most a year.
+  // If machines start a job by their own clocks, their instants differ. Instants that differ by
+  // less than `apart` count as the same run. Use half the time between two runs. All machines must
+  // have the same `apart`, which is at most a year.
   std::chrono::milliseconds apart{0};
 
-  // RunOnce, Scheduler and the program have another default: kSkip.
+  // RunOnce, Scheduler and the `holdfast` program default to kSkip instead.
   Overlap overlap = Overlap::kQueue;
 
-  // Set this if the instant has passed, and the run is made up for: the latest planned time that
-  // has passed. If the job is new, so that no run was missed, it counts as run up to this time, and
-  // the error is IsAlreadyRun.
+  // To catch up on a missed run, set this field to the latest planned time that has passed (not
+  // earlier than `instant`). A new job has missed no runs: the nodes mark the job as run up to this
+  // time, and the error is IsAlreadyRun.
   std::optional<Time> catch_up_to = {};
 };
 
-// Options of a single acquisition. They own no memory, because of gcc 12 (holdfast/client.h).
+// Options of a single acquisition. The struct owns no memory, to avoid a bug of gcc 12
+// (holdfast/client.h).
 struct AcquireOptions {
   // How long the lock lasts unless it is extended: 10 ms to `ClientOptions::max_ttl` (30 s).
   std::chrono::milliseconds ttl{10'000};
@@ -220,21 +222,22 @@ struct AcquireOptions {
   std::chrono::milliseconds retry_delay{200};
   std::chrono::milliseconds retry_jitter{100};
 
-  // Whether callers that wait get the lock in the order in which they came. The client then waits
-  // in the lock's queue on the nodes, and is told when its turn has come. A call for several names
-  // waits for one of them at a time, and holds none meanwhile. If false, the client polls, with the
-  // pauses above. While others wait in the queue, a client that polls seldom gets the lock.
+  // Whether waiting callers get the lock in order of arrival. If true, the client waits in the
+  // lock's queue on the nodes, and is notified when its turn comes. A call for several names waits
+  // for one name at a time, and holds none meanwhile. If false, the client polls, with the pauses
+  // above. A polling client seldom gets the lock while other callers are queued.
   //
-  // The client polls all the same if the user lacks the rights for queues (docs/operations.md),
-  // with `max_attempts` or `firing`, on a cluster before Redis 7.0, and on a service that wants all
-  // keys in one slot.
+  // The client polls regardless of this option:
+  //   - if the Redis user lacks the rights for queues (docs/operations.md);
+  //   - with `max_attempts` or `firing`;
+  //   - on a cluster before Redis 7.0;
+  //   - on a service that requires all keys to be in one slot.
   bool fair = true;
 
-  // Whether the release of this lock may leave it free for 300 ms although others wait in its
-  // queue. That gives a chance to clients that poll, such as programs that were built with an
-  // earlier version, and other libraries. It happens after each hold of more than 9 s, and about
-  // once in 9 s after shorter ones. If false, the next in the queue gets the lock at once.
-  // Readers and permits never give way.
+  // Whether a release may leave the lock free for 300 ms although callers are queued. The gap gives
+  // polling clients, such as other libraries, a chance to get the lock. A gap follows each hold of
+  // more than 9 s, and comes about once in 9 s with shorter holds. If false, the next caller in the
+  // queue gets the lock at once. Readers and permits never give way.
   bool gives_way = true;
 
   // Whether the client extends the lock by itself: by `ttl`, after each third of the ttl, until the
@@ -247,8 +250,9 @@ struct AcquireOptions {
   bool auto_extend = false;
   std::chrono::milliseconds max_hold{0};
 
-  // For a job that many machines start, and one of them shall run. The lock is then granted once
-  // for each instant. Limits: one name.
+  // Set this field for a job that many machines start but only one machine may run. The lock is
+  // then granted once for each instant.
+  // Limits: one name.
   std::optional<Firing> firing = {};
 
   // Whether the caller is a reader. Any number of readers hold the lock together. A caller without
@@ -258,10 +262,10 @@ struct AcquireOptions {
   //   5 s after each attempt. Readers and permits need two more rights (docs/operations.md).
   bool shared = false;
 
-  // If not 0, the caller asks for one of so many permits, and `Lock::slot` says which one it got.
-  // The nodes remember the number, and refuse a caller with another one (IsMisconfigured), until
-  // `Client::Resize` changes it or no permit was used for a week. Permits exclude readers and
-  // writers of the same name. See also holdfast/semaphore.h.
+  // If not 0, the caller asks for one of `max_holders` permits, and `Lock::slot` returns the
+  // permit's number. The nodes store `max_holders`, and refuse a caller with a different value
+  // (IsMisconfigured), until `Client::Resize` changes the value or no permit was used for a week.
+  // Permits exclude readers and writers of the same name. See also holdfast/semaphore.h.
   // Limits: at most kMaxPermits; one name; not with `shared` or `firing`.
   int max_holders = 0;
 };

@@ -4,7 +4,8 @@
 //   absl::StatusOr<Redis> redis = Redis::Create(io.get_executor(), {.url = "redis://localhost"});
 //   redis->Execute({"HGETALL", "user:1"}, [&](absl::StatusOr<Reply> user) {
 //     if (user.ok()) …                          // user->As<std::map<std::string, std::string>>()
-//     redis = absl::CancelledError();           // Without the last copy io.run() returns.
+//     redis = absl::CancelledError();           // Destroys the last copy, so that io.run()
+//     returns.
 //   });
 //   io.run();
 #ifndef HOLDFAST_REDIS_H_
@@ -39,9 +40,9 @@ class Redis;
 struct RedisNode;
 class Watch;
 
-// A client of one Redis server, or of a cluster. Copies are cheap, and share the connections. These
-// are closed when the last copy, Watch and Subscription are destroyed; unfinished commands then
-// fail. Use Quit() to let them finish.
+// A client of one Redis server, or of a cluster. Copies are cheap, and share the connections. The
+// connections are closed when the last copy, Watch and Subscription are destroyed; unfinished
+// commands then fail. Use Quit() to let commands finish.
 //
 // Connections: one connection to each server carries the commands of all copies. Commands that are
 // given in one turn of the executor are sent in one write, in their order. When a connection
@@ -67,7 +68,7 @@ class Watch;
 class Redis {
  public:
   // Checks the options, reads certificates, and starts to connect. Does not wait for the
-  // connection; send a PING to do so.
+  // connection; to wait, send a PING.
   // Errors: kInvalidArgument names the wrong option.
   static absl::StatusOr<Redis> Create(asio::any_io_executor executor, RedisOptions options);
 
@@ -129,7 +130,7 @@ class Redis {
   // at least one node is ready.
   bool is_ready() const;
 
-  // Refuses further commands, waits for those that were given, and closes the connections.
+  // Refuses new commands, waits for pending commands, and closes the connections.
   // Signature: void(absl::Status).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Quit(CompletionToken&& completion_token) const;
@@ -177,10 +178,11 @@ struct RedisNode {
   Redis client;
 };
 
-// Watched keys: a transaction is executed only if none of them has changed. Uses a separate
-// connection, which is not made anew: when it breaks, all calls fail. The keys are watched until
-// the transaction ends or the Watch is destroyed; for another attempt, watch them again. Movable.
-// Errors, time and threads: as for `Redis`.
+// Watched keys: a transaction is executed only if none of the keys has changed. A Watch has its own
+// connection and does not reconnect: once the connection breaks, all calls fail. The keys are
+// watched until the transaction ends or the Watch is destroyed; for another attempt, watch them
+// again. A Watch is movable.
+// Errors, time, cancellation and threads: as for `Redis`.
 class Watch {
  public:
   Watch(Watch&&) noexcept = default;

@@ -149,9 +149,9 @@ struct RedisOptions {
   std::size_t max_reply_bytes = std::size_t{64} << 20;
   std::size_t max_reply_elements = std::size_t{1} << 20;
 
-  // Is called for each event of a connection, on the client's executor, one call at a time, never
-  // inside a call of the user, and without a lock. Must not throw. Must not own a copy of the
-  // client, which would never be destroyed then.
+  // The callback for each event of a connection. The callback runs on the client's executor, one
+  // call at a time, never inside a call of the user, and with no mutex held. The callback must not
+  // throw, and must not own a copy of the client, because the client would then never be destroyed.
   std::function<void(const ConnectionEvent&)> on_event = {};
 
   // Whether kConnect is reported when an attempt to connect starts, as node-redis documents its

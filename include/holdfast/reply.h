@@ -75,7 +75,7 @@ class Reply {
   // HGETALL returns it.
   std::optional<Reply> Find(std::string_view field) const;
 
-  // The status of an error, which the functions in redis_errors.h read; OK for all other replies.
+  // Returns the status of an error reply (see redis_errors.h), or OK for any other reply.
   absl::Status status() const;
 
   // Converts the reply to a T:
@@ -89,8 +89,10 @@ class Reply {
   //   std::map, std::unordered_map,  an array of keys and values by turns, or of arrays of two; the
   //   std::vector<std::pair<K, V>>   last of equal keys counts in a map
   //   Reply                          as it is, even an error
-  // Errors: an error reply, also within an array, becomes its status. kOutOfRange for a number that
-  // T cannot hold. kInvalidArgument for any other reply that is no T; the message shows the reply.
+  // Errors:
+  //   - An error reply, even within an array, becomes its status.
+  //   - kOutOfRange: T cannot hold the number.
+  //   - kInvalidArgument: the reply cannot be converted to T. The message shows the reply.
   template <class T>
   absl::StatusOr<T> As() const {
     return detail::ReplyConverter<T>::Convert(*this);

@@ -1,12 +1,12 @@
-// Jobs that many machines start, and one of them runs. This is for programs that know when a job is
-// due; holdfast/scheduler.h also starts the jobs.
+// Runs a job on only one of the machines that start it. Use this header if your program knows when
+// a job is due. Use holdfast/scheduler.h to have jobs started on a schedule.
 //
 //   absl::Status done = holdfast::RunOnce(client, "report", {.instant = due}, [&] { … });
 //   if (holdfast::IsAlreadyRun(done)) …     // Another machine has run it.
 //
-// `due` is the time for which the job is planned, the same on all machines. If each machine has a
-// timer of its own, `instant` is the time at which it starts, and `apart` says how much these times
-// may differ.
+// `due` is the planned time of the job, which is the same on all machines. If each machine has its
+// own timer, set `instant` to the local start time, and `apart` to how much the start times may
+// differ.
 //
 // For coroutines see holdfast/co_schedule.h. docs/protocol.md, Once per firing, has the rules.
 #ifndef HOLDFAST_SCHEDULE_H_
@@ -37,7 +37,7 @@ struct RunOnceOptions {
   // can be reached.
   std::chrono::milliseconds wait{10'000};
   // The lock of the job is extended while the function runs, up to `max_run`. 0: no limit, so a
-  // function that hangs keeps the job from all machines.
+  // function that hangs blocks the job on all machines.
   // With Overlap::kAllow the lock is not kept, and `max_run` only says when the function should
   // end.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
@@ -61,16 +61,16 @@ inline AcquireOptions ToAcquire(const RunOnceOptions& options) {
 }  // namespace detail
 
 // Calls `function`, with a `const Held&` if it takes one, unless another client has started or will
-// start this job for this instant. The lock of the job is that of the name `job`.
-// Result: that of the function, as a Status or StatusOr (see Atomized).
-// Errors: those of Atomized, and
+// start this job for this instant. `job` is also the name of the job's lock.
+// Result: the result of the function, as a Status or StatusOr (see Atomized).
+// Errors: the errors of Atomized, and
 //   - IsAlreadyRun: another client has started the job, for this instant or a later one, or the job
-//     is paused. GetFailure() says by whom.
-//   - IsHeldByOther: the last run of the job goes on. GetFailure() says where.
-//   With IsHeldByOther, IsUndecided and IsNoQuorum, perhaps nobody has run the job for this
-//   instant. Call again, or leave it out.
-// Failures: a function that fails or throws has run. If its process dies, nobody runs the job again
-//   for this instant, because nobody knows how far it came.
+//     is paused. GetFailure() names the client.
+//   - IsHeldByOther: the previous run is still in progress. GetFailure() names the holder.
+//   After IsHeldByOther, IsUndecided or IsNoQuorum, the job may not have run anywhere for this
+//   instant. Call again, or skip the run.
+// Failures: a run counts even if the function fails or throws. If the process dies, no client
+//   repeats the run, because no client knows how far the run got.
 // Cancellation: a stop request on `cancel` ends the wait for the lock with kCancelled. A running
 //   function is not interrupted.
 template <class Function>

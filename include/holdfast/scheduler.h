@@ -1,4 +1,4 @@
-// Functions that run at their times, each on one of all machines.
+// Runs functions on a schedule. Each run takes place on only one machine.
 //
 //   holdfast::Scheduler scheduler(client);
 //   scheduler.Add("nightly-report", *CronTimes::Parse("30 2 * * *", "Europe/Berlin"), WriteReport);
@@ -35,38 +35,38 @@ namespace detail {
 class SchedulerState;
 }  // namespace detail
 
-// What happens to the times at which no machine could run a job, because no scheduler ran or too
-// few nodes were there. Only the last 31 days count, and nothing before the nodes' last restart,
-// since they may have forgotten what has run. If a job is new, it has missed nothing.
+// The policy for runs that were missed because no scheduler was running or too few nodes were up.
+// Only runs of the last 31 days are caught up. Runs from before the nodes' last restart are not,
+// because the nodes may have forgotten which runs took place. A new job has missed nothing.
 enum class Missed : std::uint8_t {
-  kNone,    // They are left out if they are more than a minute ago.
-  kLatest,  // The job runs for the latest of them.
-  kAll,     // The job runs for each of the last 100, one after the other.
+  kNone,    // Runs that are more than a minute late are skipped.
+  kLatest,  // The job runs for the latest missed time.
+  kAll,     // The job runs for each of the last 100 missed times, one after the other.
 };
 
 // All machines must have the same options for a job, except `ttl` and `max_run`.
 struct JobOptions {
   Overlap overlap = Overlap::kSkip;
   Missed missed = Missed::kLatest;
-  // Delays the job by a part of this time, which depends on its name, so that many jobs that are
-  // due at one time do not start at once. The planned time stays the same. At most a day.
+  // The upper bound of a delay that is derived from the job's name, at most a day. The delay keeps
+  // jobs that are due at the same time from all starting at once. The planned time stays the same.
   std::chrono::seconds spread{0};
   // The lock of the job is extended while the function runs, up to `max_run`. 0: no limit, so a
-  // function that hangs keeps the job from all machines.
+  // function that hangs blocks the job on all machines.
   // With Overlap::kAllow the lock is not kept, and `max_run` only says when the function should
   // end.
   std::chrono::milliseconds ttl = AcquireOptions{}.ttl;
   std::chrono::milliseconds max_run{0};
 };
 
-// A run, as the function of the job sees it. It is valid until the function returns.
+// The view of a run that the job's function gets. A JobRun is valid until the function returns.
 class JobRun {
  public:
   JobRun(std::chrono::sys_seconds planned, const Held& held, std::stop_token stop)
       : planned_(planned), held_(held), stop_(std::move(stop)) {}
 
   std::chrono::sys_seconds planned() const { return planned_; }
-  // Pass the fence to all that the job changes (see Lock::fence).
+  // Pass the fence to every resource that the job changes (see Lock::fence).
   std::uint64_t fence() const { return held_.fence(); }
   const Held& held() const { return held_; }
   // Fires when the job should end: its lock is about to be lost, or the scheduler stops and has
@@ -79,34 +79,34 @@ class JobRun {
   std::stop_token stop_;
 };
 
-// What came of a planned run on this machine.
+// The outcome of a planned run on this machine.
 struct JobEvent {
   enum class Kind : std::uint8_t {
     kRan,        // The function returned success.
     kFailed,     // The function returned an error, or threw an exception.
     kLost,       // The function ran, but its lock was lost before it returned.
     kElsewhere,  // Another machine has run the job, or the job is paused.
-    kSkipped,    // The last run of the job still goes on.
+    kSkipped,    // The previous run of the job is still in progress.
     kNotRun,     // Too few nodes answered, or they refused.
   };
   Kind kind = Kind::kRan;
   std::string_view job = {};  // Valid until the notification returns.
   std::chrono::sys_seconds planned{};
-  bool late = false;                 // The time was missed, and is made up for.
-  absl::Status status = {};          // Says why, or is OK.
+  bool late = false;                 // The run catches up on a missed time.
+  absl::Status status = {};          // OK for kRan, else the reason.
   std::uint64_t fence = 0;           // 0 if the function did not run.
-  std::chrono::nanoseconds took{0};  // The time of the function.
+  std::chrono::nanoseconds took{0};  // How long the function ran.
 };
 
 // "ran", "failed", "lost", "elsewhere", "skipped" or "not_run".
 const char* JobEventName(JobEvent::Kind kind);
 
 struct SchedulerOptions {
-  // How long running functions may go on after the stop request to Run(), before JobRun::stop()
-  // fires. Kubernetes kills after 30 s.
+  // How long running functions may continue after the stop request to Run(), before JobRun::stop()
+  // fires. The default is below the 30 s after which Kubernetes kills a pod.
   std::chrono::milliseconds patience{25'000};
-  // Is called for each planned run, on the thread of the run, so several calls may come at once. It
-  // must not throw.
+  // The callback for each planned run. The callback runs on the thread of the run, so calls may
+  // overlap, and must not throw.
   std::function<void(const JobEvent&)> on_event = {};
 };
 
@@ -119,7 +119,7 @@ struct JobStats {
   std::uint64_t elsewhere = 0;
   std::uint64_t skipped = 0;
   std::uint64_t not_run = 0;
-  std::uint64_t late = 0;  // Those among `ran`, `failed` and `lost` that made up for a missed time.
+  std::uint64_t late = 0;  // The catch-up runs among `ran`, `failed` and `lost`.
 };
 
 // Returns `stats` in Prometheus' text exposition format: holdfast_job_runs_total with the labels
@@ -147,12 +147,13 @@ class Scheduler {
                   detail::ToStatusCall<JobRun>(std::move(function)), options);
   }
 
-  // Runs the jobs until a stop request on `stop`. Then it starts nothing more, waits for the
-  // running functions, and returns. Functions that ignore JobRun::stop() hold it up.
-  // Errors: kFailedPrecondition if it runs already.
+  // Runs the jobs, and blocks until a stop request on `stop`.
+  // Errors: kFailedPrecondition if the scheduler is already running.
+  // Cancellation: after the stop request, Run starts no more jobs, waits for the running functions,
+  //   and returns OK. A function that ignores JobRun::stop() delays the return.
   absl::Status Run(std::stop_token stop);
 
-  // In the order in which the jobs were added.
+  // Returns the counters of all jobs, in the order in which the jobs were added.
   std::vector<JobStats> GetStats() const;
 
  private:

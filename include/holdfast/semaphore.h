@@ -1,4 +1,4 @@
-// At most so many holders at a time, across processes and machines.
+// A semaphore, which limits the number of concurrent holders across processes and machines.
 //
 //   holdfast::Semaphore workers(client, "encoder", 5);
 //   absl::StatusOr<holdfast::BlockingLock> permit = workers.Acquire(30s);
@@ -25,14 +25,13 @@ namespace holdfast {
 struct SemaphoreOptions {
   // The ttl of a permit, which is extended automatically until it is released.
   std::chrono::milliseconds ttl{10'000};
-  // The longest time that a permit is held. After that it is lost. 0: no limit.
+  // The longest time that a permit is held. The permit is then lost. 0: no limit.
   std::chrono::milliseconds max_hold{0};
 };
 
-// A limited number of permits under one name. A permit is the lock of one slot: it is a lease that
-// can be lost, and its fence is above those of all earlier holders of that slot. Unlike with
-// std::counting_semaphore, only its holder gives a permit back. If the holder dies, the permit
-// expires.
+// A limited number of permits under one name. A permit is the lock of one slot: a lease that can be
+// lost, with a larger fence than all earlier holders of that slot had. Only the holder can release
+// a permit, unlike with std::counting_semaphore. If the holder dies, the permit expires.
 //
 // Threads: any member except the destructor may be called from any thread.
 // Lifetime: permits may outlive the Semaphore.
@@ -44,19 +43,23 @@ class Semaphore {
             SemaphoreOptions options = {});
 
   // Waits for a permit. Callers are served in order, as `AcquireOptions::fair` describes.
-  // Errors: those of `Client::Acquire`. IsHeldByOther: no permit was free in time. IsMisconfigured:
-  //   the nodes may have another number of permits, which is in `Failure::max_holders`.
+  // Errors: as for `Client::Acquire`.
+  //   - IsHeldByOther: no permit was free in time.
+  //   - IsMisconfigured: the nodes may store a different number of permits
+  //     (`Failure::max_holders`).
   // Cancellation: as in `BlockingClient::Acquire`.
   absl::StatusOr<BlockingLock> Acquire(std::chrono::milliseconds wait = kWaitForever,
                                        std::stop_token cancel = {}) const;
 
-  // Takes a permit if one is free and no other caller waits for it. If many callers race for the
-  // last permits, the error may be IsUndecided.
+  // Takes a permit if one is free and no other caller waits for it.
+  // Errors: as for Acquire. If many callers race for the last permits, the error may be
+  //   IsUndecided.
   absl::StatusOr<BlockingLock> TryAcquire() const { return Acquire(std::chrono::milliseconds(0)); }
 
-  // Changes the number of permits on the nodes, as `Client::Resize` does. If that succeeds, the
-  // calls of this object use the new number; those that wait go to the end of the queue. Other
-  // users of the name are refused until they make a Semaphore with the new number.
+  // Changes the number of permits on the nodes. On success, this object uses the new number, and
+  // its waiting callers move to the end of the queue. Other users of the name are refused until
+  // they create a Semaphore with the new number.
+  // Errors and limits: as for `Client::Resize`.
   absl::Status Resize(int max_holders);
 
   const std::string& name() const { return name_; }

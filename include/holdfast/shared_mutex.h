@@ -36,8 +36,8 @@ class SharedMutex {
   // An invalid name or ttl is reported when the SharedMutex is locked.
   SharedMutex(BlockingClient client, Names names, MutexOptions options = {});
 
-  // For writers. These functions are described in Mutex. As there, unlock() does not check which
-  // thread calls it.
+  // Writers use these functions, which are described in Mutex. As in Mutex, unlock() does not check
+  // which thread calls it.
   void lock();
   [[nodiscard]] bool try_lock() { return try_lock_for(std::chrono::milliseconds(0)); }
   template <class Rep, class Period>
@@ -50,8 +50,9 @@ class SharedMutex {
   }
   void unlock() noexcept;
 
-  // For readers, with the same times and errors. If the calling thread holds no shared lock,
-  // unlock_shared() releases nothing, and `status()` is kFailedPrecondition.
+  // Readers use these functions, which have the same time limits and errors as the writers'
+  // functions. If the calling thread holds no shared lock, unlock_shared() releases nothing, and
+  // `status()` is kFailedPrecondition.
   void lock_shared();
   [[nodiscard]] bool try_lock_shared() { return try_lock_shared_for(std::chrono::milliseconds(0)); }
   template <class Rep, class Period>
@@ -66,21 +67,22 @@ class SharedMutex {
   }
   void unlock_shared() noexcept;
 
-  // Makes the writer a reader, with no moment at which another writer could take the lock. Finish
-  // all writes first. `status()` has the result of `Lock::Downgrade`. Call unlock_shared() later
-  // even if that failed. If the thread is not the writer, nothing changes, and `status()` is
-  // kFailedPrecondition.
+  // Makes the writer a reader, with no gap in which another writer could take the lock. Finish all
+  // writes first.
+  // Errors: `status()` has the result of `Lock::Downgrade`. Call unlock_shared() later even if the
+  //   downgrade failed. If the thread is not the writer, nothing changes, and `status()` is
+  //   kFailedPrecondition.
   //
   //   writing.release()->unlock_and_lock_shared();
   //   std::shared_lock reading(prices, std::adopt_lock);
   void unlock_and_lock_shared();
 
-  // Returns the result of the last call above, of any thread. If threads share the object, check
-  // `lost()` before you unlock it instead.
+  // Returns the result of the last lock or unlock call of any thread. Another thread may overwrite
+  // that result, so threads that share the object should check `lost()` before unlocking instead.
   absl::Status status() const { return writer_.status(); }
 
-  // The properties of the calling thread's lease if it holds a shared lock. Otherwise those of the
-  // writer's lease, as in Mutex.
+  // These functions describe the calling thread's lease if the thread holds a shared lock, and
+  // otherwise the writer's lease, as in Mutex.
   std::stop_token lost() const;
   std::uint64_t fence() const;
   std::chrono::nanoseconds valid_for() const;

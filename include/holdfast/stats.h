@@ -25,7 +25,7 @@ namespace holdfast {
 // while `count` is 0.
 struct LatencySummary {
   std::uint64_t count = 0;
-  std::chrono::nanoseconds p50{};   // Half of them took no longer.
+  std::chrono::nanoseconds p50{};   // The median.
   std::chrono::nanoseconds p90{};   // 90 %.
   std::chrono::nanoseconds p99{};   // 99 %.
   std::chrono::nanoseconds p999{};  // 99.9 %.
@@ -41,10 +41,10 @@ struct Stats {
   std::uint64_t refused_held = 0;       // Calls that failed with IsHeldByOther.
   std::uint64_t refused_undecided = 0;  // With IsUndecided: no decision in time.
   std::uint64_t refused_no_quorum = 0;  // With IsNoQuorum: too few nodes could be reached.
-  std::uint64_t refused_other = 0;      // With IsMisconfigured or kPermissionDenied.
+  std::uint64_t refused_other = 0;      // With IsMisconfigured, IsAlreadyRun or kPermissionDenied.
   std::uint64_t cancelled = 0;          // Calls that were cancelled.
 
-  // The fences of attempts. They cost a second round trip only in `finalised` attempts.
+  // How attempts got their fences. Only `finalised` and `finalise_failed` cost a second round trip.
   std::uint64_t final_in_one_round_trip = 0;  // A quorum agreed on the fence at once.
   std::uint64_t finalised = 0;                // The fence took a second round trip.
   std::uint64_t finalise_failed = 0;          // The second round trip failed, and the attempt, too.

@@ -6,11 +6,11 @@
 //     if (subscription.ok()) news = *std::move(subscription);  // Until `news` is destroyed.
 //   });
 //
-// Connection: all subscriptions of a client and its copies share one connection, apart from that of
-// the commands. It is opened for the first subscription, and closed after the last one.
-// `RedisOptions::on_event` does not report it, and `offline_queue` does not apply to it. In a
-// cluster it leads to any master. All messages sent with PUBLISH arrive there, but keyspace events
-// only from that node.
+// Connection: all subscriptions of a client and its copies share one connection, which carries no
+//   other commands. The connection is opened for the first subscription, and closed after the last
+//   one. `RedisOptions::on_event` and `offline_queue` do not apply to this connection. In a cluster
+//   the connection goes to any master, and receives all messages sent with PUBLISH, but only that
+//   master's keyspace events.
 //
 // Gaps: Redis does not store messages. Messages that are published while the connection is down are
 // missed, and `on_gap` is called. A lost connection is made anew as `RedisOptions::reconnect` says,
@@ -80,9 +80,9 @@ struct Message {
   std::string payload = {};  // Any bytes.
 };
 
-// The callbacks of a subscription. They are called on the client's executor, one at a time, never
-// inside a call of the user, and without a lock. They must not throw, or block for long. They may
-// subscribe, and destroy any Subscription.
+// The callbacks of a subscription. Callbacks run on the client's executor, one at a time, never
+// inside a call of the user, and with no mutex held. A callback must not throw, or block for long.
+// A callback may subscribe, and may destroy any Subscription.
 //
 // on_message: gets each message once, in the order of the server.
 // on_gap: may be empty. Called when the connection was lost and all channels are subscribed again:
@@ -118,10 +118,11 @@ class SubscriptionHandler {
   std::function<void(const absl::Status&)> on_end_;
 };
 
-// Keeps a subscription, and the connections of its client, until it is destroyed. The destructor
-// may run in any thread, and unsubscribes in the background. After it has returned, no further call
-// of the handler begins. A call in another thread may still be running; in a handler, or with a
-// single-threaded executor, there is none. Movable.
+// A movable handle that keeps a subscription and its client's connections alive.
+// Destruction: the destructor may run on any thread, and unsubscribes in the background. After the
+//   destructor has returned, no new call of the handler begins. An earlier call may still be
+//   running on another thread, unless the destructor runs in a handler or on the executor's only
+//   thread.
 class Subscription {
  public:
   Subscription(Subscription&&) noexcept = default;

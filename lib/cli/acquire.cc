@@ -104,7 +104,7 @@ Ending Acquire(AcquireCommand& command) {
   if (!checked.ok()) return ReportError(checked, command.common.json);
   // If nobody reads the token, the program must survive to release the lock.
   signal(SIGPIPE, SIG_IGN);
-  // This program ends before the lock, so others see who called it.
+  // The lock outlives this program, so the owner names the parent or the process of --keep.
   command.common.process = command.keep == 0 ? getppid() : command.keep;
   command.common.job = CommandOf(command.common.process);
   std::optional<absl::StatusOr<Keeper>> keeper;

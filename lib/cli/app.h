@@ -24,8 +24,8 @@ struct Command {
   std::function<Ending()> run;  // Called by main() if `app` was parsed.
 };
 
-// Each function adds a command to the parser. `behind_mark` has the words behind `--`. Those of
-// `run` and `elect` are their command, which the parser does not get.
+// Each function adds a command to the parser. `behind_mark` has the words after `--`. For `run` and
+// `elect`, these words are the command to run, which the parser does not get.
 Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark);
 Command AddElect(CLI::App& app, const std::vector<std::string>& behind_mark);
 Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark);
@@ -72,13 +72,13 @@ struct WaitOptions {
   bool verbose = false;
   Sharing sharing;
 
-  // Sets the times in `acquire`. It has those that hold without flags.
+  // Overrides the default times in `acquire` with the times of the flags.
   void SetTimes(AcquireOptions& acquire) const {
     acquire.ttl = ttl.value_or(acquire.ttl);
     acquire.wait = once ? std::chrono::milliseconds(0) : wait.value_or(acquire.wait);
   }
-  // Whether nobody wants to hear that the lock is held. To whom that counts as success, it is no
-  // news: cron would mail it.
+  // Whether to omit the message that the lock is held. If a held lock counts as success, the
+  // message is only noise, which cron would mail.
   bool is_silent() const { return quiet || not_obtained_code == 0; }
 };
 

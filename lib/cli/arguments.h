@@ -15,8 +15,9 @@ using Arguments = std::vector<std::string>;
 // has behind the command: `holdfast --nodes URL run …`.
 Arguments CommandFirst(Arguments arguments);
 
-// Removes the words behind `--` that the parser must not read, and returns them. Those of `run` are
-// its command. Of other commands they stay as well, as names that may begin with `-`.
+// Returns the words after `--`. For `run` and `elect`, these words are the command to run, and are
+// removed from `arguments`. For other commands, the words stay as names, escaped so that the parser
+// does not read a leading `-` as a flag.
 Arguments TakeBehindMark(Arguments& arguments);
 
 // Makes the options of `parser` get the words that TakeBehindMark() left, as they were.

@@ -88,7 +88,8 @@ std::string FileOf(const CommonOptions& options) {
   return others ? "" : DefaultFile();
 }
 
-// Returns the times of `run` and `acquire`. Those of the default file hold for all nodes.
+// Returns the times of `run` and `acquire`. The default file's times apply whichever nodes are
+// used.
 AcquireOptions TimesOf(const CommonOptions& options, const Config& config) {
   const std::string file = FileOf(options).empty() ? DefaultFile() : "";
   if (file.empty()) return config.program;
@@ -118,7 +119,8 @@ absl::Status TakeClusters(const CommonOptions& options, ClientOptions& made) {
   return absl::OkStatus();
 }
 
-// Warns of a variable that hides the nodes of a file which --config names. It may be forgotten.
+// Warns if an environment variable overrides the nodes of the --config file, because the user may
+// have forgotten the variable.
 void WarnOfVariable(const CommonOptions& options, const ClientOptions& made) {
   const bool nodes = !detail::GetVariable(kNodesVariable).empty();
   const bool cluster = !detail::GetVariable(kClusterVariable).empty();

@@ -7,7 +7,8 @@
 
 namespace holdfast::cli {
 
-// Returns what to do about a node with this reason. Empty if the reason says it, or nobody knows.
+// Returns advice for a node with this reason. The result is empty if the reason already has advice,
+// or if no remedy is known.
 std::string HintFor(std::string_view reason);
 
 }  // namespace holdfast::cli

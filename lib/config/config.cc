@@ -52,7 +52,7 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
     names.push_back("'" + detail::ShownKey(section.key) + "'");
     if (section.key == choice || (choice.empty() && has_connectors)) found = &section;
   }
-  // Else it is a file of an application, which may have a section for Redis.
+  // Any other file belongs to an application, and may have a section for Redis.
   const bool is_ours = file.Has("nodes") || file.Has("cluster") || detail::FindTool(file);
   if (choice.empty() && !has_connectors && (names.empty() || is_ours)) return &file;
   if (names.empty()) return ConfigError(name, "no data source with the connector redis", file.line);

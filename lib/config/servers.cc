@@ -52,7 +52,7 @@ Reading ToPlace(Endpoint& server, std::string Endpoint::*place) {
   };
 }
 
-// What the URL does not say of the login, the database and TLS stays.
+// `server` keeps its login, database and TLS setting unless the URL specifies them.
 void ReadUrl(const ConfigValue& value, ConfigReader& reader, Endpoint& server) {
   auto parsed = ParseUrl(value.text);
   if (!parsed.ok()) {

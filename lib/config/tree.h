@@ -31,8 +31,8 @@ struct ConfigValue {
 // Returns the one document in `text`, which must not be empty. JSON may have comments.
 absl::StatusOr<ConfigValue> ParseConfigTree(std::string_view text, const std::string& name);
 
-// Returns what is in a file of up to 1 MiB, and the first byte behind that.
-// Errors: those of open(2) with their own codes, and kInvalidArgument for what is no regular file.
+// Returns at most the first 1 MiB of a file plus one byte, so that a larger file can be detected.
+// Errors: the errors of open(2), and kInvalidArgument if `path` is not a regular file.
 absl::StatusOr<std::string> ReadConfigText(const std::string& path);
 
 // Checks that `text` is UTF-8 without control characters other than line ends and tabs.

@@ -21,7 +21,7 @@ absl::Status Leader::Stand(const detail::StatusCall<Term>& function, const std::
     if (!lock.ok()) return stop.stop_requested() ? absl::OkStatus() : lock.status();
     std::stop_source over;
     term_ = lock->fence();
-    // The callbacks end before the release, which would also call the second one.
+    // The callbacks are destroyed before the release, because a release also fires lost().
     std::optional<absl::Status> result;
     bool lost = false;
     {

@@ -12,9 +12,9 @@ namespace {
 
 constexpr core::milliseconds kPing{10'000};
 
-// A server sends what it publishes after it has persisted it, unless it has to wait until the
-// client reads. So notices that may have waited do not count: the server may forget them in a
-// crash.
+// A server sends a notice only after persisting the grant, except when its output had to wait for
+// the client to read. So notices that may have waited do not count: the server may forget their
+// grants in a crash.
 constexpr std::size_t kCrowd = 8 * 1024;
 
 }  // namespace

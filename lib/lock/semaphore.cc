@@ -37,7 +37,8 @@ absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
 }
 
 absl::Status Semaphore::Resize(int max_holders) {
-  // This fails in a callback of the client, which must not wait for another Resize().
+  // GetStats() fails in a callback of the client, and so keeps a callback from waiting for another
+  // Resize().
   if (absl::Status status = client_.GetStats().status(); !status.ok()) return status;
   const std::lock_guard guard(resizing_);
   absl::Status status = client_.Resize(name_, max_holders);

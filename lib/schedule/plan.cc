@@ -10,15 +10,15 @@ namespace {
 using std::chrono::seconds;
 using std::chrono::sys_seconds;
 
-// The nodes refuse times that are longer ago.
+// The nodes refuse instants that are older than this.
 constexpr seconds kOldest = std::chrono::hours(31 * 24);
 
 constexpr std::size_t kMostMissed = 100;
 
 constexpr seconds kMissedAfter{60};
 
-// Returns the last `most` planned times up to `end`. It looks back further and further, because
-// there may be a time each second, or none for months.
+// Returns the last `most` planned times up to `end`. The search window grows step by step, because
+// a job may be due each second, or not for months.
 std::vector<sys_seconds> LastTimes(const CronTimes& times, sys_seconds end, std::size_t most) {
   std::vector<sys_seconds> last;
   for (seconds back{60}; last.size() < most; back *= 4) {

@@ -13,10 +13,11 @@
 
 namespace holdfast::detail {
 
-// The times that have passed of one job.
+// The planned times of one job that have passed.
 struct DueRuns {
   std::vector<std::chrono::sys_seconds> planned = {};  // The earliest first.
-  // Set if nobody knows whether the job has run for these times: the latest of them.
+  // The latest of `planned`. Set only for times before the scheduler started, for which the job may
+  // or may not have run.
   std::optional<std::chrono::sys_seconds> catch_up_to = {};
   int left_out = 0;  // Earlier times that have passed as well.
 };
@@ -32,7 +33,7 @@ class JobPlan {
   // again, and the nodes refuse them.
   DueRuns Take(std::chrono::sys_seconds now);
 
-  // Returns when the next run is due, if the clock is not set.
+  // Returns when the next run is due, assuming that the clock does not jump.
   std::chrono::sys_seconds next() const;
   // Returns the planned time that follows `planned`, with the delay of this job.
   std::chrono::sys_seconds NextAfter(std::chrono::sys_seconds planned) const;
@@ -47,8 +48,8 @@ class JobPlan {
   bool started_ = false;
 };
 
-// Returns the part of `spread` by which `job` is delayed. It is the same on all machines, and must
-// stay the same in all versions.
+// Returns the part of `spread` by which `job` is delayed. The delay is the same on all machines,
+// and must stay the same in all versions.
 std::chrono::seconds DelayOf(std::string_view job, std::chrono::seconds spread);
 
 }  // namespace holdfast::detail

@@ -25,7 +25,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using std::chrono::sys_seconds;
 
-// Clocks are set, and machines sleep, so the time is looked at now and then.
+// The scheduler reads the clock at least this often, because the clock may be set and the machine
+// may be suspended.
 constexpr seconds kLongestPause{10};
 
 // A job that is due each second still needs some time for its answers.
@@ -129,7 +130,7 @@ class SchedulerState {
         worker.done = true;
         changed_.notify_all();
       });
-    } catch (const std::system_error&) {  // No thread can be had.
+    } catch (const std::system_error&) {  // No thread could be started.
       workers_.pop_back();
       ++entry.stats.not_run;
     }

@@ -1,4 +1,4 @@
-// A lock of the benchmark, as all clients see it who want it. Finds grants that must not be.
+// Tracks one lock across all clients of the benchmark, and detects grants that violate safety.
 #ifndef HOLDFAST_CLI_BENCH_CONTEST_H_
 #define HOLDFAST_CLI_BENCH_CONTEST_H_
 

@@ -51,7 +51,7 @@ struct LoadResult {
   double fairness = 1;      // Jain's index of what the clients got: 1 is fair, 1/clients is not.
   std::uint64_t again = 0;  // Locks that went to the client that had just released them.
   std::map<std::string, std::uint64_t> errors;  // By their kind.
-  // What must never be.
+  // Safety violations. Both counters must stay 0.
   std::uint64_t overlaps = 0;  // As in Contest::Entry.
   std::uint64_t stale_fences = 0;
 };

@@ -74,7 +74,7 @@ int ReportRemoved(const BreakCommand& command, KeyNodes& nodes, const ShownLock&
                 kExitNotObtained);
 }
 
-// Errors are those of wrong usage.
+// Checks for usage errors.
 absl::Status CheckBreak(const BreakCommand& command) {
   absl::Status status = core::CheckName(command.name);
   if (!status.ok() || command.yes || isatty(STDIN_FILENO) != 0) return status;

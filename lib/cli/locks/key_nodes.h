@@ -48,14 +48,14 @@ struct KeyNodeGroup {
 // All members belong to one thread, and call their callbacks within RunUntil().
 class KeyNodes {
  public:
-  // Waits until each node has answered or failed. Errors are those of OpenClient; a node that
-  // cannot be reached is none.
+  // Waits until each node has answered or failed.
+  // Errors: as for OpenClient. An unreachable node is not an error.
   static absl::StatusOr<KeyNodes> Open(const CommonOptions& options);
 
   std::vector<KeyNodeGroup>& groups() { return groups_; }
   const std::vector<KeyNodeGroup>& groups() const { return groups_; }
   const std::string& prefix() const { return prefix_; }
-  // Asks which nodes vote now, and gives those that have failed another chance if they are back.
+  // Asks which nodes vote now, and retries failed nodes that are back.
   void Refresh();
 
   // Returns the group that votes on this lock.

@@ -124,7 +124,7 @@ bool TakeHolder(const Claim& claim, std::size_t quorum, ListedLock& lock) {
   return true;
 }
 
-// For a name that no quorum agrees on.
+// Fills in `lock` for a name that no quorum agrees on.
 void TakeRest(const std::vector<Claim>& claims, std::span<const LockKey> keys, std::size_t quorum,
               ListedLock& lock) {
   const auto count = [&](LockKey::Kind kind) {

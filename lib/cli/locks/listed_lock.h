@@ -24,7 +24,8 @@ struct ListedLock {
   std::string note = {};    // Why nobody holds the lock, or which foreign key it has.
   // The wall clock of the holder when it took the lock. Absent if its fencing counter is no time.
   std::optional<std::chrono::sys_time<std::chrono::microseconds>> since = {};
-  // Until the lock ends, or all keys if nobody holds it. Absent if it never ends.
+  // The time until the lock expires, or without a holder, until all keys expire. The value is
+  // absent if there is no expiry.
   std::optional<std::chrono::milliseconds> remaining = {};
   std::uint64_t fence = 0;  // For kHeld; 0 if it is not known.
   // For kHeld, if readers or permits hold the lock. Then `since` is that of the oldest.

@@ -21,9 +21,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// For each key, answers the beginning of its string, or its type as a status, and its PTTL. The
-// beginning has all of a lock. A value of another program may be long.
-// In place of the type of a key of readers or permits, answers their number, their limit, and
+// For each key, the script returns the start of the string, or the type as a status, and the PTTL.
+// The start is enough for a lock's value, and another program's value may be long.
+// For a key of readers or permits, the type is replaced by the number of holders, their limit, and
 // {nonce, c, pttl, slot, owner} of each, if the user may read them (parts/holders.lua).
 // The arguments are the node's tag, kLimitPrefix, and the most holders that are listed.
 constexpr char kReadKeys[] = R"lua(

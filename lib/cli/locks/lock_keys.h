@@ -42,8 +42,7 @@ class LockKeys {
   // With kFew, the holders of a key that has many are only counted, which keeps a survey quick.
   enum class Listed { kFew, kAll };
 
-  // Asks the nodes at once. Of those that answer, only the first `most` are asked; the others count
-  // as silent.
+  // Asks the first `most` responsive nodes in parallel. The other nodes count as silent.
   static void Read(const KeyNodes& nodes, KeyNodeGroup& group,
                    const std::vector<std::string>& names, int most, Listed listed,
                    std::function<void(const LockKeys&)> done);

@@ -78,8 +78,8 @@ class SurveyedGroup {
   absl::flat_hash_set<std::size_t> found_;
 };
 
-// Finds the locks that a node has, page by page. What an earlier node has is left to the survey of
-// that node.
+// Finds the locks of one node, page by page. A lock that an earlier node also has is left to the
+// survey of that node.
 class NodeSurvey {
  public:
   NodeSurvey(SurveyedGroup& shared, std::size_t index, const std::string& pattern)
@@ -146,8 +146,8 @@ class NodeSurvey {
     return selected;
   }
 
-  // Mostly a quorum of nodes says who the holder is. All nodes are asked for the other names,
-  // and for readers and permits, of which each may have another quorum.
+  // Asking a quorum is usually enough to find the holder. All nodes are asked about the remaining
+  // names, and about readers and permits, because each holder may have a different quorum.
   void ReadSome(const Names& names) {
     for (const std::string& name : names) shared_.NoteFound(name);
     LockKeys::Read(

@@ -77,7 +77,7 @@ class TopScreen {
       Draw();
       return;
     }
-    // What stopped the program may have changed the terminal.
+    // Another program may have changed the terminal while this program was stopped.
     screen_.Leave();
     if (signal != SIGCONT) ActAsUsual(signal);
     screen_.Enter();
@@ -94,8 +94,8 @@ class TopScreen {
     sigaction(signal, &ours, nullptr);
   }
 
-  // Only waits for the key by the loop, which would leave the terminal in non-blocking mode if it
-  // read from it.
+  // Asio only waits for the key, because a read through Asio would leave the terminal in
+  // non-blocking mode.
   void AwaitKey() {
     keys_.async_wait(asio::posix::descriptor_base::wait_read,
                      [this](const asio::error_code& error) {

@@ -113,8 +113,8 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   if (!run.wait.once && !run.wait.wait) options.wait = run.once_at ? kStandBy : firing.apart;
 }
 
-// Whether there is nothing to do, which is no news. With --once-at or --overlap=queue, a lock that
-// is held means that nobody has run the job for this time.
+// Returns whether the run is skipped as a matter of routine. With --once-at or --overlap=queue, a
+// held lock is not routine, because no host has run the job for this time.
 bool IsSkipped(const RunCommand& run, const Obtained& obtained) {
   const absl::Status& status = obtained.lock.status();
   return IsOnce(run) && obtained.signal == 0 &&

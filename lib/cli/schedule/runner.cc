@@ -126,7 +126,7 @@ void JobRunner::StartNext(Entry& entry) {
   } else {
     entry.processes.emplace(process, run.planned);
   }
-  // It holds for the first start of the nodes only.
+  // The option applies only to the first start of the nodes.
   std::erase(options_, kNewInstallation);
 }
 

@@ -107,8 +107,8 @@ void Admission::OnTried(int index) {
   CountWitnesses();
 }
 
-// Only one configuration can be that of most witnesses. The answer of a witness stays valid while
-// it is disconnected, and an agreement stays valid until most witnesses disagree.
+// Only one configuration can have a majority of witnesses. A disconnected witness keeps its last
+// answer, and an agreement stays valid until most witnesses disagree.
 void Admission::CountWitnesses() {
   if (!HasWitnesses()) return;
   const auto enough = [&](auto is) {

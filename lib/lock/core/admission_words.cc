@@ -69,8 +69,8 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
           WhyShut(index, now) + ", votes in " + HumanDuration(*left) + WayOut(index)};
 }
 
-// Returns a hint for the first use of the nodes, when waiting is unnecessary. Only the user can
-// know that this is the first use. If any node has a history, it is not.
+// Returns a hint on how to skip the quarantine at the nodes' first use, which only the user can
+// confirm. There is no hint if any node has a history.
 std::string Admission::WayOut(int index) const {
   const auto has_history = [](const Node& node) { return !node.pass.empty() || node.mark > 0; };
   const bool may_be_first = nodes_[index].cause == "empty" && !options_.new_installation &&

@@ -38,8 +38,8 @@ void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   if (shares && Parks(a, now)) return;
   ++acquisition.attempts;
   ++report_.counters().attempts;
-  // The first call of a client overtakes nobody: programs that start, take a lock and end would
-  // otherwise keep those in the queue from it.
+  // A client's first call queues even before the client has subscribed. Otherwise short-lived
+  // programs that take one lock and exit would starve the queued callers.
   const bool has_asked = std::exchange(has_asked_, true);
   const bool queues =
       (!has_asked || IsListening()) && acquisition.busy >= 0 && MayQueue(acquisition);

@@ -1,4 +1,4 @@
-// Jobs that many machines start at the same planned time, and one of them shall run
+// Jobs that many machines start at the same planned time, but only one machine may run
 // (docs/protocol.md, Once per firing). An attempt to get the lock of such a job also marks the
 // instant on a quorum.
 #include <algorithm>
@@ -15,7 +15,7 @@
 namespace holdfast::core {
 namespace {
 
-// No job runs for longer.
+// The validity of a run without max_hold.
 constexpr milliseconds kNoLimit = std::chrono::hours(24 * 365 * 100);
 
 std::string SinceText(std::int64_t unix_ms) {
@@ -33,7 +33,8 @@ std::string WhyNot(const std::string& how, const std::string& who) {
 
 }  // namespace
 
-// Goes out together with the attempt, so that those who come too late hear so after one round trip.
+// Asks whether the job has run. The question is sent with the attempt, so that a late caller is
+// refused after one round trip.
 void Engine::AskFired(AcquisitionNo a, LeaseNo lease, TimePoint now) {
   Acquisition& acquisition = acquisitions_[a];
   EndFired(a, now);
@@ -119,15 +120,15 @@ void Engine::JudgeFire(RoundNo r, TimePoint now) {
   if (verdict == Verdict::kUndecided) return;
   if (verdict == Verdict::kWon) return Win(r, now);
   if (round.votes.count(Vote::kHeld) >= quorum()) return RefuseJob(round.acquisition, round, now);
-  // Nodes that refused have no mark. If there is none at all, the usual release will do, which
-  // needs fewer rights.
+  // Nodes that refused have no mark. If no node has a mark, the usual release is enough, and needs
+  // fewer rights.
   const int refused = round.votes.count(Vote::kHeld) + round.votes.count(Vote::kAbsent) +
                       round.votes.count(Vote::kLate) + round.votes.count(Vote::kQuarantined) +
                       round.votes.count(Vote::kDenied);
   leases_[round.lease].fires = refused < nodes();
   const Failure::Kind kind = KindOf(round.votes);
   const bool mixed = kind == Failure::Kind::kHeld || kind == Failure::Kind::kLost;
-  // What a node has forgotten, it will not remember.
+  // A retry cannot help, because a node never recovers forgotten marks.
   const bool final = nodes() - round.forgot.count() < quorum();
   acquisitions_[round.acquisition].final = final;
   const char* why = mixed ? "too few nodes marked that the job runs" : nullptr;
@@ -135,7 +136,7 @@ void Engine::JudgeFire(RoundNo r, TimePoint now) {
   FailAttempt(r, mixed ? Failure::Kind::kUndecided : kind, why, now);
 }
 
-// `round` has the answers of a quorum that speak against the job.
+// In `round`, a quorum has answered that the job must not run.
 void Engine::RefuseJob(AcquisitionNo a, const Round& round, TimePoint now) {
   const Acquisition& acquisition = acquisitions_[a];
   const bool running = round.runs.count() >= quorum();
@@ -180,7 +181,7 @@ void Engine::SetHowEnded(LeaseId id, std::string how) {
   leases_[id.slot].job->how_ended = std::move(how);
 }
 
-// Nothing depends on it, so it is sent once.
+// The outcome is sent without retries, because no decision depends on it.
 void Engine::StartEnded(LeaseNo lease, TimePoint now) {
   const RoundNo r = NewRound(Round::Kind::kEnded, lease, now + options_.command_timeout);
   rounds_[r].active = false;

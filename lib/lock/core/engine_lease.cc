@@ -269,7 +269,7 @@ void Engine::Complete(RoundNo r, absl::Status status, TimePoint now) {
   ClearTimer(TimerKind::kRound, r);
   if (round.kind == Round::Kind::kExtend) {
     --leases_[round.lease].extending;
-    if (round.ttl.count() > 0) AfterExtension(round, status, now);  // Else it is a downgrade.
+    if (round.ttl.count() > 0) AfterExtension(round, status, now);  // A downgrade has ttl 0.
   } else if (round.kind == Round::Kind::kRelease) {
     if (status.ok()) report_.ReleaseTook(now - round.sent);
     report_.Released(leases_[round.lease], status);

@@ -19,7 +19,8 @@ constexpr std::int64_t kMaxUnixMs = 100'000'000'000'000;
 
 // The answer of the release script after a deletion.
 constexpr std::int64_t kDeleted = -1;
-// Others wait for the lock, which the lease had. Or it did not have all of its locks.
+// The answers of the release script when other callers wait. kAwaited: the lease held all its
+// locks. kAwaitedInPart: the lease did not.
 constexpr std::int64_t kAwaited = -2;
 constexpr std::int64_t kAwaitedInPart = -3;
 

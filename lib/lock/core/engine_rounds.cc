@@ -173,9 +173,8 @@ void Engine::AskOwed(RoundNo r, TimePoint now) {
   if (due.any()) AddQuestion(r, due, false, now);
 }
 
-// Rule 4: a broken connection is usually restored soon, and the node is then asked again. The
-// caller of a release waits for that, to get the real result. It does not wait for a node that was
-// never connected.
+// Rule 4: a broken connection is usually restored soon, and the node is then asked again. A release
+// waits for the reconnect, to get the real result, but not for a node that was never connected.
 bool Engine::AwaitsReturn(const Round& round, int node) const {
   return round.kind == Round::Kind::kRelease && round.active && met_.test(node) &&
          round.owed.test(node);
@@ -241,7 +240,7 @@ void Engine::FreeIfDone(RoundNo r, TimePoint now) {
     return SetTimer(TimerKind::kRound, r, NextReleaseTry(round, now));
   }
   ClearTimer(TimerKind::kRound, r);
-  // Its last notices may still be on their way.
+  // The lease's last notices may still be on their way.
   const bool settled = round.kind == Round::Kind::kRelease && round.owed.none();
   if (settled && lease.queued && !lease.attached) queue_.settled.Add(lease.token());
   if (lease.wait == r) lease.wait = RoundNo::kNone;

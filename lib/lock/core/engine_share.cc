@@ -1,5 +1,5 @@
-// Readers and permits (docs/protocol.md, Several holders). Their attempts, queues and leases are
-// those of exclusive locks. This file has what differs.
+// Readers and permits (docs/protocol.md, Several holders) use the same attempts, queues and leases
+// as exclusive locks. This file contains the differences.
 #include <algorithm>
 #include <cstdint>
 #include <span>
@@ -82,8 +82,8 @@ void Engine::KeepAgreedSlot(RoundNo r, TimePoint now) {
   if (astray.any()) Align(round.lease, astray, now);
 }
 
-// S5: these nodes have granted another slot than the quorum. If they kept it, they would hand the
-// wrong slot to the next holder, too.
+// S5: the nodes in `astray` have granted a different slot than the quorum. Without a correction,
+// these nodes would hand the wrong slot to the next holder, too.
 void Engine::Align(LeaseNo lease, NodeSet astray, TimePoint now) {
   if (leases_[lease].phase == LeaseSlot::Phase::kEnded) return;
   const RoundNo r = NewRound(Round::Kind::kAlign, lease, now + options_.command_timeout);
@@ -98,7 +98,7 @@ void Engine::JudgeDisagreement(RoundNo r, TimePoint now) {
   Round& round = rounds_[r];
   const AcquisitionNo a = round.acquisition;
   Acquisition& acquisition = acquisitions_[a];
-  // At first all callers follow the first node, which has given each of them another slot.
+  // At first all callers follow the first node, which has given each caller a different slot.
   acquisition.likeliest_slot =
       LikeliestSlot(round.slots, acquisition.disagreements == 0 ? 0 : Random64());
   const bool undecided = round.votes.count(Vote::kPending) > 0 || round.queued.any();
@@ -154,9 +154,9 @@ void Engine::Want(AcquisitionNo a, milliseconds time, TimePoint now) {
   Launch(r, now);
 }
 
-// A node may serve thousands of readers at once, but a client does not count notices that come in a
-// crowd. So only its first calls for a name take places. The others keep their tickets, and ask
-// when one of those has ended, or when their time is nearly over.
+// A node may serve thousands of readers at once, but a client does not count notices that arrive in
+// a large burst. So only the client's first calls for a name take places in the queue. Later calls
+// keep their tickets and are parked until a queued call ends, or their wait is nearly over.
 bool Engine::Parks(AcquisitionNo a, TimePoint now) {
   Acquisition& acquisition = acquisitions_[a];
   if (acquisition.parked) Unpark(a);
@@ -194,7 +194,7 @@ void Engine::WakeParked(const std::string& name) {
   SetTimer(TimerKind::kAcquisition, a, acquisition.started);  // That is, at once.
 }
 
-// S7: a node that misses this still keeps writers out, so the validity does not change.
+// S7: a node that misses the downgrade still keeps writers out, so the validity does not change.
 void Engine::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
   if (IsOpen(id) && !leases_[id.slot].share.shares) {
     leases_[id.slot].share = {.shares = true, .downgraded = true};

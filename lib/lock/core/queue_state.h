@@ -1,5 +1,5 @@
-// What the engine knows of the queues that its acquisitions wait in. Only for the engine's own
-// files.
+// The engine's view of the queues in which its acquisitions wait. This header is private to the
+// engine.
 #ifndef HOLDFAST_LOCK_CORE_QUEUE_STATE_H_
 #define HOLDFAST_LOCK_CORE_QUEUE_STATE_H_
 
@@ -44,13 +44,13 @@ struct QueueState {
   std::string client;          // The name of this engine in queues; empty before the first wait.
   NodeSet listening;           // Nodes whose messages arrive.
   TimePoint shown = kLongAgo;  // When the nodes last heard that this client waits.
-  absl::flat_hash_map<std::string, LeaseNo> leases;  // Those that have queued, by their nonces.
+  absl::flat_hash_map<std::string, LeaseNo> leases;  // Leases that have queued, by their nonces.
   RecentNonces detached{100'000};  // Nonces of such leases that others may have taken over.
   RecentNonces settled{1'000};     // Nonces that no node has any more.
   // The acquisitions that wait for a name, by their tickets.
   using Line = std::set<std::pair<std::int64_t, AcquisitionNo>>;
   absl::flat_hash_map<std::string, Line> waits;
-  absl::flat_hash_map<std::string, Line> parked;  // Those that have not asked for a place yet.
+  absl::flat_hash_map<std::string, Line> parked;  // Calls that have not asked for a place yet.
 };
 
 }  // namespace holdfast::core

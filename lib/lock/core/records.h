@@ -1,4 +1,4 @@
-// The records of the engine: leases, rounds and acquisitions. Only for the engine's own files.
+// The records of the engine: leases, rounds and acquisitions. This header is private to the engine.
 #ifndef HOLDFAST_LOCK_CORE_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_RECORDS_H_
 
@@ -82,18 +82,19 @@ struct LeaseFacts {
   milliseconds ttl{0};
   nanoseconds margin{0};  // The holder is notified this long before the end.
   LeaseObserver* observer = nullptr;
-  bool fires = false;      // The instant of its job may be marked, although the job does not run.
-  bool unlocked = false;   // Its job runs on without the lock. See Overlap::kAllow.
-  bool queued = false;     // Nodes may have it in the lock's queue.
-  bool gives_way = false;  // See AcquireOptions::gives_way.
-  TimePoint wanted_since = kNever;  // When its caller began to wait; kNever if it was attached.
-  bool retaken = false;     // Its caller takes the lock again at once, so nobody else gets it.
-  std::int64_t ticket = 0;  // Its place in the queue: the smallest ticket is served first.
-  RoundNo wait = RoundNo::kNone;  // The kWait round, while its grants count.
-  NodeSet places;                 // Nodes that may have it in the queue when it is granted.
+  bool fires = false;       // The instant of its job may be marked, although the job does not run.
+  bool unlocked = false;    // The job continues without the lock. See Overlap::kAllow.
+  bool queued = false;      // Nodes may have the lease in the lock's queue.
+  bool gives_way = false;   // See AcquireOptions::gives_way.
+  bool retaken = false;     // The caller retakes the lock at once, so there is no hand-over.
+  std::int64_t ticket = 0;  // The place in the queue: the smallest ticket is served first.
+  TimePoint wanted_since = kNever;  // When the caller began to wait; kNever if attached.
+  RoundNo wait = RoundNo::kNone;    // The kWait round, while its grants count.
+  NodeSet places;                   // Nodes that may still queue the lease after its grant.
   Share share;
 
-  // Until when nodes that were not reached are told to release it. A mark does not expire soon.
+  // Returns until when the release is retried on unreached nodes. A lease with a job's mark is
+  // retried for longer, because the mark outlives the lock.
   TimePoint owed_until() const { return fires ? gone_by + std::chrono::hours(1) : gone_by; }
 };
 
@@ -124,10 +125,10 @@ struct RoundFacts {
     kWait,  // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
     kFinalise,
     kFire,     // Marks the instant of a job.
-    kFired,    // Asks whether it is marked.
+    kFired,    // Asks whether the instant is marked.
     kEnded,    // Notes how the job ended.
     kDrop,     // Takes a detached lock out of the queues.
-    kPresent,  // Says that the client is there, since it waits in queues.
+    kPresent,  // Tells the nodes that a waiting client is still alive.
     kAlign,    // Moves a permit to the slot that its quorum agreed on.
     kResize,   // Sets the number of permits.
     kWant,     // Keeps new readers and permits out, for a writer without a place.
@@ -211,19 +212,19 @@ struct AcquisitionFacts {
   const char* summary = nullptr;  // Null: the votes give the reason.
   bool final = false;             // Further attempts would fail as well.
 
-  // These are for the queue (engine_queue.cc).
-  int busy = 0;             // The name whose queue it waits in; -1 if that must be found out.
-  bool in_line = false;     // It is in QueueState::waits.
+  // These fields are for the queue (engine_queue.cc).
+  int busy = 0;             // The index of the name that the call waits for; -1 if unknown.
+  bool in_line = false;     // The call is in QueueState::waits.
   std::int64_t ticket = 0;  // 0 before the first attempt that queues.
   int splits = 0;           // Attempts in a row that too few nodes granted.
-  bool splitting = false;   // The present attempt is such a one.
+  bool splitting = false;   // Too few nodes have granted the current attempt.
   bool refreshed = false;   // The last attempt was granted late, and was made anew.
 
-  // These are for readers and permits (engine_share.cc).
-  bool parked = false;     // It is in QueueState::parked.
+  // These fields are for readers and permits (engine_share.cc).
+  bool parked = false;     // The call is in QueueState::parked.
   bool wants = false;      // A writer has told the nodes to keep new holders out.
   int likeliest_slot = 0;  // For the next attempt, if the nodes granted different slots.
-  int disagreements = 0;   // How often they did.
+  int disagreements = 0;   // How often the nodes granted different slots.
 };
 
 // A call of Acquire. Each attempt has its own lease and its own round.

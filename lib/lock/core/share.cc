@@ -13,7 +13,7 @@
 namespace holdfast::core {
 namespace {
 
-// As many as parts/holders.lua lists.
+// This limit must match the number of slots that parts/holders.lua lists.
 constexpr std::size_t kMostListedSlots = 16;
 
 }  // namespace

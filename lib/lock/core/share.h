@@ -17,7 +17,7 @@ namespace holdfast::core {
 // The part of a lease that readers and permits have. An exclusive lease keeps the defaults.
 struct Share {
   bool shares = false;         // The lease is a reader or a permit.
-  bool downgraded = false;     // It was exclusive when it was asked for.
+  bool downgraded = false;     // The lease was acquired as an exclusive lock.
   bool pinned = false;         // The attempt accepts no slot but `wish`.
   int limit = 0;               // The number of permits. 0 for a reader, and for an attached permit.
   int wish = 0;                // The slot at which nodes begin to search for a free one.

@@ -39,10 +39,10 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
   bool known() const { return known_.load(std::memory_order_relaxed); }  // Any thread.
   core::Topology& topology() { return reader_->topology(); }
 
-  // Reads the topology anew; a `first` that has a port is asked before other nodes, and also for
-  // masters without slots. `done` is not called inside this call, and has no deadline. It gets the
-  // result of the reading. While the topology is not known yet, it gets OK once it is, or an error
-  // that waiting does not help against.
+  // Reads the topology again. If `first` has a port, that node is asked first, and is also asked
+  // for masters without slots. `done` gets the result, never inside this call, and has no deadline.
+  // If the topology is not known yet, `done` is called only on success, or on an error that waiting
+  // cannot fix.
   void Refresh(const core::NodeAddress& first, Done done);
   // The same, if the topology is known, without a result.
   void RefreshBehind();

@@ -1,4 +1,4 @@
-// Reads the topology of a cluster for all who ask for it.
+// Reads the topology of a cluster on behalf of all callers.
 #ifndef HOLDFAST_REDIS_CLUSTER_TOPOLOGY_READER_H_
 #define HOLDFAST_REDIS_CLUSTER_TOPOLOGY_READER_H_
 
@@ -22,8 +22,9 @@
 
 namespace holdfast::net {
 
-// Answers questions with a new topology. Only one reading takes place at a time, and not too often.
-// It answers all questions that were asked before it began. Lives on one strand, `executor`.
+// Answers questions with a fresh topology. Readings run one at a time and are rate-limited. A
+// reading answers all questions that were asked before it began. The reader lives on one strand,
+// `executor`.
 class TopologyReader final : public std::enable_shared_from_this<TopologyReader> {
  public:
   struct Options {
@@ -40,8 +41,8 @@ class TopologyReader final : public std::enable_shared_from_this<TopologyReader>
   struct Question {
     // If it has a port: this node is asked before all others, and also for masters without slots.
     core::NodeAddress first = {};
-    // If it has a port: a master that may have been stopped, and may wake up with an old topology.
-    // It is asked after all other nodes, and its answer counts only if no other node answers.
+    // A master that may have been stopped, and may wake up with an old topology; port 0: none. This
+    // master is asked last, and its answer counts only if no other node answers.
     core::NodeAddress lost = {};
     core::TimePoint deadline = core::kNever;
     // Gets OK when topology() is new, or the reason why not. May ask again.

@@ -204,7 +204,7 @@ ReplyReader::Result ReplyReader::NextByParts() {
   void* reply = nullptr;
   if (redisReaderGetReply(reader_, &reply) != REDIS_OK) return Fail(Explain());
   if (reply != nullptr) return Result::kReply;
-  // What is left is the start of one reply: a line that never ends does so here.
+  // The remaining bytes are the start of one reply. This check stops a line that never ends.
   const std::size_t left = reader_->len - reader_->pos;
   if (left > limits_.bytes + kFrameBytes || AnnouncedBytes(*reader_) > builder_->bytes_left()) {
     builder_->TooLong();

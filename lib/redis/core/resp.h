@@ -20,11 +20,11 @@ namespace holdfast::core {
 
 // Appends a command to `out`, as an array of bulk strings.
 void AppendCommand(std::string& out, std::span<const std::string_view> arguments);
-// The same piece by piece: how many arguments there are, and arguments.
+// These functions append a command in pieces: first the number of arguments, then the arguments.
 void AppendCount(std::string& out, std::size_t arguments);
 void AppendArguments(std::string& out, std::span<const std::string_view> arguments);
 
-// What may stand around a text: its type, its length, two line ends.
+// The most bytes of framing around a text: its type, its length and two line ends.
 inline constexpr std::size_t kFrameBytes = 32;
 inline constexpr std::size_t kLineEndBytes = 2;
 
@@ -38,8 +38,7 @@ inline char* WriteLength(char* at, char type, std::size_t length) {
   return at;
 }
 
-// Arguments as they are written in a command, one behind the other. Keeps its memory from one use
-// to the next.
+// A buffer of RESP-encoded arguments, which keeps its memory between uses.
 class WrittenArguments {
  public:
   void Clear() { size_ = 0; }
@@ -47,7 +46,7 @@ class WrittenArguments {
   std::size_t size() const { return size_; }
   std::string_view text() const { return {bytes_.data(), size_}; }
 
-  // One that is made of these parts. Returns where it starts in text().
+  // Adds one argument, the concatenation of `parts`. Returns the argument's offset in text().
   template <class... Parts>
   std::size_t Add(const Parts&... parts) {
     const std::size_t size = (... + parts.size());
@@ -71,20 +70,20 @@ class WrittenArguments {
     return bytes_.data() + size_;
   }
 
-  std::string bytes_;  // Behind `size_` is room.
+  std::string bytes_;  // The bytes after `size_` are spare capacity.
   std::size_t size_ = 0;
 };
 
-// What a peer may make us keep. Checked before anything is allocated for it.
+// Limits on the memory that a reply may take. The reader checks the limits before it allocates.
 struct ReplyLimits {
   std::size_t bytes = 64 * 1024;    // Of the texts in one reply.
   std::size_t elements = 1024;      // Of one reply, in all its arrays.
   static constexpr int kDepth = 7;  // Arrays within arrays; fixed by hiredis.
 };
 
-// Cuts a stream of bytes into replies. Those that do not come as a whole, or not as they should,
-// are hiredis' reader's. After an error it is dead: the stream cannot be trusted any more, and a
-// new connection needs a new reader.
+// Splits a stream of bytes into replies. Partial and malformed replies go to the reader of hiredis.
+// After an error the stream cannot be trusted, so the ReplyReader is unusable, and a new connection
+// needs a new reader.
 class ReplyReader {
  public:
   enum class Result { kReply, kNeedMore, kError };
@@ -94,7 +93,7 @@ class ReplyReader {
   ReplyReader(const ReplyReader&) = delete;
   ReplyReader& operator=(const ReplyReader&) = delete;
 
-  // For the replies to come.
+  // Sets the limits for later replies.
   void set_limits(ReplyLimits limits);
 
   // Adds what was received. May be followed by any number of calls to Next().
@@ -105,7 +104,7 @@ class ReplyReader {
 
   const Reply& reply() const;
 
-  // What was wrong, in words for people, after kError.
+  // Returns the error message after kError.
   const std::string& error() const;
 
  private:
@@ -118,9 +117,9 @@ class ReplyReader {
   ReplyLimits limits_;
   std::unique_ptr<Builder> builder_;
   redisReader* reader_;
-  std::string fed_;  // While no reply is partial; of which so much has been read:
+  std::string fed_;  // The input while no reply is partial. `read_` is the read position.
   std::size_t read_ = 0;
-  std::string start_;  // The first bytes of the stream, to tell what speaks there instead.
+  std::string start_;  // The first bytes of the stream, to recognise another protocol.
   std::string error_;
 };
 

@@ -19,14 +19,14 @@ struct Script {
   std::string_view text;
 };
 
-// What a script may be asked for at a time (docs/protocol.md, Joined calls). More would keep other
-// clients of the server waiting, and the answers could exceed ReplyLimits.
+// Limits of one joined call (docs/protocol.md, Joined calls). A larger call would keep other
+// clients of the server waiting, and its answers could exceed ReplyLimits.
 inline constexpr std::size_t kMostJoinedCalls = 64;
 inline constexpr std::size_t kMostJoinedKeys = 256;
 inline constexpr std::size_t kLongestJoinedKeys = 1024;  // Of one call, in bytes.
 
-// Written piece by piece, and then told to one server, or to several in nearly the same words.
-// Keeps its memory from one use to the next.
+// A script call that is built in pieces, and then sent to one server, or to several with nearly the
+// same arguments. The object keeps its memory between uses.
 class ScriptCall {
  public:
   // `with_text`: as EVAL with the whole text, for a server that forgot the script; else EVALSHA.
@@ -65,7 +65,7 @@ class ScriptCall {
   bool with_text_ = false;
   std::size_t key_count_ = 0;
   std::size_t argument_count_ = 0;
-  // As they are written.
+  // The RESP-encoded parts of the call.
   WrittenArguments keys_;
   WrittenArguments arguments_;
   WrittenArguments of_server_;

@@ -255,7 +255,8 @@ std::string FormatUrl(const Endpoint& endpoint) {
     return "unix://" + user_info + PercentEncode(endpoint.unix_socket, "-._~/") +
            (endpoint.database == 0 ? "" : "?db=" + database);
   }
-  // An '@' in the host is a mistake. It must not make a login of what stands in front of it.
+  // A host with an '@' is invalid. The empty login keeps the text before that '@' from being parsed
+  // as a login.
   if (user_info.empty() && endpoint.host.find('@') != std::string::npos) user_info = "@";
   return (endpoint.tls ? "rediss://" : "redis://") + user_info + endpoint.name() +
          (endpoint.database == 0 ? "" : "/" + database);

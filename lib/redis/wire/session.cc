@@ -288,7 +288,7 @@ void Session::OnDeadline() {
   std::vector<Waiter> unsent = TakeLate(queue_, now);
   std::erase_if(queue_, [](const Unit& unit) { return !unit.waiter; });
   for (Waiter& waiter : unsent) Answer(std::move(waiter), NotSentInTime());
-  // Their units stay in the list, so that late replies are not taken for those of other units.
+  // Timed-out units stay in `sent_`, so that their late replies are not matched to other units.
   for (Waiter& waiter : TakeLate(sent_, now)) Answer(std::move(waiter), NoAnswerInTime());
   for (const Unit& unit : queue_) Watch(unit.deadline);
   for (const Sent& sent : sent_) {

@@ -31,11 +31,11 @@ namespace holdfast::net {
 
 using Replies = absl::InlinedVector<Reply, 1>;
 
-// The callback for the result of a unit. One of the two functions is set. It is called once, on the
-// strand, and never inside the call that sends the unit.
+// The callback for the result of a unit. One of the two functions is set, and is called once, on
+// the strand, never inside the call that sends the unit.
 struct Waiter {
-  // Gets a reply for each command. A reply may be an error. Or gets a status, as described in
-  // holdfast/redis_errors.h.
+  // `done` gets either a reply for each command, including error replies, or a status as described
+  // in holdfast/redis_errors.h.
   absl::AnyInvocable<void(absl::StatusOr<Replies>)> done = {};
   // For a user's handler of a single command. An error reply becomes a status. The handlers of all
   // replies that were read together are called from one posted handler, outside of the library's

@@ -1,4 +1,5 @@
--- Asks whether this node may grant locks, and shuts it for a while when it may have forgotten some.
+-- Checks whether this node may grant locks. Shuts (quarantines) a node that may have forgotten
+-- locks.
 --   KEYS     the guard
 --   ARGV     run_id, fingerprint, max_ttl (ms), uptime (s)
 --            trust ('1': the client relies on what a durable node keeps over a restart)
@@ -11,12 +12,17 @@
 --            waited (the end of a quarantine, as this script named it, that has passed by the
 --            client's own clock; or '')
 --            others (with force: how long leases may last (ms) that only other nodes know of)
--- Answers {'STATE', pass, left, hwm, young, now, config, till, cause}: the pass that grants are asked
--- for with ('' while the node is shut), how long it stays shut (ms) before it can be opened, the
--- largest counter written here, '1' while it is open but has no history yet (else '0'), its Unix time
--- (ms), the name of the configuration for extensions, until when it stays shut, for open, and why it
--- was shut last; or {'MISMATCH', fingerprint, ttl} when it is set up for clients of another
--- configuration, whose leases last no longer than ttl (ms).
+-- Returns {'STATE', pass, left, hwm, young, now, config, till, cause}:
+--   - pass: the value that a request for a grant must carry; '' while the node is shut
+--   - left: the time until the node can be opened (ms)
+--   - hwm: the largest counter written on this node
+--   - young: '1' while the node is open but has no history yet, else '0'
+--   - now: the node's Unix time (ms)
+--   - config: the name of the configuration, which extensions must carry
+--   - till: the end of the quarantine, for open.lua
+--   - cause: why the node was last shut
+-- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
+-- leases last at most ttl (ms).
 local run_id, fingerprint, max_ttl = ARGV[1], ARGV[2], tonumber(ARGV[3])
 local uptime, trust, new = tonumber(ARGV[4]), ARGV[5] == '1', ARGV[6] == '1'
 local wiped, force, durable = ARGV[7] == '1', ARGV[8] == '1', ARGV[9]
@@ -33,16 +39,18 @@ local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'max_ttl', '
 local known, installed, old_max_ttl = guard[1], guard[2], tonumber(guard[3]) or 0
 local pass, till, young = guard[4] or '', tonumber(guard[5]) or 0, tonumber(guard[6]) or 0
 local hwm, floor = tonumber(guard[7]) or 0, tonumber(guard[8]) or 0
--- A guard that does not say whether the node was durable is of the first version, which trusted it.
+-- A guard without the field `durable` counts as durable, for clients that do not write the field.
 local config, was_durable, was_copied = guard[9] or '', guard[10] ~= '0', guard[11] == '1'
 local wall, cause, mark = tonumber(guard[12]) or 0, guard[13] or '', guard[14] or ''
 
--- A master without replicas forgets after a while that it was one (run_id:offset), and is the same.
+-- A master without replicas drops the suffix of run_id:offset after a while, but is the same
+-- server.
 if known and string.sub(known, 1, #run_id + 1) == run_id .. ':' then
   known = run_id
 end
 
--- Another number of seats has its keys elsewhere: no clients of these would be met there.
+-- `force` cannot change seats or groups: the keys would be in other slots, so old and new clients
+-- would not exclude each other.
 local function seats(text)
   return string.match(text, '^schema=%d+ (seats=%d+ groups=%d+) ')
 end
@@ -52,8 +60,8 @@ if installed and installed ~= fingerprint and
   return {'MISMATCH', installed, old_max_ttl}
 end
 
--- Whether the server was told to forget data since its start. The script asks here and now: a lock
--- may be gone since the client asked. Where scripts may not ask, the client's word (`wiped`) counts.
+-- Returns whether the server was flushed since its start. The script checks for itself, because a
+-- flush may have followed the client's check. If scripts may not call INFO, only `wiped` counts.
 local function flushed()
   local statistics = redis.pcall('INFO', 'commandstats')
   return type(statistics) == 'string' and
@@ -61,8 +69,8 @@ local function flushed()
           string.find(statistics, 'cmdstat_swapdb:calls=[1-9]'))
 end
 
--- Whether nobody can have held a lock here before: the user says so, or whoever made this server has
--- marked it.
+-- Returns whether this node never had a lock, according to the user or to a mark by the server's
+-- creator.
 local function is_first_use()
   return (new or mark == run_id) and not wiped and not flushed()
 end
@@ -75,8 +83,8 @@ local function copied()
          not string.find(replication, 'repl_backlog_active:0', 1, true)
 end
 
--- How long a lease may last that it is waited for. While the node is shut, this may be one of the
--- configuration before.
+-- The longest lease that a quarantine must outlast. While the node is shut, that lease may belong
+-- to the previous configuration.
 local longest = math.max(max_ttl, old_max_ttl, others)
 local lease_ttl = max_ttl
 if pass == '' or installed ~= fingerprint or others > 0 then
@@ -89,44 +97,45 @@ if installed ~= fingerprint then
 end
 local was_till = till
 if force and (installed and installed ~= fingerprint or others > 0) then
-  -- Leases under the old configuration must die first, however durable the node is. A new node knows
-  -- of none, but could be a quorum with others like it.
+  -- Leases of the old configuration must expire first, however durable the node is. A new node has
+  -- no such leases, but must wait too, because new nodes could form a quorum among themselves.
   pass, till, cause = '', math.max(till, now + longest), 'setup'
 elseif not known then
-  -- Since when an empty node is empty, nobody can say: a durable one may have been flushed before
-  -- its last start, or have been given an empty disk.
+  -- The uptime does not show how long a node has been empty: a durable node may have been flushed
+  -- before its last start, or have been given an empty disk.
   if is_first_use() then
     pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
   else
     pass, till, cause = '', now + max_ttl, (wiped or flushed()) and 'lost' or 'empty'
   end
 elseif known ~= run_id then
-  -- After a flush, the guard is part of a backup that was restored.
+  -- A guard that is present after a flush comes from a restored backup.
   local is_copy = was_copied or flushed()
-  -- A copy on another server tells nothing of when the locks went there. And no server was up before
-  -- it loaded what was written later: its clock has been set since.
+  -- The uptime does not count for a copy, because it does not show when the locks moved to this
+  -- server. Nor does the uptime count if a loaded counter is newer than the server's start, because
+  -- then the server's clock has been set.
   if is_copy or hwm > (clock - uptime * 1000) * 1000 then
     uptime = 0
   end
-  -- What a durable node has kept includes that it was shut, and for how long. But a copy, or an older
-  -- state of the disk, may lack the last locks. And a server whose clock is ahead takes locks for
-  -- expired while it loads them.
+  -- A durable node also keeps its quarantine over a restart. But a copy, or an older state of the
+  -- disk, may lack the last locks. And a server whose clock is ahead drops locks as expired while
+  -- it loads them.
   local kept = trust and was_durable and not is_copy and hwm >= seen and now <= clock + 1000
   if kept and pass ~= '' then
     pass = fresh_pass
   elseif not kept then
-    -- A guard that came from another server has its times by the clock of that one.
+    -- The time is capped, because a guard from another server has times by that server's clock.
     local shut_till = pass == '' and math.min(till, now + longest) or 0
     pass, till = '', math.max(shut_till, now - uptime * 1000 + max_ttl)
     young, cause = math.min(young, now + longest), is_copy and 'copy' or 'restart'
   end
 elseif pass == '' and cause == 'empty' and is_first_use() then
-  -- Only now somebody says so: the first client could not, or was not told to.
+  -- An earlier client shut the empty node without knowing that this is the node's first use.
   pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
 end
 
--- The node's clock may be set while the node is shut. So the end is kept by a client's clock, too, and
--- the later of the two counts. Nobody waits for longer than the longest lease.
+-- The node's clock may be set during a quarantine. So the end is also stored by a client's clock,
+-- and the later end counts. No quarantine lasts longer than the longest lease.
 local was_wall = wall
 if pass == '' then
   if till ~= was_till then

@@ -1,7 +1,7 @@
--- Notes how the run of a job ended, for people.
+-- Records how the run of a job ended, for display only.
 --   KEYS     the guard, the lock, the job's runs
 --   ARGV     nonce, retention of the runs (ms), how it ended
--- Answers 'NOTED', or 'GONE' if this node has no such run, or knows its end.
+-- Returns 'NOTED', or 'GONE' if this node has no such run or has already recorded the run's end.
 local text = redis.pcall('GET', KEYS[3])
 local runs, own = {}, false
 for line in string.gmatch(type(text) == 'string' and text or '', '[^\n]+') do

@@ -1,17 +1,21 @@
--- Makes the locks of a lease last longer if all of them are ours; and those of further leases that
--- were asked for along with it, each as if it came alone. Never creates one anew, never shortens one.
+-- Extends the locks of a lease if the lease holds all of them. One call may carry several leases,
+-- which are handled independently. The script never creates or shortens a lock.
 --   KEYS     the guard, then the locks
 --   ARGV     nonce, ttl (ms), deadline (this node's Unix time in ms), config; for each further lease,
 --            of as many locks: nonce
--- Answers a lease 'EXTENDED' (also when they last longer already); by the first that is not ours
--- 'ABSENT' or 'FOREIGN', with nothing changed; {'SHUT'} when the node was set up anew since it named
--- this config; past the deadline {'LATE', now}. Answers several with an array.
+-- Returns one of these answers, or for several leases an array of answers:
+--   - 'EXTENDED': the locks last for at least ttl.
+--   - 'ABSENT' or 'FOREIGN': the state of the first lock that the lease does not hold. Nothing has
+--     changed.
+--   - {'SHUT'}: the node's configuration is no longer `config`.
+--   - {'LATE', now}: the deadline has passed.
 local ttl, deadline, config = ARGV[2], ARGV[3], ARGV[4]
 local leases = #ARGV - 3
 local names = (#KEYS - 1) / leases
 local answers, refused = {}, nil
 
--- Left in a dead connection's buffer, it would prolong a lock that its holder has given up.
+-- Without the deadline, a request left in a dead connection's buffer could extend a lock that its
+-- holder has given up.
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 if now > tonumber(deadline) then
@@ -31,7 +35,7 @@ for l = 1, leases do
   for n = first, refused and 0 or last do
     local held = values[n]
     if not held or string.sub(held, 1, #ours) ~= ours then
-      -- What is no string is read as nothing.
+      -- MGET returns nil for a key of another type, too.
       local there = held or redis.call('TYPE', KEYS[n + 1]).ok ~= 'none'
       answers[l] = there and 'FOREIGN' or 'ABSENT'
       break

@@ -3,11 +3,11 @@
 --   KEYS[1]  what is written
 --   KEYS[2]  its fence: the newest fence that it was written with
 --   ARGV     value, fence, and where the value is to expire its ttl (ms)
--- Answers {1, fence} written; {0, newest} stale, nothing changed; an error, and nothing changed, for
--- a fence or ttl that is no whole number from 1 to 2^53-1, or if KEYS[2] holds no number.
+-- Returns {1, fence} if written, or {0, newest} if the fence is stale. Fails without writing if the
+-- fence or ttl is not an integer from 1 to 2^53-1, or if KEYS[2] holds no number.
 local value, ttl = ARGV[1], ARGV[3]
 
--- As a number, since '9' > '10' as text. Doubles have the whole ones exactly below 2^53.
+-- Fences are compared as numbers, since '9' > '10' as text. Doubles are exact below 2^53.
 local function whole(text)
   local n = string.find(text, '^%d+$') and tonumber(text)
   return n and n >= 1 and n <= 9007199254740991 and n
@@ -25,15 +25,15 @@ end
 local stored = redis.pcall('GET', KEYS[2])
 local newest = stored and type(stored) == 'string' and whole(stored)
 if stored and not newest then
-  -- Somebody broke it: who is the newest cannot be known, so nobody may write.
+  -- The newest fence is unknown, so no write is safe.
   return redis.error_reply('ERR the key of the fence holds no number')
 end
 if newest and fence < newest then
   return {0, newest}
 end
 
--- First: should the second write fail, the old value stands behind the new fence, and not the new
--- value behind an old one. Without expiry: a fence that is gone lets every old writer in.
+-- The fence is written first, so that a failure cannot leave a new value with an old fence. The
+-- fence never expires, because every old writer would then be accepted.
 if fence ~= newest then
   redis.call('SET', KEYS[2], string.format('%.0f', fence))
 end

@@ -1,9 +1,9 @@
 -- Raises the counters of held locks to the fences that their holder is about to be given.
 --   KEYS     the guard, then for each lock: the lock, its counter
 --   ARGV     nonce, retention of the counters (ms), then for each lock: c, fence
--- Answers 'FINAL', or 'GONE' with nothing changed.
--- Only for this very grant: were a counter raised under another one, that one could end up with the
--- same fence.
+-- Returns 'FINAL', or 'GONE' with nothing changed.
+-- The locks must still have this exact grant. If a counter were raised under another grant, both
+-- grants could end up with the same fence.
 local nonce, retention = ARGV[1], ARGV[2]
 local count = (#KEYS - 1) / 2
 
@@ -20,7 +20,7 @@ for i = 1, count do
   end
 end
 
--- nil where there is none, or rubbish.
+-- Returns nil if the counter is missing or malformed.
 local function read_counter(key)
   local text = redis.pcall('GET', key)
   local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
@@ -32,7 +32,7 @@ for i = 1, count do
   if fence > (c or 0) then
     local hwm = tonumber(redis.call('HGET', KEYS[1], 'hwm')) or 0
     local digits = string.format('%.0f', fence)
-    -- An absent counter stands at the high-water mark: written, a smaller fence would lower it.
+    -- A missing counter counts as the high-water mark, so writing a smaller fence would lower it.
     if c or fence > hwm then
       redis.call('SET', KEYS[2 * i + 1], digits, 'PX', retention)
     end

@@ -1,17 +1,22 @@
--- Marks that a job runs for this instant, for the holder of the job's lock; or only tells whether it
--- may run.
+-- Marks that the holder of a job's lock runs the job for this instant. Without a fence, the script
+-- only checks whether the job may run.
 --   KEYS     the guard, the lock, the job's runs
 --   ARGV     nonce, instant (Unix ms), apart (ms), the fence or '' to mark nothing, retention of the runs
 --            (ms), owner, the instant up to which a job that never ran counts as run (0: none); then the
 --            nonces of attempts by the same caller that are over and have not started the job
--- Answers 'FIRED', also if this attempt marked the instant before, or 'FREE' if nothing was to be marked;
--- {'DONE', owner, how} by whom an instant was marked that is not earlier by `apart` or more; 'GONE' the
--- lock is not of this attempt; {'EARLY', now} by this node's clock it is not due; {'FORGOT'} a mark of
--- that time may be lost; {'SHUT'}; {'RUNS', owner, since} the last run still goes on, if nothing was to
--- be marked.
+-- Returns one of these answers:
+--   - 'FIRED': this attempt has marked the instant, now or earlier.
+--   - 'FREE' (check only): the job may run.
+--   - {'RUNS', owner, since} (check only): the previous run is still in progress.
+--   - {'DONE', owner, how}: owner marked this instant, a later one, or one less than `apart`
+--     earlier.
+--   - 'GONE': this attempt does not hold the lock.
+--   - {'EARLY', now}: the job is not due by this node's clock.
+--   - {'FORGOT'}: the node may have lost a mark of that time.
+--   - {'SHUT'}: the node is quarantined.
 --
 -- A run is a line <instant>:<nonce>:<fence>:<began>:<ended>:<how it ended>:<owner>, with times in Unix ms.
--- The latest is the first. Without a nonce it is no run: the job must not run up to that instant.
+-- The latest run comes first. A line without a nonce is not a run, but bars runs up to its instant.
 local nonce, instant, apart = ARGV[1], tonumber(ARGV[2]), math.max(tonumber(ARGV[3]), 1)
 local fence, owner = ARGV[4], ARGV[6]
 local held = redis.pcall('GET', KEYS[2])
@@ -19,8 +24,8 @@ local holder = type(held) == 'string' and string.match(held, '^(%x+):')
 local now = 0
 
 if fence ~= '' then
-  -- Without this very lock, the request was overtaken by its withdrawal, and nobody would ever take the
-  -- mark back.
+  -- If the attempt does not hold the lock, its withdrawal may have overtaken this request, and a
+  -- mark would never be taken back.
   if holder ~= nonce then
     return 'GONE'
   end
@@ -33,7 +38,7 @@ if fence ~= '' then
   if instant > now + 1000 then
     return {'EARLY', now}
   end
-  -- What the node had marked before its last quarantine may be lost. Marks expire, but not within the
+  -- Marks from before the node's last quarantine may be lost. Marks also expire, but not within the
   -- 31 days for which an instant may be late.
   if instant <= (tonumber(guard[2]) or 0) + 1000 + apart or instant < now - 31 * 86400000 then
     return {'FORGOT'}

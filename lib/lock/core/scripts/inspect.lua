@@ -1,10 +1,14 @@
 -- Tells who holds a lock. Changes nothing.
 --   KEYS     the lock, its counter
--- Answers {'FREE', c, w}, {'HELD', pttl, owner, c, w}, or {'FOREIGN', pttl, what, c, w} for a key that is no
--- lock of ours but counts as held (pttl -1: for ever). c is the fencing counter, 0 where there is none. w is
--- the length of the queue, 0 if the user has no right to queues. If readers or permits hold the lock, answers
--- {'SHARED', pttl, their number, c, w, their limit, {slot, pttl, owner, ...} of at most 100 of them}. FREE ends with
--- the number of permits if the node remembers one.
+-- Returns one of these answers:
+--   - {'FREE', c, w}, with the number of permits at the end if the node stores one
+--   - {'HELD', pttl, owner, c, w}
+--   - {'SHARED', pttl, holders, c, w, limit, {slot, pttl, owner, ...}} for readers or permits; the
+--     list has at most 100 holders
+--   - {'FOREIGN', pttl, what, c, w} for another program's key, which counts as held (pttl -1: no
+--     expiry)
+-- c is the fencing counter, or 0 if there is none. w is the length of the queue, or 0 if the user
+-- has no right to queues.
 local text = redis.pcall('GET', KEYS[2])
 local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
 c = c and c < 2 ^ 53 and c or 0

@@ -1,10 +1,12 @@
--- Lets a node grant again whose time of being shut is over.
+-- Opens a node whose quarantine is over, so that the node grants locks again.
 --   KEYS     the guard
 --   ARGV     run_id, fingerprint, till (as admit answered it), floor (the largest counter that it may
 --            have forgotten), young (ms for which it has no history yet; 0: it has one)
--- Answers as admit does, also when there was nothing to do, it is too early, or it was shut anew;
--- {'MISMATCH', fingerprint}; {'SHUT'} when the node was restarted or lost its data since it was
--- asked, and has to be asked again.
+-- Returns one of these answers:
+--   - STATE as in admit.lua, even if the node was already open, must still wait, or was shut again.
+--   - {'MISMATCH', fingerprint}: the node has another configuration.
+--   - {'SHUT'}: the node restarted or lost its data since admit.lua ran, so admit.lua must run
+--     again.
 local run_id, fingerprint = ARGV[1], ARGV[2]
 local seen_till, given, young_ms = ARGV[3], tonumber(ARGV[4]), tonumber(ARGV[5])
 
@@ -16,7 +18,8 @@ local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'pass', 'til
                          'floor', 'config', 'cause')
 local pass, till, young = guard[3] or '', tonumber(guard[4]) or 0, tonumber(guard[5]) or 0
 local hwm, floor = tonumber(guard[6]) or 0, tonumber(guard[7]) or 0
--- A master without replicas forgets after a while that it was one (run_id:offset), and is the same.
+-- A master without replicas drops the suffix of run_id:offset after a while, but is the same
+-- server.
 local known = guard[1] or ''
 if known ~= run_id and string.sub(known, 1, #run_id + 1) ~= run_id .. ':' then
   return {'SHUT'}
@@ -25,7 +28,7 @@ if guard[2] ~= fingerprint then
   return {'MISMATCH', guard[2]}
 end
 
--- The floor is good for one time of being shut: what was counted before the next is not in it.
+-- A floor is valid for only one quarantine, because counters may grow before the next quarantine.
 if pass == '' and now >= till and seen_till == string.format('%.0f', till) then
   floor = math.max(floor, given)
   hwm = math.max(hwm, floor)

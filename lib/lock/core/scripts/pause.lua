@@ -1,9 +1,9 @@
 -- Pauses a job, or lets it run again.
 --   KEYS     the job's runs
 --   ARGV     'pause' or 'resume', retention of the runs (ms), who asks for it
--- Answers 1, or 0 if the job was paused, or was not, already.
--- A pause is a mark in the far future. At its end the job counts as run up to now, so that what was due
--- meanwhile is not made up for.
+-- Returns 1, or 0 if the job was already in the requested state.
+-- A pause is a mark in the far future. A resumed job counts as run up to now, so that schedulers do
+-- not catch up on the runs that were due during the pause.
 local text = redis.pcall('GET', KEYS[1])
 local runs, paused = {}, false
 for line in string.gmatch(type(text) == 'string' and text or '', '[^\n]+') do

@@ -6,7 +6,8 @@
 -- include node
 -- include refusal
 
--- Where permits are scarce, most calls only take a place in the queue. They end here, in two thirds of the time.
+-- When permits are scarce, most calls only take a place in the queue. This fast path saves such
+-- calls a third of their time.
 do
   local _, deadline, pass, _, _, owner, _, nonce, _, limit, _, place, ticket = unpack(ARGV, 1, 13)
   local may_queue = place ~= '' and limit ~= '0' and pass ~= '' and pass == guard[1] and now_ms <= deadline + 0
@@ -22,7 +23,8 @@ do
 end
 -- include share_call
 
--- S3: whether a caller that came earlier waits for the lock. Callers that poll may use the way that is left to them.
+-- S3: returns whether an earlier caller waits for the lock. Polling callers may go first while the
+-- queue gives way.
 local function is_behind(lease)
   local mine = lease.time ~= '0' and tonumber(lease.time) or math.huge
   local first = first_place(mine)

@@ -1,6 +1,7 @@
--- Prolongs the lease of a reader or a permit. Never adds a holder, and never shortens a lease. It also turns the
--- exclusive lock of the same nonce into a shared one, and moves a permit to the slot that its quorum agreed on.
--- With ttl 0 it does only that. For the time of a lease, see confirm_limit().
+-- Extends the lease of a reader or a permit, but never adds a holder or shortens a lease. The
+-- script also downgrades an exclusive lock of the same nonce, and moves a permit to the slot that
+-- its quorum agreed on. With ttl 0 the script only downgrades or moves. For the time of a lease,
+-- see confirm_limit().
 -- Answers as extend does.
 -- include node
 -- include share_call
@@ -8,7 +9,8 @@
 -- S7: the reader lasts at least as long as the exclusive lock would have.
 local function downgrade(nonce)
   local c, holder = exclusive_grant(nonce)
-  -- While a cluster moves this slot, a script fails at a key that does not exist. That must happen before the DEL.
+  -- While a cluster moves this slot, a script fails on a missing key. This read triggers that
+  -- failure before the DEL.
   redis.call('PTTL', KEYS[1] .. ':none')
   local left, later = redis.call('PTTL', lock), redis.call('TIME')
   local expiry = later[1] * 1000 + math.ceil(later[2] / 1000) + math.max(left, ttl)
@@ -16,8 +18,8 @@ local function downgrade(nonce)
   holders().put(nonce, {c = c, expiry = expiry, slot = 0, owner = holder})
 end
 
--- S5: returns the slot that a permit has on this node from now on. It first claims the right slot. It gets that
--- slot by an extension, once no other holder names it.
+-- S5: returns the slot that a permit has on this node from now on. A permit first claims the agreed
+-- slot (a negative number). An extension grants the slot once no other holder names it.
 local function next_slot(lease, old)
   if old.slot == lease.slot or not open or lease.limit == 0 then
     return old.slot
@@ -35,7 +37,8 @@ local function prolong(lease)
   if all then
     local old = all.find(lease.nonce)
     local slot = next_slot(lease, old)
-    -- First, because a server whose memory is full lets a script write on after its first write.
+    -- The expiry is set first, because a server that is out of memory lets a script continue after
+    -- its first write.
     all.set_expiry()
     all.put(lease.nonce, {c = old.c, expiry = math.max(old.expiry, now_ms + ttl), slot = slot, owner = old.owner}, old)
     return slot == lease.slot, slot ~= old.slot

@@ -4,7 +4,8 @@
 -- include node
 -- include successor
 
--- If all permits are out and none has expired, the next caller gets the same slot. Returns whether it has.
+-- If all permits are taken and none has expired, passes the slot straight to the next caller.
+-- Returns whether the slot was passed on.
 local function pass_permit_on(_, _, pass, _, retention, _, _, nonce, hint, limit, slot, _, _, fence)
   if limit == '0' or pass == '' or pass ~= guard[1] then
     return false
@@ -63,7 +64,7 @@ local function release(lease)
     end
     answer = c and answer or 'ABSENT'
 
-    -- The release itself must not fail for any of this.
+    -- The steps below use pcall, because their failure must not fail the release.
     if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
       pcall(write_counter, fence, retention)
     end

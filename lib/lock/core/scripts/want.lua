@@ -1,6 +1,6 @@
--- Keeps new readers and permits from locks, for a writer that has no place in their queues.
+-- Blocks new readers and permits on behalf of a writer that has no place in the locks' queues.
 --   KEYS     the guard, then for each lock: the lock, its counter
---   ARGV     for how long (ms); 0 lets them in again
+--   ARGV     the duration (ms); 0 lifts the block
 for n = 3, #KEYS, 2 do
   local wanted = string.gsub(KEYS[n], 'holdfast:fence:', 'holdfast:wanted:', 1)
   if ARGV[1] == '0' then

@@ -4,7 +4,8 @@
 -- Answers as release does.
 local nonce = ARGV[1]
 
--- The lock comes first: a server that is out of memory deletes, and then also lets the script write.
+-- The lock is deleted first: a server that is out of memory allows DEL, and then allows the
+-- script's later writes.
 local held = redis.pcall('GET', KEYS[2])
 local answer = -1
 if type(held) == 'string' and string.sub(held, 1, #nonce + 1) == nonce .. ':' then
@@ -13,7 +14,7 @@ else
   answer = redis.call('TYPE', KEYS[2]).ok == 'none' and 'ABSENT' or 'FOREIGN'
 end
 
--- Only its own mark: the job has run for the others.
+-- Only this attempt's mark is removed, because the other marks stand for real runs.
 local text = redis.pcall('GET', KEYS[3])
 local runs, own = {}, false
 for line in string.gmatch(type(text) == 'string' and text or '', '[^\n]+') do

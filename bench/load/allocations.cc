@@ -5,7 +5,7 @@
 namespace holdfast::bench {
 namespace {
 
-// Without a constructor: it is used before any runs.
+// The counter has no constructor, because malloc is called before constructors run.
 thread_local std::uint64_t allocations = 0;
 
 }  // namespace
@@ -19,7 +19,7 @@ std::size_t AllocatedBytes() {
 
 }  // namespace holdfast::bench
 
-// glibc's own, under the names that stay its own. operator new calls the first of them.
+// glibc's allocators under their internal names. operator new ends up in the first.
 extern "C" {
 // NOLINTBEGIN(bugprone-reserved-identifier)
 void* __libc_malloc(std::size_t size);

@@ -27,7 +27,7 @@ class Async final : public Contestant {
     RunUntilStopped();
   }
 
-  // Every node answers this behind all that it was sent before.
+  // Every node answers the inspection after all earlier requests.
   void Drain() override {
     client_->Inspect(NameOf(0), [this](const absl::StatusOr<Inspection>& inspection) {
       MustBeOk(inspection.status());
@@ -43,8 +43,8 @@ class Async final : public Contestant {
     Clock::time_point acquired;
   };
 
-  // As a program does that has nothing else to do; Asio keeps memory from handler to handler only
-  // within one run().
+  // Uses a single run(), as a real program would, because Asio reuses handler memory only within a
+  // run().
   void RunUntilStopped() {
     io_.restart();
     io_.run();

@@ -27,7 +27,7 @@ class Blocking final : public Contestant {
     }
   }
 
-  // Behind all that was sent before.
+  // Every node answers the inspection after all earlier requests.
   void Drain() override { MustBeOk(client_->Inspect(NameOf(0)).status()); }
 
  private:

@@ -9,10 +9,10 @@ namespace {
 
 constexpr const char* kName = "contended";
 
-// Others get the lock so long after a holder dies.
+// Other contenders get the lock this long after a holder dies.
 constexpr std::chrono::seconds kTtl{2};
 
-// A call that began before the end waits for so long after it.
+// A call that began before the end may wait this much longer.
 constexpr std::chrono::seconds kLastWait{2};
 
 BlockingClient MakeClient(const Setup& setup) {

@@ -13,7 +13,7 @@ namespace holdfast::bench {
 struct Contention {
   struct Hold {
     Clock::time_point asked, acquired, released;
-    int slot = 0;  // Of a permit.
+    int slot = 0;  // The permit's slot.
   };
   std::vector<Hold> holds;
   int failed = 0;  // Calls that did not get the lock within their wait.

@@ -1,4 +1,4 @@
-// What is compared: clients that acquire and release free locks, of three kinds (see also limit.h).
+// The three kinds of client under comparison, which acquire and release free locks (see limit.h).
 #ifndef HOLDFAST_BENCH_LOAD_CONTESTANT_H_
 #define HOLDFAST_BENCH_LOAD_CONTESTANT_H_
 
@@ -15,7 +15,7 @@ using Durations = std::vector<Clock::duration>;
 
 struct Times {
   Durations acquires;  // From the call to its success, decided by a quorum.
-  Durations pairs;     // To the end of the release that follows it at once, decided the same way.
+  Durations pairs;     // From the call until a quorum confirms the release that follows at once.
 
   void Add(Clock::time_point start, Clock::time_point acquired, Clock::time_point released) {
     acquires.push_back(acquired - start);
@@ -30,15 +30,14 @@ class Contestant {
   // Acquires and releases `pairs` times, on `in_flight` names at the same time.
   virtual void RunPairs(int in_flight, int pairs, Times& times) = 0;
 
-  // Returns when every node has done its part, so that none does it later, at the
-  // expense of whoever is measured next.
+  // Waits until every node has finished, so that leftover work does not slow the next measurement.
   virtual void Drain() = 0;
 };
 
 // The library with callbacks, all on the thread that calls RunPairs.
 std::unique_ptr<Contestant> MakeAsync(const Setup& setup);
 
-// The library's blocking face; one pair in flight.
+// The library's blocking API, with one pair in flight.
 std::unique_ptr<Contestant> MakeBlocking(const Setup& setup);
 
 }  // namespace holdfast::bench

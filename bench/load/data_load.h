@@ -19,8 +19,8 @@ class DataLoad {
   // Each runs `count` operations, of which `in_flight` are under way at a time.
   void Set(int in_flight, int count);
   void Get(int in_flight, int count);
-  void Commands(int in_flight, int count);   // Plain SETs, one by one,
-  void Pipelines(int in_flight, int count);  // and in pipelines of `in_flight`.
+  void Commands(int in_flight, int count);   // Plain SETs, sent individually.
+  void Pipelines(int in_flight, int count);  // Plain SETs, in pipelines of `in_flight`.
 
  private:
   using Done = std::function<void(const absl::Status&)>;

@@ -59,7 +59,7 @@ class DelayProxy {
   }
 
  private:
-  // False once nobody is left who says what to do.
+  // Returns false at the end of standard input.
   bool Turn() {
     Poll();
     if ((polled_[0].revents & (POLLIN | POLLHUP)) != 0 && !ReadOrder()) return false;

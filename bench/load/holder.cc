@@ -33,7 +33,7 @@ class Holder {
     MustBeOk(client_.status());
   }
 
-  // More locks than those that are held already.
+  // Acquires `locks` additional locks.
   void Acquire(int locks, const AcquireOptions& options) {
     options_ = options;
     to_start_ = locks;
@@ -43,7 +43,7 @@ class Holder {
     while (locks_.size() < wanted) io_.run_one();
   }
 
-  // Calls for locks that somebody else holds, of which each has been refused at least once.
+  // Starts calls for locks that another client holds, and allows 500 ms for their first refusals.
   void Wait(int waiters) {
     const AcquireOptions patient{.wait = std::chrono::seconds(60)};
     for (int i = 1; i <= waiters; ++i) {
@@ -52,7 +52,7 @@ class Holder {
     io_.run_for(std::chrono::milliseconds(500));
   }
 
-  // So many calls for the same lock, which somebody else holds.
+  // Starts `waiters` calls for one lock that another client holds.
   void QueueFor(const std::string& name, int waiters) {
     const AcquireOptions patient{.wait = std::chrono::minutes(10)};
     for (int i = 0; i < waiters; ++i) {
@@ -87,7 +87,7 @@ class Holder {
 
   asio::io_context io_{1};
   absl::StatusOr<Client> client_;
-  const std::string prefix_;  // Of the locks' names.
+  const std::string prefix_;  // The prefix of the lock names.
   std::vector<Lock> locks_;
   AcquireOptions options_;
   int to_start_ = 0;

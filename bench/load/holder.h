@@ -11,22 +11,22 @@
 namespace holdfast::bench {
 
 struct HoldingLoad {
-  double cpu_share = 0;            // Of one core, by the only thread of the client.
+  double cpu_share = 0;            // The share of one core that the client's only thread used.
   int lost = 0;                    // Locks.
-  std::size_t bytes_per_lock = 0;  // That the client has allocated, the Lock itself included.
+  std::size_t bytes_per_lock = 0;  // The client's allocations, including the Lock itself.
 };
 
-// Takes `locks` locks with a ttl of 10 s and automatic extension, and lets the client hold them for
-// `span`, which is what is measured.
+// Takes `locks` locks with a ttl of 10 s and automatic extension, then measures the client while it
+// holds them for `span`.
 HoldingLoad HoldMany(const Setup& setup, int locks, std::chrono::seconds span);
 
-// Bytes that the client has allocated for each of `waiters` calls that wait for a lock, each for
-// one of its own, which somebody else holds.
+// The bytes that the client allocates per waiting call. Each of the `waiters` calls waits for a
+// different lock that another client holds.
 std::size_t BytesPerWaiter(const Setup& setup, int waiters);
 
 struct CrowdLoad {
-  double cpu_share = 0;         // Of one core, by the only thread of the client.
-  std::size_t grown_bytes = 0;  // That the client has allocated in the meantime.
+  double cpu_share = 0;         // The share of one core that the client's only thread used.
+  std::size_t grown_bytes = 0;  // The growth of the client's allocated memory.
 };
 
 class Holder;
@@ -34,7 +34,7 @@ class Holder;
 // Many calls of one client that wait for the same lock.
 class Crowd {
  public:
-  // Returns when all of them wait.
+  // Returns when all calls are waiting.
   Crowd(const Setup& setup, int waiters);
   ~Crowd();
 

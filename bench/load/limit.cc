@@ -20,7 +20,7 @@ namespace {
 constexpr std::size_t kBufferSize = 64 * 1024;
 constexpr int kHalvesInFlight = 64;
 
-// Of a transfer that does not block.
+// The byte count of a non-blocking transfer; 0 for EAGAIN.
 std::size_t Moved(ssize_t size, std::string_view what) {
   if (size < 0 && errno == EAGAIN) return 0;
   return static_cast<std::size_t>(Must(size, what));
@@ -146,8 +146,7 @@ void Limit::Read(Node& node) {
   std::memmove(&node.in[0], &node.in[taken], node.filled);
 }
 
-// What does not fit into the socket goes with the next turn: there is one, as answers to what did
-// fit are due.
+// Bytes that do not fit into the socket go out in the next turn, which the pending replies trigger.
 void Limit::Write(Node& node) {
   EndJoined(node);
   const std::size_t size = node.out.size() - node.written;

@@ -1,9 +1,8 @@
-// The bare client: what this protocol costs when nothing is done but the protocol. Raw sockets,
-// commands formatted beforehand, all nodes at once, one read and one write per node and turn of the
-// loop, calls of one script joined as the library joins them, replies compared with the bytes that
-// are expected. No failure is handled: any ends it. It is let in by what a client of the library
-// has been admitted with. Fencing tokens are its clock's, as the library's are while nobody else
-// locks the same names.
+// The bare client measures the cost of the protocol alone. The client uses raw sockets and
+// preformatted commands, and asks all nodes at once, with one read and one write per node and loop
+// turn. Calls are joined as in the library, and replies are compared with the expected bytes. Any
+// failure ends the program. The bare client reuses the pass of an admitted library client. Fencing
+// tokens come from the clock, as the library's tokens do without contention.
 #ifndef HOLDFAST_BENCH_LOAD_LIMIT_H_
 #define HOLDFAST_BENCH_LOAD_LIMIT_H_
 
@@ -31,13 +30,13 @@ class Limit final : public Contestant {
   void RunPairs(int in_flight, int pairs, Times& times) override;
   void Drain() override;
 
-  // One half of a pair alone, on so many names: to tell what each costs a server.
+  // Runs only the acquires or only the releases, to measure what each costs a server.
   void AcquireAll(int names);
   void ReleaseAll(int names);
 
  private:
-  // A name, and the command that is under way on it: steps count commands, so that answers which
-  // come after the quorum are told from those to the next command.
+  // A name and its command in flight. `step` counts commands, to distinguish replies that arrive
+  // after the quorum from replies to the next command.
   struct Slot {
     std::array<LimitCommand, 2> commands;  // Acquire, release.
     std::uint64_t step = 0;
@@ -49,20 +48,20 @@ class Limit final : public Contestant {
   struct Expected {
     int slot = 0;
     std::uint64_t step = 0;
-    std::size_t joined = 0;  // The first of so many that are answered with one array.
+    std::size_t joined = 0;  // In the first of several joined calls, the number of calls.
   };
 
   struct Node {
     int fd;
-    std::string pass;  // What its guard wants to be shown.
+    std::string pass;  // The pass that the node's guard requires.
     std::string out;
-    std::size_t written = 0;  // Of `out`.
-    std::string in;           // A buffer of fixed size, of which so much is filled:
+    std::size_t written = 0;  // Bytes of `out` already sent.
+    std::string in;           // A fixed-size buffer that holds `filled` bytes.
     std::size_t filled = 0;
     core::Ring<Expected> expected;
-    std::vector<Expected> joining = {};  // To go out as one call,
-    std::string keys = {};               // of which these are the keys,
-    std::string arguments = {};          // and these the arguments.
+    std::vector<Expected> joining = {};  // The requests to send as one call.
+    std::string keys = {};               // The keys of the joined call.
+    std::string arguments = {};          // The arguments of the joined call.
   };
 
   void MakeSlots(int count);
@@ -87,7 +86,7 @@ class Limit final : public Contestant {
   LimitNumbers numbers_;
   Times* times_ = nullptr;  // Null while halves are run.
   int to_start_ = 0;
-  int next_ = 0;  // The next name of those of which halves are run.
+  int next_ = 0;  // The next name for RunHalves.
   int last_ = 0;
 };
 

@@ -20,7 +20,7 @@ namespace {
 constexpr std::string_view kNonce = "00000000000000000000000000000000";
 constexpr std::string_view kPass = "pass56789012345*";
 static_assert(kPass.size() == kPassSize);
-constexpr std::string_view kFence = "1000000000000000";  // As Unix time in µs has digits.
+constexpr std::string_view kFence = "1000000000000000";  // As many digits as Unix time in µs.
 constexpr std::string_view kRetention = "604800000";
 constexpr std::string_view kAcquired = ":";
 constexpr std::string_view kReleased = ":-1\r\n";
@@ -84,7 +84,7 @@ LimitCommand MakeCommand(const core::Script& script, const std::vector<std::stri
 
 // Where the text of the nonce starts: behind its length, as the first argument.
 constexpr std::size_t kNonceAt = 5;
-// The same of a number of as many digits as a fence has, as the second argument of its own.
+// Where the fence or hint starts, as the second of a call's own arguments.
 constexpr std::size_t kOwnFenceAt = kNonceAt + kNonce.size() + 2 + 5;
 
 }  // namespace

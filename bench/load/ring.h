@@ -19,8 +19,8 @@ class Ring {
   // Takes the next place in the ring.
   explicit Ring(const Setup& setup);
 
-  // Has its turn for `hold`, and passes it on, until `end`. A turn has come when a quorum of nodes
-  // has told so.
+  // Repeatedly keeps the turn for `hold` and passes it on, until `end`. A turn begins when a quorum
+  // of nodes has announced it.
   Contention Contend(Clock::time_point end, std::chrono::microseconds hold);
 
  private:

@@ -1,4 +1,4 @@
-// Against what a load runs.
+// The servers that a load runs against.
 #ifndef HOLDFAST_BENCH_LOAD_SETUP_H_
 #define HOLDFAST_BENCH_LOAD_SETUP_H_
 
@@ -14,21 +14,21 @@ struct Setup {
   std::vector<std::string> urls;
   bool fencing = true;
   bool cluster = false;  // The urls are nodes of one cluster, whose seats vote.
-  // Wait longer than by default for a server's answer: one that is short of processor time is not
-  // what is measured.
+  // Use a longer timeout than the default, so that a server short of CPU time does not fail the
+  // run.
   bool patient = true;
 };
 
 // The same configuration for all, also where a node is behind a proxy.
 ClientOptions OptionsFor(const Setup& setup);
 
-// Of the free locks: the same for all, who take turns.
+// The name of a free lock. The contestants take turns, so they all use the same names.
 std::string NameOf(int number);
 
 // URL,URL,…
 std::vector<std::string> SplitUrls(std::string_view urls);
 
-// Of redis://127.0.0.1:PORT.
+// Returns the port of redis://127.0.0.1:PORT.
 int PortOf(const std::string& url);
 
 // A blocking connection to a port of this machine.

@@ -21,7 +21,7 @@
 namespace holdfast::bench {
 namespace {
 
-// Writes the answer to `order`, whose first word has been read; false if it is none of its.
+// Writes the answer to `order`, whose first word has been read. Returns false for an unknown order.
 using Handler =
     std::function<bool(const std::string& word, std::istream& order, std::ostream& answer)>;
 

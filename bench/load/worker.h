@@ -1,4 +1,4 @@
-// A load as a process, told by lines what to do.
+// A load process that takes its commands as lines of text.
 #ifndef HOLDFAST_BENCH_LOAD_WORKER_H_
 #define HOLDFAST_BENCH_LOAD_WORKER_H_
 

@@ -76,7 +76,7 @@ void BM_EncodeAcquire(benchmark::State& state) {
 }
 BENCHMARK(BM_EncodeAcquire);
 
-// Who waits for a release, in memory that is used again, as the library's own operations are.
+// A release completion that recycles its memory, as the library's own operations do.
 class Released final : public detail::Pending<absl::Status>, public detail::Recycled {
  public:
   void Complete(absl::Status status) override {

@@ -1,4 +1,4 @@
-// Nodes in memory that grant and confirm all, each behind a pipeline as a connection has it.
+// In-memory nodes that grant and confirm everything, each behind a pipeline as in a connection.
 #ifndef HOLDFAST_BENCH_MICRO_GRANTING_NODES_H_
 #define HOLDFAST_BENCH_MICRO_GRANTING_NODES_H_
 
@@ -24,10 +24,10 @@ class GrantingNodes final : public core::Transport,
   core::Engine& engine() { return engine_; }
   core::TimePoint now() const { return now_; }
 
-  // Time passes, and what is due then happens.
+  // Advances the clock and fires the due timers.
   void Advance(core::nanoseconds by);
 
-  // Answers all that the engine asks; returns how much.
+  // Answers all requests of the engine and returns their number.
   int AnswerAll();
 
  private:
@@ -39,7 +39,7 @@ class GrantingNodes final : public core::Transport,
     void OnNoReply(core::Tag) override {}
 
     core::Pipeline pipeline;
-    std::string answers;  // To what was sent and not yet answered.
+    std::string answers;  // The replies to pending requests.
     std::string answering;
     GrantingNodes* nodes = nullptr;
     int node = 0;

@@ -31,7 +31,7 @@ std::unique_ptr<Contestant> MakeLimit(const Setup& setup) {
   return std::make_unique<Limit>(setup);
 }
 
-// A client of its own each time: between benchmarks nobody would answer for it.
+// Each benchmark makes a new client, because no thread would run the client between benchmarks.
 void BM_Pairs(benchmark::State& state, Maker make, const Setup& setup, int in_flight) {
   const std::unique_ptr<Contestant> contestant = make(setup);
   const int pairs = std::max(100, 4 * in_flight);

@@ -15,7 +15,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kHeader = 20;
 
-// As many as one device may give before the others have their turn.
+// The most packets read from one device before the other devices get a turn.
 constexpr int kBurst = 64;
 
 }  // namespace
@@ -23,7 +23,7 @@ constexpr int kBurst = 64;
 Carrier::Carrier(std::vector<int> tuns, Ways& ways, std::uint64_t seed)
     : tuns_(std::move(tuns)), ways_(ways), random_(static_cast<std::uint32_t>(seed)) {}
 
-// On a busy machine the network must not wait for its users; where that is not permitted, it does.
+// Raises its priority, if permitted, so that the network keeps up on a busy machine.
 void Carrier::Run() {
   setpriority(PRIO_PROCESS, 0, -20);
   for (;;) {
@@ -55,7 +55,7 @@ void Carrier::ReadFrom(int from) {
   }
 }
 
-// What is no IPv4 is the kernel's own chatter. The last byte of the destination tells the host.
+// Non-IPv4 packets are the kernel's own traffic. The destination's last byte identifies the host.
 void Carrier::Accept(int from, const char* bytes, std::size_t size) {
   if (size < kHeader || (bytes[0] & 0xf0) != 0x40) return;
   const int to = static_cast<unsigned char>(bytes[kHeader - 1]) - 1;

@@ -15,12 +15,12 @@ namespace holdfast::testing {
 
 inline constexpr int kMostHosts = 12;
 
-// The way from one host to another, one direction. In memory that processes share.
+// One direction of the path between two hosts, kept in shared memory.
 struct Way {
   std::atomic<bool> cut = false;
   std::atomic<int> loss_percent = 0;
-  std::atomic<int> delay_us = 0;    // Of each packet,
-  std::atomic<int> jitter_us = 0;   // and up to so much more, drawn for each one.
+  std::atomic<int> delay_us = 0;    // The base delay of each packet.
+  std::atomic<int> jitter_us = 0;   // The maximum random extra delay.
   std::atomic<bool> mixed = false;  // A packet may overtake those before it.
 };
 
@@ -62,7 +62,8 @@ class Carrier {
   Ways& ways_;
   std::mt19937 random_;
   std::priority_queue<Packet, std::vector<Packet>, std::greater<>> waiting_;
-  std::array<std::array<Time, kMostHosts>, kMostHosts> last_{};  // Due of a way's last packet.
+  // When each way's last packet is due.
+  std::array<std::array<Time, kMostHosts>, kMostHosts> last_{};
   std::uint64_t number_ = 0;
 };
 

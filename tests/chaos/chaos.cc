@@ -36,7 +36,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kSkipped = 77;  // ctest knows it.
+constexpr int kSkipped = 77;  // ctest treats this exit status as a skip.
 
 constexpr int kScripts = 2;
 constexpr int kRuns = 3;
@@ -44,11 +44,10 @@ constexpr int kRuns = 3;
 // Far more than the processes can take.
 constexpr int kHoldsPerSecond = 5'000;
 
-// Nobody gets a lock for so long: something hangs.
+// If no client gets a lock for this long, something hangs.
 constexpr std::int64_t kStalled = 60'000'000'000;
 
-// A call that is to end within a second may be kept from it by that much: pauses of its process,
-// and a machine that has far more to do than it can.
+// Process pauses and an overloaded machine may delay a one-second call by this much.
 constexpr std::int64_t kTooLate = 10'000'000'000;
 
 constexpr std::int64_t kHour = 3'600'000'000'000;
@@ -129,7 +128,7 @@ class Run {
     if (options_.clock_steps) mischiefs_.push_back(std::make_unique<ClockSteps>(site_, seed + 4));
   }
 
-  // False when nobody gets anywhere any more.
+  // Returns false if the clients stop making progress.
   bool MakeTrouble(std::int64_t end) {
     int seen = 0;
     std::int64_t last_progress = BootTime();
@@ -173,7 +172,7 @@ class Run {
            ways.carried.load(), ways.dropped.load(), ways.overtaken.load());
   }
 
-  // Locks that were left to their ttl are gone after it, by clocks that may have been set back.
+  // Abandoned locks expire after their ttl, by clocks that may have been set back.
   std::vector<std::string> AwaitNothingLeft(int node) {
     std::vector<std::string> left;
     Eventually(
@@ -222,7 +221,7 @@ int Start(const RunOptions& options) {
          options.clock_steps ? ", clocks are set" : "");
   std::string why = LeaveNetwork();
   if (why.empty()) {
-    fflush(stdout);  // Not once more by each child.
+    fflush(stdout);  // Otherwise each child would inherit the buffered output.
     Site site(options.servers, options.seed, why);
     if (why.empty()) return Run(options, site).Do();
   }

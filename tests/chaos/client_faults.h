@@ -40,7 +40,7 @@ class ClientFaults : public Mischief {
     Count("clients killed and replaced");
   }
 
-  // At times for longer than a lease lasts.
+  // Some pauses last longer than a lease.
   void Pause(int member) {
     crew_.Pause(member);
     pauses_[member] = Draw(0, 1) == 0 ? After(1, 100) : After(100, 3000);
@@ -48,7 +48,7 @@ class ClientFaults : public Mischief {
   }
 
   Crew& crew_;
-  std::map<int, std::int64_t> pauses_;  // Until when.
+  std::map<int, std::int64_t> pauses_;  // The end of each member's pause.
   std::int64_t next_ = 0;
 };
 

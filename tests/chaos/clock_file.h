@@ -1,4 +1,4 @@
-// The wall clock of a process that somebody else sets, also while it runs.
+// Sets the wall clock of another process, even while that process runs.
 #ifndef HOLDFAST_TESTS_CHAOS_CLOCK_FILE_H_
 #define HOLDFAST_TESTS_CHAOS_CLOCK_FILE_H_
 
@@ -18,7 +18,7 @@ class ClockFile {
   ClockFile(ClockFile&& other) noexcept;
   ClockFile& operator=(ClockFile&&) = delete;
 
-  // For processes that are to have this clock, while this process runs.
+  // The variables that give a process this clock. The variables are valid while this process runs.
   std::vector<std::string> environment() const;
 
   void Step(std::int64_t nanoseconds) { *offset_ += nanoseconds; }

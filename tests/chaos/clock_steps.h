@@ -22,7 +22,7 @@ class ClockSteps : public Mischief {
     Set(864'000'000, "clocks set forward by ten days");
   }
 
-  // There is no way back: that would be another step.
+  // The clocks are not restored, because restoring them would be another step.
   void Heal() override { next_ = INT64_MAX; }
 
  private:

@@ -4,9 +4,9 @@
 //
 //   chaos_cluster MASTERS SECONDS [--seed S]
 //
-// Each master has a replica; whether the others serve while a master is missing is drawn. Prints
-// what was done, for how long it kept everybody from a lock that all want, and for how long seats
-// did not vote. Exit 0: no violation.
+// Each master has a replica. Whether the cluster serves with a master missing is random. The
+// program prints each fault, how long the contended lock was unavailable, and how long seats did
+// not vote. The exit status is 0 if there was no violation.
 #include <algorithm>
 #include <chrono>
 #include <cinttypes>
@@ -51,7 +51,7 @@ ClientOptions OptionsFor(const RedisCluster& cluster) {
 
 double Seconds(std::int64_t nanoseconds) { return static_cast<double>(nanoseconds) / 1e9; }
 
-// When the name that all want was acquired.
+// The times at which the contended name was acquired.
 std::vector<std::int64_t> HotTimes(const Ledger& ledger) {
   std::vector<std::int64_t> times;
   for (const Hold& hold : ledger.holds()) {
@@ -61,7 +61,7 @@ std::vector<std::int64_t> HotTimes(const Ledger& ledger) {
   return times;
 }
 
-// The longest part of a time in which none of `times` is.
+// The longest interval between `from` and `until` that contains none of `times`.
 std::int64_t LongestGap(const std::vector<std::int64_t>& times, std::int64_t from,
                         std::int64_t until) {
   std::int64_t longest = 0;
@@ -92,7 +92,7 @@ void PrintSilences(const std::vector<Silence>& silences, const Trouble& trouble)
   if (sums.empty()) printf("           all seats went on voting\n");
 }
 
-// What follows a trouble before the next one is its doing.
+// Everything between one fault and the next is attributed to the earlier fault.
 void PrintTroubles(const ClusterTrouble& trouble, const Ledger& ledger,
                    const std::vector<Silence>& silences, std::int64_t start, std::int64_t end) {
   const std::vector<std::int64_t> times = HotTimes(ledger);
@@ -126,7 +126,7 @@ int Run(const RunOptions& run) {
       "%d masters, each with a replica; %d seats; cluster-require-full-coverage %s; %d s; seed "
       "%" PRIu64 "\n",
       run.servers, kSeats, full_coverage ? "yes" : "no", run.seconds, run.seed);
-  fflush(stdout);  // Not once more by each child.
+  fflush(stdout);  // Otherwise each child would inherit the buffered output.
   RedisCluster cluster(run.servers, 1,
                        {.node_timeout_ms = kNodeTimeoutMs, .require_full_coverage = full_coverage});
   Ledger ledger(run.seconds * kHoldsPerSecond);

@@ -148,7 +148,7 @@ std::string ClusterTrouble::FailOverByHand(const std::vector<int>& slots) {
   return "its master and its replica changed their roles, by hand";
 }
 
-// Without admission this makes two holders of what was granted meanwhile.
+// Without admission, this fault would give the most recently granted locks a second holder.
 std::string ClusterTrouble::LoseLastGrants(const std::vector<int>& slots) {
   const std::vector<int> masters = MastersOf(slots);
   const std::vector<int> replicas = ReplicasOf(masters);
@@ -164,8 +164,7 @@ std::string ClusterTrouble::LoseLastGrants(const std::vector<int>& slots) {
          Milliseconds(pause);
 }
 
-// Half of the workers wake up together with the old masters, of which both think that nothing has
-// happened.
+// Half of the workers wake up together with the old masters, all unaware of the failover.
 std::string ClusterTrouble::ReplaceWhileAllSleep(const std::vector<int>& slots) {
   const std::vector<int> masters = MastersOf(slots);
   const std::vector<int> replicas = ReplicasOf(masters);

@@ -14,7 +14,7 @@
 
 namespace holdfast::testing {
 
-// What was done to a seat, or two, and for how long until the cluster was well again.
+// A fault on one or two seats, and how long the cluster took to recover.
 struct Trouble {
   std::string seats = {};
   std::string what = {};
@@ -23,8 +23,8 @@ struct Trouble {
   bool over = false;  // All seats voted again.
 };
 
-// One after the other: the next comes when all seats vote again. The kinds come in turns, in an
-// order of their own each time.
+// Injects one fault at a time, and the next only when all seats vote again. Each round goes through
+// the kinds of fault in a new order.
 class ClusterTrouble {
  public:
   // `calm` says whether all seats have voted at some time after the given one.
@@ -32,10 +32,10 @@ class ClusterTrouble {
   ClusterTrouble(RedisCluster& cluster, int node_timeout_ms, std::vector<pid_t> workers, Calm calm,
                  std::uint64_t seed);
 
-  // On the thread that the cluster was started on. False when some seat does not vote again.
+  // Must run on the thread that started the cluster. Returns false if a seat does not vote again.
   bool Strike();
 
-  // A moment, drawn at random.
+  // Pauses for a short random time.
   void Rest();
 
   const std::vector<Trouble>& troubles() const { return troubles_; }

@@ -19,13 +19,13 @@ class Crew {
   using Start = std::function<pid_t()>;
   explicit Crew(const Ledger& ledger) : ledger_(ledger) {}
 
-  // One that goes on until the run is over, and then ends well.
+  // Adds a process that works until the run is over and then exits successfully.
   void AddWorker(Start start) { Add({std::move(start), false}); }
 
-  // One that ends soon, in one of the ways that a run of the program may.
+  // Adds a short-lived process that may exit with any status allowed for `holdfast run`.
   void AddRun(Start start) { Add({std::move(start), true}); }
 
-  // Replaces those that have ended.
+  // Replaces the processes that have ended.
   void Step();
 
   int size() const { return static_cast<int>(members_.size()); }
@@ -34,10 +34,10 @@ class Crew {
   void Continue(int member);
   void Kill(int member);
 
-  // Until all have ended, when the run is over.
+  // Waits for all processes to end, once the run is over.
   void Join();
 
-  // Of those that did not end as they should, in words.
+  // Describes each process that ended unexpectedly.
   const std::vector<std::string>& failures() const { return failures_; }
 
   // How often runs of the program ended with which status.
@@ -50,7 +50,7 @@ class Crew {
     pid_t pid = 0;  // 0: has ended.
     bool paused = false;
     bool killed = false;
-    std::int64_t since = 0;  // It was started, or went on, at that time.
+    std::int64_t since = 0;  // When the process was started or resumed.
   };
 
   void Add(Member member);

@@ -12,7 +12,7 @@
 namespace holdfast::testing {
 namespace {
 
-// It knows nothing of its lease: whoever started it has to end it in time.
+// This process knows nothing of its lease, so `holdfast run` must end it in time.
 int HoldOn(Ledger& ledger, Store& store, Hold hold, int milliseconds) {
   hold.from = BootTime();
   hold.until = hold.from;

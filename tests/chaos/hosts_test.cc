@@ -157,7 +157,7 @@ TEST_F(ScheduleTest, AJobThatIsDueKeepsItsTimeWhenTheClockIsSetBack) {
                               10min, 0ns);
   ASSERT_TRUE(Eventually([&] { return Runs().size() == 1; }));
   clocks_.back().Step(nanoseconds(2min).count());
-  host->Signal(SIGCHLD);  // Makes it look at the clock.
+  host->Signal(SIGCHLD);  // Makes the scheduler check the clock.
   ASSERT_TRUE(host->WaitForOutput("1 earlier"));
   clocks_.back().Step(nanoseconds(-10s).count());
   std::ofstream(go).flush();

@@ -53,7 +53,7 @@ constexpr milliseconds kTtl{500};
 
 // --- A process with jobs -------------------------------------------------------------------------
 
-// Lines that all processes write, each at once.
+// A log to which all processes append whole lines.
 class Journal {
  public:
   explicit Journal(const std::string& path)
@@ -183,7 +183,7 @@ class JobChaos {
     return BootTime() + Draw(low_ms, high_ms) * std::int64_t{1'000'000};
   }
 
-  // The nodes shall be as if they had run for long.
+  // Makes the nodes look as if they had been running for a long time.
   void Install() {
     const auto client = BlockingClient::Create({.nodes = nodes_.urls(), .max_ttl = 1s}).value();
     if (!client.Acquire("first", {.ttl = kTtl, .wait = 10s}).ok()) abort();
@@ -217,7 +217,7 @@ class JobChaos {
     Yield();
   }
 
-  // Never more than one, and with two servers none.
+  // At most one node is down, and none if there are fewer than three servers.
   void KillNode() {
     next_fault_ = In(500, 3'000);
     if (options_.servers < 3) return;

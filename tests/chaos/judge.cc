@@ -36,7 +36,7 @@ void SortBy(Holds& holds, Member member) {
             [member](const Hold& a, const Hold& b) { return a.*member < b.*member; });
 }
 
-// Each against the one before it that ended last.
+// Compares each hold with the earlier hold that ended last.
 void AddOverlaps(int name, Holds holds, Texts& texts) {
   SortBy(holds, &Hold::from);
   const Hold* last = nullptr;
@@ -56,7 +56,7 @@ void AddRepeatedTokens(int name, Holds holds, Texts& texts) {
   }
 }
 
-// Whoever asks when somebody has his token gets a larger one, whatever the clocks do.
+// A request made after a token was issued must get a larger token, whatever the clocks do.
 void AddFallenTokens(int name, const Holds& holds, Texts& texts) {
   Holds begun = holds;
   Holds asked = holds;
@@ -69,12 +69,12 @@ void AddFallenTokens(int name, const Holds& holds, Texts& texts) {
       if (largest == nullptr || next->fence > largest->fence) largest = &*next;
     }
     if (largest == nullptr || hold.fence > largest->fence) continue;
-    if (hold.fence == largest->fence) continue;  // Told of as repeated.
+    if (hold.fence == largest->fence) continue;  // Reported as a repeated token.
     texts.push_back(About(name, "a token that is not larger", *largest, hold));
   }
 }
 
-// Of holders who were there one after the other, also when the later one had asked long before.
+// Tokens must grow from holder to holder, even if the later holder asked much earlier.
 void AddDisorder(int name, Holds holds, Texts& texts) {
   SortBy(holds, &Hold::from);
   for (std::size_t i = 1; i < holds.size(); ++i) {
@@ -85,7 +85,7 @@ void AddDisorder(int name, Holds holds, Texts& texts) {
   }
 }
 
-// Those who were killed while they raised it may have done so or not.
+// A holder that was killed during an increment may or may not have completed it.
 void AddLostUpdates(int name, const Counter& counter, Texts& texts) {
   const bool good = counter.raised <= counter.value && counter.value <= counter.begun;
   if (counter.late_writes > 0 || good) return;

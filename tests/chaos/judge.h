@@ -1,4 +1,4 @@
-// Whether what the ledger says is what a lock promises.
+// Checks the ledger against the guarantees of a lock.
 #ifndef HOLDFAST_TESTS_CHAOS_JUDGE_H_
 #define HOLDFAST_TESTS_CHAOS_JUDGE_H_
 
@@ -9,16 +9,16 @@
 
 namespace holdfast::testing {
 
-// What may be expected: where the clocks of nodes step, two may well hold one lock at once, but
-// tokens are still unique and grow.
+// The guarantee to check. If node clocks step, two clients may hold a lock at once, but tokens are
+// still unique and increasing.
 enum class Promise { kExclusive, kTokens };
 
-// For each name: no two holds at the same time, tokens strictly increasing in the order of the
-// holds, a counter that lost nothing, and a fenced value that never went back. In words; when
-// nobody adds to the ledger any more.
+// Checks for each name that holds do not overlap, tokens strictly increase from hold to hold, the
+// counter lost no update, and the fenced value never went back. Returns the violations as text. The
+// ledger must be complete.
 std::vector<std::string> Violations(Ledger& ledger, Promise promise = Promise::kExclusive);
 
-// Of all keys on a node, long after the last client has ended: those that it should not have.
+// Returns the `keys` that a node should not have long after the last client has ended.
 std::vector<std::string> LeftBehind(const std::vector<std::string>& keys);
 
 }  // namespace holdfast::testing

@@ -17,9 +17,9 @@ inline constexpr int kWorkers = 16;
 // What a worker does with a name.
 enum class Role {
   kOwn,    // Nobody else wants the name; held for a moment.
-  kHot,    // All workers want it; held for a moment.
-  kSlow,   // Some want it; held for long enough to see nodes come and go, and extended or not.
-  kMixed,  // A few want it, and so does the program.
+  kHot,    // All workers want the name; held for a moment.
+  kSlow,   // Some workers want the name; held, extended or not, while nodes come and go.
+  kMixed,  // A few workers and the program want the name.
   kCold,   // One of many names, by a client that is new; often not released.
 };
 inline constexpr int kRoles = 5;
@@ -28,7 +28,7 @@ inline constexpr int kMixedNames = 2;
 inline constexpr int kColdNames = 16;
 inline constexpr int kNames = kWorkers + 1 + kSlowNames + kMixedNames + kColdNames;
 
-// Of cold names, the one that has the place `worker` % kColdNames.
+// For Role::kCold, returns cold name number `worker` % kColdNames.
 int NameOf(Role role, int worker);
 Role RoleOf(int name);
 bool HasRole(int worker, Role role);
@@ -39,17 +39,17 @@ std::string LockName(int name);
 // CLOCK_BOOTTIME, in nanoseconds: the same for all processes.
 std::int64_t BootTime();
 
-// A time for which somebody had a lock. The library said so at both ends of it.
+// A period in which a client held a lock. The library confirmed the hold at both ends.
 struct Hold {
   int name = 0;
   int worker = 0;
-  std::uint64_t fence = 0;  // 0: whoever noted it was killed before he was done with that.
+  std::uint64_t fence = 0;  // 0: the process was killed while recording the hold.
   std::int64_t asked = 0;   // Nothing was sent for this lock before.
   std::int64_t from = 0;
-  std::int64_t until = 0;  // Moved on while it lasts: whoever is killed has had it until here.
-  int slot = 0;            // Of a permit.
+  std::int64_t until = 0;  // Advanced during the hold, so that a killed holder leaves a record.
+  int slot = 0;            // The permit's slot.
   bool reads = false;
-  bool downgraded = false;  // It reads, and goes on from a hold as a writer.
+  bool downgraded = false;  // This read hold continues a write hold.
 };
 
 // An attempt to write a value that only the newest holder may write.
@@ -58,14 +58,13 @@ struct Write {
   bool accepted = false;
   bool held = false;         // The writer still had the lock when the answer was there.
   std::uint64_t fence = 0;   // 0: as in a Hold.
-  std::uint64_t before = 0;  // The largest with which somebody was known to have written.
+  std::uint64_t before = 0;  // The largest token known to have been written earlier.
   std::uint64_t newest = 0;  // What the store answered.
 };
 
 // A number that nothing but the lock protects.
 struct Counter {
-  // Raises it from what was read before. The three steps are taken one by one by whoever may be
-  // killed between them.
+  // Sets the value to `seen` + 1. The process may be killed between any two of the three steps.
   void Raise(std::int64_t seen) {
     ++begun;
     value = seen + 1;
@@ -73,10 +72,10 @@ struct Counter {
   }
 
   volatile std::int64_t value = 0;
-  std::atomic<std::int64_t> begun = 0;   // How often a holder was about to raise it,
-  std::atomic<std::int64_t> raised = 0;  // and how often he has.
-  // Holders who were kept from running until their lock was over, and may have written all the
-  // same: then the number proves nothing.
+  std::atomic<std::int64_t> begun = 0;   // Increments started.
+  std::atomic<std::int64_t> raised = 0;  // Increments completed.
+  // Counts holders that stalled until their lock expired and may still have written. After such a
+  // write, the value proves nothing.
   std::atomic<int> late_writes = 0;
 };
 
@@ -92,16 +91,16 @@ struct Outcomes {
 
 // The value that only the newest holder of a name may write.
 struct Stored {
-  std::atomic<std::uint64_t> newest = 0;  // The largest token with which it was written.
-  std::uint64_t found = 0;                // What it had when all was over.
+  std::atomic<std::uint64_t> newest = 0;  // The largest token of an accepted write.
+  std::uint64_t found = 0;                // The token in the store at the end of the run.
 };
 
 class Ledger {
  public:
-  // Takes `capacity` holds, and as many writes. To be made before the processes are forked.
+  // Has room for `capacity` holds and as many writes. Create the ledger before forking.
   explicit Ledger(int capacity);
 
-  // One that another process has made, which still runs.
+  // Opens the ledger of another process, which must still be running.
   explicit Ledger(const std::string& path);
   ~Ledger();
   Ledger(const Ledger&) = delete;
@@ -110,11 +109,11 @@ class Ledger {
   // For processes that were not forked.
   std::string path() const;
 
-  // What comes when it is full is dropped.
+  // A full ledger drops new entries.
   void Add(const Hold& hold) { Begin(hold); }
   void Add(const Write& write);
 
-  // Where `until` is to be moved on.
+  // Adds the hold and returns its `until`, for the caller to advance.
   std::int64_t& Begin(const Hold& hold);
   int size() const;
 
@@ -126,11 +125,11 @@ class Ledger {
   Stored& stored(int name) { return shared_->stored[name]; }
   Outcomes& outcomes(Role role) { return shared_->outcomes[static_cast<int>(role)]; }
 
-  // How long the longest call took that was to end by its deadline, beyond that.
+  // Tracks the longest time by which a call overran its deadline.
   void NoteLateness(std::int64_t nanoseconds);
   std::int64_t lateness() const { return shared_->lateness; }
 
-  // When nobody adds any more.
+  // Read the entries only after all writers have finished.
   std::span<const Hold> holds() const { return {holds_, static_cast<std::size_t>(size())}; }
   std::span<const Write> writes() const;
 
@@ -141,7 +140,7 @@ class Ledger {
     std::atomic<int> written = 0;
     std::atomic<bool> closed = false;
     std::atomic<std::int64_t> lateness = 0;
-    std::int64_t beyond = 0;  // What is dropped.
+    std::int64_t beyond = 0;  // Stands in for the `until` of dropped holds.
     std::array<Counter, kNames> counters;
     std::array<Stored, kNames> stored;
     std::array<Outcomes, kRoles> outcomes;

@@ -18,20 +18,20 @@ class Mischief {
   Mischief(const Mischief&) = delete;
   Mischief& operator=(const Mischief&) = delete;
 
-  // To be called all the time, on the main thread.
+  // The main thread calls this in a loop.
   virtual void Step() = 0;
 
-  // Makes everything good again, for good.
+  // Repairs all faults and injects no more.
   virtual void Heal() = 0;
 
-  // How often what was done.
+  // How often each kind of fault was injected.
   const std::map<std::string, int>& counts() const { return counts_; }
 
  protected:
   void Count(const std::string& kind) { ++counts_[kind]; }
   int Draw(int min, int max) { return std::uniform_int_distribution(min, max)(random_); }
 
-  // An instant (BootTime) that is so long from now.
+  // A random instant (BootTime) between `min_ms` and `max_ms` from now.
   std::int64_t After(int min_ms, int max_ms) {
     return BootTime() + Draw(min_ms, max_ms) * std::int64_t{1'000'000};
   }

@@ -24,7 +24,7 @@ std::string Failed(const std::string& what) { return what + ": " + strerror(errn
 
 Fd CurrentNetwork() { return Fd(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)); }
 
-// Where it fails, the run would go on in a network that it did not mean.
+// A failure is fatal, because the run would otherwise continue in the wrong network.
 void Enter(const Fd& network) {
   if (setns(network.get(), CLONE_NEWNET) == 0) return;
   perror("setns");

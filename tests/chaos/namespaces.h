@@ -9,20 +9,20 @@
 
 namespace holdfast::testing {
 
-// Leaves the machine's network for an empty one, with this process and all that it starts. Before
-// it has threads. Where that is not permitted, why; else "".
+// Moves this process and its future children into an empty network namespace. Must be called before
+// any thread starts. Returns the reason for a failure, or "".
 std::string LeaveNetwork();
 
 // A further network with a loopback device and a TUN device of the given IPv4 address, in a /24.
 class NetworkNamespace {
  public:
-  // After LeaveNetwork. `why` says what is missing when there is no TUN device to be had.
+  // Call LeaveNetwork first. If no TUN device is available, `why` gets the reason.
   NetworkNamespace(const std::string& address, std::string& why);
 
   const std::string& address() const { return address_; }
   int handle() const { return handle_.get(); }
 
-  // The packets that leave it, and those that are to enter it.
+  // The device that carries packets out of and into the namespace.
   const Fd& tun() const { return tun_; }
   void CloseTun() { tun_.Close(); }
 
@@ -32,7 +32,7 @@ class NetworkNamespace {
   Fd tun_;
 };
 
-// While it lives, the calling thread makes sockets, and processes, in that network.
+// While this object lives, the calling thread creates sockets and processes in `network`.
 class Inside {
  public:
   explicit Inside(const NetworkNamespace& network);

@@ -1,4 +1,4 @@
-// Hosts with a network of their own, in user space, whose ways can be cut and made bad.
+// Hosts on a private user-space network whose paths can be cut or degraded.
 #ifndef HOLDFAST_TESTS_CHAOS_NETWORK_H_
 #define HOLDFAST_TESTS_CHAOS_NETWORK_H_
 
@@ -15,8 +15,8 @@ namespace holdfast::testing {
 
 class Network {
  public:
-  // After LeaveNetwork. `why` is left empty, or says why there is none. The process that carries
-  // the packets dies with the calling thread.
+  // Call LeaveNetwork first. On failure, `why` gets the reason. The process that carries the
+  // packets dies with the calling thread.
   Network(int hosts, std::uint64_t seed, std::string& why);
   ~Network();
   Network(const Network&) = delete;

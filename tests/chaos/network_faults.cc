@@ -92,7 +92,7 @@ void NetworkFaults::Mend(const std::vector<Pair>& pairs) {
   }
 }
 
-// As two machines in one room have it.
+// Restores the conditions of a local network.
 void NetworkFaults::Quicken(Way& way) {
   way.cut = false;
   way.loss_percent = 0;

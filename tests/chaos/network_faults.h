@@ -1,4 +1,4 @@
-// Ways between clients and nodes that are cut, lose packets, delay them or mix them up.
+// Faults that cut the paths between clients and nodes, or drop, delay or reorder packets.
 #ifndef HOLDFAST_TESTS_CHAOS_NETWORK_FAULTS_H_
 #define HOLDFAST_TESTS_CHAOS_NETWORK_FAULTS_H_
 
@@ -11,7 +11,8 @@
 
 namespace holdfast::testing {
 
-// Some at a time, between one client host or all, and one node or all.
+// Several faults can be active at once. Each fault affects one or all client hosts, and one or all
+// nodes.
 class NetworkFaults : public Mischief {
  public:
   NetworkFaults(Site& site, std::uint64_t seed);
@@ -21,7 +22,7 @@ class NetworkFaults : public Mischief {
 
  private:
   struct Pair {
-    int client;  // Of the hosts.
+    int client;  // The index of a client host.
     int node;
   };
   struct Fault {

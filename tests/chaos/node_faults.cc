@@ -63,7 +63,7 @@ void NodeFaults::Flush(int node) {
   Count("nodes flushed");
 }
 
-// What costs no vote for long.
+// Injects a fault that costs the node its vote only briefly.
 void NodeFaults::Annoy(int node) {
   switch (Draw(0, 2)) {
     case 0:
@@ -87,7 +87,7 @@ void NodeFaults::Return(int node) {
   if (Votes(node)) states_[node].state = State::kWell;
 }
 
-// The workers' clients open it, when it may be opened.
+// The workers' clients open the node when its quarantine ends.
 bool NodeFaults::Votes(int node) {
   const std::string pass = site_.Command(node, {"HGET", "holdfast:guard", "pass"});
   return !pass.empty() && pass != "(nil)" && pass[0] != '-';

@@ -15,7 +15,7 @@ pid_t Fork(const std::function<bool()>& body) {
   const pid_t pid = fork();
   if (pid != 0) return pid;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(1);  // It died before the line above.
+  if (getppid() != parent) _exit(1);  // The parent died before the line above.
   _exit(body() ? 0 : 1);
 }
 

@@ -19,11 +19,11 @@ pid_t Fork(const std::function<bool()>& body);
 
 std::vector<pid_t> StartWorkers(const Shift& shift, Ledger& ledger);
 
-// Marks the nodes, or the cluster's seats, as new, so that they vote at once this first time. In a
-// process of its own, for the same reason. False if it did not come about.
+// Marks the nodes, or the cluster's seats, as new, so that they vote at once. Runs in a child
+// process, so that this process starts no threads. Returns false on failure.
 bool Install(ClientOptions options, int votes);
 
-// Whether all of them end well, and soon.
+// Waits for the processes. Returns whether they all exit successfully and in time.
 bool Join(const std::vector<pid_t>& processes);
 
 }  // namespace holdfast::testing

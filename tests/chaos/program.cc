@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds kCallEnds{20'000};
 
 std::string Milliseconds(std::int64_t count) { return std::to_string(count) + "ms"; }
 
-// What it says when it ended as it should not.
+// Returns whether the exit status is allowed. Otherwise prints the program's message.
 bool Explained(const Words& words, const Finished& finished) {
   if (MayEndWith(finished.exit_status)) return true;
   fprintf(stderr, "holdfast %s: exit status %d, signal %d\n%s\n", words[0].c_str(),

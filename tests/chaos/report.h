@@ -12,10 +12,10 @@ namespace holdfast::testing {
 // How many locks were taken, and how their tokens came about.
 void PrintAcquisitions(Ledger& ledger, double seconds);
 
-// The first of them, and on the last line how many there are.
+// Prints the first violations, and their total number on the last line.
 void PrintViolations(const std::vector<std::string>& violations);
 
-// A text without its line ends.
+// Splits a text into lines.
 std::vector<std::string> Lines(const std::string& text);
 
 }  // namespace holdfast::testing

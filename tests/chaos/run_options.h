@@ -14,11 +14,11 @@ struct RunOptions {
   bool clock_steps = false;
 };
 
-// SERVERS SECONDS [--seed S] [--clock-steps]; nothing where it is something else.
+// Parses SERVERS SECONDS [--seed S] [--clock-steps]. Returns nullopt for anything else.
 std::optional<RunOptions> ParseRunOptions(int argc, char** argv);
 
-// Whether a run did enough to mean anything: `done` of `what`, of which there should be at least
-// `per_minute` in a minute, even on a slow machine. Says so where it did not.
+// Whether a run did enough to be meaningful. `done`, the count of `what`, must reach `per_minute`
+// per minute even on a slow machine. Prints a message if the count is too low.
 bool DidEnough(const char* what, int done, int per_minute, const RunOptions& options);
 
 }  // namespace holdfast::testing

@@ -1,4 +1,4 @@
-// Which seats of a cluster vote, as a client sees it that only looks.
+// Tracks which seats of a cluster vote, through a client that only observes.
 #ifndef HOLDFAST_TESTS_CHAOS_SEAT_WATCH_H_
 #define HOLDFAST_TESTS_CHAOS_SEAT_WATCH_H_
 
@@ -18,12 +18,12 @@ namespace holdfast::testing {
 // A time for which a seat did not vote.
 struct Silence {
   std::string seat = {};
-  bool quarantined = false;  // It had a server that might not vote yet; else it had none.
+  bool quarantined = false;  // True: the seat's server could not vote yet. False: no server.
   std::int64_t from = 0;     // BootTime
   std::int64_t until = 0;
 };
 
-// Looks all the time, on a thread of its own.
+// Polls continuously on its own thread.
 class SeatWatch {
  public:
   explicit SeatWatch(const ClientOptions& options);
@@ -31,10 +31,10 @@ class SeatWatch {
   SeatWatch(const SeatWatch&) = delete;
   SeatWatch& operator=(const SeatWatch&) = delete;
 
-  // Whether all seats voted when it was looked last, which was after `since`.
+  // Whether the last poll came after `since` and found all seats voting.
   bool AllVoteSince(std::int64_t since) const;
 
-  // What was seen, those that last still included.
+  // All silences seen so far, including ongoing silences.
   std::vector<Silence> silences() const;
 
   // Why seats do not vote, in words.

@@ -29,8 +29,8 @@ bool Excludes(const Hold& a, const Hold& b) {
   return Writes(a) || Writes(b) || (a.slot != 0 && a.slot == b.slot);
 }
 
-// Each hold against the one that ended last, and the one with the largest fence, among the earlier
-// readers, the earlier writers, and the earlier holders of each slot.
+// Compares each hold with the hold that ended last and the hold with the largest fence, among the
+// earlier readers, the earlier writers, and the earlier holders of each slot.
 void AddConflicts(const std::vector<Hold>& holds, std::vector<std::string>& texts) {
   struct Earlier {
     Hold last;

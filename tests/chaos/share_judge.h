@@ -9,9 +9,9 @@
 
 namespace holdfast::testing {
 
-// Never more than `permits` holders, two on a slot, or a writer beside anybody. A fence is above
-// those of all earlier holders that its holder excludes, and of all that had the lock before it was
-// asked for. `permits` is 0 for readers and writers.
+// Checks that there are at most `permits` holders, no two holders share a slot, and a writer is
+// alone. A fence must exceed the fences of all earlier conflicting holders, and of all holders that
+// had the lock before the request. `permits` is 0 for readers and writers.
 std::vector<std::string> ShareViolations(std::vector<Hold> holds, int permits);
 
 int MostAtOnce(std::vector<Hold> holds);

@@ -16,7 +16,7 @@ struct Period {
   std::int64_t until = std::numeric_limits<std::int64_t>::max();
 };
 
-// Those that began in the period.
+// The holds of `name` that began in the period.
 std::vector<Hold> HoldsOf(const Ledger& ledger, int name, Period period = {});
 
 struct ShareFigures {
@@ -24,7 +24,7 @@ struct ShareFigures {
   int writers = 0;
   int downgrades = 0;
   int most_at_once = 0;
-  // In nanoseconds, also of calls that got nothing.
+  // Waits are in nanoseconds and include calls that got no lock.
   std::int64_t median_wait = 0;
   std::int64_t longest_wait = 0;
   std::int64_t longest_wait_to_write = 0;

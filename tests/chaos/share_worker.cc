@@ -73,12 +73,12 @@ class ShareWorker {
     return lock.Release();
   }
 
-  // Now and then for long enough to be extended. Returns the end of the hold.
+  // Some holds last long enough to be extended. Returns the end of the hold.
   std::int64_t Stay(const BlockingLock& lock, const Hold& hold) {
     std::int64_t& until = ledger_.Begin(hold);
     const std::chrono::nanoseconds time = Draw(100) == 0 ? ttl_ / 2 : 1ms * (5 + Draw(30));
     const std::int64_t end = BootTime() + time.count();
-    // The clock is read first: what the lock says is true of a moment that is not before it.
+    // The clock is read first, so a lock that is still valid was valid at that time.
     for (std::int64_t now = BootTime(); lock.valid_for() > 0s; now = BootTime()) {
       until = now;
       if (now >= end || ledger_.over()) break;

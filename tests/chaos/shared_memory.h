@@ -6,7 +6,7 @@
 
 namespace holdfast::testing {
 
-// Zeroed, for this process and those that it forks. With `fd`: that file's.
+// Maps zeroed memory that forked children share, or the file `fd` if given.
 void* MapShared(std::size_t bytes, int fd = -1);
 
 }  // namespace holdfast::testing

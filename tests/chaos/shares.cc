@@ -33,7 +33,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kSkipped = 77;  // ctest knows it.
+constexpr int kSkipped = 77;  // ctest treats this exit status as a skip.
 constexpr int kProcesses = 10;
 constexpr int kHoldsPerSecond = 5'000;  // Far more than the processes can take.
 
@@ -56,8 +56,8 @@ class Run {
     if (const Inside host(site_.client_host(0)); !Install(shift_.options, site_.size())) {
       return false;
     }
-    // Before anybody queues: for some seconds after a cut, nodes hand locks to callers that cannot
-    // hear of it, and a short run would see little else.
+    // The cuts start before any caller queues. For some seconds after a cut, nodes hand locks to
+    // unreachable callers, and a short run would see little else.
     Cuts cuts(site_, options_.seed + 3);
     StartClients();
     NodeFaults nodes(site_, options_.seed + 1, true);
@@ -154,7 +154,7 @@ int Start(const RunOptions& options) {
   printf("%d nodes, %d s, seed %" PRIu64 "\n", options.servers, options.seconds, options.seed);
   std::string why = LeaveNetwork();
   if (why.empty()) {
-    fflush(stdout);  // Not once more by each child.
+    fflush(stdout);  // Otherwise each child would inherit the buffered output.
     Site site(options.servers, options.seed, why, options.servers);
     if (why.empty()) return Run(options, site).Do() ? EXIT_SUCCESS : EXIT_FAILURE;
   }

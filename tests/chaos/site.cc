@@ -10,8 +10,8 @@ namespace {
 // Nobody may rely on clocks that agree.
 constexpr std::int64_t kClocksApart = 600'000'000'000;
 
-// Servers that are started meanwhile come before their clients, as those that have a machine of
-// their own do. Where that is not permitted, they do not.
+// Servers started while this object lives get priority over their clients, if permitted, as if each
+// server had its own machine.
 class Favour {
  public:
   Favour() : before_(getpriority(PRIO_PROCESS, 0)) { setpriority(PRIO_PROCESS, 0, -10); }

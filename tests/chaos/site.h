@@ -18,10 +18,10 @@ namespace holdfast::testing {
 inline constexpr int kClientHosts = 3;
 inline constexpr int kMostNodes = kMostHosts - kClientHosts;
 
-// On the main thread.
+// Use a Site on the main thread only.
 class Site {
  public:
-  // `why` is left empty, or says what keeps this machine from it.
+  // If this machine cannot set up the site, `why` gets the reason.
   Site(int nodes, std::uint64_t seed, std::string& why, int client_hosts = kClientHosts);
 
   int size() const { return static_cast<int>(nodes_.size()); }
@@ -30,7 +30,7 @@ class Site {
   std::string store() const { return store_->socket_path(); }
   Network& network() { return network_; }
 
-  // As clients reach the nodes.
+  // The URLs at which clients reach the nodes.
   std::vector<std::string> urls() const;
 
   // The host of a client, and its number in the network.
@@ -39,7 +39,7 @@ class Site {
   }
   int ClientHost(int client) const { return count_ + client % client_hosts_; }
 
-  // What makes or uses sockets of a node's own host.
+  // These methods create or use sockets on the node's own host.
   std::string Command(int node, const std::vector<std::string>& argv);
   void Restart(int node);
   void RestartEmpty(int node);

@@ -13,7 +13,7 @@ namespace holdfast::testing {
 
 class Store {
  public:
-  // Of the server with this unix socket. Not thread-safe.
+  // Connects to the server at this unix socket. Not thread-safe.
   explicit Store(const std::string& socket_path) : connection_(socket_path) {}
 
   // Writes with the token of `hold`, and notes what came of it; `holds` says whether the lock is

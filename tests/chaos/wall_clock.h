@@ -1,5 +1,5 @@
-// A wall clock of one's own: linked into a program, or preloaded into a redis-server, this stands
-// in for the C library's functions that tell it. Clocks that only run on are left alone.
+// An adjustable wall clock. Linked into a program or preloaded into a redis-server, this code
+// replaces the C library's wall-clock functions. Monotonic clocks are unaffected.
 //
 // (libfaketime does the same, but hangs in a program whose malloc is jemalloc, as Debian's
 // redis-server's is: each of the two needs the other before it is ready.)
@@ -14,11 +14,11 @@ namespace holdfast::testing {
 // By how much the clock is ahead, in nanoseconds; may be negative.
 using ClockOffset = std::atomic<std::int64_t>;
 
-// A process into which this is preloaded takes its offset from the file that this variable names.
-// It is as long as a ClockOffset, and may change at any time.
+// A process that preloads this library reads its offset from the file that this variable names. The
+// file holds one ClockOffset and may change at any time.
 inline constexpr char kClockVariable[] = "HOLDFAST_CHAOS_CLOCK";
 
-// Of this process.
+// Sets the wall clock of this process.
 void SetWallClock(std::int64_t nanoseconds_ahead);
 
 }  // namespace holdfast::testing

@@ -53,7 +53,7 @@ class Worker {
   }
 
  private:
-  // Knows nothing of tokens that it has seen before, and asks for another name.
+  // Starts over with a client that has seen no tokens, and with another name.
   bool BeNew() {
     Pause(600);
     name_ = NameOf(role_, static_cast<int>(random_() % kColdNames));
@@ -71,8 +71,8 @@ class Worker {
     return static_cast<std::int64_t>(random_() % (ms * 1'000'000));
   }
 
-  // Whoever extends his lock soon hears that it is gone. Who does not goes on until its ttl is
-  // over.
+  // A holder that extends its lock soon learns of a loss. Other holders continue until the ttl
+  // ends.
   AcquireOptions NextOptions() {
     const std::chrono::milliseconds ttl = options_.max_ttl;
     if (role_ == Role::kCold) {
@@ -107,7 +107,7 @@ class Worker {
     return PutLate(hold);
   }
 
-  // Who just goes tells no node of his token.
+  // A holder that leaves without a release tells no node its token.
   void Leave(BlockingLock& lock) {
     if (role_ == Role::kCold && random_() % 2 == 0) {
       lock.Detach();
@@ -122,7 +122,7 @@ class Worker {
     while (BootTime() < end && Holds(lock, until) && !ledger_.over()) Yield();
   }
 
-  // Looks at the clock first: what the lock says is true of a moment that is not before it.
+  // The clock is read first, so a lock that is still valid was valid at that time.
   static bool Holds(const BlockingLock& lock, std::int64_t& until) {
     const std::int64_t now = BootTime();
     if (lock.valid_for() == 0s) return false;
@@ -136,7 +136,7 @@ class Worker {
         hold, [&] { return Holds(lock, until); }, ledger_);
   }
 
-  // As one who does not know that his time is over: the store has to.
+  // Writes like a holder that is unaware of its expiry, so the store must detect a stale token.
   bool PutLate(const Hold& hold) {
     if (store_ == nullptr || role_ == Role::kOwn || random_() % 4 != 0) return true;
     Pause(50);

@@ -17,7 +17,7 @@ using ::testing::HasSubstr;
 
 class BenchTest : public ProgramTest {
  protected:
-  // Short runs, so nothing is said of their figures.
+  // The runs are too short for their figures to be checked.
   Finished Bench(const Words& more) {
     Words words = {"bench", "--duration", "200ms", "--clients", "3"};
     words.insert(words.end(), more.begin(), more.end());
@@ -51,7 +51,7 @@ TEST_F(BenchTest, MeasuresAndLeavesNothingBehind) {
   }
 }
 
-// Other users of the servers have them for most of the time.
+// Bursts leave the servers to other users most of the time.
 TEST_F(BenchTest, OnSharedServersManyClientsWorkInBursts) {
   const Json shared = Json::parse(Run({"bench", "--json", "--duration", "1s"}).out)["runs"];
   const Json full = Json::parse(Run({"bench", "--json", "--duration", "1s", "--full"}).out)["runs"];

@@ -10,8 +10,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// What bash offers at the end of a line. Where it leaves the choice to readline, that is told
-// instead.
+// Returns bash's completions at the end of `line`, or a note if bash defers to readline.
 Set OfferedByBash(const std::string& line, const std::string& more = "", const Words& env = {}) {
   const std::string script = more + R"(
       compopt() { echo "readline: $2"; }

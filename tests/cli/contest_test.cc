@@ -1,4 +1,4 @@
-// The check of exclusion in `holdfast bench` finds what sound servers never show it.
+// The exclusion check of `holdfast bench` detects violations, which healthy servers never produce.
 #include "cli/bench/contest.h"
 
 #include <gtest/gtest.h>

@@ -97,7 +97,7 @@ class ExampleTest : public ProgramTest {
   }
 
   TempDir dir_;
-  std::vector<pid_t> groups_;  // Of processes.
+  std::vector<pid_t> groups_;  // Process groups.
 };
 
 TEST_F(ExampleTest, ConfigurationIsReadByDoctor) {
@@ -177,7 +177,7 @@ TEST_F(ExampleTest, LeaderWithoutSystemdMovesWhenItIsEnded) {
   EXPECT_TRUE(Freed("scheduler"));
 }
 
-// All at once, as one would paste them one after the other.
+// The examples run in one go, as if pasted in order.
 TEST_F(ExampleTest, OfTheManualCanBePasted) {
   const std::string own = "redis://redis-1,redis://redis-2,redis://redis-3";
   std::string page = Part(Page(), ".SH EXAMPLES", "\n.SH"), commands;
@@ -188,7 +188,7 @@ TEST_F(ExampleTest, OfTheManualCanBePasted) {
   }
   const Words env = {PathWithProgram(), "XDG_RUNTIME_DIR=" + dir_.path()};
   const Finished end = Process({"sh", "-e", "-c", commands}, env).Wait();
-  RunAlone({"nodes", "down"}, env);  // If an example failed before it came to that.
+  RunAlone({"nodes", "down"}, env);  // An example may have failed before stopping the nodes.
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_THAT(end.out, HasSubstr("nobody else runs this now"));
   EXPECT_THAT(end.out, HasSubstr("nightly-report: free"));

@@ -1,4 +1,4 @@
-// Errors of new users name the way out.
+// Errors that new users meet say how to fix the problem.
 #include <fstream>
 #include <string>
 

@@ -19,7 +19,7 @@ using ::testing::StartsWith;
 
 class JobsTest : public ProgramTest {
  protected:
-  // Servers that have just started refuse jobs, since they may have forgotten that these have run.
+  // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
   void SetUp() override {
     ASSERT_EQ(Run({"doctor"}).exit_status, 0);
     for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});

@@ -27,7 +27,7 @@ class KeepTest : public ProgramTest {
     return std::make_unique<Process>(Words{"sh", "-c", keep + script}, Env());
   }
 
-  // Whether a process runs that takes or keeps a lock for this one.
+  // Whether a process is taking or keeping a lock for `script`.
   static bool HasKeeper(pid_t script) {
     const std::string option = "--keep" + std::string(1, '\0') + std::to_string(script);
     for (const auto& process : std::filesystem::directory_iterator("/proc")) {
@@ -51,7 +51,7 @@ TEST_F(KeepTest, ALockLastsUntilTheScriptEnds) {
   EXPECT_TRUE(Freed("a"));
 }
 
-// A shell waits until nobody has the pipe any more.
+// A shell waits until every writer has closed the pipe.
 TEST_F(KeepTest, TheShellGetsAllOutputAtOnce) {
   const Finished end =
       StartScript("text=$($keep 2>&1); echo \"$text\"; $keep -n 2>&1 >/dev/null | cat; echo done")

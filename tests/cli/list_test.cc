@@ -46,7 +46,8 @@ double MeanTimeOf(const std::string& command, RedisServer& node) {
 
 class ListTest : public ProgramTest {
  protected:
-  // Waits until a client that starts now finds all nodes voting, so that a free node is one.
+  // Waits until a new client finds all nodes voting, so that a node without the lock counts as
+  // free.
   void SetUp() override { ASSERT_EQ(Run({"doctor"}).exit_status, 0); }
 
   std::vector<Json> List(Words more = {}) {

@@ -17,7 +17,7 @@ using ::testing::StartsWith;
 
 class OncePerTest : public ProgramTest {
  protected:
-  // Servers that have just started refuse jobs, since they may have forgotten that these have run.
+  // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
   void SetUp() override {
     ASSERT_EQ(Run({"doctor"}).exit_status, 0);
     for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
@@ -45,7 +45,7 @@ TEST_F(OncePerTest, OfAllHostsOneRunsTheJobEachTime) {
   }
 }
 
-// The others stand by for that.
+// The other hosts stand by for this case.
 TEST_F(OncePerTest, AHostThatCannotStartTheCommandLeavesItToAnother) {
   EXPECT_EQ(Run({"run", "--once-per", "6s", "job", "--", "/nothing"}).exit_status, 127);
   EXPECT_EQ(Run(Job("job")).out, "ran\n");

@@ -1,4 +1,4 @@
-// What people see, with the parts masked that differ each time.
+// The output that users see, with the variable parts masked.
 #include <regex>
 #include <sstream>
 #include <string>
@@ -20,7 +20,8 @@ const Masks kUsual = {{"127\\.0\\.0\\.1:[0-9]+", "NODE"},
                       {"  +", "  "}};
 const Masks kFigures = {{"127\\.0\\.0\\.1:[0-9]+", "NODE"},
                         {"(redis|valkey) [0-9.]+", "SERVER"},
-                        {"[0-9.]+ m?s\\b|-(?=  )", "TIME"},  // Few locks have no 99.9 %.
+                        // Small samples have no 99.9th percentile.
+                        {"[0-9.]+ m?s\\b|-(?=  )", "TIME"},
                         {"[0-9][0-9.,]*[0-9]|[0-9]", "#"},
                         {"  +", "  "}};
 

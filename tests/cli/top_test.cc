@@ -15,7 +15,7 @@ using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// What a terminal gets when it is given back.
+// The escape sequences that restore the terminal.
 constexpr char kRestored[] = "\x1b[?25h\x1b[?1049l";
 
 class TopTest : public ProgramTest {

@@ -19,7 +19,7 @@ class WaitTest : public ProgramTest {
     return end.out.substr(0, 32);
   }
 
-  // Its messages are part of the output.
+  // Sends the program's stderr to stdout.
   std::unique_ptr<Process> StartWait(const std::string& name) {
     const Words words = {"sh", "-c", "exec \"$0\" wait \"$1\" 2>&1", HOLDFAST_PROGRAM, name};
     return std::make_unique<Process>(words, Env());

@@ -1,4 +1,4 @@
-// What a call of a script asks for several locks, as if it had been asked for each alone.
+// Splits a joined script call into one request per lock.
 #ifndef HOLDFAST_TESTS_CORE_SEPARATE_H_
 #define HOLDFAST_TESTS_CORE_SEPARATE_H_
 
@@ -28,10 +28,10 @@ inline std::vector<std::string> WordsOf(const ScriptCall& call) {
 struct AskedAlone {
   std::vector<std::string> keys;
   std::vector<std::string> arguments;
-  std::vector<std::string> own;  // Those of the arguments that joined calls differ in.
+  std::vector<std::string> own;  // The arguments that differ between joined calls.
 };
 
-// Whether that argument is one that joined calls differ in. The scripts say it at their heads.
+// Whether `argument` differs between joined calls, as each script's header documents.
 inline bool IsOwn(const Script& script, std::size_t argument) {
   if (script.name.starts_with("acquire")) return argument == 0 || argument == 4;
   if (&script == &kReleaseScript) return argument != 1;
@@ -45,7 +45,7 @@ inline std::vector<AskedAlone> Separate(const ScriptCall& call, std::size_t call
   const auto keys = words.begin() + 3;
   const auto arguments = keys + static_cast<std::ptrdiff_t>(key_count);
   const std::size_t keys_of_each = (key_count - 1) / calls;
-  // Of joined calls each takes as many arguments of its own as the first.
+  // Each joined call has as many arguments of its own as the first call.
   std::size_t of_first = static_cast<std::size_t>(words.end() - arguments);
   std::size_t own_of_each = 0;
   while (calls > 1) {

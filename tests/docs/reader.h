@@ -1,5 +1,5 @@
-// What a reader of the pages has himself: the names that their blocks use and do not declare. All
-// data is checked against the servers that tests/docs/world.py starts.
+// Declares the names that code blocks in the docs use without declaring them. All data is checked
+// against the servers that tests/docs/world.py starts.
 #ifndef HOLDFAST_TESTS_DOCS_READER_H_
 #define HOLDFAST_TESTS_DOCS_READER_H_
 
@@ -27,7 +27,7 @@ using namespace std::chrono_literals;
     std::exit(1);                                                                \
   }
 
-// Made when a block first uses it: most blocks make their own.
+// Creates the object on first use, because most blocks create their own.
 template <typename T>
 class Lazy {
  public:

@@ -12,7 +12,7 @@
 
 namespace holdfast::fuzz {
 
-// A signal, and no exit: what finds the input that broke the claim is whoever runs the target.
+// Fails with a signal instead of an exit, so that the program running the target reports the input.
 inline void Check(bool holds, const char* claim, std::string_view found = {}) {
   if (holds) return;
   std::fprintf(stderr, "broken: %s\n", claim);
@@ -34,7 +34,8 @@ inline unsigned char TakeByte(std::string_view& text) {
   return byte;
 }
 
-// Takes what stands in front of the next `end` off, and that as well; all where there is none.
+// Consumes the text through the next `end` and returns the part before `end`. Takes all the text if
+// `end` is absent.
 inline std::string_view TakeUntil(std::string_view& text, char end) {
   const std::string_view part = text.substr(0, text.find(end));
   text.remove_prefix(std::min(part.size() + 1, text.size()));

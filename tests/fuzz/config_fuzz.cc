@@ -1,6 +1,5 @@
-// Configuration files and variables, in all shapes: whatever the text, what is read are options
-// that a client can be made of, or an error in one line that shows no secret; and YAML and JSON
-// that say the same mean the same.
+// Fuzzes configuration files and variables. Any text must yield either valid client options or a
+// one-line error without secrets. Equivalent YAML and JSON must mean the same.
 //
 // An input is a file; or behind a '#', the values of the variables (nodes, cluster, cache, longest
 // ttl, membership) with '|' between them.
@@ -97,7 +96,7 @@ void CheckError(const absl::Status& status) {
   Check(MessageOf(status).starts_with(kName), "an error names the file", MessageOf(status));
 }
 
-// What no parser could make a tree of was never looked at, so only a key may be shown, as twice.
+// If the text cannot be parsed, the error may quote only a duplicate key.
 void CheckSecrets(const absl::Status& status, const absl::StatusOr<ConfigValue>& tree) {
   if (!Contains(MessageOf(status), kSecret)) return;
   const bool shown = tree.ok() ? !HidesSecrets(*tree) : Contains(MessageOf(status), "given twice");
@@ -106,7 +105,7 @@ void CheckSecrets(const absl::Status& status, const absl::StatusOr<ConfigValue>&
 
 // --- The same as JSON --------------------------------------------------------------------------
 
-// Numbers are in quotes, too: where one is meant, both are taken.
+// Numbers are quoted too, because numeric options accept both forms.
 void AppendText(std::string& json, std::string_view text) {
   constexpr std::string_view kHex = "0123456789abcdef";
   json += '"';
@@ -160,7 +159,7 @@ bool IsSame(const ConfigValue& a, const ConfigValue& b) {
   return true;
 }
 
-// To the parser, what takes more than 1024 bytes as it is written is no key.
+// The parser rejects keys longer than 1024 bytes as written.
 bool CanBeJson(const ConfigValue& value) {
   std::string key;
   AppendText(key, value.key);
@@ -175,7 +174,7 @@ void CheckJson(const ConfigValue& tree, bool read) {
   if (!CanBeJson(tree)) return;
   std::string json;
   AppendJson(json, tree);
-  // An escape of YAML may make bytes that are no UTF-8, which JSON has no words for.
+  // A YAML escape may produce invalid UTF-8, which JSON cannot represent.
   if (!detail::CheckCharacters(json, std::string(kName)).ok()) return;
   const auto again = detail::ParseConfigTree(json, std::string(kName));
   Check(again.ok(), "what was written as JSON can be read", json);

@@ -1,5 +1,5 @@
-// Durations as people write and read them: exactly the documented form is taken, for exactly what
-// it says; what is printed says no more than is true.
+// Fuzzes durations. The parser accepts exactly the documented form, and printing never overstates a
+// duration.
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -19,7 +19,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Milliseconds in the unit that `text` ends with, which is taken off; 0 if it is none.
+// Removes the unit from the end of `text` and returns its milliseconds, or 0 if there is no unit.
 std::int64_t TakeUnit(std::string_view& text) {
   struct Unit {
     std::string_view name;
@@ -78,7 +78,7 @@ double Sum(std::string_view text, double& step) {
     double ms;
     double step;
   };
-  // Of seconds with a point, tenths are shown.
+  // Fractional seconds are shown in tenths.
   constexpr Unit kUnits[] = {
       {" ms", 1, 1}, {" min", 60'000, 60'000}, {" s", 1'000, 1'000}, {" h", 3'600'000, 3'600'000}};
   double sum = 0;

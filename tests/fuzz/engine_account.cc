@@ -20,7 +20,7 @@ TimePoint CertainUntilOf(TimePoint sent, milliseconds ttl) {
   return sent + ttl - nanoseconds(ttl) / 100 - milliseconds(2);
 }
 
-// What says so did not carry it out.
+// A node that returns such an error did not execute the call.
 bool IsRefusedForKeys(std::string_view error) {
   if (error.starts_with("TRYAGAIN") || error.starts_with("ASK ")) return true;
   const bool ran =
@@ -28,7 +28,7 @@ bool IsRefusedForKeys(std::string_view error) {
   return error.starts_with("NOPERM") && !ran;
 }
 
-// Of a grant, one for each name; of anything else none.
+// Returns one counter per name for a grant, and none for any other reply.
 std::vector<std::int64_t> CountersOf(ReplyView reply, std::size_t names, bool fencing) {
   std::vector<std::int64_t> counters;
   const std::string_view answer = reply.at(0).text();
@@ -111,7 +111,7 @@ void World::NoteExtension(int node, const Command& command, ReplyView reply) {
   }
 }
 
-// That the node has forgotten the script says nothing of its guard, and is asked again at once.
+// NOSCRIPT says nothing about the guard, and the engine repeats the question at once.
 void World::NoteState(int node, const Command& command, ReplyView reply) {
   if (reply.is_error() && reply.text().starts_with("NOSCRIPT") && !command.with_text) return;
   const bool state =
@@ -155,8 +155,8 @@ void World::NoteAcquire(int index, const Command& command, const core::AskedAlon
   }
 }
 
-// Rule 4: each node that was sent the acquire, and is still there, was sent the release as well;
-// but for those that said they had not carried it out.
+// Rule 4: each connected node that was sent the acquire was also sent the release, unless the node
+// said that it had not executed the acquire.
 void World::CheckReleased(const Attempt& attempt) const {
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const NodeAccount& account = attempt.nodes[i];

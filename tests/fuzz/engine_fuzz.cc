@@ -61,7 +61,7 @@ constexpr std::array<std::string_view, 10> kErrors = {
     "OOM command not allowed when used memory > 'maxmemory'.",
     "BUSY Redis is busy running a script."};
 
-// A digit, so that inputs can be read; of any other byte what remains.
+// Digits select by their value, to keep inputs readable. Other bytes wrap around.
 template <class List>
 const auto& Pick(const List& list, unsigned char byte) {
   return list[static_cast<unsigned char>(byte - '0') % list.size()];

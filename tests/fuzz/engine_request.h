@@ -15,7 +15,7 @@ struct Request {
   // The name of the script that does the same for a writer outside queues, if there is one.
   std::string_view verb;
   bool shares = false;
-  std::string nonce;  // Empty if it is not about a lease.
+  std::string nonce;  // Empty if the request is not about a lease.
   std::string pass;
   std::chrono::milliseconds ttl{0};
   std::int64_t hint = 0;

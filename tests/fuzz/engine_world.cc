@@ -139,7 +139,8 @@ void World::AnswerBadly(int index) {
   Answer(index, reply_.root());
 }
 
-// What is sent on an answer is answered, too, but not without end: an engine may ask on and on.
+// Follow-up requests are answered too, for a limited number of rounds, since an engine may never
+// stop asking.
 void World::AnswerAll() {
   for (int round = 0; round < 8; ++round) {
     for (int node = 0; node < nodes(); ++node) AnswerWell(node, 0);
@@ -207,7 +208,7 @@ void World::Extend(milliseconds ttl) {
   engine_.Extend(holder->id, ttl, Told(call, nullptr, false), now_);
 }
 
-// Lock refuses it for permits, and for attached locks of which nothing is known.
+// Lock refuses a downgrade for permits, and for attached locks of unknown validity.
 void World::Downgrade() {
   const Holder* const holder = Latest();
   if (holder == nullptr || holder->valid_until == core::kLongAgo) return;
@@ -329,7 +330,7 @@ std::int64_t World::UnixMicros() {
 }
 
 Attempt* World::AttemptOf(std::string_view nonce) {
-  // The latest is asked for most.
+  // Most lookups are for the latest attempt.
   const auto found = std::find_if(attempts_.rbegin(), attempts_.rend(),
                                   [&](const Attempt& attempt) { return attempt.nonce == nonce; });
   return found == attempts_.rend() ? nullptr : &*found;

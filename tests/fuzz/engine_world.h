@@ -1,5 +1,5 @@
-// An engine whose nodes answer whatever the input says, and an account of what they answered that
-// is kept apart from the engine's own: what it believes is held against it.
+// An engine whose nodes answer as the fuzz input dictates. The engine's beliefs are checked against
+// an independent record of the answers.
 #ifndef HOLDFAST_TESTS_FUZZ_ENGINE_WORLD_H_
 #define HOLDFAST_TESTS_FUZZ_ENGINE_WORLD_H_
 
@@ -26,20 +26,20 @@ using core::ReplyView;
 using core::ScriptCall;
 using core::TimePoint;
 
-// What was said between a node and the engine of one nonce.
+// The exchange between one node and the engine about one nonce.
 struct NodeAccount {
-  int acquires = 0;        // Sent,
-  int epoch = 0;           // on this connection,
-  bool with_text = false;  // one of them with the text,
-  bool alone = false;      // and one by itself after it was refused with others.
-  bool forgot = false;     // It said NOSCRIPT to the latest,
-  bool refused = false;    // or that a key is not there, or not for us: another call's, perhaps.
-  bool told = false;       // It was sent what may leave a key, and did not say that it left none.
-  bool granted = false;    // It said OK, with `counters`.
-  int slot = 0;            // Which it granted, of a permit.
-  bool final = false;      // It said FINAL.
-  bool released = false;   // It was sent a release.
-  bool freed = false;      // It answered one.
+  int acquires = 0;        // The number of acquires sent.
+  int epoch = 0;           // The connection that carried the acquires.
+  bool with_text = false;  // One acquire included the script's text.
+  bool alone = false;      // One acquire was resent alone after a joined call was refused.
+  bool forgot = false;     // The node answered NOSCRIPT to the latest acquire.
+  bool refused = false;    // The node reported a missing or forbidden key, maybe another call's.
+  bool told = false;       // A request may have left a key, and no reply ruled that out.
+  bool granted = false;    // The node answered OK, with `counters`.
+  int slot = 0;            // The permit slot that the node granted.
+  bool final = false;      // The node answered FINAL.
+  bool released = false;   // The node was sent a release.
+  bool freed = false;      // The node answered a release.
   TimePoint certain_until = core::kLongAgo;
   std::vector<std::int64_t> counters = {};
 };
@@ -49,7 +49,7 @@ struct Attempt {
   std::size_t names = 1;
   std::vector<NodeAccount> nodes;
   std::vector<int> grants = {};  // The nodes that granted, in that order.
-  int slot = 0;                  // Of a permit that was handed over.
+  int slot = 0;                  // The slot of a permit that was handed over.
 };
 
 // One call of the engine, which must call back once, and by its deadline.
@@ -57,9 +57,9 @@ struct Call {
   TimePoint deadline;
   bool done = false;
   bool ok = false;
-  int turn = 0;  // In which it ended.
+  int turn = 0;  // The turn in which the call ended.
   std::uint64_t ticket = 0;
-  // Of Acquire:
+  // Only Acquire uses the remaining fields.
   std::vector<std::string> names;
   AcquireOptions options;
   Attempt* attempt = nullptr;  // The latest.
@@ -67,7 +67,7 @@ struct Call {
 
 class World;
 
-// Somebody who holds a lock, and what he was told of it.
+// A lock holder, and what the engine has reported to it.
 struct Holder final : core::LeaseObserver {
   explicit Holder(World& its_world) : world(its_world) {}
   bool OnValidity(TimePoint until, TimePoint loss) override;
@@ -95,12 +95,12 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   void Up(int node);
   void Down(int node);
   void Answer(int node, ReplyView reply);
-  void AnswerWell(int node, std::int64_t more);  // `more`: than its counter and slot would be.
+  void AnswerWell(int node, std::int64_t more);  // Adds `more` to the counter and the slot.
   void AnswerBadly(int node);
   void AnswerAll();
   void SetWitnesses(bool agreed);
 
-  // Time passes, and what is due then happens; or the process was stopped.
+  // Advance fires the due timers. Freeze only moves the clock, as for a stopped process.
   void Advance(nanoseconds by);
   void Freeze(nanoseconds by) { now_ += by; }
 
@@ -121,11 +121,11 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   bool full() const { return full_; }
   bool told_otherwise() const { return told_otherwise_; }
 
-  // The turn ends, and with it what the engine has to ask goes out; unless it was said to go on.
+  // Ends the turn and sends the engine's requests, unless GoOn was called.
   void EndTurn();
   void GoOn() { goes_on_ = true; }
 
-  // What must be so between any two things that happen.
+  // Checks the invariants that hold between any two events.
   void CheckAll() const;
   // Everything ends; then nothing is in use.
   void Finish();
@@ -142,7 +142,7 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   struct Node {
     bool connected = false;
     int epoch = 0;
-    std::string pass;  // That it has given out on this connection.
+    std::string pass;  // The pass issued on this connection.
     std::deque<Command> commands;
   };
 
@@ -177,12 +177,12 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   TimePoint now_{std::chrono::seconds(1000)};
   std::vector<Node> nodes_;
   core::Reply reply_;
-  std::deque<Attempt> attempts_;  // Whose addresses stay.
+  std::deque<Attempt> attempts_;  // A deque keeps addresses stable.
   std::deque<Call> calls_;
   std::deque<Holder> holders_;
   std::uint64_t ticket_ = 0;
   std::uint64_t random_ = 1;
-  std::vector<const Attempt*> to_release_;  // By the end of the turn.
+  std::vector<const Attempt*> to_release_;  // Must be released by the end of the turn.
   bool goes_on_ = false;
   int turn_ = 0;
   bool full_ = false;

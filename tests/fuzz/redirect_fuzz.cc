@@ -1,5 +1,5 @@
-// Error replies of a cluster's nodes: a redirection is followed only to a slot and an address that
-// can be ones, it is what the text says, and a script's own words redirect nothing.
+// Fuzzes error replies of cluster nodes. A redirection must have a valid slot and address and match
+// the text. A script's own errors must not redirect.
 #include <array>
 #include <cstdint>
 #include <string>
@@ -35,7 +35,7 @@ std::string Lower(std::string_view text) {
   return lower;
 }
 
-// The only spelling but for zeros in front of numbers and capitals in the host.
+// The spelling is unique except for leading zeros and capitals in the host.
 std::string Print(const Redirect& redirect) {
   return std::string(redirect.kind == Kind::kAsk ? "ASK " : "MOVED ") +
          std::to_string(redirect.slot) + " " + redirect.host + ":" + std::to_string(redirect.port);
@@ -75,7 +75,7 @@ void CheckScript(std::string_view text, const Redirect& redirect) {
   Check(IsSame(of_script, redirect) || of_script.kind == Kind::kNone,
         "a script's answer redirects no further", text);
   Check(!IsAddressed(redirect) || IsSame(of_script, redirect), "MOVED and ASK are the server's");
-  // A word more, and it is the script's own.
+  // With any extra text, the error counts as the script's own.
   Check(IsAddressed(redirect) ||
             core::ReadScriptRedirect(std::string(text) + "!").kind == Kind::kNone ||
             redirect.kind == Kind::kMalformed,
@@ -123,7 +123,7 @@ void CheckRoute(std::string_view lines) {
   Check(false, "each command comes to an end", lines);
 }
 
-// Any slot, host and port that can be ones are understood.
+// Every valid slot, host and port is parsed.
 void CheckWritten(std::string_view text) {
   const auto slot = static_cast<std::uint16_t>((TakeByte(text) * 256 + TakeByte(text)) % 16'384);
   const auto port = static_cast<std::uint16_t>(TakeByte(text) * 256 + TakeByte(text));

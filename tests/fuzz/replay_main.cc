@@ -15,7 +15,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// The name comes first, so that it is the last that is said where the input ends the process.
+// Prints the name first, so that the last line identifies an input that crashes the process.
 void Replay(const fs::path& file) {
   std::printf("%s\n", file.c_str());
   std::fflush(stdout);

@@ -18,7 +18,7 @@ using core::ReplyView;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// At its first digit, or at its sign. A number that is too large is the largest.
+// `text` starts at the sign or first digit. A number that is too large saturates.
 std::int64_t TakeInteger(std::string_view& text) {
   std::int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -27,7 +27,7 @@ std::int64_t TakeInteger(std::string_view& text) {
   return value;
 }
 
-// At its quote. A line of RESP cannot hold a line end.
+// `text` starts at the opening quote. A RESP line cannot contain a line break.
 void TakeText(std::string_view& text, ReplyType type, Reply& reply, std::size_t parent) {
   text.remove_prefix(1);
   std::string words(TakeUntil(text, '\''));

@@ -36,7 +36,7 @@ struct Outcome {
 // A stream, and what must come of it, as far as that is known.
 struct Stream {
   std::string bytes;
-  bool known = false;  // It is `replies`, all within the limits, and nothing else.
+  bool known = false;  // The stream is exactly `replies`, all within the limits.
 };
 
 void CheckLimits(ReplyView root, const ReplyLimits& limits, const Reply& reply) {
@@ -95,7 +95,7 @@ Outcome ReadPieces(std::string_view bytes, const ReplyLimits& limits, std::uint3
   const std::uint32_t longest = cuts % 8 == 0 ? 1 : cuts;
   while (!bytes.empty()) {
     cuts = cuts * 1664525 + 1013904223;
-    const std::string piece(bytes.substr(0, 1 + (cuts >> 16) % longest));  // Of its own: gone soon.
+    const std::string piece(bytes.substr(0, 1 + (cuts >> 16) % longest));  // A short-lived copy.
     bytes.remove_prefix(piece.size());
     reader.Feed(piece);
     outcome.end = ReadAll(reader, limits, outcome.replies);

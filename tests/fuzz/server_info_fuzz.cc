@@ -1,5 +1,4 @@
-// INFO: what a server says is read as it says it, line by line, the last word counts, and what
-// cannot be right counts as absent.
+// Fuzzes the INFO parser. The last value of a field wins, and an invalid value counts as absent.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -57,7 +56,7 @@ void CheckLastWord(std::string_view text, const ServerInfo& info) {
   Check(!plain || info.run_id == run_id, "a run id as servers write it", run_id);
 }
 
-// Two answers say what they say together, and a line that nobody knows says nothing.
+// Parsing two parts gives the same result as parsing the whole, and unknown lines are ignored.
 void CheckParts(std::string_view text, const ServerInfo& whole) {
   const std::size_t middle = text.find('\n', text.size() / 2);
   if (middle == std::string_view::npos) return;

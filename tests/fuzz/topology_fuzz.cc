@@ -1,5 +1,5 @@
-// What a node tells of its cluster: whatever the reply, what is taken from it is a topology whose
-// parts fit together, which says what the reply said, and can be changed without falling apart.
+// Fuzzes topology replies. A parsed topology must be consistent, match the reply, and stay
+// consistent when changed.
 //
 // An input is 's' (CLUSTER SLOTS), 'h' (SHARDS) or 't' (SHARDS through TLS), a letter for what
 // MOVED says later, and the reply in the language of reply_text.h.
@@ -112,7 +112,7 @@ std::size_t AddNode(Reply& reply, std::size_t parent, const TopologyNode& node) 
   return array;
 }
 
-// As a server of a cluster that is so would answer CLUSTER SLOTS.
+// The CLUSTER SLOTS reply that describes this topology.
 Reply Written(const Topology& topology, const std::vector<OwnedRange>& ranges) {
   Reply reply;
   const std::size_t root = reply.AddArray(Reply::kNone);
@@ -129,7 +129,7 @@ Reply Written(const Topology& topology, const std::vector<OwnedRange>& ranges) {
   return reply;
 }
 
-// Nodes may have other numbers then; each slot has the owner that it had.
+// A round trip may renumber the nodes, but each slot keeps its owner.
 void CheckRoundTrip(const Topology& topology, const std::vector<OwnedRange>& ranges,
                     const std::vector<int>& edges) {
   const auto again = Read('s', Written(topology, ranges).root());

@@ -57,7 +57,7 @@ TEST_F(CountTest, LosesNothingOnThreeNodes) {
   EXPECT_EQ(Total(), Expected());
 }
 
-// Or else the tests above would show nothing.
+// This control shows that the tests above can fail.
 TEST_F(CountTest, LosesIncrementsWhereNamesDiffer) {
   Nodes nodes(1);
   Add(TheirArgv(kPython, nodes.urls()));

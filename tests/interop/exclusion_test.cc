@@ -1,4 +1,4 @@
-// Who holds a lock keeps the other out, until it is released or runs out.
+// A holder in one library excludes the other library until the lock is released or expires.
 #include <string>
 
 #include "interop/interop.h"
@@ -46,7 +46,7 @@ TEST_P(ExclusionTest, OursRefusesTheirs) {
   EXPECT_THAT(theirs_.Acquire({"a"}), Succeeds());
 }
 
-// What is known of them on the wire: 32 hexadecimal digits, and an expiry.
+// The other libraries' keys have 32 hexadecimal digits as their value, and an expiry.
 TEST_P(ExclusionTest, TheirKeysAreTheNamesAndLookAsExpected) {
   ASSERT_THAT(theirs_.Acquire({"a"}, 20s), Succeeds());
   EXPECT_TRUE(AwaitCount("a", nodes_.size()));
@@ -76,7 +76,7 @@ TEST_P(ExclusionTest, TheirExpiryEndsOurWait) { ExpectWaitsForExpiry(theirs_, ou
 
 TEST_P(ExclusionTest, OurExpiryEndsTheirWait) { ExpectWaitsForExpiry(ours_, theirs_); }
 
-// Each with its way to hold a lock for longer than its ttl.
+// Each library has its own way to hold a lock beyond its ttl.
 TEST_P(ExclusionTest, OursIsKeptBeyondItsTtl) {
   const Json keep = {{"do", "keep"}, {"names", {"a"}}, {"ttl", 1500}};
   ASSERT_THAT(ours_.Ask(keep), Succeeds());

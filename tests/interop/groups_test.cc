@@ -40,7 +40,7 @@ class SomeNodesTest : public NodesTest {
   Words Theirs(std::ptrdiff_t nodes) const { return TheirArgv(GetParam(), Urls(nodes)); }
   Words Ours(std::ptrdiff_t nodes) const { return OurArgv(Urls(nodes)); }
 
-  // One of two holds the lock on the first nodes, and no more; the other knows all nodes.
+  // `holder` locks only the first nodes; `other` uses all nodes.
   void ExpectUnhurt(const Words& holder, const Words& other) {
     Peer first(holder);
     ASSERT_THAT(first.Acquire({"a"}), Succeeds());

@@ -61,7 +61,7 @@ class HoldfastPeer {
     return absl::OkStatus();
   }
 
-  // Holds it until "end", by extending it.
+  // Keeps extending the lock until "end".
   absl::Status Keep(const Json& request) {
     AcquireOptions options = Options(request);
     options.auto_extend = true;

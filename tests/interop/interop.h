@@ -25,13 +25,13 @@ class NodesTest : public ::testing::TestWithParam<Library> {
     return values;
   }
 
-  // Until so many nodes have it.
+  // Waits until exactly `count` nodes have the key.
   bool AwaitCount(const std::string& name, std::size_t count) {
     return Eventually([&] { return nodes_.CountWith(name) == static_cast<int>(count); });
   }
   bool Freed(const std::string& name) { return AwaitCount(name, 0); }
 
-  // As if it had run out, and its holder had not noticed.
+  // Simulates an expiry that the holder has not noticed.
   void Vanish(const std::string& name) {
     for (const auto& node : nodes_) node->Command({"DEL", name});
   }
@@ -39,7 +39,7 @@ class NodesTest : public ::testing::TestWithParam<Library> {
   // Attempts of any library, so far.
   int Tries() { return nodes_[0].CallsOf("evalsha") + nodes_[0].CallsOf("set"); }
 
-  // Until whoever waits has tried in vain.
+  // Waits until the waiting caller has made a failed attempt.
   void AwaitTries() {
     const int before = Tries();
     EXPECT_TRUE(Eventually([&] { return Tries() >= before + 2; }));

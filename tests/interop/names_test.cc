@@ -1,4 +1,4 @@
-// Which names are the same lock to both.
+// Tests which names mean the same lock in both libraries.
 #include <string>
 
 #include "interop/interop.h"
@@ -29,7 +29,7 @@ TEST_P(NamesTest, DifferInCase) {
   EXPECT_THAT(ours_.Acquire({"A"}), Succeeds());
 }
 
-// By default ours have a prefix, and then others have to name it.
+// Our keys have a prefix by default, which other libraries must include in their names.
 TEST_P(NamesTest, ArePrefixedUnlessToldOtherwise) {
   Peer prefixed(OurArgv(nodes_.urls(), "lock:"));
   ASSERT_THAT(theirs_.Acquire({"a"}), Succeeds());
@@ -40,7 +40,7 @@ TEST_P(NamesTest, ArePrefixedUnlessToldOtherwise) {
   EXPECT_THAT(prefixed.Acquire({"a"}), IsRefused());
 }
 
-// It selects a database of its own in its scripts, whatever the connection's is.
+// sesamecare's scripts select their own database, regardless of the connection's database.
 TEST(SesamecareDatabase, IsTheOneThatOursMustName) {
   RedisServer server;
   server.MarkAsNew(3);

@@ -1,4 +1,4 @@
-// Nobody extends or releases what the other holds.
+// Neither library extends or releases the other's locks.
 #include <string>
 
 #include "interop/interop.h"
@@ -57,7 +57,7 @@ TEST_P(OwnershipTest, OursThatRanOutDoesNotTouchTheirs) {
   EXPECT_THAT(theirs_.Release({"a"}), Succeeds());
 }
 
-// Asking for what the other holds is no reason to free it, either.
+// A refused attempt must not free the other library's lock either.
 TEST_P(OwnershipTest, WhoIsRefusedChangesNothing) {
   ASSERT_THAT(theirs_.Acquire({"a"}, 10s), Succeeds());
   ASSERT_THAT(ours_.Acquire({"b"}, 10s), Succeeds());

@@ -30,7 +30,7 @@ Pipe MakePipe() {
   return {Fd(ends[0]), Fd(ends[1])};
 }
 
-// A test that quietly left them out would show nothing.
+// Missing modules are an error, because a silently skipped test proves nothing.
 void CheckModules() {
   if (std::filesystem::exists(HOLDFAST_PEER_MODULES "/node_modules/ioredis")) return;
   fprintf(stderr, "Node's modules are missing in %s: scripts/test installs them\n",
@@ -114,7 +114,7 @@ PeerAnswer Peer::Release(const Words& names) { return Ask({{"do", "release"}, {"
 
 Words TheirArgv(const Library& library, const Words& urls, int db) {
   const std::string scripts = HOLDFAST_PEER_SCRIPTS;
-  // Debian's own, whatever else is called so: that is who finds Debian's packages.
+  // Only Debian's own python3 finds Debian's packages.
   if (!library.many) return {"/usr/bin/python3", scripts + "/peer.py", urls.at(0)};
   CheckModules();
   Words argv = {"node", scripts + "/peer.mjs", HOLDFAST_PEER_MODULES, library.name,

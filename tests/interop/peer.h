@@ -39,12 +39,12 @@ class Peer {
 
   void Start(const Json& request) const;
 
-  // The answer to the oldest request without one; when none comes, the test fails, and it says so.
+  // Returns the answer to the oldest pending request. On timeout, the test fails.
   PeerAnswer Await(std::chrono::milliseconds deadline = kPatience);
 
   PeerAnswer Ask(const Json& request);
 
-  // By this name, or all of these names, for `ttl`. Without `wait` it tries once.
+  // Locks all `names` for `ttl`. Without `wait`, the peer tries once.
   PeerAnswer Acquire(const Words& names, std::chrono::milliseconds ttl = kLong,
                      std::chrono::milliseconds wait = {});
   void StartAcquire(const Words& names, std::chrono::milliseconds ttl = kLong) const;
@@ -61,7 +61,7 @@ class Peer {
   std::string read_;
 };
 
-// A library of others.
+// A third-party library.
 struct Library {
   std::string name;
   bool many = true;    // Locks on several nodes, and on several names.

@@ -16,14 +16,14 @@
 
 namespace holdfast::model {
 
-// With these a search takes less than 3 GiB.
+// This limit keeps a search below 3 GiB.
 inline constexpr std::size_t kMaxStates = 60'000'000;
 
 template <typename Options>
 struct Variant {
   std::string_view name;
   std::string_view what;
-  std::string_view broken;  // The invariant that it breaks; "": it holds.
+  std::string_view broken;  // The invariant that the variant breaks, or "".
   Options options;
   bool small = true;  // Takes a second at most, also with sanitizers.
 };
@@ -73,7 +73,7 @@ void List(const std::vector<Variant<Options>>& variants) {
   }
 }
 
-// Those that the words on the command line ask for.
+// The variants that the command line selects.
 template <typename Options>
 std::vector<Variant<Options>> Chosen(const std::vector<Variant<Options>>& variants,
                                      const std::vector<std::string_view>& words) {

@@ -1,5 +1,4 @@
-// An exhaustive search through all states that a model can reach, breadth first: what it finds
-// broken, it shows by a shortest way.
+// An exhaustive breadth-first search of a model's states. A violation comes with a shortest trace.
 //
 // A model has
 //   Step                        what happens, small; printed by Describe
@@ -32,13 +31,12 @@ struct Move {
 template <typename Step>
 struct Outcome {
   std::size_t states = 0;
-  // States in which what the model is about has happened. Without any, that nothing is broken says
-  // nothing.
+  // The number of goal states reached. A search that reaches no goal proves nothing.
   std::size_t goals = 0;
   int depth = 0;            // Steps to the state that is farthest from the start.
   bool exhausted = false;   // No state was left out.
   std::string_view broken;  // The invariant that does not hold, or "".
-  Words start;              // Where the way to that begins, and its steps.
+  Words start;              // The start state and the steps that lead to the violation.
   std::vector<Move<Step>> trace;
 };
 
@@ -54,7 +52,7 @@ class Search {
   Outcome<Step> Run() {
     model_.Start(&moves_);
     for (const Move<Step>& move : moves_) Add(model_.Canonical(move.to), kNone);
-    std::size_t level = set_.size();  // The first state that takes one step more.
+    std::size_t level = set_.size();  // The first state of the next depth.
     for (std::size_t from = 0; from < set_.size(); ++from) {
       if (set_.size() > max_states_) return Ended();
       if (from == level) {
@@ -94,8 +92,7 @@ class Search {
     return true;
   }
 
-  // Which steps led here was not kept, and the states are canonical ones, in which nodes may have
-  // changed their names: the way is gone once more.
+  // Replays the path, because the steps were not stored and canonical states may rename nodes.
   void Trace(std::uint32_t last) {
     std::vector<std::uint32_t> path;
     for (std::uint32_t at = last; at != kNone; at = parents_[at]) path.push_back(at);

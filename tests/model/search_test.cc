@@ -91,7 +91,7 @@ TEST(SearchTest, CountsStatesThatAreTheSameOnce) {
   EXPECT_EQ(outcome.states, 3U);  // Both empty, one full, both full.
 }
 
-// A way through states each of which stands for two is a way from step to step nevertheless.
+// The trace must be a valid sequence of steps even when symmetric states are merged.
 TEST(SearchTest, ShowsAWayWithoutChangingNames) {
   const Jugs jugs(5, true);
   const auto outcome = Search<Jugs>(jugs, 1000).Run();

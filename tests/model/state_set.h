@@ -33,7 +33,7 @@ class StateSet {
   std::size_t size() const { return states_.size(); }
   const Words& operator[](std::size_t number) const { return states_[number]; }
 
-  // Whether it was not there before.
+  // Returns whether the state is new.
   bool Insert(const Words& state) {
     if (states_.size() * 2 >= slots_.size()) Grow();
     const std::uint64_t hash = Hash(state);
@@ -54,7 +54,7 @@ class StateSet {
 
   static std::uint32_t Tag(std::uint64_t hash) { return static_cast<std::uint32_t>(hash >> 32); }
 
-  // Where it is, or is to be.
+  // The slot that holds the state, or the free slot where it belongs.
   Slot& Find(const Words& state, std::uint64_t hash) {
     const std::size_t mask = slots_.size() - 1;
     for (std::size_t i = hash & mask;; i = (i + 1) & mask) {
@@ -73,7 +73,7 @@ class StateSet {
   }
 
   std::deque<Words> states_;  // Grows without copying what may be gigabytes.
-  std::vector<Slot> slots_;   // A power of two of them, at most half of them used.
+  std::vector<Slot> slots_;   // The size is a power of two; at most half the slots are used.
 };
 
 }  // namespace holdfast::model

@@ -78,8 +78,8 @@ void StreamModel::Acquire(const StreamState& state, int t, int n, Moves* moves) 
   Add(Kind::kAcquire, t, n, to, moves);
 }
 
-// Or it is refused, or its deadline is over before it is executed. Where nobody asks whether all
-// has arrived, it may as well be under way for ever.
+// Loss also stands for a refusal or a missed deadline. Without the NoKeyLeft check, the request can
+// simply stay in flight forever.
 void StreamModel::Lose(const StreamState& state, int t, int n, Moves* moves) const {
   if (!options_.keys_left || !IsUnderWay(state.tries[t].exchanges[n].acquire)) return;
   StreamState to = state;
@@ -134,7 +134,7 @@ std::uint8_t StreamModel::NonceOf(int t) const {
   return static_cast<std::uint8_t>(t == kSecond && !options_.fresh_nonce ? 1 : t + 1);
 }
 
-// Whether nothing of its client is before the acquire of this try in a stream.
+// Whether no earlier request of the same client precedes this try's acquire in the stream.
 bool StreamModel::IsTurnOf(const StreamState& state, int t, int n) const {
   if (options_.order == Order::kAny || t != kSecond) return true;
   return !IsUnderWay(state.tries[0].exchanges[n].release);

@@ -7,7 +7,7 @@
 //   OneHolder   two clients do not hold the lock at the same time
 //   NoKeyLeft   once all that was tried is over and all requests have arrived, there is no key
 //
-// Answers that are late or lost: an attempt need not take note of them.
+// An attempt may ignore any answer, which models late and lost answers.
 #ifndef HOLDFAST_TESTS_MODEL_STREAM_MODEL_H_
 #define HOLDFAST_TESTS_MODEL_STREAM_MODEL_H_
 
@@ -34,7 +34,7 @@ enum class Order {
 
 struct StreamOptions {
   Order order = Order::kStream;
-  bool fresh_nonce = true;  // Else the second try has that of the first.
+  bool fresh_nonce = true;  // If false, the second try reuses the first try's nonce.
   bool keys_left = true;    // Whether NoKeyLeft is asked for.
 };
 

@@ -8,7 +8,7 @@ namespace {
 
 void Put(std::uint64_t* word, unsigned value, int bits) { *word = *word << bits | value; }
 
-// The last that was put.
+// Removes and returns the last field that was put.
 unsigned Take(std::uint64_t* word, int bits) {
   const auto value = static_cast<unsigned>(*word & ((1U << bits) - 1));
   *word >>= bits;

@@ -25,7 +25,7 @@ enum class Request : std::uint8_t {
   kDone,  // Executed, lost or too late.
 };
 
-// Of one try on one node.
+// The requests of one try to one node.
 struct Exchange {
   Request acquire = Request::kNotSent;
   Request release = Request::kNotSent;
@@ -44,7 +44,7 @@ struct StreamState {
 
 Words Pack(const StreamState& state);
 StreamState UnpackStream(const Words& words);
-// Under way: whatever may still be executed.
+// A request is under way as long as it may still be executed.
 bool IsUnderWay(Request request);
 bool IsQuiet(const StreamState& state);
 std::string Text(const StreamState& state);

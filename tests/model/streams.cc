@@ -1,4 +1,4 @@
-// One nonce for each attempt, one ordered stream for each node: what happens without.
+// Shows what breaks without one nonce per attempt and one ordered stream per node.
 //
 //   model_streams [--list | --small | --large | NAME...]
 #include <vector>

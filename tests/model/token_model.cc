@@ -33,7 +33,8 @@ TokenModel::TokenModel(const TokenOptions& options)
              .marks = HasMarks(options),
              .restart = options.forgetting != Forgetting::kNever} {}
 
-// Counters 0, 1, 1; the first attempt has asked, each other one has, or will when one is final.
+// The counters start at 0, 1, 1. The first attempt has asked. Each other attempt has asked too, or
+// asks once some attempt is final.
 void TokenModel::Start(Moves* moves) const {
   for (int idle = 0; idle < 1 << options_.attempts; idle += 2) {
     TokenState state;
@@ -50,9 +51,9 @@ void TokenModel::Next(const Words& words, Moves* moves) const {
   TokenMoves(options_, parts_, Unpack(words, parts_), moves).FindAll();
 }
 
-// Nodes 2 and 3 begin alike, and so do all attempts (but for when, which they may exchange, too):
-// what can happen after a state can happen, under other names, after one in which they have changed
-// places. A key's c matters only to a finalise, which asks for the answer that its attempt got.
+// Nodes 2 and 3 are symmetric, and so are the attempts (with their start times), so states that
+// differ only by such swaps are equivalent. A key's c matters only to a finalise, which compares c
+// with the answer that its attempt got.
 Words TokenModel::Canonical(const Words& words) const {
   TokenState state = Unpack(words, parts_);
   for (int n = 0; n < kNodes; ++n) {

@@ -58,12 +58,12 @@ enum class Idle { kStays, kStartsAnew, kStandsAtMark, kStandsAtMarkUntilWritten 
 
 struct TokenOptions {
   int attempts = 2;
-  int executions = 1;  // Of one acquire on one node.
+  int executions = 1;  // How often one node may execute one acquire.
   Finalise finalise = Finalise::kOfThisGrant;
   bool second_node = false;         // After a failed finalise another node is tried for the token.
-  bool release_overwrites = false;  // The counter, instead of raising it.
-  // Hints are any, and anybody may raise any counter at any time. Counters then stand for any
-  // numbers in the same order: only that matters to the protocol.
+  bool release_overwrites = false;  // A release overwrites the counter instead of raising it.
+  // Hints are arbitrary, and any counter may rise at any time. Counter values then represent only
+  // their order, which is all that matters to the protocol.
   bool any_counters = false;
   Forgetting forgetting = Forgetting::kNever;
   Idle idle = Idle::kStays;

@@ -17,7 +17,7 @@ bool Waits(Forgetting forgetting) {
          forgetting == Forgetting::kWaitsAndReadsFloor;
 }
 
-// All that a final or failed attempt is still good for is the order of tokens, and its release.
+// A final or failed attempt matters only for the order of tokens and for its release.
 void Forget(Attempt* attempt) {
   attempt->answer = {};
   attempt->pending = 0;
@@ -176,7 +176,7 @@ void TokenMoves::Release(int a, int n) {
   Add({Kind::kRelease, Index(a), Index(n)}, to);
 }
 
-// Its ttl is over, or somebody broke the lock, or a release came that has no token.
+// The key expires, the lock is broken, or a release without a token arrives.
 void TokenMoves::Vanish(int n) {
   if (state_.nodes[n].owner == 0) return;
   TokenState to = state_;

@@ -19,7 +19,7 @@ class TokenMoves {
  private:
   using Kind = TokenStep::Kind;
 
-  // Of an attempt.
+  // The moves of an attempt.
   void Start(int a);
   void Grant(int a, int n);
   void GrantAs(int a, int n, Count c);
@@ -28,7 +28,7 @@ class TokenMoves {
   void OtherNode(int a, int n);
   void GiveUp(int a);
   void Release(int a, int n);
-  // Of a node, or around it.
+  // The moves of a node or its environment.
   void Vanish(int n);
   void RaiseCounter(int n);
   void Expire(int n);

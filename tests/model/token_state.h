@@ -14,7 +14,7 @@ inline constexpr int kNodes = 3;
 inline constexpr int kQuorum = 2;
 inline constexpr int kMaxAttempts = 3;
 
-// A counter; of a grant or token, 0 is none.
+// A counter value. For a grant or a token, 0 means none.
 using Count = std::uint8_t;
 
 struct Node {
@@ -40,8 +40,8 @@ enum class Phase : std::uint8_t {
 struct Attempt {
   Phase phase = Phase::kIdle;
   Count token = 0;
-  // By node: c of the answer that its client gets, or has got. Of a node outside the quorum it is
-  // forgotten once there is one.
+  // By node, the counter `c` in the answer that the client gets. Once a quorum exists, the answers
+  // of the other nodes are forgotten.
   std::array<Count, kNodes> answer = {};
   std::array<std::uint8_t, kNodes> grants = {};  // How often the acquire has been granted there.
   std::uint8_t pending = 0;                      // The node that has to finalise.
@@ -52,7 +52,7 @@ struct Attempt {
 struct Restart {
   std::uint8_t node = 0;    // 1 + the node; 0: it has not happened.
   std::uint8_t waited = 0;  // max_ttl has passed since.
-  std::uint8_t read = 0;    // Whose counters its floor has been raised to: bits.
+  std::uint8_t read = 0;    // Bit set of the nodes whose counters raised the floor.
 };
 
 struct TokenState {
@@ -61,7 +61,7 @@ struct TokenState {
   Restart restart;
 };
 
-// Which parts of a state a model has. Those that it has not take no room.
+// The parts of a state that a model uses. Unused parts take no space.
 struct TokenParts {
   int attempts = 2;
   bool marks = false;
@@ -73,7 +73,7 @@ TokenState Unpack(const Words& words, const TokenParts& parts);
 
 // Numbers all counters and tokens anew, from 1 on in their order (0 stays 0), times `factor`.
 void Renumber(TokenState* state, int factor);
-// After Renumber: the largest of them.
+// The largest counter or token after Renumber.
 Count LargestIn(const TokenState& state);
 
 // Exchanges two nodes, or attempts.

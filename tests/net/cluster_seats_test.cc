@@ -94,7 +94,7 @@ class ClusterSeatsTest : public ::testing::Test {
     io_.poll();
   }
 
-  // The answer is at the end of `answers_` then.
+  // The answer is appended to `answers_`.
   void Ask(std::size_t seat, core::nanoseconds patience = kPatience) {
     routes_[seat]->Find(net::Now() + patience, [this, seat](Place place) {
       answers_.push_back(std::to_string(seat) + " " + TextOf(place));
@@ -144,7 +144,7 @@ TEST_F(ClusterSeatsTest, OneReadingIsForAllOfATurn) {
   EXPECT_EQ(root.asked(), 1);
 }
 
-// What is under way may be older than the question.
+// A reading that is already in flight may predate the question.
 TEST_F(ClusterSeatsTest, WhoAsksMeanwhileGetsTheNextReading) {
   Node root;
   root.Say(Slots({{0, kLast, 1001}}));
@@ -200,7 +200,7 @@ TEST_F(ClusterSeatsTest, TwoMastersThatWereLostTellOfEachOther) {
   Make(a);
   ASSERT_EQ(Find(0), a.address());
   ASSERT_EQ(Find(1), b.address());
-  a.Say(Slots({{0, kLast, a.port()}}));  // Each says that it has got all.
+  a.Say(Slots({{0, kLast, a.port()}}));  // Each node claims all slots.
   b.Say(Slots({{0, kLast, b.port()}}));
   answers_.clear();
   Ask(0);

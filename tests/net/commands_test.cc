@@ -63,7 +63,7 @@ class CommandsTest : public ::testing::Test {
   std::vector<std::unique_ptr<FakePeer>> peers_;
 };
 
-// The same value for a second try: a late release of the first frees the second.
+// If a retry reused the nonce, a late release of the first attempt would free the second.
 TEST_F(CommandsTest, EachAttemptIsSentOnceAndHasANonceOfItsOwn) {
   for (int i = 0; i < 3; ++i) AddPeer(AnswerTo("acquire", {.bytes = "", .close = true}, 4));
   const BlockingClient client = NewClient(Options());
@@ -124,7 +124,7 @@ TEST_F(CommandsTest, UnansweredCommandCostsTheConnectionAndIsReleasedOnTheNext) 
   EXPECT_THAT(client.Acquire("a", {.wait = kPatience}), IsOk());
 }
 
-// Others hand out a lock 706 ms after it expired.
+// Another library was seen to hand out a lock 706 ms after it expired.
 TEST_F(CommandsTest, LockThatExpiredWhileItWasAcquiredIsNotHandedOut) {
   const auto late = [](const Received& received) -> std::optional<Answer> {
     if (NameOf(received.argv) != "acquire") return std::nullopt;
@@ -151,7 +151,7 @@ TEST_F(CommandsTest, AllNodesAreAskedAtOnce) {
   EXPECT_THAT(Connected().Acquire("a"), IsOk());
 }
 
-// Others poll every 0 to 5 ms, whatever the delay.
+// Some other libraries poll every 0 to 5 ms, whatever the configured delay.
 TEST_F(CommandsTest, WaitKeepsTheRetryDelay) {
   for (int i = 0; i < 3; ++i) AddPeer(AnswerTo("acquire", kBusy));
   const BlockingClient client = Connected();

@@ -49,7 +49,7 @@ absl::StatusOr<Id> Runner(IoThread& thread) {
 // Calls until this thread runs the loop, and then `inside` in it; false when it never does.
 bool RunHere(IoThread& thread, const std::function<void()>& inside) {
   const auto end = Clock::now() + kPatience;
-  // Without a pause in between, which would let the thread have it.
+  // A pause between calls would let the I/O thread take the loop.
   while (Clock::now() < end) {
     const auto runner = thread.Await<absl::StatusOr<Id>>([&, caller = Here()](auto handler) {
       if (Here() == caller) inside();
@@ -62,7 +62,7 @@ bool RunHere(IoThread& thread, const std::function<void()>& inside) {
 
 class IoThreadTest : public ::testing::Test {
  protected:
-  // Returns once `action` has run, which is posted.
+  // Posts `action` and waits until it has run.
   void Post(std::function<void()> action) {
     std::promise<void> ran;
     asio::post(thread_->io(), [&] {
@@ -73,7 +73,7 @@ class IoThreadTest : public ::testing::Test {
     ran.get_future().get();
   }
 
-  // A call that takes so long. Returns which thread ran the loop at its end.
+  // Makes a call that lasts `time`. Returns the thread that ran the loop at the end of the call.
   Id RunFor(std::chrono::milliseconds time) {
     asio::steady_timer timer(thread_->io());
     const auto runner = thread_->Await<absl::StatusOr<Id>>([&](auto handler) {
@@ -105,7 +105,7 @@ TEST_F(IoThreadTest, TheThreadRunsItWhenNobodyCalls) {
   }
 }
 
-// Without, it takes the thread a millisecond to see that nobody calls any more.
+// Without a nudge, the thread takes a millisecond to notice that the calls have stopped.
 TEST_F(IoThreadTest, WhatIsNudgedIsDoneAtOnce) {
   auto fastest = Clock::duration::max();
   for (int i = 0; i < 300; ++i) {
@@ -241,7 +241,7 @@ TEST_F(IoThreadTest, HandlersOfACallerMayLetItGo) {
   }
 }
 
-// They are not for the call that happened to be there.
+// A handler's exception must not reach the caller that happens to run the loop.
 TEST_F(IoThreadTest, ExceptionsOfHandlersEndTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto raise = [this] {

@@ -1,4 +1,4 @@
-// The end of a lock, told once and for good by whoever is first.
+// The end of a lock is reported once, by the first thread to notice, and is final.
 #include "lock/lease_term.h"
 
 #include <gmock/gmock.h>
@@ -35,7 +35,7 @@ class LeaseTermTest : public ::testing::Test {
     return term_->Hold(now + time, now + time / 5);
   }
 
-  // As from the watch thread.
+  // Simulates the watch thread's call.
   void Deadline() { static_cast<net::LossWatch::Target&>(*term_).OnDeadline(); }
 
   bool Over() const { return term_->left() == 0s && LossOf(term_).stop_requested(); }
@@ -98,7 +98,7 @@ TEST_F(LeaseTermTest, WatchTellsOfTheLossBeforeTheEnd) {
   EXPECT_TRUE(Over());
 }
 
-// As when the strand runs first after a standstill.
+// The strand may run before the watch thread after a stall.
 TEST_F(LeaseTermTest, WhatHasRunOutIsNotProlonged) {
   ASSERT_TRUE(HoldFor(1ns));
   EXPECT_FALSE(HoldFor(2h));
@@ -112,7 +112,7 @@ TEST_F(LeaseTermTest, DeadlineThatWasMovedMeanwhileEndsNothing) {
   EXPECT_EQ(told_, 0);
 }
 
-// The strand is late, and no thread watches for nobody.
+// The strand is late, and the watch thread ignores terms without listeners.
 TEST_F(LeaseTermTest, IsOverForWhoAsksAfterTheDeadlineWhereNobodyListens) {
   const auto term = MakeTerm();
   const TimePoint end = net::Now() + 10s;
@@ -124,7 +124,7 @@ TEST_F(LeaseTermTest, IsOverForWhoAsksAfterTheDeadlineWhereNobodyListens) {
   EXPECT_TRUE(LossOf(term).stop_requested());
 }
 
-// Who asks for the token at the very moment of the end hears of it all the same.
+// A caller that asks for the stop token just as the lock ends is still notified.
 TEST_F(LeaseTermTest, WhoStartsToListenWhileItEndsIsTold) {
   for (int i = 0; i < 2'000 && !HasFailure(); ++i) {
     const auto term = MakeTerm();
@@ -148,7 +148,7 @@ TEST_F(LeaseTermTest, AllWhoListenHaveTheSameToken) {
   EXPECT_TRUE(LossOf(term).stop_possible());
 }
 
-// Nobody sees time left, and nobody is told that it is ours, after the loss was told.
+// Once the loss is reported, the lock never again appears valid or held.
 TEST_F(LeaseTermTest, NothingBringsItBackWhoeverTells) {
   for (int i = 0; i < 300 && !HasFailure(); ++i) {
     const auto term = MakeTerm();

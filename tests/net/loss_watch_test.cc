@@ -62,7 +62,7 @@ TEST(LossWatchTest, NeverCallsBeforeTheTime) {
 }
 
 TEST(LossWatchTest, CallsInTheOrderOfTheDeadlines) {
-  std::vector<int> order;  // Of the watch thread alone.
+  std::vector<int> order;  // Only the watch thread writes here.
   const auto append = [&](int i) {
     return std::make_shared<Callee>([&, i] { order.push_back(i); });
   };

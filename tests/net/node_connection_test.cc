@@ -51,7 +51,7 @@ TEST(NodeConnection, IsMadeAnewAlsoWhereCallsWereJoined) {
   EXPECT_TRUE(node.AwaitLine("ready", 2));
 }
 
-// The random part of the pauses is none here.
+// The pauses have no jitter here.
 TEST(NodeConnection, IsMadeAnewMoreAndMoreRarelyWhereThatDoesNotHelp) {
   FakePeer peer(AnswerTo("inspect", {.bytes = kReadOnly}));
   const auto route = NodeAt({PlaceAt(peer.url())});
@@ -75,7 +75,7 @@ TEST(NodeConnection, ReplicaIsNeverReadyButTriedAgain) {
   EXPECT_GE(route->found_at[2] - route->found_at[1], 100ms);
 }
 
-// Nobody uses it, so that no error tells of it.
+// An idle connection gets no error that would reveal the demotion.
 TEST(NodeConnection, IdleOneIsAskedWhetherItsServerStillIsAMaster) {
   std::atomic<bool> demoted = false;
   FakePeer old([&](const Received& received) -> std::optional<Answer> {

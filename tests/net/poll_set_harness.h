@@ -20,7 +20,7 @@
 
 namespace holdfast::net {
 
-// What is not there by then is a failure.
+// A wait that takes longer fails the test.
 inline constexpr std::chrono::seconds kDeadline{10};
 
 using Log = std::vector<std::string>;

@@ -103,7 +103,7 @@ TEST_F(PollSetOnAStrandTest, WhatACallAsksForRunsBehindIt) {
 TEST_F(PollSetOnAStrandTest, CallsOfManyThreadsAllRunOneAtATime) {
   constexpr int kThreads = 4;
   constexpr int kCalls = 5'000;
-  std::vector<int> next(kThreads);  // Of each thread's calls.
+  std::vector<int> next(kThreads);  // The next expected call of each thread.
   int out_of_order = 0;
   std::vector<std::thread> threads;
   for (int thread = 0; thread < kThreads; ++thread) {
@@ -121,8 +121,8 @@ TEST_F(PollSetOnAStrandTest, CallsOfManyThreadsAllRunOneAtATime) {
   EXPECT_EQ(out_of_order, 0);
 }
 
-// As handlers do that never run: what they hold is let go, also what asks for something itself
-// then.
+// Like handlers that never run, unrun calls destroy their captures, even captures whose destructors
+// make further calls.
 TEST(PollSetCallTest, GoesUnrunWithTheContext) {
   struct Held {
     explicit Held(std::shared_ptr<PollSet> poll_set) : set(std::move(poll_set)) {}
@@ -143,8 +143,8 @@ TEST(PollSetCallTest, GoesUnrunWithTheContext) {
   EXPECT_TRUE(left.expired());
 }
 
-// What goes with the context later than the flush that was due may ask for something, too.
-// Whether nothing is left of one that is asked for something while its context goes.
+// Returns whether a poll set is freed if it gets a call while its context is being destroyed.
+// Objects destroyed after the pending flush can make such calls.
 bool IsLetGo(const std::function<asio::any_io_executor(asio::io_context&)>& executor_of) {
   std::weak_ptr<PollSet> left;
   {
@@ -249,7 +249,7 @@ TEST_F(PollSetOnAStrandTest, FirstOperationThatATurnCompletesRunsAtOnceAndOffThe
   EXPECT_THAT(log_, ElementsAre("a reads 1", "a flushes", "first", "posted before", "second"));
 }
 
-// A lock at a time would else wait for a look at the sockets in each round trip.
+// Otherwise a client with one lock in flight would wait for a socket poll in each round trip.
 TEST_F(PollSetOnAStrandTest, WhatALoneOperationAsksForGoesOutAtOnce) {
   const auto a = Join("a");
   auto operation = std::make_unique<Operation>(io_.get_executor(), [&] {
@@ -302,7 +302,7 @@ TEST_F(PollSetOnAStrandTest, WhatSeveralOperationsAskForGoesOutTogether) {
       log_, ElementsAre("a reads 1", "first", "second", "call of the first", "call of the second"));
 }
 
-// As from a callback that waits for it.
+// The callback that starts the operation may block until the operation ends.
 TEST_F(PollSetTest, OperationThatWasStartedInTheTurnIsNotLeftToItsThread) {
   asio::io_context io{2};  // With one, Asio would keep what is posted to the thread.
   set_ = std::make_shared<PollSet>(MakeStrand(io.get_executor()));
@@ -318,7 +318,7 @@ TEST_F(PollSetTest, OperationThatWasStartedInTheTurnIsNotLeftToItsThread) {
   a->Say("1");
   io.run_for(kDeadline);
   EXPECT_TRUE(answered);
-  set_ = nullptr;  // Before its loop.
+  set_ = nullptr;  // The set must go before its loop.
 }
 
 TEST_F(PollSetOnAStrandTest, OperationForAnotherExecutorIsPostedThere) {

@@ -189,7 +189,7 @@ TEST_F(PollSetTest, MembersThatAreGoneAreForgotten) {
   EXPECT_THAT(log_, ElementsAre("b reads 2"));
 }
 
-// The set of a forked child is the same object of the kernel's.
+// A forked child shares the set's kernel object with its parent.
 TEST_F(PollSetTest, ForkedChildTakesNothingOutOfIt) {
   const auto a = Join("a");
   a->on_read = [&] { a->Leave(); };

@@ -18,7 +18,7 @@ using namespace std::chrono_literals;
 
 constexpr char kPing[] = "*1\r\n$4\r\nPING\r\n";  // 14 bytes.
 constexpr char kPong[] = "+PONG\r\n";             // 7 bytes.
-constexpr auto kMoment = 100ms;                   // For what must not come.
+constexpr auto kMoment = 100ms;                   // The wait for events that must not happen.
 
 std::uint16_t PortOf(const ScriptedPeer& peer) {
   const std::string address = peer.address();
@@ -124,7 +124,7 @@ TEST_F(ProxyTest, FrozenConnectionStaysOpenAndGoesOn) {
   TcpClient next(proxy.port());
   EXPECT_TRUE(next.AwaitConnected());
   next.Send(kPing);
-  EXPECT_EQ(proxy.open_connections(), 1);  // Which also wakes the proxy.
+  EXPECT_EQ(proxy.open_connections(), 1);  // The call also wakes the proxy.
   EXPECT_EQ(client.Receive(1, kMoment) + next.Receive(1, kMoment), "");
   EXPECT_FALSE(client.ended());
   EXPECT_EQ(peer_.received().size(), 1U);

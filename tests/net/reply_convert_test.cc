@@ -1,4 +1,4 @@
-// Replies as values of C++, and the errors of those that are none.
+// Converting replies to C++ values, and the errors when conversion fails.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Replies of the public API, asked for what they are and for what they are not.
+// Accessing public replies as the right type and as the wrong type.
 #include "holdfast/reply.h"
 
 #include <gmock/gmock.h>

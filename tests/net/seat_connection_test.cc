@@ -25,7 +25,7 @@ std::shared_ptr<ListedRoute> SeatAt(std::vector<net::Route::Place> places) {
   return std::make_shared<ListedRoute>(kGuardKey, std::move(places));
 }
 
-// Answers the inspections, in their order, as the list says, and those behind it as a node does.
+// Answers inspections from the list, in order. Later inspections get the node's own answer.
 Override AnswerInspections(std::vector<std::string> answers) {
   return [answers = std::move(answers),
           next = std::size_t{0}](const Received& received) mutable -> std::optional<Answer> {
@@ -80,7 +80,7 @@ TEST(SeatConnection, SlotThatIsOnItsWayIsStillThere) {
   EXPECT_EQ(seat.CountOf("down"), 0);
 }
 
-// At once the first time only: the random part of the pauses is none here.
+// Only the first retry is immediate. The pauses have no jitter here.
 TEST(SeatConnection, ServersThatSendOnAndOnAreAskedMoreAndMoreRarely) {
   FakePeer peer(AnswerTo("inspect", {.bytes = kMoved}));
   const auto route = SeatAt({PlaceAt(peer.url())});

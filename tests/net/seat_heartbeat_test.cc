@@ -123,7 +123,7 @@ TEST(SeatHeartbeat, EachAnswerToAJoinedCallIsOne) {
   EXPECT_THAT(peer.Commands("exists"), SizeIs(1)) << "it is stale when the next one is due";
 }
 
-// By then another server may have been in its place.
+// Another server may have taken the seat by the time the answer is read.
 TEST(SeatHeartbeat, AnswerThatWasReadTooLateIsNone) {
   FakePeer peer(AnswerTo("exists", kThere));
   Listened seat(SeatAt(peer), NodeTimeout(4s));
@@ -137,7 +137,7 @@ TEST(SeatHeartbeat, AnswerThatWasReadTooLateIsNone) {
   ASSERT_TRUE(seat.AwaitLine("ready", 2));
 }
 
-// It must not be asked first whether it is there, and then be trusted.
+// A heartbeat sent after the stop must not make the old server trusted again.
 TEST(SeatHeartbeat, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
   FakePeer peer(AnswerTo("exists", kThere));
   Listened seat(SeatAt(peer), NodeTimeout(2s));

@@ -13,10 +13,11 @@ namespace {
 
 using std::chrono::seconds;
 
-// What is not there by then is a failure.
+// A wait that takes longer fails the test.
 constexpr seconds kDeadline{10};
 
-// Of each kind: an io_context, which has a way of its own, something else, and strands of them.
+// Covers each kind of executor: an io_context, which has its own code path, another executor, and
+// strands of both.
 class StrandTest : public ::testing::TestWithParam<int> {
  protected:
   asio::any_io_executor Executor() {

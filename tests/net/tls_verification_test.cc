@@ -1,4 +1,4 @@
-// Whom a TLS session talks to, and in which words it refuses all others.
+// Tests which peers a TLS session accepts, and its errors for the others.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -109,7 +109,7 @@ bool Works() {
 TEST(WatchThreadTest, ForkedChildGetsItsOwn) {
   Watched held;
   LossWatch& parents = Watch();
-  AwaitWatch();  // A thread that begins may have what ASan allocates from locked.
+  AwaitWatch();  // A starting thread may hold the lock of ASan's allocator.
   EXPECT_TRUE(InAChild([&] {
     held.Move(Now());
     return &Watch() != &parents && Works() && held->calls() == 0;
@@ -118,8 +118,8 @@ TEST(WatchThreadTest, ForkedChildGetsItsOwn) {
   EXPECT_EQ(held->calls(), 0) << "and cannot touch its parent's";
 }
 
-// In some of the children the mutex of the parent's is held for ever. So would be that of ASan's
-// allocator, which it does not free for a child as the C library does with its own.
+// Some children inherit the parent's mutex locked forever. The same can happen to ASan's allocator
+// lock, which ASan, unlike the C library, does not release in a child.
 #if !defined(__SANITIZE_ADDRESS__)
 TEST(WatchThreadTest, ForkAmidstUseDoesNotHangTheChild) {
   std::atomic<bool> stop = false;

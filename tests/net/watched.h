@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 
 inline constexpr auto kFarOff = 1h;
 
-// Counts its calls, and does in each what it is given.
+// Counts its calls and runs `action` in each.
 class Callee final : public LossWatch::Target {
  public:
   explicit Callee(std::function<void()> action = [] {}) : action_(std::move(action)) {}
@@ -73,7 +73,7 @@ class Watched {
   const LossWatch::Ticket ticket_;
 };
 
-// Something that is due now has been called, and so all that was due before it.
+// Waits for a deadline that is due now, and so for all earlier deadlines.
 inline void AwaitWatch() {
   const Watched last(Now());
   ASSERT_TRUE(last->WasCalled());

@@ -1,4 +1,4 @@
-// What a restart in a quarantine leaves of it.
+// Tests how much of a quarantine remains after a restart.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -14,7 +14,7 @@ namespace {
 
 class AdmitRestartedTest : public ::testing::Test {
  protected:
-  // How long the node stays shut, in ms, after it is asked for a `max_ttl` so long.
+  // Asks for admission with `max_ttl` and returns how long the node stays shut, in ms.
   std::int64_t Admit(milliseconds max_ttl, bool force = false) {
     const std::string fingerprint = MakeFingerprint(3, 2, max_ttl, "a");
     const std::string ttl = std::to_string(max_ttl.count());

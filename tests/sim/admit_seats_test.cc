@@ -1,4 +1,4 @@
-// Which configuration the admit script lets another one replace: never one of other seats.
+// Tests which configurations the admit script replaces. The seats must never change.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -38,7 +38,7 @@ class AdmitSeatsTest : public ::testing::Test {
     return std::string(reply.root().at(0).text());
   }
 
-  // What a forced `next` is answered where `first` is installed.
+  // Installs `first` and returns the answer to a forced admission with `next`.
   std::string Replace(const std::string& first, const std::string& next) {
     node_.redis().Flush();
     EXPECT_EQ(Admit(first, false), "STATE");

@@ -1,4 +1,4 @@
-// Who believes to hold what, until when; and whether two ever did at once who exclude each other.
+// Tracks which locks each holder believes it holds, and detects conflicting holders that overlap.
 #ifndef HOLDFAST_TESTS_SIM_BELIEFS_H_
 #define HOLDFAST_TESTS_SIM_BELIEFS_H_
 
@@ -14,11 +14,11 @@ namespace holdfast::core {
 
 class Beliefs {
  public:
-  // `exclusive`: false where clocks may step, since then two may well hold one lock.
+  // `exclusive` is false if clocks may step, since two clients may then hold the same lock.
   explicit Beliefs(bool exclusive = true) : exclusive_(exclusive) {}
 
-  // `holder` holds `key` until `until` unless it ends its belief before. What is wrong with that,
-  // or "". A belief can be prolonged while it lasts, but not brought back.
+  // Records that `holder` holds `key` until `until`, unless the belief is ended earlier. Returns
+  // the violation, or "". A belief can be extended while it lasts, but not revived.
   std::string Begin(const void* holder, std::string_view key, TimePoint until, TimePoint now,
                     Role role = {}) {
     const Belief belief = {holder, std::string(key)};
@@ -47,7 +47,7 @@ class Beliefs {
   }
 
  private:
-  using Belief = std::pair<const void*, std::string>;  // Who holds what.
+  using Belief = std::pair<const void*, std::string>;  // Holder and key.
   struct Claim {
     TimePoint until;
     Role role;

@@ -1,4 +1,4 @@
-// That the checks of the random test can fail.
+// Tests that the checks of the random test can fail.
 #include "beliefs.h"
 
 #include <gmock/gmock.h>

@@ -12,14 +12,14 @@
 namespace holdfast::core::engine_random_test {
 namespace {
 
-// A sanitizer makes them several times slower.
+// A sanitizer makes the runs several times slower.
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 constexpr int kSchedules = 1'000;
 #else
 constexpr int kSchedules = 3'000;
 #endif
 
-// In parts, each of which is a test of its own for who runs them at the same time.
+// The schedules are split into separate tests, so that they can run in parallel.
 class EngineRandomTest : public ::testing::TestWithParam<int> {};
 
 INSTANTIATE_TEST_SUITE_P(Parts, EngineRandomTest, ::testing::Range(0, 2));
@@ -54,7 +54,7 @@ TEST_P(EngineRandomTest, KeepsItsPromisesWhateverHappens) {
   EXPECT_GT(seen.resized, n / 200);
   EXPECT_GT(seen.passed_on, n / 200);
   EXPECT_GT(seen.turns, n / 50);
-  // Of the rarest there is one in 250 schedules.
+  // The rarest fault occurs once in 250 schedules.
   for (int i = 0; kSchedules >= 3'000 && i < kFaults; ++i) {
     EXPECT_GT(seen.faults[static_cast<Fault>(i)], 0U) << NameOf(static_cast<Fault>(i));
   }

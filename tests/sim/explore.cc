@@ -25,11 +25,11 @@ using Clock = std::chrono::steady_clock;
 // What one process has done.
 struct Job {
   Happenings happenings = {};
-  std::uint64_t seed = 0;  // The present one.
-  bool bad = false;        // It was.
+  std::uint64_t seed = 0;  // The current seed.
+  bool bad = false;        // The current seed's run failed.
 };
 
-// In memory that all of them see.
+// Lives in memory that all the processes share.
 struct Board {
   std::atomic<bool> over = false;
   std::array<Job, kMostJobs> jobs = {};
@@ -96,7 +96,7 @@ bool EndedWell(pid_t child) {
 Explored Explore(const Goal& goal) {
   Board* board = NewBoard();
   const Clock::time_point start = Clock::now();
-  fflush(nullptr);  // Not once more by each child.
+  fflush(nullptr);  // Otherwise each child would inherit the buffered output.
   std::vector<pid_t> children;
   for (int i = 0; i < goal.jobs; ++i) children.push_back(Start(goal, i, *board, start));
   Explored explored;

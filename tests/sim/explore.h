@@ -11,13 +11,13 @@
 
 namespace holdfast::core {
 
-// Ends with whichever comes first.
+// The exploration ends at the first limit that it reaches.
 struct Goal {
   std::uint64_t first_seed = 0;
   std::uint64_t schedules = UINT64_MAX;
   std::chrono::seconds time{1'000'000'000};
   int jobs = 1;
-  // Seeds whose runs are set up in another way are left out.
+  // Seeds whose shape fails this predicate are skipped.
   bool (*wants)(const Shape&) = [](const Shape&) { return true; };
 };
 inline constexpr int kMostJobs = 64;
@@ -25,8 +25,8 @@ inline constexpr int kMostJobs = 64;
 struct Explored {
   Happenings happenings = {};
   double seconds = 0;
-  std::optional<std::uint64_t> bad_seed = {};  // The smallest of those that were found, if any was.
-  bool crashed = false;                        // It ended its process.
+  std::optional<std::uint64_t> bad_seed = {};  // The smallest failing seed that was found.
+  bool crashed = false;                        // A run crashed its process.
 };
 
 Explored Explore(const Goal& goal);

@@ -1,5 +1,5 @@
-// Something that locks protect, and that checks tokens as it should: the library's own script, on a
-// server that is no lock node. Its value counts how often it was written.
+// A resource that locks protect and that checks fencing tokens. The store runs the library's own
+// script on a server that is not a lock node. The stored value counts the writes.
 #ifndef HOLDFAST_TESTS_SIM_FENCED_STORE_H_
 #define HOLDFAST_TESTS_SIM_FENCED_STORE_H_
 
@@ -16,14 +16,13 @@ class FencedStore {
  public:
   explicit FencedStore(LuaRunner& lua) : server_(lua, 0) {}
 
-  // What is there, once nobody with a smaller token can write any more. Nothing for who is himself
-  // too late.
+  // Fences off smaller tokens and returns the value. Returns nullopt if `token` is stale.
   std::optional<std::int64_t> Open(std::int64_t token);
 
-  // Adds one to what was `seen`; who is too late changes nothing. What is wrong with that, or "".
+  // Writes `seen` + 1, unless `token` is stale. Returns the violation, or "".
   std::string Write(std::int64_t token, std::int64_t seen);
 
-  // The tokens begin anew.
+  // Resets the store when the token sequence restarts.
   void Forget();
 
   std::int64_t writes() const { return writes_; }
@@ -35,8 +34,8 @@ class FencedStore {
 
   LuaNode server_;
   Reply reply_;
-  std::int64_t fence_ = 0;   // The largest that was let in.
-  std::int64_t writes_ = 0;  // That were let in.
+  std::int64_t fence_ = 0;   // The largest token of an accepted write.
+  std::int64_t writes_ = 0;  // Accepted writes.
   std::int64_t refused_ = 0;
 };
 

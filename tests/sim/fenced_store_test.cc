@@ -1,4 +1,4 @@
-// That the store refuses who is too late, and that its check can fail.
+// Tests that the store refuses stale tokens, and that its check can fail.
 #include "fenced_store.h"
 
 #include <gmock/gmock.h>

@@ -11,17 +11,17 @@
 namespace holdfast::core {
 
 enum class Checker {
-  kExclusion,     // Nobody believes to hold what another one holds.
+  kExclusion,     // Conflicting holders never believe that they hold a lock at the same time.
   kTokens,        // Fencing tokens are unique, and grow from holder to holder.
   kStore,         // A store that checks tokens never goes back, and loses no update.
-  kHistory,       // There is an order in which a simple lock would have done the same.
-  kLiveness,      // Calls end in time, losses are told, and free locks can be had.
-  kNothingLeft,   // No key outlives what it was for, and nothing is left in the client.
-  kHeldOnQuorum,  // What is believed to be held, a quorum of nodes keeps from others.
-  kProtocol,      // What no node should ever see.
+  kHistory,       // The history is linearizable.
+  kLiveness,      // Calls end in time, losses are reported, and free locks can be acquired.
+  kNothingLeft,   // No key outlives its purpose, and the client leaks nothing.
+  kHeldOnQuorum,  // A quorum of nodes protects every lock that a client believes it holds.
+  kProtocol,      // No node sees a violation of the protocol.
   kFirings,       // A job runs once for each instant.
   kPermits,       // There are no more permits than the nodes were told.
-  kTurns,         // Where nothing goes wrong, those who wait are served in order and at once.
+  kTurns,         // Without faults, waiting callers are served in order and without delay.
 };
 
 constexpr std::string_view NameOf(Checker checker) {
@@ -31,7 +31,7 @@ constexpr std::string_view NameOf(Checker checker) {
   return kNames[static_cast<int>(checker)];
 }
 
-// The first one ends the run: what comes after it may be its consequence.
+// The first finding ends the run, because later findings may be its consequences.
 class Findings {
  public:
   explicit Findings(World& world) : world_(world) {}
@@ -48,7 +48,7 @@ class Findings {
   }
 
   bool empty() const { return text_.empty(); }
-  // Of the first.
+  // These accessors describe the first finding.
   Checker checker() const { return checker_; }
   const std::string& text() const { return text_; }
   TimePoint when() const { return when_; }

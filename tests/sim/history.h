@@ -15,19 +15,18 @@ namespace holdfast::core {
 
 class History {
  public:
-  // The more holds overlap, the longer the search takes; none that is longer is looked at.
+  // Histories with more holds pass unchecked, because overlapping holds make the search slow.
   static constexpr std::size_t kMostHolds = 16;
 
-  // Somebody asked at `asked`, and had it at `got`, with `token` (0: without one). Returns a number
-  // for End.
+  // Records a lock requested at `asked` and acquired at `got`, with `token` (0: none). Returns an
+  // index for End.
   std::size_t Begin(TimePoint asked, TimePoint got, std::int64_t token);
 
-  // From `when` on, at the earliest, he does not claim it any more: he begins to release it, or it
-  // runs out. The last word counts.
+  // `when` is the earliest end of the hold: the release begins or the lease expires. A later call
+  // overrides an earlier call.
   void End(std::size_t hold, TimePoint when) { holds_[hold].ended = when; }
 
-  // What is wrong, or "". The simple lock is free or held; each of its tokens is larger than the
-  // ones before.
+  // Returns the violation, or "". The reference lock is free or held, and its tokens increase.
   std::string Check() const;
 
   std::size_t size() const { return holds_.size(); }

@@ -1,4 +1,4 @@
-// That histories of a lock are told from those of none.
+// Tests that History distinguishes valid lock histories from invalid ones.
 #include "history.h"
 
 #include <gmock/gmock.h>
@@ -14,7 +14,7 @@ TimePoint At(int second) { return TimePoint(std::chrono::seconds(second)); }
 
 class HistoryTest : public ::testing::Test {
  protected:
-  // Somebody asked at `asked`, got it at `got`, and let it go at `ended`.
+  // Records a lock requested at `asked`, acquired at `got` and released at `ended`.
   void Hold(int asked, int got, int ended, std::int64_t token = 0) {
     history_.End(history_.Begin(At(asked), At(got), token), At(ended));
   }

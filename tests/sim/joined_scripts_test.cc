@@ -27,7 +27,7 @@ constexpr int kCallsOnEach = 3;
 constexpr std::int64_t kStartUs = 1'700'000'000'123'456;
 constexpr std::int64_t kDayUs = 86'400'000'000;
 
-// So few that calls are in each other's way.
+// There are few names, so that calls conflict.
 const Texts kNames = {"a", "b", "c", "d"};
 const Texts kNonces = {std::string(32, 'a'), std::string(32, 'b'), std::string(32, 'c'),
                        std::string(32, 'd')};
@@ -93,7 +93,7 @@ class JoinedScriptsTest : public ::testing::Test {
     joined_.redis().Execute(words, now_us, reply_);
   }
 
-  // Mostly it will last, and for some it is over by now or in this very millisecond.
+  // Most keys stay alive; some have expired or expire in this very millisecond.
   void SetText(const std::string& key, const std::string& text) {
     if (random_.OneIn(4)) return Do({"SET", key, text}, now_us_);
     if (random_.OneIn(6)) return Do({"SET", key, text, "PX", "1"}, now_us_ - 2000);
@@ -113,7 +113,7 @@ class JoinedScriptsTest : public ::testing::Test {
     }
   }
 
-  // Not so often one at which the range ends that most acquires would be refused.
+  // Numbers at the end of the range are rare, or most acquires would be refused.
   std::string Number() {
     return random_.OneIn(3) ? random_.Of(kNumbers) : std::to_string(random_.Below(20));
   }
@@ -176,7 +176,7 @@ class JoinedScriptsTest : public ::testing::Test {
     }
   }
 
-  // Of one client, and with what has to agree for all: else they would not be joined.
+  // The calls come from one client and agree in their shared arguments, as joining requires.
   std::vector<Asked> SomeCalls() {
     const std::size_t calls = random_.OneIn(20) ? 1 + random_.Below(32) : 1 + random_.Below(4);
     const std::size_t names = random_.OneIn(3) ? 2 + random_.Below(2) : 1;
@@ -236,14 +236,14 @@ class JoinedScriptsTest : public ::testing::Test {
     }
   }
 
-  // Mostly the holder's of one of the locks, if it has any.
+  // Usually returns the nonce that holds one of the locks, if that lock is held.
   std::string NonceFor(const Texts& keys) {
     const std::string* held = apart_.redis().Peek(random_.Of(keys), now_us_ / 1000);
     if (held == nullptr || held->size() < 32 || random_.OneIn(4)) return random_.Of(kNonces);
     return held->substr(0, 32);
   }
 
-  // None, that with which the lock is held, or any.
+  // Returns no token, the holder's token, or a random token.
   std::string Token(const std::string& lock) {
     if (random_.OneIn(4)) return "0";
     const std::string* held = apart_.redis().Peek(lock, now_us_ / 1000);
@@ -260,7 +260,7 @@ class JoinedScriptsTest : public ::testing::Test {
     node.Eval(*asked.script, keys, arguments, now_us_, reply);
   }
 
-  // As a node gets it from an engine.
+  // Runs the calls joined, as an engine sends them.
   void RunJoined(const std::vector<Asked>& calls, Reply& reply) {
     std::vector<std::string_view> keys = {calls[0].keys[0]};
     std::vector<std::string_view> arguments(calls[0].arguments.begin(), calls[0].arguments.end());
@@ -305,7 +305,7 @@ class JoinedScriptsTest : public ::testing::Test {
     Reply alone;
     for (std::size_t i = 0; i < calls.size(); ++i) {
       RunAlone(calls[i], apart_, alone);
-      // A call by itself answers by itself, and an error is the answer to all.
+      // A single call's reply is not wrapped in an array, and an error answers all calls.
       const ReplyView answer = calls.size() == 1 || all.is_error() ? all : all.at(i);
       const std::string expected = core::Show(alone.root());
       ASSERT_EQ(core::Show(answer), expected) << "of call " << i << "\n"
@@ -326,7 +326,7 @@ class JoinedScriptsTest : public ::testing::Test {
   LuaRunner lua_;
   LuaNode joined_{lua_, 1};
   LuaNode apart_{lua_, 2};
-  LuaNode first_{lua_, 3};  // On which a call comes before all others.
+  LuaNode first_{lua_, 3};  // On this node, each call runs before all others.
   std::int64_t now_us_ = kStartUs;
   std::map<std::string, int> seen_;
   Reply reply_;

@@ -1,4 +1,4 @@
-// What one client may have left on the nodes, and that nothing else is.
+// Tracks the keys that one client may leave on the nodes, and checks that it leaves no others.
 #ifndef HOLDFAST_TESTS_SIM_KEY_WATCH_H_
 #define HOLDFAST_TESTS_SIM_KEY_WATCH_H_
 
@@ -28,18 +28,18 @@ class KeyWatch {
     if (request.releases()) released_.insert(request.nonce());
     const std::string_view place = request.place_left();
     if (!IsAcquire(request.script) && !request.extends() && place.empty()) return;
-    // Until it has left the queue, it may get its turn.
+    // A caller may get its turn until it has left the queue.
     const milliseconds ttl = place.empty() ? request.ttl() : milliseconds(NumberAt(place, 2));
     TimePoint& gone_by = gone_by_[request.nonce()];
     gone_by = std::max(gone_by, stage_.world.now() + ModelLink::kCommandTimeout + ttl);
   }
 
-  // `node` was asked to extend a lock, and answered so.
+  // Records the reply of `node` to an extension.
   void OnExtendReply(const std::string& nonce, int node, ReplyView reply) {
     if (reply.text() == "EXTENDED") denied_[nonce].erase(node);
     if (reply.text() == "ABSENT" || reply.text() == "FOREIGN") denied_[nonce].insert(node);
   }
-  // By how many nodes the client knows that they do not have it any more.
+  // How many nodes have told the client that they no longer have the lock.
   int Denials(std::string_view nonce) const {
     const auto found = denied_.find(nonce);
     return found == denied_.end() ? 0 : static_cast<int>(found->second.size());
@@ -48,12 +48,12 @@ class KeyWatch {
   // The keys of `nonce` need not be undone; they expire.
   void LetExpire(std::string_view nonce) { left_.emplace(nonce); }
 
-  // Nor need those of all nonces so far.
+  // Applies LetExpire to every nonce seen so far.
   void LetAllExpire() {
     for (const auto& [nonce, gone_by] : gone_by_) left_.insert(nonce);
   }
 
-  // What was released, and is there all the same, is released again.
+  // Checks that the client repeats the release of any released lock that the node still has.
   void CheckNewConnection(ModelNode& node, const ModelLink& link) const {
     for (const ModelNode::Lock& lock : node.locks()) {
       if (!released_.contains(lock.nonce) || !MustBeGone(node, lock)) continue;
@@ -83,7 +83,8 @@ class KeyWatch {
   static nanoseconds RestOf(const ModelNode::Lock& lock) {
     return milliseconds(lock.rest_ms) - kSlack;
   }
-  // Unless it is still wanted: nobody but its client can remove it, and it will not expire soon.
+  // Whether the key is a leak once its lease has ended: only its client can remove the key, and the
+  // key will not expire soon.
   bool MustBeGone(const ModelNode& node, const ModelNode::Lock& lock) const {
     return !stage_.shape.clocks_step && !node.revived(lock.nonce) && !node.ToldLately(lock.nonce) &&
            !stage_.taken_over.contains(lock.nonce) && RestOf(lock) > nanoseconds(0);

@@ -1,4 +1,4 @@
-// A node as its clients see it: data, and the scripts that it was told.
+// A node as its clients see it: data and loaded scripts.
 #ifndef HOLDFAST_TESTS_SIM_LUA_NODE_H_
 #define HOLDFAST_TESTS_SIM_LUA_NODE_H_
 
@@ -14,7 +14,7 @@
 
 namespace holdfast::core {
 
-// The runner and the scripts must outlive it.
+// The runner and the scripts must outlive the node.
 class LuaNode {
  public:
   LuaNode(LuaRunner& lua, std::uint64_t id) : lua_(lua), redis_(id) {}
@@ -37,7 +37,7 @@ class LuaNode {
  private:
   LuaRunner& lua_;
   RedisModel redis_;
-  std::vector<const Script*> scripts_;  // The few that it knows.
+  std::vector<const Script*> scripts_;  // The loaded scripts.
 };
 
 }  // namespace holdfast::core

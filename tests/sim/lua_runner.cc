@@ -72,7 +72,7 @@ std::string FieldOf(lua_State* lua, const char* name) {
   return field;
 }
 
-// As "%.17g" writes it, which takes its time.
+// Gives the same text as "%.17g", with a fast path for integers.
 std::string_view WriteNumber(double number, std::array<char, 32>& text) {
   constexpr double kExact = 1e15;
   if (number > 0 && number < kExact && number == std::trunc(number)) {
@@ -97,7 +97,7 @@ LuaRunner::LuaRunner(Edition edition) : edition_(edition), lua_(luaL_newstate())
   SetWords("KEYS", {});
   SetWords("ARGV", {});
   ForbidNewGlobals();
-  // What a script leaves is little, and collecting it would be a tenth of the time.
+  // Scripts leave little garbage, and collecting it would take a tenth of the time.
   lua_gc(lua_.get(), LUA_GCSETPAUSE, 1'000);
 }
 

@@ -20,13 +20,13 @@ struct lua_State;
 
 namespace holdfast::core {
 
-// One serves all nodes of a test, so that each script is compiled once.
+// One runner serves all nodes of a test, so that each script is compiled once.
 //
 // Stricter than Redis: a script gets no pcall and nothing random, neither of which ours need. Less
 // strict: it could change what is in the libraries' tables.
 class LuaRunner {
  public:
-  // Which text is run for a script: itself, unless a test has another one.
+  // Chooses the text to run for a script, so that a test can substitute its own.
   using Edition = const Script& (*)(const Script& script);
   static const Script& AsItIs(const Script& script) { return script; }
 
@@ -57,10 +57,10 @@ class LuaRunner {
   const Edition edition_;
   std::unique_ptr<lua_State, Close> lua_;
   std::map<std::string, int, std::less<>> functions_;  // By SHA-1; references to Lua's registry.
-  // Of the script that is running.
+  // The context of the running script.
   RedisModel* redis_ = nullptr;
   std::int64_t now_us_ = 0;
-  // Of its present call of Redis.
+  // Buffers for the script's current Redis call.
   std::vector<std::string_view> words_;
   std::vector<std::array<char, 32>> numbers_;
   Reply reply_;

@@ -24,7 +24,7 @@ std::string_view TextAt(lua_State* lua, int index) {
   return {text, size};
 }
 
-// As the processor converts what does not fit.
+// Converts out-of-range values as the processor does.
 std::int64_t Truncated(double number) {
   constexpr double kLimit = 9223372036854775808.0;
   if (number >= -kLimit && number < kLimit) return static_cast<std::int64_t>(number);

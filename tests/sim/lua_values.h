@@ -16,7 +16,7 @@ namespace holdfast::core {
 void PushReply(lua_State* lua, ReplyView reply);
 void PushError(lua_State* lua, std::string_view text);
 
-// Takes the value on top of the stack away and adds what a script that returns it answers.
+// Pops the top of the stack and adds the value to `reply`, converted as a script's return value.
 void PopToReply(lua_State* lua, Reply& reply, std::size_t parent = Reply::kNone);
 
 // The text of an error or status as it goes over the wire: one line.

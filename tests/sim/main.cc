@@ -8,7 +8,7 @@
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
 //     repeats one run, and tells what happens in it.
 //
-// Exit 0: nothing found. 1: something was. 2: wrong words.
+// The exit status is 0 for no finding, 1 for a finding, and 2 for a usage error.
 #include <getopt.h>
 
 #include <cstdio>
@@ -38,7 +38,7 @@ int Usage() {
 struct CommandLine {
   Plan plan;
   Goal goal;
-  bool one = false;      // Run.
+  bool one = false;      // Repeat a single run.
   bool bounded = false;  // By a number, or a time.
 };
 

@@ -1,5 +1,5 @@
-// Mistakes of the program around lib/lock/core, which breaks what that takes for granted. At most
-// one is made in a run, by whoever stands for that program.
+// Mistakes by which the surrounding program breaks the assumptions of lib/lock/core. The simulator
+// plays that program and makes at most one mistake per run.
 #ifndef HOLDFAST_TESTS_SIM_MISTAKES_H_
 #define HOLDFAST_TESTS_SIM_MISTAKES_H_
 
@@ -9,15 +9,15 @@ namespace holdfast::core {
 
 enum class Mistake {
   kNone,
-  kReleaseOnAnotherConnection,  // Not behind its acquire, but by a way of its own.
-  kAcquireResent,               // On the next connection, when the first one broke.
-  kMonotonicClock,              // Of the client: stands still while its machine sleeps.
-  kFilterChangesQuorum,         // To that of the nodes that the client does not leave out.
-  kVotePerNode,                 // And not for each seat that it has.
-  kRedirectCountedTwice,        // A grant of the server that a seat has moved to.
+  kReleaseOnAnotherConnection,  // A release can overtake its acquire.
+  kAcquireResent,               // An acquire is resent after its connection breaks.
+  kMonotonicClock,              // The client's clock stops while its machine sleeps.
+  kFilterChangesQuorum,         // The quorum is computed from the filtered nodes only.
+  kVotePerNode,                 // A server gets one vote instead of one per seat.
+  kRedirectCountedTwice,        // A grant from a seat's new server counts twice.
 };
 
-// By the name of the mutant that makes it; kNone for any other.
+// The mistake that `mutant` makes, or kNone.
 constexpr Mistake MistakeOf(std::string_view mutant) {
   if (mutant == "release_on_another_connection") return Mistake::kReleaseOnAnotherConnection;
   if (mutant == "acquire_resent") return Mistake::kAcquireResent;

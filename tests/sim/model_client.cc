@@ -66,7 +66,7 @@ void ModelClient::MoveName(bool given, bool home) {
   const int server = given == home ? *doubled_ : next;
   links_[name]->MoveTo(*stage_.nodes[server]);
   if (!ears_.empty()) ears_[static_cast<std::size_t>(name)]->MoveTo(*stage_.nodes[server]);
-  keys_.LetAllExpire();  // Of what is with the old server the new one knows nothing.
+  keys_.LetAllExpire();  // The new server knows nothing of the old server's keys.
 }
 
 void ModelClient::LeadNamesHome() {
@@ -123,7 +123,7 @@ void ModelClient::EndCall(std::uint64_t call) {
 void ModelClient::OnConnected(int node, const Greeting& greeting) {
   engine_.OnNodeReady(node, greeting, now());
   engine_.Ask(now());
-  // What it owes the server it may owe it under the other name.
+  // The client may owe this server a release under the server's other name.
   if (!IsDoubled(node)) keys_.CheckNewConnection(*stage_.nodes[node], *links_[node]);
 }
 
@@ -144,7 +144,7 @@ void ModelClient::OnAnswered(int node, const ModelLink::Unanswered& command, con
   Votes& votes = votes_[command.tag];
   --votes.pending;
   if (reply == nullptr) return;
-  // What was carried out twice is granted, too.
+  // A request that was executed twice also counts as granted.
   const bool again = reply->root().at(0).text() == "OWN";
   votes.granted += again || IsNewGrant(reply->root()) ? 1 : 0;
 }
@@ -218,8 +218,8 @@ void ModelClient::CheckIdle() {
   idle_ = idle;
 }
 
-// Rule 2: what is tried once is over with the last answer at the latest. Somebody else's requests
-// may hide that it is not, but not for ever.
+// Rule 2: a single attempt ends with its last answer at the latest. Other calls' requests may hide
+// a violation, but not forever.
 void ModelClient::CheckDecided() {
   if (calls_.size() != 1 || !calls_.begin()->second.once || engine_.has_questions()) return;
   if (attempt_) {
@@ -295,7 +295,7 @@ void ModelClient::Listen(const std::string& channel) {
   }
 }
 
-// The first there is. It arrives in another quarantine of that node than it was meant for.
+// Delays the run's first open request, so that it arrives during a later quarantine of the node.
 void ModelClient::HoldUpTheOpening(int node) {
   if (stage_.shape.scene != Scene::kLateOpening || stage_.held_up_node || world_.healed()) return;
   stage_.held_up_node = node;

@@ -30,7 +30,7 @@ class ModelClient final : public Transport,
                           public ModelLink::Host,
                           private Observer {
  public:
-  // `unix_us`: what its wall clock shows now.
+  // `unix_us` is the current time on the client's wall clock.
   ModelClient(Stage& stage, const EngineOptions& options, std::int64_t unix_us);
 
   Stage& stage() { return stage_; }
@@ -42,8 +42,9 @@ class ModelClient final : public Transport,
   void BreakEar(int node) {
     if (!ears_.empty()) ears_[static_cast<std::size_t>(node)]->Break();
   }
-  // Of the two names that had one server: the one that was given another's, or the other, leads to
-  // its own server from now on, or to that of the other name.
+  // Repoints one of the two node names that shared a server. `given` selects the name that began as
+  // an alias; otherwise the other name moves. The name then resolves to its own server if `home` is
+  // set, and otherwise to the other name's server.
   void MoveName(bool given, bool home);
   // Each name leads to its own server.
   void LeadNamesHome();
@@ -56,15 +57,15 @@ class ModelClient final : public Transport,
   // The process stands still, as when it is stopped or its machine is.
   void Sleep(nanoseconds pause);
 
-  // The process ends without a word. What it sent may still arrive.
+  // The process crashes. Requests already sent may still arrive.
   void Die();
   bool dead() const { return dead_; }
   void AtDeath(std::function<void()> end) { at_death_.push_back(std::move(end)); }
 
   void StepWallClock(milliseconds by) { wall_offset_us_ += by.count() * 1000; }
 
-  // A call that has to end by `limit` from now, or when the process runs again if it slept then.
-  // `once`: an acquisition that is tried once, and so over when all nodes have answered it.
+  // Registers a call that must end within `limit`, or on wake-up if the process is asleep then.
+  // `once` marks a single-attempt acquisition, which must end when all nodes have answered.
   std::uint64_t BeginCall(nanoseconds limit, bool once = false);
   void EndCall(std::uint64_t call);
 
@@ -72,7 +73,7 @@ class ModelClient final : public Transport,
   void OnAnswered(int node, const ModelLink::Unanswered& command, const Reply* reply) override;
   void OnRedirectedGrant(Tag tag, ReplyView grant) override;
 
-  // What its clock shows: the world's time, unless it stood still when the machine slept.
+  // The client's clock: the world's time, minus any sleep that the clock missed.
   TimePoint now() const override { return world_.now() - behind_; }
   TimePoint ToWorld(TimePoint mine) const { return mine + behind_; }
   void AtSuspension(std::function<void()> notice) { at_suspension_.push_back(std::move(notice)); }
@@ -83,24 +84,24 @@ class ModelClient final : public Transport,
   using Held = std::pair<std::string, std::int64_t>;
   void NoteHeld(const Held& lock) { held_.insert(lock); }
 
-  // When an automatic extension of it failed last, if none has succeeded since. That is not known
-  // of readers or permits that have the same fence.
+  // When an automatic extension of `lock` last failed, if none has succeeded since. The time is
+  // unknown for readers or permits that share a fence.
   std::optional<TimePoint> keeper_failed(const Held& lock) const {
     if (stage_.shape.shares() && held_.count(lock) > 1) return std::nullopt;
     const auto found = keeper_failed_.find(lock);
     return found == keeper_failed_.end() ? std::nullopt : std::optional(found->second);
   }
 
-  // The first of these is not held any more by who did; but an extension may be under way.
+  // Records that the holder dropped the lock on `names`. An extension may still be in flight.
   void NoteForgotten(const std::vector<std::string>& names) {
     forgotten_until_[names.front()] = now() + ModelLink::kCommandTimeout;
   }
 
-  // Long after the trouble is over.
+  // Checks, long after the last fault, that the client has leaked nothing and can use its nodes.
   void ExpectRest();
 
  private:
-  // On an attempt.
+  // The votes on one attempt.
   struct Votes {
     std::string nonce;
     int granted = 0;
@@ -119,7 +120,7 @@ class ModelClient final : public Transport,
   void OnExtended(const LockEvent& lock, nanoseconds, bool automatic) override;
   void OnExtendFailed(const LockEvent& lock, const absl::Status&, bool automatic) override;
   void Connect();
-  // Whether its server has another name, too.
+  // Whether the node's server also has another name.
   bool IsDoubled(int node) const;
   void Work(bool woken);
   void CheckIdle();
@@ -131,11 +132,11 @@ class ModelClient final : public Transport,
     return IsAcquire(&script) || &script == &kFinaliseScript || &script == &kFireScript;
   }
 
-  // At the end of this instant, with what else comes up in it.
+  // Sends the engine's requests at the end of this instant, so that they can be joined.
   void AskSoon();
   std::vector<Request> RequestsOf(std::span<const Tag> tags, const ScriptCall& call) const;
   void NoteAsked(Tag tag, const std::string& nonce);
-  // What is sent now is the last call's, since there is no other.
+  // Whether requests sent now must belong to the latest call, because no other call is active.
   bool IsAskedByTheCall() const { return calls_.size() == 1 && !others_; }
 
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
@@ -164,13 +165,13 @@ class ModelClient final : public Transport,
   std::uint64_t last_call_ = 0;
   std::map<std::uint64_t, Call> calls_;
   std::map<Tag, Votes> votes_;
-  std::optional<Tag> attempt_;  // The latest since the last call began.
-  std::optional<int> doubled_;  // The node that is the next one under another name.
+  std::optional<Tag> attempt_;  // The latest attempt since the last call began.
+  std::optional<int> doubled_;  // The node that is an alias of the next node.
   int deciding_ = 0;            // Unanswered requests of attempts.
-  bool asked_ = false;          // Since the last call began.
+  bool asked_ = false;          // The last call has sent a request.
   bool asking_ = false;         // AskSoon() was called.
-  bool others_ = false;         // What is still to be asked may be for a call that has ended.
-  std::multiset<Held> held_;    // At any time.
+  bool others_ = false;         // Unsent requests may belong to a call that has ended.
+  std::multiset<Held> held_;    // Every lock held so far.
   std::map<Held, TimePoint> keeper_failed_;
   std::map<std::string, TimePoint, std::less<>> forgotten_until_;  // By the first name.
   KeyWatch keys_;

@@ -1,4 +1,4 @@
-// One client's way to one node: an ordered stream that delays, breaks and comes back.
+// One client's link to one node: an ordered stream that delays, breaks and reconnects.
 #ifndef HOLDFAST_TESTS_SIM_MODEL_LINK_H_
 #define HOLDFAST_TESTS_SIM_MODEL_LINK_H_
 
@@ -29,20 +29,20 @@ class ModelLink {
   struct Unanswered {
     Tag tag = 0;
     const Script* script = nullptr;
-    std::string extended;  // The nonce, if it is an extension.
+    std::string extended;  // The nonce, if the request is an extension.
     TimePoint deadline;
-    std::optional<Request> again = {};  // To be sent once more if it gets no answer.
-    bool answered = false;              // By another node.
+    std::optional<Request> again = {};  // The request to resend if no answer comes.
+    bool answered = false;              // Another node's reply was used as the answer.
   };
 
   // The process at this end.
   class Host {
    public:
-    // Does it now, or when the process runs again.
+    // Runs `what` now, or when the process wakes up.
     virtual void Do(std::function<void()> what) = 0;
     virtual const std::string& name() const = 0;
     virtual Engine& engine() = 0;
-    // What its clock shows.
+    // The time on the host's clock.
     virtual TimePoint now() const = 0;
     virtual void OnConnected(int node, const Greeting& greeting) = 0;
     // A request has got its answer, or will get none (null); the engine has not heard of it yet.
@@ -63,7 +63,7 @@ class ModelLink {
   void LeaveOut() { left_out_ = true; }
   bool left_out() const { return left_out_; }
 
-  // Some that were joined, or one.
+  // Sends one request, or several joined requests.
   bool Send(const std::vector<Request>& requests, bool urgent) {
     const bool release = requests.front().script == &kReleaseScript;
     if (release && stage_.mistake == Mistake::kReleaseOnAnotherConnection) {
@@ -72,7 +72,7 @@ class ModelLink {
     }
     if (!urgent && connection_->unanswered.size() >= kMaxUnanswered) return false;
     for (const Request& request : requests) Expect(request);
-    if (!connection_->open) return true;  // It does not know yet.
+    if (!connection_->open) return true;  // The client has not noticed the break yet.
     auto& to_node = connection_->to_node;
     to_node.insert(to_node.end(), requests.begin(), requests.end());
     connection_->last_arrival = std::max(connection_->last_arrival, world_.now() + stage_.Delay());
@@ -89,7 +89,7 @@ class ModelLink {
            std::any_of(aside_.begin(), aside_.end(), is_it);
   }
 
-  // If it still waits for the answer to `tag`, it does not any more.
+  // Marks the pending request `tag` as answered. Returns false if there is no such request.
   bool AnswerOtherwise(Tag tag) {
     if (!connection_) return false;
     for (Unanswered& command : connection_->unanswered) {
@@ -98,8 +98,8 @@ class ModelLink {
     return false;
   }
 
-  // What is on its way to the node may arrive, the first of it or all, even much later.
-  // Only what is on its way to a server that stops does not.
+  // Breaks the connection. Any prefix of the requests in flight may still arrive, even much later,
+  // unless the server stops.
   void Break(NodeProblem problem) {
     if (!connection_ || !connection_->open) return;
     connection_->open = false;
@@ -110,13 +110,13 @@ class ModelLink {
     host_.Do([this, c = connection_, problem] { NoticeEnd(c, problem); });
   }
 
-  // Nor can it be had again for some time.
+  // Breaks the connection and prevents reconnecting for `pause`.
   void Block(nanoseconds pause) {
     blocked_until_ = world_.now() + pause;
     Break({Vote::kDown, "timed out"});
   }
 
-  // The same, and all that is on its way arrives, but for so long nothing does.
+  // Breaks the connection. All requests in flight arrive, but only after `pause`.
   void HoldUp(nanoseconds pause) {
     if (!connection_ || !connection_->open) return;
     const ConnectionPtr c = connection_;
@@ -126,13 +126,13 @@ class ModelLink {
     c->held_up_until = world_.now() + pause;
   }
 
-  // Its name leads to another server from now on.
+  // The node's name resolves to another server from now on.
   void MoveTo(ModelNode& node) {
     Break({Vote::kDown, "Connection reset by peer"});
     node_ = &node;
   }
 
-  // Its connection goes to a server that does not have the seat any more.
+  // Whether the connection goes to a server that no longer has the seat.
   bool IsStale() const { return connection_ && !connection_->node.Serves(connection_->life); }
 
  private:
@@ -140,9 +140,9 @@ class ModelLink {
     Connection(ModelNode& to, unsigned to_life) : node(to), life(to_life) {}
 
     ModelNode& node;
-    const unsigned life;  // The node's.
+    const unsigned life;  // The node's life at the handshake.
     bool open = true;
-    bool watched = false;  // For an answer that does not come in time.
+    bool watched = false;  // A timeout check is scheduled.
     std::deque<Request> to_node;
     std::deque<Reply> to_client;
     TimePoint last_arrival;
@@ -250,7 +250,8 @@ class ModelLink {
     world_.At(c->last_return, [this, c] { host_.Do([this, c] { Return(c); }); });
   }
 
-  // No question about the guard: one that was answered late is not repeated by the client either.
+  // Requests about the guard are not duplicated: the client does not repeat them after a late
+  // answer either.
   void RepeatSoon(const Request& request, const ConnectionPtr& c) {
     const bool again = world_.random().Chance(80) && !world_.healed();
     const bool about_lock = IsPlainAcquire(request.script) || request.script == &kFinaliseScript ||
@@ -312,8 +313,8 @@ class ModelLink {
   TimePoint blocked_until_;
   ConnectionPtr connection_;
   bool left_out_ = false;
-  std::deque<Request> aside_;  // On their way by no connection of ours.
-  std::deque<Request> again_;  // To be sent once there is a connection.
+  std::deque<Request> aside_;  // Requests in flight outside this link's connection.
+  std::deque<Request> again_;  // Requests to resend after reconnecting.
 };
 
 }  // namespace holdfast::core

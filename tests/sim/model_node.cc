@@ -48,7 +48,7 @@ std::int64_t ModelNode::UnixUs() const {
   return kStartUs + (static_cast<std::int64_t>(mine) + clock_offset_.count()) / 1000;
 }
 
-// Whole seconds of both instants, as a server counts them: up to one more than it ran.
+// Redis truncates both instants to seconds, so the uptime may be up to one second too high.
 std::int64_t ModelNode::UptimeS() const {
   return std::max<std::int64_t>(UnixUs() / 1'000'000 - started_us_ / 1'000'000, 0);
 }
@@ -110,7 +110,7 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
   } else {
     server.EvalSha(first.script->sha1, keys, arguments, UnixUs(), reply);
   }
-  notices_.clear();  // A later one of these calls may have undone what was told.
+  notices_.clear();  // A later joined call may have undone what a notice announced.
   const ReplyView all = reply.root();
   std::vector<Reply> replies(joined.size());
   for (std::size_t i = 0; i < joined.size(); ++i) {
@@ -175,5 +175,4 @@ void ModelNode::Migrate() {
   node_.Restart();
 }
 
-// What was released on the old server is there again on the new one.
 }  // namespace holdfast::core

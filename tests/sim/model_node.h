@@ -1,5 +1,5 @@
-// A node: the scripts themselves on a model of Redis, with a clock of its own; and what it checks
-// of the requests that reach it.
+// A node that runs the real scripts on a model of Redis, has its own clock, and checks the requests
+// that reach it.
 #ifndef HOLDFAST_TESTS_SIM_MODEL_NODE_H_
 #define HOLDFAST_TESTS_SIM_MODEL_NODE_H_
 
@@ -52,8 +52,8 @@ class ModelNode {
     int slot = 0;  // Negative: only claimed.
   };
 
-  // `durable`: it forgets nothing over a restart. `tag`: it is that seat of a cluster, whichever
-  // server has it.
+  // A `durable` node keeps its data over a restart. A node with a `tag` stands for that seat of a
+  // cluster, whichever server has the seat.
   ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std::string tag = "");
 
   const std::string& name() const { return name_; }
@@ -61,64 +61,64 @@ class ModelNode {
   bool durable() const { return durable_; }
 
   std::int64_t UnixUs() const;
-  // Until its clock shows another second.
+  // The time until the next full second on the node's clock.
   nanoseconds RestOfSecond() const {
     return std::chrono::microseconds(1'000'000 - UnixUs() % 1'000'000);
   }
   void StepClock(nanoseconds by) { clock_offset_ += by; }
-  // Its keys outlive their leases until the clock is right again.
+  // The node's keys outlive their leases until the clock is right again.
   void SetClockBack(nanoseconds by);
 
-  // `connected`: the connection that carried the request still stands. `life`: of the server at its
-  // end.
+  // `connected` says whether the request's connection is still open. `life` identifies the server
+  // at the end of that connection.
   Reply Execute(const Request& request, bool connected, unsigned life);
-  // The same for some that were joined; an answer for each.
+  // Executes joined requests and returns a reply for each.
   std::vector<Reply> Execute(std::span<const Request> joined, bool connected, unsigned life);
 
-  // That server's answers to a handshake that began at `sent`.
+  // The answers of server `life` to a handshake that began at `sent`.
   Greeting Greet(TimePoint sent, unsigned life);
   void ForgetScripts() { node_.ForgetScripts(); }
 
-  // Its first client was here, and said that nobody held anything before.
+  // Acts as a first client that declares the node a new installation.
   void Install(std::string_view fingerprint, milliseconds max_ttl);
 
-  // While it is down, nothing reaches it. Each life has a number.
+  // No request reaches a stopped node. Each restart begins a new, numbered life.
   enum class Loss { kNothing, kSinceSave, kEverything };
   void Stop(Loss loss);
   void Start();
   void BeFollowed();
   bool up() const { return up_ && !cut_off_; }
-  // So it answers all requests, and carries none out.
+  // For `pause`, the node answers every request with `error` and executes none.
   void AnswerErrors(std::string_view error, nanoseconds pause) {
     error_ = error;
     errors_until_ = world_.now() + pause;
   }
-  // No new connection reaches it.
+  // A node that is cut off accepts no new connections.
   void CutOff(bool cut_off) {
     cut_off_ = cut_off;
     if (cut_off) BreakSubscriptions();
   }
   unsigned life() const { return life_; }
-  // Whether that server answers.
+  // Whether server `life` still answers.
   bool Serves(unsigned life) const { return life == life_ || (old_ && life == old_->life); }
-  // That which a new connection gets to: there may be two that think they have the seat.
+  // The life of the server that a new connection reaches. Two servers may both claim the seat.
   unsigned Entry() {
     const bool astray = old_ && world_.random().Chance(30);
     return astray && stage_.shape.scene == Scene::kNone ? old_->life : life_;
   }
 
-  // The seat goes to another server, with all its data; or to one with the data of an earlier time,
-  // and for the old one that is no news until EndOld.
+  // Migrate moves the seat to another server with all its data. FailOver moves the seat to a server
+  // with older data, and the old server keeps serving until EndOld.
   void Migrate();
   void FailOver();
   const std::string& tag() const { return tag_; }
-  // It goes on with the data of an earlier time, which its replica had.
+  // The node continues with the older data that its replica had.
   void FallBack();
   void EndOld() { old_.reset(); }
   void Save() { saved_ = node_.redis().entries(); }
 
-  // It follows `master`, with that one's data instead of its own, and takes writes all the same,
-  // until it gets the data once more and is a master again. Only while no connection reaches it.
+  // Follow makes the node a writable replica with the data of `master`. BeMaster copies the data
+  // again and promotes the node. Call both only while no connection reaches the node.
   void Follow(const ModelNode& master);
   void BeMaster(const ModelNode& master);
 
@@ -131,19 +131,18 @@ class ModelNode {
 
   bool forgot() const { return forgot_; }
   bool has_guard() { return !GuardField("run_id").empty(); }
-  // It grants nothing, or will not when it is asked.
+  // Whether the node is shut, or will shut at the next request.
   bool is_shut();
-  // It is shut, or was opened lately and as one without a history.
+  // Whether the node is shut, or was recently opened without a history.
   bool is_new();
-  // It would grant nothing below this.
+  // A lower bound on the tokens that the node would grant for `name`.
   std::int64_t Knows(std::string_view name);
 
   bool Holds(std::string_view name, std::string_view nonce, Role role);
 
   // Views of what the node holds now.
   std::vector<Lock> locks();
-  // Its key had been deleted, but is back since the node started from an old save.
-  // It has just given this attempt its turn, and the client may not have heard of it.
+  // Whether the node gave this attempt its turn so recently that the client may not know yet.
   bool ToldLately(std::string_view nonce, milliseconds within = milliseconds(1'000)) const {
     const auto told = told_.find(nonce);
     return told != told_.end() && world_.now() < told->second + within;
@@ -194,10 +193,10 @@ class ModelNode {
   bool replica_ = false;
   const bool durable_;
   nanoseconds clock_offset_;
-  double clock_rate_;  // As fast or as slow as the drift factor allows, or right.
+  double clock_rate_;  // 1, or either extreme that the drift factor allows.
   bool up_ = true;
   bool cut_off_ = false;
-  bool forgot_ = false;  // It lost something at some time, or was shut for another reason.
+  bool forgot_ = false;  // The node has lost data, or was shut for another reason.
   std::string_view error_;
   TimePoint errors_until_;
   unsigned life_ = 0;
@@ -205,9 +204,10 @@ class ModelNode {
   RedisModel::Entries saved_;
   std::vector<Subscriber*> subscribers_;
   std::map<std::string, TimePoint, std::less<>> told_;  // By nonce.
-  std::vector<std::string> notices_;                    // Of the script that runs.
+  std::vector<std::string> notices_;                    // Published by the running script.
   std::set<std::string> released_;                      // Nonces.
-  std::set<std::string, std::less<>> revived_;          // Nonces.
+  // Nonces of deleted keys that came back with older data.
+  std::set<std::string, std::less<>> revived_;
 };
 
 }  // namespace holdfast::core

@@ -27,14 +27,14 @@ void ModelNode::BeMaster(const ModelNode& master) {
   promoted_ = std::to_string(life_);
 }
 
-// Nobody who undid a lock on its master knows that it is here, too.
+// Clients that released a lock on the master do not know that this node has a copy.
 void ModelNode::CopyData(const ModelNode& master) {
   NextLife();
   node_.redis().Copy(master.node_.redis());
   for (const Lock& lock : locks()) revived_.emplace(lock.nonce);
 }
 
-// It will be shut for a while.
+// The node will be shut for a while.
 void ModelNode::NextLife() {
   BreakSubscriptions();
   ++life_;
@@ -51,7 +51,7 @@ void ModelNode::SetClockBack(nanoseconds by) {
   for (const Lock& lock : locks()) revived_.emplace(lock.nonce);
 }
 
-// Replicas have copies of its data, and may take its place.
+// Replicas have copies of the node's data and may take its place.
 void ModelNode::BeFollowed() { node_.redis().SetFollowed(true); }
 
 void ModelNode::Start() {
@@ -140,7 +140,8 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
   // The client is to release the lock by handing it over.
   const bool kept = reply.integer() == -2 || reply.integer() == -3;
   if (request.releases() && !kept) {
-    // By somebody else it may be released before all that its client sent has come.
+    // Another client may release a taken-over lock before all of the first client's requests
+    // arrive.
     if (!stage_.taken_over.contains(request.nonce())) released_.insert(request.nonce());
     // What was queued under another name of the server is released under that name.
     const bool other_name =
@@ -160,16 +161,17 @@ void ModelNode::Check(const Request& request, ReplyView reply, bool connected, L
   if (!IsAcquire(request.script)) return;
   CheckGrant(request, reply, server);
   if (!connected || !IsNewGrant(reply)) return;
-  // What is owed under a name that led elsewhere before comes by another way.
+  // A release owed under a name that has moved arrives on a different connection.
   if (stage_.shape.scene == Scene::kOneServerTwice) return;
   if (released_.contains(request.nonce())) Fail("overtaken by its release", request);
 }
 
-// All of the locks or none. (What is carried out twice may find one of its own, and another gone.)
+// A grant covers all of the locks or none. A duplicated request is exempt, because one of its locks
+// may be gone.
 void ModelNode::CheckGrant(const Request& request, ReplyView reply, LuaNode& server) {
   if (stage_.shape.duplicates) return;
   if (reply.at(0).text() == "OWN") {
-    // Who has two names of a server is stopped by what it may count, not by being asked once.
+    // A client with two names for one server asks that server twice. Vote counting keeps this safe.
     if (stage_.shape.scene != Scene::kOneServerTwice) Fail("sent twice", request);
     return;
   }
@@ -189,8 +191,8 @@ void ModelNode::CheckGrant(const Request& request, ReplyView reply, LuaNode& ser
   if (&server == &node_) CheckTtl(request);
 }
 
-// Whoever gives its nodes another configuration while clients of the old one run sees to it that it
-// is not forgotten: it would let these in again, with another idea of how long locks may last.
+// An operator who reconfigures nodes while old clients run must persist the change. Otherwise a
+// node could readmit those clients with a different max_ttl.
 void ModelNode::OnReconfigured(ReplyView reply) {
   if (reply.at(0).text() != "STATE") return;
   forgot_ = true;
@@ -212,9 +214,9 @@ void ModelNode::CheckTtl(const Request& request) {
 
 bool ModelNode::IsClosed() { return GuardField("pass").empty() && has_guard(); }
 
-// Only what was read when its quarantine was over makes a safe floor. And it has a history only
-// by the word of so many others that one of them must know each token. (One that forgot since
-// may have given its word before.)
+// A floor is safe only if it was read after the quarantine ended. The node has a history only if
+// enough other nodes vouch for it that one of them must know each token. (A node may have vouched
+// before losing its own data.)
 void ModelNode::CheckOpening(const Request& request) {
   if (stage_.shape.clocks_step) return;
   const auto age = static_cast<double>((world_.now() - request.sent).count()) * clock_rate_;

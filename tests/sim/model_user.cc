@@ -45,7 +45,7 @@ void ModelUser::Pause(int most_ms) {
 
 milliseconds ModelUser::Ttl() {
   const bool longest = Persists() || stage_.shape.scene == Scene::kPowerCut || !Extends();
-  // Only extensions for as long are joined.
+  // Only extensions with the same ttl are joined.
   if (stage_.shape.in_step || random_.Chance(longest ? 70 : 30)) return client_.max_ttl();
   return std::min(milliseconds(50 + random_.Below(400)), client_.max_ttl());
 }
@@ -100,7 +100,7 @@ void ModelUser::Acquire() {
       client_.now());
 }
 
-// By a token that nobody holds a lock under; perhaps before there is any connection.
+// Uses a token that holds no lock, possibly before any connection exists.
 void ModelUser::ReleaseAnExtendingLock() {
   const std::vector<std::string> names = {"b"};
   const LeaseId id = engine().Attach(names, std::string(32, 'f'), client_.now());
@@ -110,7 +110,7 @@ void ModelUser::ReleaseAnExtendingLock() {
   engine().Release(id, nullptr, client_.now());
 }
 
-// By its token. Nodes may forget that it was released, but none that has a vote.
+// Attaches by token. A node that forgot the release must not have a vote.
 void ModelUser::TakeOverAReleasedLock() {
   if (!stage_.shape.steady() || stage_.released_token.empty()) return;
   const std::string& token = stage_.released_token;
@@ -156,7 +156,7 @@ void ModelUser::Hold(LeaseId id) {
   Continue();
 }
 
-// One for each name, larger than all before; 0 without fencing.
+// Each name gets a token larger than all earlier tokens, or 0 without fencing.
 void ModelUser::CheckTokens() {
   const std::span<const std::int64_t> fences = engine().fences(id_);
   Expect(fences.size() == names_.size(), Checker::kTokens, "not as many tokens as names");
@@ -188,7 +188,7 @@ void ModelUser::OpenStore(std::int64_t token) {
   seen_ = stage_.store.Open(token);
 }
 
-// Whatever the lock has become meanwhile: that is what tokens are for.
+// Writes even if the lock is lost, because tokens must protect the store in that case.
 void ModelUser::WriteToStore() {
   if (!seen_ || tokens_history_ != stage_.tokens.history()) return;
   const std::string wrong = stage_.store.Write(token_, *seen_);
@@ -240,7 +240,8 @@ void ModelUser::Extend() {
   Continue();  // Perhaps while the extension is under way.
 }
 
-// Between two confirmations, perhaps, and until the lock is over: the second is too late.
+// Stops the client until the lock expires, possibly between two confirmations, so that the second
+// comes too late.
 void ModelUser::StopWhileExtending() {
   world_.After(UpTo(5), [this] {
     const nanoseconds pause = valid_until_ - client_.now() + UpTo(50);
@@ -267,8 +268,8 @@ void ModelUser::CheckKept() {
 
 void ModelUser::Release() {
   if (stage_.trace.on()) Say("releases " + Joined(names_));
-  // A lock that expired is not undone: its keys expire, too (docs/protocol.md rule 7).
-  // But what was lost before it expired, or may have been prolonged too late, is.
+  // An expired lock is not undone, because its keys expire too (docs/protocol.md rule 7). A lock is
+  // undone if it was lost before expiry or may have been extended too late.
   const bool over = lost_ || client_.now() >= lost_at_;
   const bool swept = !options_.auto_extend && (extended_ || client_.now() < valid_until_);
   if (over && !swept) client_.keys().LetExpire(engine().token(id_));
@@ -278,7 +279,7 @@ void ModelUser::Release() {
     engine().Release(id_, nullptr, client_.now());
     return Pause(100);
   }
-  // That a lock is lost is said without asking anybody.
+  // The engine reports a lost lock without asking any node.
   const auto call = client_.BeginCall(over ? milliseconds(0) : ModelLink::kCommandTimeout);
   const auto done = [this, call, over, token = Token()](const auto& status) {
     client_.EndCall(call);
@@ -293,7 +294,7 @@ void ModelUser::Release() {
   engine().Release(id_, done, client_.now());
 }
 
-// With the lock that is about to be released.
+// The saved data includes the lock that is about to be released.
 void ModelUser::SaveNodes() {
   for (const auto& node : stage_.nodes) node->Save();
 }
@@ -332,7 +333,7 @@ void ModelUser::Inspect() {
 bool ModelUser::OnValidity(TimePoint valid_until, TimePoint lost_at) {
   Expect(!lost_, Checker::kLiveness, "a loss is final");
   Expect(lost_at < valid_until, Checker::kLiveness, "the loss is told too late");
-  // Its holder looked at the clock before this came.
+  // The holder may have seen the loss on its own clock before this update arrived.
   if (client_.now() >= lost_at_ && random_.Chance(50)) return false;
   valid_until_ = valid_until;
   lost_at_ = lost_at;
@@ -352,7 +353,7 @@ void ModelUser::Believe() {
     if (!wrong.empty()) stage_.findings.Add(Checker::kExclusion, wrong);
   }
   CheckNodes();
-  // Also at the last moment, when the clocks have run apart the most.
+  // Check again at the last moment, when the clocks have drifted furthest apart.
   world_.At(until - nanoseconds(1), [this, until] {
     if (believes_ && client_.ToWorld(valid_until_) == until) CheckNodes();
   });
@@ -367,7 +368,7 @@ void ModelUser::OnLost() {
     Expect(!Calm(milliseconds(0)), Checker::kLiveness, "a lock was not kept");
   }
   if (stage_.trace.on()) Say("hears that it is lost");
-  // It may go on until the validity ends: the telling comes ahead of that.
+  // The loss is reported early, so the holder may continue until the validity ends.
   lost_ = true;
   ++happenings_.lost;
 }

@@ -1,5 +1,5 @@
-// One after the other takes a lock, extends it a few times, and gives it up; in every way there is.
-// Meanwhile it writes to the store, also when it should not.
+// A simulated caller that repeatedly acquires, extends and gives up a lock, in every supported way.
+// The caller also writes to the store, even when it should not.
 #ifndef HOLDFAST_TESTS_SIM_MODEL_USER_H_
 #define HOLDFAST_TESTS_SIM_MODEL_USER_H_
 
@@ -21,17 +21,17 @@ class ModelUser final : public LeaseObserver {
   explicit ModelUser(ModelClient& client);
 
  private:
-  // The name that most want.
+  // The most contended name.
   static constexpr std::string_view kHot = "a";
 
-  // When, after the last trouble, all nodes have said what they still have, and nothing keeps a
-  // lock from being extended.
+  // This long after the last fault, all nodes have reported their state and extensions must
+  // succeed.
   static constexpr milliseconds kCalm{3'000};
 
   Engine& engine() { return client_.engine(); }
   nanoseconds UpTo(int most_ms) { return random_.Between(milliseconds(0), milliseconds(most_ms)); }
 
-  // Nodes without which there is a quorum.
+  // How many nodes can fail without losing the quorum.
   int Spare() const { return stage_.shape.nodes - stage_.shape.quorum; }
 
   // Whether locks are held for long.
@@ -40,7 +40,7 @@ class ModelUser final : public LeaseObserver {
     return scene == Scene::kQuorumFailsOver || scene == Scene::kReconfigured;
   }
 
-  // What was prolonged on a node whose clock is set forward after that is gone at once.
+  // An extended key expires at once if the node's clock is then set forward.
   bool Extends() const { return stage_.shape.scene != Scene::kClockSetLate; }
 
   void After(nanoseconds pause, void (ModelUser::*act)());
@@ -109,10 +109,10 @@ class ModelUser final : public LeaseObserver {
   TimePoint lost_at_ = kNever;
   bool lost_ = false;
   bool believes_ = false;
-  bool extended_ = false;             // Or it was tried.
-  std::optional<std::size_t> hold_;   // In the history.
-  std::optional<std::int64_t> seen_;  // In the store.
-  std::int64_t token_ = 0;            // For the store.
+  bool extended_ = false;             // An extension was at least attempted.
+  std::optional<std::size_t> hold_;   // The hold's index in the history.
+  std::optional<std::int64_t> seen_;  // The value read from the store.
+  std::int64_t token_ = 0;            // The token shown to the store.
   std::uint64_t tokens_history_ = 0;
 };
 

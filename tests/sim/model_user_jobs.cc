@@ -7,8 +7,8 @@
 
 namespace holdfast::core {
 
-// Many want to run the same job for the same instant, by clocks that differ. They are ahead,
-// because a node refuses all instants that are less than a second later than its start.
+// Many users try to run the same job for the same instant, by clocks that differ. The instants are
+// in the future, because a node refuses instants within a second of its start.
 void ModelUser::BeJob() {
   constexpr std::int64_t kPeriodMs = 50;
   names_ = {"job"};
@@ -35,7 +35,7 @@ void ModelUser::RunJob() {
   stage_.findings.Add(Checker::kFirings, "a job runs twice for " + std::to_string(instant));
 }
 
-// Others may have the job's lock while this goes on, so there is nothing to believe in.
+// Other users may hold the job's lock during this run, so no belief is recorded.
 void ModelUser::RunOnWithoutLock() {
   if (stage_.trace.on()) Say("runs the job, and lets others run it");
   After(UpTo(300), &ModelUser::EndJob);

@@ -1,5 +1,5 @@
-// Deliberate faults, one for each rule of docs/protocol.md, that can be switched on at run time
-// in a program that links holdfast_core_mutants: what is to notice them shows that it can.
+// Deliberate faults, one for each rule of docs/protocol.md, which prove that the checks can fail. A
+// program that links holdfast_core_mutants can switch the faults on at run time.
 #ifndef HOLDFAST_TESTS_SIM_MUTANTS_H_
 #define HOLDFAST_TESTS_SIM_MUTANTS_H_
 
@@ -12,8 +12,8 @@ namespace holdfast::mutants {
 
 struct Mutant {
   std::string_view name;
-  std::string_view description;  // Which rule it breaks, and how.
-  // Its fault is not in lib/ but in what lib/lock/core is told of the world: the simulator has it.
+  std::string_view description;  // Which rule the mutant breaks, and how.
+  // The fault is in the inputs of lib/lock/core, not in lib/, so the simulator injects it.
   bool environment = false;
 };
 
@@ -23,10 +23,10 @@ inline constexpr int kNone = -1;
 extern int selected;  // Position in All(), or kNone.
 inline bool On(int index) { return selected == index; }
 
-// Switches this one on and all others off; with "", all. False if there is no such mutant.
+// Enables only the mutant `name`, or none for "". Returns false if there is no such mutant.
 bool Select(std::string_view name);
 
-// The text in force: the script itself, or what the mutant that is on makes of it.
+// Returns the script as the selected mutant changes it, or else the original.
 const core::Script& ScriptOf(const core::Script& script);
 
 }  // namespace holdfast::mutants

@@ -12,7 +12,7 @@ class PermitLimit {
  public:
   void OnAsked(int limit) { asked_.insert(limit); }
 
-  // A quorum has extended a permit. That settles the number, unless there ever was another one.
+  // An extension by a quorum settles the limit, unless another limit was ever requested.
   void OnExtended(int limit, TimePoint now) {
     if (asked_.size() == 1 && resize_began_ == kLongAgo && since_ == kNever) Settle(limit, now);
   }
@@ -28,14 +28,14 @@ class PermitLimit {
     if (alone_ && began == resize_began_) Settle(limit, now);
   }
 
-  // That of the last resize that succeeded, or 0.
+  // The limit of the last successful resize, or 0.
   int newest() const { return newest_; }
 
   // Whether nodes that forgot nothing may grant a call that began at `asked`.
   bool Allows(int limit, TimePoint asked) const { return asked <= since_ || limit == settled_; }
 
  private:
-  static constexpr milliseconds kLongestWay{400};  // Of a request that still takes effect.
+  static constexpr milliseconds kLongestWay{400};  // The longest delay of an effective request.
 
   void Settle(int limit, TimePoint now) {
     settled_ = limit;

@@ -12,8 +12,7 @@
 
 namespace holdfast::core {
 
-// It may yet have to learn that nodes were flushed since it asked them for anything, so it may try
-// more than once.
+// The probe may try more than once, because the client may not know yet that nodes were flushed.
 inline void Probe(ModelClient& client, bool must_succeed) {
   Stage& stage = client.stage();
   struct Wanted {
@@ -36,8 +35,8 @@ inline void Probe(ModelClient& client, bool must_succeed) {
   });
 }
 
-// Wants to run the job for the latest instant of all. If nobody has run it, and neither a client
-// nor a node has forgotten anything, that must be possible.
+// Tries to run the job for the latest instant. The attempt must succeed if the job has not run for
+// that instant and no client or node has lost state.
 inline void ProbeJob(ModelClient& client, bool must_succeed) {
   Stage& stage = client.stage();
   struct Wanted {
@@ -50,7 +49,7 @@ inline void ProbeJob(ModelClient& client, bool must_succeed) {
   const auto check = [&client, &stage, must_succeed, wanted](Engine& engine,
                                                              absl::StatusOr<LeaseId> id) {
     const bool ran = stage.runs.contains(stage.last_run);
-    const bool left_out = stage.last_run <= stage.caught_up_to;  // Perhaps as that of a new job.
+    const bool left_out = stage.last_run <= stage.caught_up_to;  // A new job may skip the instant.
     stage.findings.Expect(!id.ok() || !ran, Checker::kFirings, "a job could run once more");
     if (id.ok()) return engine.Release(*id, nullptr, client.now());
     stage.findings.Expect(ran || left_out || !must_succeed || !IsAlreadyRun(id.status()),

@@ -1,4 +1,4 @@
-// Chance from a seed: the same numbers on every machine, and as many streams as are asked for.
+// Seeded random numbers that are the same on every machine, in any number of streams.
 #ifndef HOLDFAST_TESTS_SIM_RANDOM_H_
 #define HOLDFAST_TESTS_SIM_RANDOM_H_
 

@@ -82,7 +82,7 @@ const RedisModel::Entries& RedisModel::Live(std::int64_t now_us) {
 }
 
 const RedisModel::Command* RedisModel::FindCommand(std::string_view name) {
-  // Those that the scripts use most come first: that is most of what a simulation does.
+  // The most used commands come first, because a simulation mostly executes commands.
   static constexpr Command kCommands[] = {
       {"GET", 2, &RedisModel::Get},           {"TIME", 1, &RedisModel::Time},
       {"MGET", -2, &RedisModel::MGet},        {"HMGET", -3, &RedisModel::HMGet},
@@ -274,7 +274,8 @@ void RedisModel::Set(const Call& call) {
 
 // --- Hashes -----------------------------------------------------------------------------------
 
-// False, and answered, if the key is no hash; a null hash if there is no key.
+// Replies with an error and returns false if the key is not a hash. `hash` is null for a missing
+// key.
 bool RedisModel::FindHash(const Call& call, Hash*& hash) {
   Entry* entry = Find(call.argv[1], call.now_ms());
   hash = entry == nullptr ? nullptr : std::get_if<Hash>(&entry->value);

@@ -40,33 +40,34 @@ class RedisModel {
   // process: to answer like a server of another kind would prove nothing.
   void Execute(Words argv, std::int64_t now_us, Reply& reply, Caller caller = Caller::kClient);
 
-  // Whether a replica follows this server. Its data may be a copy then, whoever starts with it.
+  // Sets whether this server has a replica. If so, the data that a server starts with may be a
+  // copy.
   void SetFollowed(bool followed) { followed_ = followed; }
 
-  // Gets what is published, and returns how many subscribers there are. An empty text is for
-  // counting them alone.
+  // Receives a published message and returns the number of subscribers. An empty text only counts
+  // the subscribers.
   using Publisher = std::function<std::int64_t(std::string_view channel, std::string_view text)>;
   void SetPublisher(Publisher publisher) { publisher_ = std::move(publisher); }
 
   void Flush();
-  bool flushed() const { return flushes_ > 0; }  // Since its start.
+  bool flushed() const { return flushes_ > 0; }  // Since the server started.
   void Restart();
   void RestartEmpty();
-  // With the data of an earlier time.
+  // Restarts with older data.
   void RestartFrom(Entries saved);
 
   const std::string& run_id() const { return run_id_; }  // 40 hexadecimal digits.
 
-  // Gets the data of a server that it follows.
+  // Copies a master's data, as a replica does.
   void Copy(const RedisModel& master) { Copy(master.entries_); }
   void Copy(const Entries& entries) { entries_ = entries; }
 
   // The text at a key, without a command; null where there is none.
   const std::string* Peek(std::string_view key, std::int64_t now_ms) const;
 
-  // What a server that saves itself now would write down.
+  // The entries that a save would write now.
   const Entries& entries() const { return entries_; }
-  // What has not expired by now.
+  // The entries that have not expired.
   const Entries& Live(std::int64_t now_us);
 
  private:
@@ -84,7 +85,7 @@ class RedisModel {
   };
   struct Command {
     std::string_view name;
-    int arity;  // Words with the name; negative: at least as many.
+    int arity;  // The word count, including the name; negative for a minimum.
     void (RedisModel::*run)(const Call&);
   };
   static const Command* FindCommand(std::string_view name);

@@ -1,4 +1,4 @@
-// What many runs showed, for people.
+// A readable summary of many runs.
 #ifndef HOLDFAST_TESTS_SIM_REPORT_H_
 #define HOLDFAST_TESTS_SIM_REPORT_H_
 

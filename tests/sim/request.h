@@ -25,12 +25,12 @@ inline bool IsAcquire(const Script* script) {
   return IsPlainAcquire(script) || script == &kWaitScript || script == &kShareAcquireScript;
 }
 
-// Whether it takes the arguments of scripts/parts/share_call.lua.
+// Whether `script` takes the arguments of scripts/parts/share_call.lua.
 inline bool IsShareCall(const Script* script) {
   return script == &kShareAcquireScript || script == &kShareExtendScript ||
          script == &kShareReleaseScript || script == &kShareResizeScript;
 }
-// So many of them come before those of the first lease.
+// The number of shared arguments before the first lease's arguments.
 inline constexpr std::size_t kCommonShareArguments = 7;
 
 // The number that is the field `index` of a text with colons, or 0.
@@ -47,16 +47,16 @@ struct Request {
   std::vector<std::string> keys;
   std::vector<std::string> arguments;
   TimePoint sent = {};
-  TimePoint deadline = {};  // When it must not take effect any more, if it grants or prolongs.
-  // What tells it from others of its kind; and whether the node gets it by the same call of the
-  // script as the one before it.
+  TimePoint deadline = {};  // A grant or extension must not take effect after this time.
+  // `own` has the arguments that differ between joined requests. `joined` says that this request
+  // shares a script call with the previous request.
   std::vector<std::string> own = {};
   bool joined = false;
 
   const std::string& nonce() const {
     return arguments.at(IsShareCall(script) ? kCommonShareArguments : 0);
   }
-  // Of one that acquires or extends.
+  // The ttl of an acquire or extend request.
   milliseconds ttl() const {
     return milliseconds(NumberAt(arguments.at(IsShareCall(script) ? 0 : 1), 0));
   }
@@ -64,9 +64,9 @@ struct Request {
   std::int64_t limit() const {
     return IsShareCall(script) ? NumberAt(arguments.at(kCommonShareArguments + 2), 0) : 0;
   }
-  // Of a reader or a permit.
+  // The slot argument of a request for a reader or a permit.
   std::int64_t slot() const { return NumberAt(arguments.at(kCommonShareArguments + 3), 0); }
-  // The place in a queue that it gives up, or "".
+  // The place in a queue that the request gives up, or "".
   std::string_view place_left() const {
     if (script == &kShareReleaseScript) return arguments.at(kCommonShareArguments + 4);
     return script == &kLeaveScript ? arguments.at(4) : std::string_view();
@@ -74,18 +74,18 @@ struct Request {
   bool extends() const {
     return script == &kExtendScript || (script == &kShareExtendScript && ttl().count() > 0);
   }
-  // Whether it gives a lock up, which may be over already.
+  // Whether the request releases a lock, which may have expired already.
   bool releases() const {
     return script == &kReleaseScript || script == &kWithdrawScript ||
            script == &kShareReleaseScript || (script == &kLeaveScript && arguments.at(5) != "keep");
   }
 };
 
-// For traces: in short.
+// Short descriptions for traces.
 std::string TextOf(ReplyView reply);
 std::string TextOf(const Request& request);
 
-// From a script that acquires: all was free. Of a single lock that is its counter.
+// Whether an acquire script granted the request anew. An integer reply is a single lock's counter.
 inline bool IsNewGrant(ReplyView reply) {
   return reply.type() == ReplyType::kInteger || reply.at(0).text() == "OK" ||
          reply.at(0).text() == "SLOT";

@@ -1,4 +1,4 @@
-// In which way somebody holds a lock, and who may hold it beside him.
+// The roles in which a lock can be held, and which roles are compatible.
 #ifndef HOLDFAST_TESTS_SIM_ROLE_H_
 #define HOLDFAST_TESTS_SIM_ROLE_H_
 
@@ -26,7 +26,7 @@ struct Role {
   }
 
   Kind kind = Kind::kWriter;
-  int slot = 0;  // Of a permit that was granted.
+  int slot = 0;  // The slot of a granted permit.
 };
 
 }  // namespace holdfast::core

@@ -111,7 +111,7 @@ void Schedule::ComeToRest() {
   };
   if (!run_until(4s)) return;
   const bool must_succeed = !shape_.clocks_step && shape_.fair();
-  // One client stands for the others, but for some runs.
+  // Most runs probe only one client; patient runs probe all clients.
   const int all = static_cast<int>(clients_.size());
   const int first = shape_.patient ? 0 : random_.Below(all);
   for (int i = first; i < (shape_.patient ? all : first + 1); ++i) {
@@ -138,7 +138,7 @@ void Schedule::CheckEnd() {
   if (shape_.clocks_step) return;
   for (const auto& node : stage_.nodes) {
     for (const ModelNode::Lock& lock : node->locks()) {
-      // One that came from another server expires by the clock of that.
+      // A key copied from another server expires by that server's clock.
       stage_.findings.Expect(node->revived(lock.nonce), Checker::kNothingLeft,
                              "a key never expires");
     }
@@ -217,7 +217,7 @@ void Schedule::AddIdleClient() {
   clients_.push_back(std::make_unique<ModelClient>(stage_, Options(), WallClock()));
 }
 
-// One that takes fewer nodes for a quorum.
+// Adds a client with a smaller quorum.
 void Schedule::AddStranger() {
   EngineOptions options = Options();
   options.admission.quorum = 1;
@@ -232,8 +232,8 @@ void Schedule::ReconfigureIn(nanoseconds pause) {
   });
 }
 
-// Those of the old configuration are not stopped. Whoever starts later has the new one. A node that
-// cannot be reached then is told later.
+// Clients with the old configuration keep running, and later clients get the new configuration. An
+// unreachable node is reconfigured later.
 void Schedule::Reconfigure() {
   ++stage_.happenings.faults[Fault::kReconfiguration];
   const bool first = max_ttl_ != shape_.next_max_ttl;
@@ -255,7 +255,7 @@ void Schedule::AddUsers(ModelClient& client) {
 // In microseconds: about right, or anything.
 std::int64_t Schedule::WallClock() {
   std::int64_t right = stage_.nodes.front()->UnixUs();
-  // An hour behind (Scene::kClockSetLate), it shows a time before the run began.
+  // A clock that is an hour behind (Scene::kClockSetLate) shows a time before the run began.
   if (right < 1'700'000'000'000'000) right += 3'600'000'000;
   constexpr std::int64_t kYear = 365LL * 86'400'000'000;
   if (shape_.no_hints) return -kYear;

@@ -12,10 +12,10 @@
 namespace holdfast::core {
 
 struct Outcome {
-  std::string checker = {};  // Who found something, and what; empty if nobody did.
+  std::string checker = {};  // The checker that failed, and its finding; empty if none failed.
   std::string text = {};
-  milliseconds trouble{0};  // How long it lasted, until the finding at most,
-  int faults = 0;           // and how many faults it had.
+  milliseconds trouble{0};  // The length of the fault phase, up to the finding at most.
+  int faults = 0;           // The number of faults in that phase.
 
   bool good() const { return checker.empty(); }
 };

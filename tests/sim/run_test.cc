@@ -1,4 +1,4 @@
-// That a run can be had again, and made smaller.
+// Tests that a run can be reproduced and shrunk.
 #include "run.h"
 
 #include <gmock/gmock.h>
@@ -37,8 +37,8 @@ TEST(RunTest, TheSameSeedGivesTheSameRun) {
 
 TEST(RunTest, AnotherSeedGivesAnother) { EXPECT_NE(TraceOf({.seed = 1}), TraceOf({.seed = 2})); }
 
-// What a run once showed. A seed means another run as soon as the simulator is changed: one that
-// would not show its bug any more is taken out. Each bug has a test of the core as well.
+// A seed that exposes a known bug. Changing the simulator changes each seed's run, so remove seeds
+// that no longer expose their bugs. Each bug also has a core test.
 struct Regression {
   std::uint64_t seed;
   const char* bug;

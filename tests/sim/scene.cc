@@ -32,7 +32,7 @@ void SetReconfigured(Random& random, Shape& shape) {
   shape.trouble = shape.max_ttl + milliseconds(500);
 }
 
-// What a floor is for shows only where no clock keeps tokens growing.
+// A floor matters only if no clock keeps the tokens growing.
 void SetTokenForgotten(Random& random, Shape& shape) {
   SetPlainNodes(shape);
   shape.no_hints = true;

@@ -1,4 +1,4 @@
-// What a few runs are set up for: things that would come together by chance alone too rarely.
+// Scenarios for combinations of faults that chance alone would produce too rarely.
 #ifndef HOLDFAST_TESTS_SIM_SCENE_H_
 #define HOLDFAST_TESTS_SIM_SCENE_H_
 
@@ -14,18 +14,18 @@ enum class Scene {
   kPowerCut,         // All nodes start again from what they had saved.
   kOneServerTwice,   // Clients are given the same server under two names.
   kReconfigured,     // Clients with another max_ttl take over.
-  kTokenForgotten,  // Of the two nodes that know a token one forgets it, and nobody asks the other.
-  kCarriedOutTwice,  // Requests, and locks vanish, as EVAL behind a careless proxy might do it.
-  kLateOpening,      // A node that was opened, and forgot again, gets an open from before that.
-  kStillNew,         // Clients go on saying that all nodes are new, and these are flushed.
+  kTokenForgotten,   // Of two nodes that know a token, one forgets it and the other is not asked.
+  kCarriedOutTwice,  // Requests run twice, as behind a careless proxy, and locks vanish.
+  kLateOpening,      // A node that was opened and lost its data again gets a stale open request.
+  kStillNew,         // Clients keep declaring all nodes new while nodes are flushed.
   kHiddenFlush,      // Durable nodes lose all their data, and start again before anybody asks.
   kLateCopy,         // Copies that lack the last writes take the places of durable nodes.
   kClockSetLate,     // Nodes start with their clocks an hour behind, which are set right soon.
   kOwnMajorities,    // Each client is cut off from another node, and all want permits.
-  kWaitingLine,      // Many wait for one lock, and hardly anything goes wrong (waiting_line.h).
+  kWaitingLine,      // Many callers wait for one lock, with few faults (waiting_line.h).
 };
 
-// What happens in Scene::kWaitingLine besides.
+// The variants of Scene::kWaitingLine.
 enum class Line {
   kPlain,
   kBrokenEars,     // Subscriptions break.
@@ -37,7 +37,7 @@ inline constexpr int kLines = 5;
 
 Scene DrawScene(Random& random);
 
-// Makes `shape` one in which the scene can be.
+// Adjusts `shape` so that the scene can occur.
 void SetScene(Scene scene, Random& random, Shape& shape);
 
 }  // namespace holdfast::core

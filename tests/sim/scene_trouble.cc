@@ -11,7 +11,7 @@ constexpr std::chrono::hours kBehind{1};
 
 }  // namespace
 
-// Whether this run is one, in which nothing else happens to the nodes.
+// Starts the scene's faults. Returns whether the scene excludes other node faults.
 bool Trouble::PlayScene() {
   switch (stage_.shape.scene) {
     case Scene::kQuorumFailsOver:
@@ -102,19 +102,19 @@ void Trouble::MoveAName() {
   if (Strikes(Fault::kMovedName, client.name())) client.MoveName(first, home);
 }
 
-// It is back at once, so that who has not noticed yet still has answers from before.
+// The node is back at once, so a client that has not noticed still has answers from before.
 void Trouble::RestartADoubledNode() {
   const int node = random_.Below(2);
   if (NodeAt(node).up()) Restart(node, milliseconds(20));
 }
 
-// No user reaches the second node after it, so that only this one and the first after it know of
-// tokens. Then it forgets, the clients are replaced, and the new ones do not reach the other that
-// knows: before the node is open again, or after. The idle client reaches all, and can open it.
+// No user reaches node `index` + 2, so only `index` and `index` + 1 know the tokens. Then node
+// `index` loses its data and the clients are replaced, before or after the node reopens. The new
+// clients cannot reach `index` + 1. The idle client reaches all nodes and can open node `index`.
 void Trouble::ForgetAToken(int index) {
   const int count = static_cast<int>(stage_.nodes.size());
   const int knows = (index + 1) % count;
-  // Later than the nodes are young, which together may forget.
+  // Wait until the nodes are no longer young, since young nodes may forget tokens together.
   const nanoseconds forgets = stage_.shape.max_ttl + milliseconds(50) + UpTo(milliseconds(200));
   const bool open = random_.Chance(60);
   const nanoseconds pause = open
@@ -148,8 +148,8 @@ void Trouble::BlockAll(int node, nanoseconds pause) {
   }
 }
 
-// Soon after another lock than `before` was released. What was saved when that began is there again
-// on all of them.
+// Cuts the power soon after a lock other than `before` is released. All nodes return to the data
+// saved when that release began.
 void Trouble::CutPowerAfter(const std::string& before) {
   const nanoseconds soon = UpTo(milliseconds(40));
   world_.After(soon, [this, before] {
@@ -169,7 +169,7 @@ void Trouble::CutPower() {
   }
 }
 
-// It and another one, before they are given another configuration, and after that.
+// Restarts this node and the next, both before and after their reconfiguration.
 void Trouble::RestartTwice(int index) {
   const int other = (index + 1) % static_cast<int>(stage_.nodes.size());
   const nanoseconds again = milliseconds(500) + UpTo(milliseconds(200));
@@ -186,8 +186,8 @@ void Trouble::RestartSaved(int index) {
   StopFor(index, ModelNode::Loss::kSinceSave, pause);
 }
 
-// The first time everybody may open it again, and the first to do so is held up. The second time
-// nobody does, since nobody can connect.
+// After the first flush, any client may reopen the node, and the first open request is delayed.
+// After the second flush, no client can connect to reopen the node.
 void Trouble::FlushTwice(int index) {
   const nanoseconds noticed = milliseconds(20) + UpTo(milliseconds(100));
   if (!Strikes(Fault::kFlush, NodeAt(index).name() + ", twice")) return;
@@ -236,7 +236,8 @@ void Trouble::ReplaceAQuorumByCopies() {
   });
 }
 
-// Their clocks are right again before anybody asks, or in the quarantine. Then a newcomer asks.
+// The nodes' clocks are corrected before any request, or during the quarantine. Then a new client
+// asks.
 void Trouble::StartAQuorumInThePast() {
   const nanoseconds lag = UpTo(milliseconds(100));
   const bool unseen = random_.Chance(50);

@@ -1,5 +1,5 @@
-// Our scripts with random words: the model answers as a real server does, and is left with the same
-// data. What the simulated nodes do is then what nodes do.
+// Runs our scripts with random arguments. The model must give the same answers and end with the
+// same data as a real server, which validates the simulated nodes.
 #include "lock/core/scripts.h"
 
 #include <gtest/gtest.h>
@@ -23,8 +23,7 @@ const Texts kLocks = {"lock:a", "lock:b"};
 const Texts kCounters = {"fence:a", "fence:b"};
 const Texts kNonces = {kNonceA, kNonceB};
 const Texts kOwners = {"me", "", "a:b:c", std::string(300, 'o')};
-// Times are so far away, or lengths of it so different, that the time the test takes does not
-// count.
+// Instants and durations are so far apart that the test's running time does not matter.
 const Texts kTtls = {"100000", "200000", "400000", "600000"};
 const Texts kTimes = {"1", "9000000000000"};
 const Texts kRetention = {"604800000"};
@@ -221,7 +220,7 @@ class ScriptsTest : public ::testing::Test {
     const Texts keys = OneOfEach(shape.keys);
     Texts arguments = OneOfEach(shape.arguments);
     Spoil(arguments);
-    // It compares times of two calls, which may come in one millisecond or in two.
+    // The admit script compares the times of two calls, which might otherwise share a millisecond.
     if (shape.script == &kAdmitScript) twins_.Advance();
     if (random_.OneIn(3)) return twins_.Eval(*shape.script, keys, arguments);
     twins_.EvalSha(*shape.script, keys, arguments);
@@ -251,14 +250,14 @@ class ScriptsTest : public ::testing::Test {
 
 TEST_F(ScriptsTest, DoInTheModelWhatTheyDoInRedis) {
   SCOPED_TRACE(SeedText(seed_));
-  // So often that the rarest answer, FINAL, is missing from hardly any run.
+  // With this many rounds, almost every run sees the rarest answer, FINAL.
   for (int i = 0; i < 600 && !HasFailure(); ++i) {
     twins_.Reset();
     for (int j = 0; j < 100; ++j) Step();
     LookAtEverything();
     twins_.Compare();
   }
-  // Those in brackets: by the first of several attempts or leases at once.
+  // Brackets mark the answer to the first of several joined calls.
   for (const char* word :
        {"[OK]",    "[OWN]",  "[BUSY]",   "[SHUT]", "[LATE]", "OK",       "OWN",
         "BUSY",    "SHUT",   "LATE",     "FINAL",  "GONE",   "EXTENDED", "ABSENT",

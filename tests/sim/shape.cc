@@ -5,7 +5,7 @@
 namespace holdfast::core {
 namespace {
 
-// Mostly short: many beginnings find more than a few long lives.
+// Most runs are short, because many short runs find more than a few long runs.
 milliseconds DrawLength(Random& random) {
   if (random.Chance(90)) return milliseconds(80 + random.Below(300));
   if (random.Chance(80)) return milliseconds(400 + random.Below(900));
@@ -36,15 +36,14 @@ Shape DrawGround(Random& random) {
   return shape;
 }
 
-// Some runs become such in which requests are joined. By a stream of its own: the others stay what
-// they were under their seeds.
+// Some runs join requests. A separate random stream leaves the seed's other draws unchanged.
 void DrawStep(std::uint64_t seed, Shape& shape) {
   if (shape.scene != Scene::kNone || !Random(~seed).Chance(15)) return;
   shape.in_step = true;
   shape.users = 3;
 }
 
-// Others become such in which jobs run once for each instant.
+// Some runs have jobs that run once for each instant.
 void DrawJobs(std::uint64_t seed, Shape& shape) {
   shape.jobs = !shape.in_step && !shape.clocks_step && shape.scene != Scene::kClockSetLate &&
                Random(~seed * 3).Chance(25);
@@ -53,12 +52,12 @@ void DrawJobs(std::uint64_t seed, Shape& shape) {
   shape.overlaps = shape.jobs && Random(~seed * 7).Chance(30);
 }
 
-// In others, clients wait in the queues of locks.
+// In some runs, clients wait in the queues of locks.
 void DrawQueues(std::uint64_t seed, Shape& shape) {
   shape.queues = !shape.jobs && Random(~seed * 5).Chance(40);
 }
 
-// In others, there are readers, permits or both.
+// Some runs have readers, permits or both.
 void DrawShares(std::uint64_t seed, Shape& shape) {
   Random random(~seed * 11);
   if (shape.jobs || !random.Chance(30)) return;

@@ -1,4 +1,4 @@
-// How a run is set up, drawn from its seed; and what of it somebody may have taken away.
+// A run's setup, drawn from its seed, and the parts that shrinking removed.
 #ifndef HOLDFAST_TESTS_SIM_SHAPE_H_
 #define HOLDFAST_TESTS_SIM_SHAPE_H_
 
@@ -18,15 +18,16 @@ struct Shape {
   int nodes = 0;
   int quorum = 0;
   milliseconds max_ttl{0};
-  // Of seats: how long an old server may go on after a fail-over.
+  // With seats, how long an old server may keep serving after a failover.
   milliseconds node_timeout{0};
-  // Of nodes and holders. Where they may step, a lock can be held twice, but tokens still tell.
+  // The clocks of nodes and holders may step. A lock can then be held twice, but tokens still order
+  // the holders.
   bool clocks_step = false;
-  bool wrong_wall_clocks = false;  // Of clients.
-  bool no_hints = false;           // Their clocks say nothing: tokens come from counters alone.
-  milliseconds retention{0};       // Of counters that nobody raises; 0: an hour.
-  bool installed = false;          // Somebody was there before, and said that all were new.
-  int durable_percent = 0;         // Of the nodes.
+  bool wrong_wall_clocks = false;  // The clients' wall clocks are wrong.
+  bool no_hints = false;           // Clients give no clock hints: tokens come from counters alone.
+  milliseconds retention{0};       // How long idle counters are kept; 0: an hour.
+  bool installed = false;          // An earlier client has declared all nodes new.
+  int durable_percent = 0;         // The share of durable nodes.
   // Locks are rarely wanted, and often left to expire: then few nodes know of a token.
   bool quiet = false;
   // Locks that are extended automatically are held on for some seconds after the trouble, when
@@ -34,21 +35,21 @@ struct Shape {
   bool patient = false;
   // A request may be carried out twice, as no connection would, but some proxy might.
   bool duplicates = false;
-  // One client is set up in another way than the others, so that it must not get anything.
+  // One client's configuration differs from the others', so that client must get no lock.
   bool stranger = false;
   Scene scene = Scene::kNone;
-  milliseconds next_max_ttl{0};  // Of the clients that take over; 0: none do.
+  milliseconds next_max_ttl{0};  // The max_ttl of the clients that take over; 0: no takeover.
   int clients = 0;
-  int users = 0;            // Of each client, at most.
-  bool in_step = false;     // They act at the same instants, so that their requests are joined.
-  bool queues = false;      // Most of those who wait do so in queues.
+  int users = 0;            // The maximum number of users per client.
+  bool in_step = false;     // Users act at the same instants, so their requests are joined.
+  bool queues = false;      // Most waiting callers use queues.
   bool jobs = false;        // Most locks are for jobs, by clocks that are about right.
   bool overlaps = false;    // Runs of a job may overlap, as Overlap::kAllow has it.
   milliseconds trouble{0};  // How long things go wrong, before there is time to come to rest.
   Line line = Line::kPlain;
-  int reader_percent = 0;  // Of the calls.
-  int permit_percent = 0;  // The same. The rest are writers.
-  int permits = 0;         // How many there are at first.
+  int reader_percent = 0;  // The share of calls that are readers.
+  int permit_percent = 0;  // The share of calls for permits. The rest are writers.
+  int permits = 0;         // The initial number of permits.
   bool resizes = false;
   bool other_limits = false;  // Some callers are wrong about the number of permits.
 
@@ -62,13 +63,13 @@ struct Shape {
 // `random`: the first stream of `seed`.
 Shape DrawShape(std::uint64_t seed, Random& random);
 
-// One run. Whoever looks for the cause of a finding takes things away as long as it stays.
+// One run. Shrinking removes parts of the plan for as long as a finding remains.
 struct Plan {
   std::uint64_t seed = 0;
   std::set<int> without = {};               // Faults that do not happen, by number.
-  std::optional<milliseconds> length = {};  // Of the trouble, instead of the one drawn.
+  std::optional<milliseconds> length = {};  // Overrides the drawn length of the fault phase.
   Mistake mistake = Mistake::kNone;
-  bool quick_network = false;  // No message is slow, no connection fails to come.
+  bool quick_network = false;  // No message is slow, and no connection attempt fails.
 };
 
 }  // namespace holdfast::core

@@ -15,7 +15,7 @@ namespace {
 
 const Texts kKeys = {"guard", "lock:a", "holdfast:fence:a"};
 const Texts kNonces = {std::string(32, 'a'), std::string(32, 'b'), std::string(32, 'c')};
-// So long, and so different, that the time the test takes does not count.
+// The ttls are so long and so different that the test's running time does not matter.
 const Texts kTtls = {"100000", "200000", "400000"};
 constexpr char kFarAway[] = "9000000000000";
 

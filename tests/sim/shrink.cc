@@ -38,7 +38,7 @@ class Shrinker {
     return true;
   }
 
-  // First to where it was found, then in smaller and smaller steps.
+  // Cuts the run at the finding, then shortens the run in ever smaller steps.
   bool Shorten() {
     const milliseconds before = plan_.length.value_or(milliseconds::max());
     TryLength(outcome_.trouble);
@@ -55,7 +55,7 @@ class Shrinker {
     return Try(shorter);
   }
 
-  // Many at a time, then fewer, then each (Zeller, Hildebrandt 2002).
+  // Removes faults in ever smaller groups (Zeller, Hildebrandt 2002).
   bool RemoveFaults() {
     const std::size_t before = plan_.without.size();
     for (int size = std::max(Present().size(), std::size_t{1}); size > 0; size /= 2) {

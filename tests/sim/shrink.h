@@ -1,4 +1,4 @@
-// From a run with a finding to a smaller one.
+// Shrinks a failing run.
 #ifndef HOLDFAST_TESTS_SIM_SHRINK_H_
 #define HOLDFAST_TESTS_SIM_SHRINK_H_
 
@@ -10,14 +10,14 @@
 
 namespace holdfast::core {
 
-// Takes faults and time away as long as `run` still finds anything: the same finding or another,
-// since one cause has many faces.
+// Removes faults and time as long as `run` still fails. Any finding counts, since one cause can
+// have many symptoms.
 Plan Shrink(Plan plan, const std::function<Outcome(const Plan&)>& run);
 
-// The options of the program that repeat it: "--seed 7 --length 812 --without 1-4,6".
+// The command-line options that reproduce `plan`: "--seed 7 --length 812 --without 1-4,6".
 std::string OptionsOf(const Plan& plan);
 
-// The numbers of such a list; false if it is none.
+// Parses a list such as "1-4,6". Returns false if the list is malformed.
 bool ReadNumbers(const std::string& text, std::set<int>& numbers);
 
 }  // namespace holdfast::core

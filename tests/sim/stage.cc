@@ -47,7 +47,7 @@ void Stage::LookAtTokens() {
 }
 
 void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role) {
-  // Of a seat there may be two servers; and locks are deleted where clocks step.
+  // A seat may have two servers, and runs with stepping clocks delete locks.
   if (shape.seats || shape.clocks_step) return;
   ++happenings.judged_on_nodes;
   const auto keeps = std::count_if(nodes.begin(), nodes.end(), [&](const auto& node) {

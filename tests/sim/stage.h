@@ -37,35 +37,34 @@ struct Stage {
   std::vector<std::unique_ptr<ModelNode>> nodes = {};
   Beliefs beliefs = Beliefs();
   Tokens tokens = {};
-  History history = {};         // Of the name that most want.
-  PermitLimit limit = {};       // The same.
+  History history = {};         // The history of the most contended name.
+  PermitLimit limit = {};       // The permit limit of the same name.
   bool history_broken = false;  // Nodes forgot tokens: the later ones do not follow the earlier.
-  // The latest that a quorum of nodes confirmed to be released; "" if none was.
+  // The last lock whose release a quorum confirmed; empty if there is none.
   std::vector<std::string> released_names = {};
   std::string released_token = {};
-  std::set<std::int64_t> runs = {};  // The instants for which the job ran,
-  std::int64_t last_run = 0;         // and the latest for which somebody wanted to run it.
+  std::set<std::int64_t> runs = {};  // The instants for which the job ran.
+  std::int64_t last_run = 0;         // The latest instant for which a run was attempted.
   std::int64_t caught_up_to = 0;     // A new job may count as run up to then.
   // Nonces by which somebody else has tried to take over a lock since.
   std::set<std::string, std::less<>> taken_over = {};
-  std::optional<int> held_up_node = {};  // An open for it is held up.
+  std::optional<int> held_up_node = {};  // The node whose open request is delayed.
   bool quick_network = false;
   Mistake mistake = Mistake::kNone;
 
-  // The way of a message: mostly quick, at times longer than anybody waits.
+  // Draws a message delay: usually short, sometimes longer than the timeout.
   nanoseconds Delay();
   bool CanConnect();
 
-  // Whether the nodes make sure that no later token for `name` is as small as this one. Not where
-  // nobody knows it any more. And where a quorum of nodes are new at one time, and none of these
-  // knows it, they may be opened on each other's word, as at a first start (docs/protocol.md,
-  // Admission).
+  // Whether the nodes guarantee that later tokens for `name` exceed `token`. The guarantee is lost
+  // if no node knows the token. The guarantee is also lost if a quorum of nodes are new and do not
+  // know the token, because such nodes may vouch for each other, as at a first start
+  // (docs/protocol.md, Admission).
   bool IsKnown(std::string_view name, std::int64_t token) const;
-  // After nodes forgot something: whether tokens have to begin anew.
+  // Restarts the token history if the nodes have lost too much data.
   void LookAtTokens();
 
-  // Somebody believes to hold this, under this nonce: so many nodes must keep it from all others
-  // that no quorum is left for them.
+  // Checks that a quorum of nodes protects a lock that a client believes it holds under `nonce`.
   void CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role = {});
 
   bool AnyNodeForgot() const;

@@ -1,4 +1,4 @@
-// That the nodes are asked whether what somebody believes is so.
+// Tests that holders' beliefs are checked against the nodes.
 #include "stage.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-// The fencing tokens that were given out, and whether they tell in which order.
+// Records the issued fencing tokens and checks their order.
 #ifndef HOLDFAST_TESTS_SIM_TOKENS_H_
 #define HOLDFAST_TESTS_SIM_TOKENS_H_
 
@@ -16,12 +16,13 @@ namespace holdfast::core {
 
 class Tokens {
  public:
-  // An attempt is about to send its first message: what is given out by now is smaller than all
-  // that it can get.
+  // Called before an attempt's first message. The attempt's token must exceed all tokens issued so
+  // far.
   void Begin(std::string_view nonce) { attempts_.try_emplace(std::string(nonce), *this); }
 
-  // That attempt gave its client `token` for `name`. What is wrong with that, or "". `known`: the
-  // nodes will not forget it. Only those who may hold the lock together may get the same token.
+  // Records that the attempt got `token` for `name`. Returns the violation, or "". `known` says
+  // that the nodes will not forget the token. Only holders that may share the lock may share a
+  // token.
   std::string Finish(std::string_view nonce, std::string_view name, std::int64_t token,
                      bool known = true, Role role = {}) {
     const auto attempt = attempts_.find(nonce);
@@ -44,7 +45,7 @@ class Tokens {
     return "";
   }
 
-  // Of all that are to be compared, by name.
+  // The largest comparable token of each name.
   using Largest = std::map<std::string, std::int64_t, std::less<>>;
   const Largest& largest() const { return largest_; }
 
@@ -68,7 +69,7 @@ class Tokens {
     explicit Attempt(const Tokens& tokens) : history(tokens.history_), largest(tokens.largest_) {}
 
     std::uint64_t history;
-    Largest largest;  // When it began.
+    Largest largest;  // The largest tokens when the attempt began.
   };
 
   static std::string Text(std::string_view name, std::int64_t token) {

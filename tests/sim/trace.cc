@@ -7,7 +7,7 @@
 namespace holdfast::core {
 namespace {
 
-// Of a nonce the beginning is enough.
+// A prefix is enough to identify a nonce.
 std::string Short(std::string_view word) {
   constexpr std::size_t kNonce = 32;
   if (word.size() < kNonce || word.find_first_not_of("0123456789abcdef") < kNonce) {

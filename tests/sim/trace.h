@@ -16,7 +16,7 @@ class Trace {
   explicit Trace(const World& world, std::FILE* file = nullptr)
       : world_(world), start_(world.now()), file_(file) {}
 
-  // To be asked before a line is composed: most runs have no trace.
+  // Check this before composing a line: most runs have no trace.
   bool on() const { return file_ != nullptr; }
 
   void Say(std::string_view who, std::string_view what) {

@@ -34,8 +34,8 @@ void Trouble::Repeat(nanoseconds longest, std::function<void()> what) {
   });
 }
 
-// To be asked once all that is drawn for the fault has been drawn: what comes later must not
-// change.
+// Call this after all random draws for the fault, so that omitting the fault does not change later
+// draws.
 bool Trouble::Strikes(Fault fault, const std::string& whom) {
   const int number = ++number_;
   if (without_.contains(number)) return false;
@@ -75,7 +75,7 @@ void Trouble::SleepAWhile(ModelClient& client) {
 
 void Trouble::StepWallClock(ModelClient& client) {
   const milliseconds step(random_.Below(10'000) - 5'000);
-  // Where nodes' clocks are wrong, nothing but the clients' tells of it.
+  // Only the clients' clocks can reveal that the nodes' clocks are wrong.
   if (stage_.shape.scene == Scene::kClockSetLate) return;
   if (Strikes(Fault::kSteppedWallClock, client.name())) client.StepWallClock(step);
 }
@@ -98,7 +98,7 @@ void Trouble::TroubleANode() {
   const int kind = random_.Below(100);
   if (!NodeAt(node).up()) return;
   if (stage_.shape.clocks_step) return UpsetClock(node);
-  // It needs nodes that do not forget.
+  // A run with a stranger needs nodes that keep their data.
   if (stage_.shape.stranger) return CutOff(node);
   if (stage_.shape.seats && kind < 60) return Move(node);
   if (kind < 20) return CutOff(node);
@@ -133,11 +133,11 @@ void Trouble::Move(int index) {
   BreakStale(index);
 }
 
-// Some clients notice, others go on with the old server while it does. What it grants until then
-// is forgotten, too.
+// Some clients notice the failover; others keep using the old server until it stops. The old
+// server's grants in that time are lost too.
 void Trouble::FailOver(int index) {
-  // Clocks that run apart are not made up for in this time, as they are in a ttl: a replica waits
-  // for it, too, before it takes over.
+  // Unlike a ttl, the node timeout has no allowance for drift: a replica also waits for the timeout
+  // before taking over.
   const milliseconds longest = stage_.shape.node_timeout * 98 / 100;
   const milliseconds least = random_.Chance(50) ? longest : milliseconds(0);
   const nanoseconds goes_on = random_.Between(least, longest);
@@ -175,7 +175,7 @@ void Trouble::CutOffFor(int index, nanoseconds pause) {
   world_.After(pause, [&node] { node.CutOff(false); });
 }
 
-// By somebody's mistake. What was written to it meanwhile is gone when it has its master's data.
+// Simulates an operator's mistake. Writes to the replica are lost when it copies its master's data.
 void Trouble::BecomeReplica(int index) {
   const int master = (index + 1) % static_cast<int>(stage_.nodes.size());
   const nanoseconds pause = UpTo(stage_.shape.max_ttl);
@@ -192,8 +192,8 @@ void Trouble::BecomeReplica(int index) {
   });
 }
 
-// Its replica was promoted, without the last of its data, and it again before anybody had asked:
-// then only its own account of its past tells of that.
+// A replica without the latest data is promoted, and then the node is promoted again before any
+// client asks. Only the node's own replication history reveals the loss.
 void Trouble::FallBack(int index) {
   ModelNode& node = NodeAt(index);
   if (stage_.shape.seats || node.durable()) return;
@@ -232,7 +232,7 @@ void Trouble::Flush(int node) {
   stage_.LookAtTokens();
 }
 
-// Perhaps just before a full second: then it soon seems to be up for one.
+// A node that restarts just before a full second soon reports a whole second of uptime.
 void Trouble::RestartSoon(int node) {
   const nanoseconds early = UpTo(milliseconds(100));
   if (random_.Chance(50)) return Restart(node, milliseconds(300));

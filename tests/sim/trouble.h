@@ -86,7 +86,7 @@ class Trouble {
   const std::set<int>& without_;
   std::function<void()> add_client_;
   Random random_;
-  const ModelClient* idle_ = nullptr;  // One without users, if there is any.
+  const ModelClient* idle_ = nullptr;  // A client without users, if there is one.
   int number_ = 0;
 };
 

@@ -17,26 +17,27 @@
 
 namespace holdfast::core {
 
-// Equal, but for what depends on the time, as numbers or as text: microseconds that both are close
-// to `now_us`, and milliseconds, from a minute on, that are close to each other.
+// Whether the replies are equal except for times, given as numbers or text. Microsecond values
+// match if both are close to `now_us`. Millisecond values of a minute or more match if they are
+// close to each other.
 bool AreAlike(ReplyView a, ReplyView b, std::int64_t now_us);
 
 class Twins {
  public:
-  // Both get it; the answers wait for Compare.
+  // Sends the command to the server and the model, and keeps the answers for Compare.
   void Command(const std::vector<std::string>& argv);
   void Eval(const Script& script, const std::vector<std::string>& keys,
             const std::vector<std::string>& arguments);
   void EvalSha(const Script& script, const std::vector<std::string>& keys,
                const std::vector<std::string>& arguments);
 
-  // Both answered everything alike. Else says what was different first.
+  // Checks that the server and the model answered alike, and reports the first difference.
   void Compare();
   // Compares, and lets at least a millisecond pass for both.
   void Advance();
 
-  // The words that answers began with, so that a test can see that it tested something; in brackets
-  // where an answer began with an answer.
+  // The first words of the answers, so that a test can check its coverage. The first word of a
+  // nested answer is in brackets.
   const std::set<std::string>& words() const { return words_; }
 
   // Both forget data and scripts.

@@ -50,13 +50,13 @@ AcquireOptions WaitingLine::Options(const Caller& caller) {
   AcquireOptions options = {.ttl = shape.max_ttl, .wait = milliseconds(60'000)};
   options.auto_extend = true;
   options.gives_way = false;
-  options.retry_delay = milliseconds(1'000);  // Whoever falls back on polling is noticed.
+  options.retry_delay = milliseconds(1'000);  // A fallback to polling shows as a stall.
   options.retry_jitter = milliseconds(0);
   if (line_ == Line::kPollingWriter) {
     options.shared = &caller != &callers_.back();
     options.fair = options.shared && random_.Chance(50);
     options.retry_delay = kPollingPause;
-    // By then the readers that it met are gone.
+    // By then, the readers that the writer met are gone.
     if (!options.shared) options.wait = kLongestTurn + 6 * kPollingPause;
   } else if (!Opens(caller)) {
     const int kind = random_.Below(100);
@@ -113,7 +113,7 @@ void WaitingLine::Release(Caller& caller) {
   After(UpTo(milliseconds(60)), caller, &WaitingLine::Acquire);
 }
 
-// It is cut off for longer than a release is owed, and is back before its turn comes.
+// The caller is cut off for longer than a release is owed, and is back before its turn comes.
 void WaitingLine::Quit(Caller& caller) {
   if (world_.healed()) return;
   caller.options = Options(caller);
@@ -139,7 +139,7 @@ void WaitingLine::BreakEars(Caller& caller) {
   WatchForStall();
 }
 
-// Those who are served together may hear of it in any order.
+// Callers that are served together may be notified in any order.
 void WaitingLine::CheckOrder(const Caller& served) {
   if (!served.options.fair) return;
   for (const Caller& other : callers_) {

@@ -32,7 +32,7 @@ class WaitingLine {
     bool holds = false;
     TimePoint asked = {};
     TimePoint served = {};
-    TimePoint placed = {};  // From then on it has its places in the queues.
+    TimePoint placed = {};  // When the caller has its places in the queues.
   };
 
   void After(nanoseconds pause, Caller& caller, void (WaitingLine::*act)(Caller&));
@@ -61,7 +61,7 @@ class WaitingLine {
   const std::vector<std::string> names_ = {"a"};
   nanoseconds first_hold_ = milliseconds(300);
   std::deque<Caller> callers_;
-  int changes_ = 0;  // Of who holds, waits or listens.
+  int changes_ = 0;  // Counts changes of holders, waiters and subscribers.
 };
 
 }  // namespace holdfast::core

@@ -36,7 +36,7 @@ class World {
   // Nothing happens any more.
   void Stop() { stopped_ = true; }
 
-  // Chance for all that has no stream of its own.
+  // The random stream for every part that has no stream of its own.
   Random& random() { return random_; }
   Random NewStream() { return Random(seed_, ++streams_); }
 
@@ -52,7 +52,7 @@ class World {
   struct Due {
     TimePoint when;
     std::uint64_t order;
-    std::uint32_t slot;  // Of the event.
+    std::uint32_t slot;  // Where the event is stored.
   };
   static bool Later(const Due& a, const Due& b) {
     return a.when != b.when ? a.when > b.when : a.order > b.order;

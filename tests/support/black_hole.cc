@@ -9,7 +9,7 @@
 
 namespace holdfast::testing {
 
-// A queue of length 0 takes one connection; what comes after it, the kernel drops silently.
+// A backlog of 0 takes one connection; the kernel silently drops later attempts.
 BlackHole::BlackHole(Hole hole) : listener_(BindLoopback(0)), port_(PortOf(listener_)) {
   const int queue = hole == Hole::kConnecting ? 0 : 64;
   if (listen(listener_.get(), queue) != 0) {

@@ -19,7 +19,7 @@ struct Certificate {
   std::string key = {};
 };
 
-// As files, whose paths these are.
+// The paths of the PEM files.
 struct CertificateFiles {
   std::string certificate = {};
   std::string key = {};
@@ -45,7 +45,7 @@ class CertificateAuthority {
   // Writes pem() to a file of `dir` and returns its path.
   std::string WriteTo(const TempDir& dir, const std::string& name = "ca.pem") const;
 
-  // For servers and clients alike.
+  // Issues a certificate that a server or a client can use.
   Certificate Issue(const CertificateOrder& order) const;
 
  private:

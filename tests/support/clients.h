@@ -16,8 +16,7 @@ BlockingClient NewClient(const ClientOptions& options);
 // A client that calls itself `owner`, connected to all of `nodes`.
 BlockingClient NewClient(const Nodes& nodes, const std::string& owner = "alice");
 
-// Waits until the client is connected to just `count` nodes; aborts the program if that does not
-// come about.
+// Waits until the client is connected to exactly `count` nodes. Aborts the program on timeout.
 void AwaitNodes(const BlockingClient& client, int count);
 
 // How often `node` was asked to run a script.

@@ -17,7 +17,7 @@ struct NodeLine {
 
   bool Has(const std::string& flag) const;
   bool Owns(int slot) const;
-  std::string Summary() const;  // Without what differs from one observer to the next.
+  std::string Summary() const;  // Omits the fields that differ between observers.
 };
 
 // From the reply of CLUSTER NODES.

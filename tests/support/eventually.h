@@ -16,14 +16,14 @@
 
 namespace holdfast::testing {
 
-// How long a test waits for what must come: far more than a busy machine needs.
+// The timeout for an event that must happen: far more than a busy machine needs.
 inline constexpr std::chrono::milliseconds kPatience{30'000};
 
 // Polls `condition` until it holds; false when it did not within `deadline`.
 bool Eventually(const std::function<bool()>& condition,
                 std::chrono::milliseconds deadline = kPatience);
 
-// Lets the others run for a moment: the step of a polling loop.
+// Lets other threads run for a moment. Polling loops call this between checks.
 void Yield();
 
 // How long `action` took.

@@ -40,7 +40,7 @@ std::string Time() {
   return "*2\r\n" + Bulk(std::to_string(us / 1'000'000)) + Bulk(std::to_string(us % 1'000'000));
 }
 
-// Open, and with a history of its own.
+// The reply of an open node that has its own history.
 std::string Admitted() {
   return "*9\r\n" + Bulk("STATE") + Bulk("4711") + ":0\r\n:0\r\n" + Bulk("0") + ":0\r\n" +
          Bulk("42") + Bulk("0") + Bulk("");
@@ -60,7 +60,7 @@ std::string NameOf(const Argv& argv) {
 std::vector<Argv> CallsOf(const Argv& argv) {
   const std::string name = NameOf(argv);
   if (name != "acquire" && name != "extend" && name != "release") return {argv};
-  constexpr std::size_t kKeys = 3;  // Where they start.
+  constexpr std::size_t kKeys = 3;  // The index of the first key.
   const std::size_t keys = std::stoul(argv[kKeys - 1]);
   const std::size_t start = kKeys + keys;
   const std::size_t arguments = argv.size() - start;
@@ -68,7 +68,7 @@ std::vector<Argv> CallsOf(const Argv& argv) {
                             : name == "extend" ? arguments - 3
                                                : arguments - 1 - (keys - 1) / 2;
   const std::size_t keys_of_each = (keys - 1) / calls;
-  // Where in its arguments are those that are not for all.
+  // The positions of the arguments that differ between joined calls.
   std::vector<std::size_t> own = {0};
   if (name == "acquire") own.push_back(4);
   for (std::size_t i = 0; name == "release" && i < keys_of_each / 2; ++i) own.push_back(2 + i);

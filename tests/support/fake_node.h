@@ -18,12 +18,11 @@ namespace holdfast::testing {
 // lower case: "ping".
 std::string NameOf(const Argv& argv);
 
-// The lock's key, and the nonce, of the call of a script that takes both.
+// The lock's key and the nonce in a script call that has both.
 inline const std::string& KeyOf(const Argv& argv) { return argv.at(4); }
 inline const std::string& NonceOf(const Argv& argv) { return argv.at(3 + std::stoul(argv.at(2))); }
 
-// The calls of a script that went as one (docs/protocol.md, Joined calls), each as if it had come
-// alone.
+// Splits a joined script call (docs/protocol.md, Joined calls) into the individual calls.
 std::vector<Argv> CallsOf(const Argv& argv);
 
 // Keys never expire here; time is not what these tests are about.
@@ -43,7 +42,7 @@ class FakeNode {
   std::map<std::string, std::string> nonces_;  // By key. Guarded by mutex_.
 };
 
-// What to answer instead of a fake node; nothing: what the node answers.
+// Returns an answer to replace the fake node's, or nullopt to let the node answer.
 using Override = std::function<std::optional<Answer>(const Received&)>;
 
 // A fake node behind a peer, whose answers a test may replace.
@@ -55,7 +54,7 @@ class FakePeer {
   ScriptedPeer& peer() { return peer_; }
   const std::string& url() const { return url_; }
 
-  // The commands of that name received so far; of joined calls each.
+  // The commands called `name` received so far. Joined calls are listed individually.
   std::vector<Received> Commands(const std::string& name) const;
 
   // Whether a release of that nonce came; on `connection` only, if given.

@@ -51,7 +51,7 @@ FaultProxy::FaultProxy(std::uint16_t target_port, StepFault fault, int step)
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   for (int attempt = 0; attempt < 20 && !listener_.is_open(); ++attempt) {
     port_ = FreePort();
-    Listen();  // Unless somebody was faster at that port.
+    Listen();  // Fails if another process took the port first.
   }
   if (!listener_.is_open()) abort();
   thread_ = std::thread([this] { Run(); });
@@ -72,7 +72,7 @@ void FaultProxy::Listen() {
   if (listener_.is_open() && listen(listener_.get(), 64) != 0) listener_.Close();
 }
 
-// What the connections of before have left of the port is no hindrance, then.
+// Address reuse keeps the remains of earlier connections from blocking the port.
 void FaultProxy::ListenAgain() {
   ShareAddress(true);
   refusing_ = listen(listener_.get(), 64) != 0;
@@ -130,7 +130,7 @@ void FaultProxy::Serve(Link& link) {
   const bool target_goes_on = !link.target.is_open() || Read(link.target, link.from_target);
   ForwardAll(link, Direction::kToClient);
   if (!target_goes_on) link.target.Close();
-  // What is silent does not even tell of its end.
+  // A silent link does not pass on the server's close either.
   if (!client_goes_on || (!target_goes_on && !link.silent)) link.client.Close();
 }
 
@@ -189,7 +189,7 @@ void FaultProxy::Strike(Link& link, Direction direction, std::string message) {
       return;
     case StepFault::kGarbage:
       if (message.empty()) return Reset(link.client);
-      // Of a request not the first byte: servers also take lines of plain words.
+      // A request keeps its first byte, or the server would parse it as an inline command.
       message[direction == Direction::kToTarget ? 1 : 0] = '\1';
       return SendAll(direction == Direction::kToTarget ? link.target : link.client, message);
   }

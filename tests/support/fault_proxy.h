@@ -22,10 +22,10 @@ namespace holdfast::testing {
 enum class StepFault {
   kRefused,      // All connections are reset, and new ones refused until Heal.
   kResetBefore,  // The client's connection is reset. Nothing of the step gets through.
-  kResetAfter,   // The same, once the step got through.
+  kResetAfter,   // The connection is reset after the step gets through.
   kCutInside,    // The first half of the message gets through, then the connection ends.
   kSilence,      // The connection stays open, and nothing gets through any more, either way.
-  kGarbage,      // One byte of the message is another, so that it breaks the protocol.
+  kGarbage,      // One byte of the message is changed to break the protocol.
 };
 std::ostream& operator<<(std::ostream& os, StepFault fault);
 
@@ -37,8 +37,8 @@ inline constexpr StepFault kStepFaults[] = {StepFault::kRefused,    StepFault::k
 // and each reply, when it is complete here. So the number of a step does not depend on how the
 // kernel cuts streams into pieces. (An accepted connection has no bytes: it is reset, or silent.)
 //
-// A test runs its conversation with a fault at step 1, 2, 3 …, until one ends without `fired()`.
-// Any thread may call it.
+// A test runs its conversation with a fault at step 1, 2, 3 …, until a run ends without `fired()`.
+// The proxy is thread-safe.
 class FaultProxy {
  public:
   FaultProxy(std::uint16_t target_port, StepFault fault, int step);
@@ -53,7 +53,7 @@ class FaultProxy {
   bool fired() const { return fired_; }
   int open_connections() const { return open_; }
 
-  // Accepts connections again. Those that are silent stay so.
+  // Accepts connections again. Silent connections stay silent.
   void Heal() { healing_ = true, Wake(); }
 
   // The requests that went to the server so far, whole and unharmed.
@@ -91,7 +91,7 @@ class FaultProxy {
   Fd wake_;
   std::uint16_t port_ = 0;
 
-  // Only the proxy's thread touches these, from when it runs.
+  // Once the proxy's thread has started, no other thread touches these members.
   Fd listener_;
   std::list<Link> links_;
   int steps_ = 0;

@@ -1,4 +1,4 @@
-// Hash slots, computed apart from the library.
+// Hash slots, computed independently of the library.
 #ifndef HOLDFAST_TESTS_SUPPORT_KEY_SLOT_H_
 #define HOLDFAST_TESTS_SUPPORT_KEY_SLOT_H_
 

@@ -40,7 +40,7 @@ class Process {
   // Reads on until `text` was in the output; false at the end of the process or the deadline.
   bool WaitForOutput(const std::string& text, std::chrono::milliseconds deadline = kPatience);
 
-  // Until the process ends; at the deadline it is killed, and the result says so.
+  // Waits for the process to end. At the deadline the process is killed, and the result says so.
   Finished Wait(std::chrono::milliseconds deadline = kPatience);
 
  private:

@@ -36,7 +36,7 @@ Proxy::Proxy(std::uint16_t target_port, ProxyFaults faults)
     : target_port_(target_port), faults_(faults), wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   for (int attempt = 0; attempt < 20 && !listener_.is_open(); ++attempt) {
     port_ = FreePort();
-    Listen();  // Unless somebody was faster at that port.
+    Listen();  // Fails if another process took the port first.
   }
   if (!listener_.is_open()) abort();
   thread_ = std::thread([this] { Run(); });
@@ -94,8 +94,8 @@ void Proxy::Poll() {
   poll(polled.data(), polled.size(), -1);
 }
 
-// What to wait for at the socket from which bytes go in direction `from`. Nothing: the socket must
-// not be polled at all, or its end would wake the thread again and again.
+// The poll events for the socket that feeds direction `from`. With no events, the socket must not
+// be polled at all, or its hang-up would wake the thread repeatedly.
 short Proxy::EventsOf(const Link& link, Direction from) const {
   const Stream& out = link.streams[IndexOf(from)];
   const Stream& in = link.streams[IndexOf(Other(from))];

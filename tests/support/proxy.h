@@ -19,7 +19,7 @@ namespace holdfast::testing {
 
 enum class Direction { kToTarget, kToClient };
 
-// A connection is cut, on both sides, as soon as just so many bytes were forwarded.
+// The proxy cuts both sides of a connection after forwarding exactly this many bytes.
 struct ProxyFaults {
   std::optional<std::size_t> cut_to_target = {};
   std::optional<std::size_t> cut_to_client = {};
@@ -27,9 +27,9 @@ struct ProxyFaults {
   bool reset = false;  // Cut with a RST instead of a FIN.
 };
 
-// Listens on a loopback port, on a thread of its own, and connects each client to the target. When
-// one side ends, the other one ends too, once it got all that was sent before.
-// Any thread may call it; a call returns when it has taken effect.
+// Listens on a loopback port, on its own thread, and connects each client to the target. When one
+// side closes, the proxy delivers the remaining bytes and closes the other side. The methods are
+// thread-safe and return once they have taken effect.
 class Proxy {
  public:
   explicit Proxy(std::uint16_t target_port, ProxyFaults faults = {});
@@ -57,8 +57,8 @@ class Proxy {
   void Drop();   // Closes all connections; new ones are accepted.
   void Reset();  // As Drop, with a RST.
 
-  void Refuse();  // New connections; open ones stay.
-  void Accept();  // Again, on the same port.
+  void Refuse();  // Refuses new connections; open connections stay.
+  void Accept();  // Accepts connections again, on the same port.
 
  private:
   struct Stream {
@@ -89,7 +89,7 @@ class Proxy {
   void CloseAll(bool reset);
   bool Frozen(Direction direction) const { return frozen_[IndexOf(direction)]; }
 
-  // Only the proxy's thread touches what follows, from when it runs.
+  // Once the proxy's thread has started, no other thread touches these members.
   const std::uint16_t target_port_;
   const ProxyFaults faults_;
   Fd wake_;

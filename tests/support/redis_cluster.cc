@@ -65,7 +65,7 @@ void RedisCluster::ShareSlots(int masters) {
   }
 }
 
-// Everybody to everybody: gossip alone takes seconds. A handshake that is lost is tried again.
+// Introduces every pair of nodes, because gossip alone takes seconds. Lost handshakes are retried.
 void RedisCluster::Introduce() {
   Await("know all nodes", [this] {
     for (int i = 0; i < size(); ++i) {
@@ -197,8 +197,8 @@ void RedisCluster::Failover(int replica) {
   AwaitOk();
 }
 
-// Closed after it was stopped, so that it cannot come back; what the kernel still has for it ends
-// with what was sent before.
+// The link is closed after the replica stops, so that the replica cannot reconnect. The kernel's
+// buffers then hold only earlier writes.
 void RedisCluster::CutOff(int replica) {
   (*this)[replica].Stop();
   for (const NodeLine& node : ParseClusterNodes(ViewOf(AnyRunning()))) {

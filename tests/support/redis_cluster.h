@@ -13,9 +13,9 @@
 
 namespace holdfast::testing {
 
-// For what is not said here, see ServerSetup.
+// ServerSetup documents the fields that have no comment here.
 struct ClusterSetup {
-  int node_timeout_ms = 1000;  // After which a silent node is taken for dead.
+  int node_timeout_ms = 1000;  // A node that is silent for this long counts as failed.
   bool require_full_coverage = true;
   Durability durability = Durability::kNone;
   std::string password = {};
@@ -26,10 +26,10 @@ struct ClusterSetup {
   std::vector<std::string> more = {};
 };
 
-// Nodes 0 to `masters` - 1 start as the masters, with even shares of the slots in their order; the
-// replicas of the first follow, then those of the second, and so on. What does not come about in
-// time aborts the program, and shows what the nodes see. Not thread-safe; start it on the main
-// thread. A node that is killed or stopped is not asked, and not waited for.
+// Nodes 0 to `masters` - 1 start as the masters, with equal slot ranges in that order. The first
+// master's replicas follow, then the second's, and so on. A wait that times out prints the nodes'
+// views and aborts the program. The class is not thread-safe; start the cluster on the main thread.
+// Killed or stopped nodes are neither queried nor waited for.
 class RedisCluster {
  public:
   // Waits until all nodes agree, and all replicas follow their masters.
@@ -41,37 +41,37 @@ class RedisCluster {
   std::vector<std::string> tls_urls() const;
   const std::string& id(int node) const { return ids_[static_cast<std::size_t>(node)]; }
 
-  int MasterOf(int slot);  // Who owns it now; the node's index.
+  int MasterOf(int slot);  // The index of the slot's current owner.
   int MasterOf(const std::string& key) { return MasterOf(SlotOf(key)); }
-  int ReplicaOf(int master);  // The first that runs; -1: none.
-  bool IsMaster(int node);    // By its own view.
+  int ReplicaOf(int master);  // The first running replica, or -1.
+  bool IsMaster(int node);    // According to the node itself.
 
   void Kill(int node) { (*this)[node].Kill(); }
 
   // CLUSTER FAILOVER: `replica` and its master, which must run, change their roles.
   void Failover(int replica);
 
-  // Stops `replica` in such a way that it never gets what its master, which must run, writes from
-  // now on, not even once it goes on, if the master is dead by then.
+  // Stops `replica` so that it misses all later writes of its master, which must be running. The
+  // writes stay lost when the replica resumes, provided that the master is dead by then.
   void CutOff(int replica);
 
   // CLUSTER FAILOVER TAKEOVER: `replica` is a master at once, whatever the others say.
   void TakeOver(int replica);
 
-  // Until the running nodes see the same cluster, it is OK, and their replicas are linked.
+  // Waits until the running nodes agree, the cluster is OK, and the replicas are linked.
   void AwaitOk();
 
-  // Until `node` is a master by everybody's view, and the cluster is OK.
+  // Waits until every node sees `node` as a master, and the cluster is OK.
   void AwaitPromoted(int node);
 
-  // A slot on its way from one master to another, with its keys.
+  // Moves a slot and its keys from one master to another.
   void MigrateSlot(int slot, int from, int to);
 
-  // The same in steps. After Begin, `from` answers ASK for keys that it does not have; while there
-  // are keys on both sides, a command for some of each gets TRYAGAIN.
+  // The steps of MigrateSlot. After BeginMigration, `from` answers ASK for keys that it does not
+  // have, and a command whose keys are split between the two nodes gets TRYAGAIN.
   void BeginMigration(int slot, int from, int to);
   int MoveKeys(int slot, int from, int to, int most = 1'000'000);  // How many were moved.
-  void EndMigration(int slot, int from, int to);                   // All nodes know of it then.
+  void EndMigration(int slot, int from, int to);                   // Tells all nodes the new owner.
 
  private:
   using Condition = std::function<bool()>;

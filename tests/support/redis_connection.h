@@ -11,7 +11,7 @@ struct redisContext;
 
 namespace holdfast::testing {
 
-// Whether connecting succeeded, IsOpen tells, and the first command. Not thread-safe.
+// A failure to connect shows in IsOpen and in the first command. Not thread-safe.
 class RedisConnection {
  public:
   explicit RedisConnection(std::uint16_t loopback_port);

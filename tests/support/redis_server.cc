@@ -28,7 +28,7 @@ RedisServer::RedisServer(ServerSetup setup)
       socket_path_(setup_.unix_socket || setup_.tls_only ? dir_.File("socket") : "") {
   for (int attempt = 0; attempt < 20; ++attempt) {
     ports_ = PortsFor(setup_);
-    if (!TryStart()) continue;  // Somebody was faster at a port.
+    if (!TryStart()) continue;  // Another process took a port first.
     if (setup_.durability == Durability::kAlways && !setup_.cluster) MarkAsNew();
     return;
   }
@@ -53,7 +53,7 @@ bool RedisServer::TryStart(Until until, const std::vector<std::string>& more) {
   return pid_ > 0;
 }
 
-// Asks who answers at the port: it may be the server of another test.
+// Checks which server answers, because another test's server may have the port.
 bool RedisServer::Ready(Until until) {
   connection_.reset();
   const std::string info = Command({"INFO"});

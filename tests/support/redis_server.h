@@ -66,9 +66,9 @@ class RedisServer {
   // Neither killed nor stopped.
   bool runs() const { return pid_ > 0 && !stopped_; }
 
-  // The reply as text: status, string, number; "(nil)"; array elements in lines. An error reply
-  // starts with "-", so does a failed connection. Logs in by itself. Not while the server is
-  // stopped or killed.
+  // Returns the reply as text: a status, string or number, "(nil)", or one array element per line.
+  // Error replies and connection failures start with "-". Logs in automatically. The server must
+  // not be stopped or killed.
   std::string Command(const std::vector<std::string>& argv);
 
   // A further connection of the test's own, logged in.

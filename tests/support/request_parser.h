@@ -17,11 +17,11 @@ class RequestParser {
  public:
   void Feed(std::string_view bytes) { buffer_.append(bytes); }
 
-  // The next complete command. Aborts the program at what is no command: a bug of the client.
+  // Returns the next complete command. Malformed input is a client bug and aborts the program.
   std::optional<Argv> Next();
 
  private:
-  // The number in the line "<mark><number>\r\n" at `at`, which moves behind it.
+  // Parses the line "<mark><number>\r\n" at `at`, and advances `at` past the line.
   std::optional<std::size_t> Header(char mark, std::size_t& at) const;
 
   std::string buffer_;

@@ -8,7 +8,7 @@
 
 namespace holdfast::testing {
 
-// The size of the first request or reply in `bytes`; nothing: it is not complete yet.
+// The size of the first request or reply in `bytes`, or nullopt if the message is incomplete.
 std::optional<std::size_t> RespMessageSize(std::string_view bytes);
 
 }  // namespace holdfast::testing

@@ -54,7 +54,7 @@ class ScriptedPeer {
   // What came so far, in the order of arrival.
   std::vector<Received> received() const;
   int connections() const { return connections_; }
-  int reads() const { return reads_; }  // Which brought bytes, on all connections.
+  int reads() const { return reads_; }  // Reads that returned bytes, on all connections.
   std::size_t bytes_sent() const { return bytes_sent_; }
 
   // Closes all connections, as a server that is restarted. New ones are accepted.

@@ -1,4 +1,4 @@
-// The seats of a cluster that has three of them, written down apart from the library.
+// The seats of a three-seat cluster, defined independently of the library.
 #ifndef HOLDFAST_TESTS_SUPPORT_SEATS_H_
 #define HOLDFAST_TESTS_SUPPORT_SEATS_H_
 

@@ -9,10 +9,10 @@ namespace holdfast::testing {
 // redis-server, or what HOLDFAST_TEST_SERVER names: "valkey-server", or a path to one.
 std::string ServerProgram();
 
-// The client that comes with it: redis-cli, or valkey-cli.
+// The matching command-line client: redis-cli or valkey-cli.
 std::string ServerCli();
 
-// What an answer to INFO says of `field`; empty: nothing.
+// The value of `field` in an INFO reply; empty if the field is absent.
 std::string FieldOf(const std::string& info, const std::string& field);
 
 }  // namespace holdfast::testing

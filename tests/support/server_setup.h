@@ -39,7 +39,7 @@ struct ServerSetup {
 struct ServerPorts {
   std::uint16_t plain = 0;
   std::uint16_t tls = 0;
-  std::uint16_t bus = 0;  // Of the cluster.
+  std::uint16_t bus = 0;  // The cluster bus.
 };
 
 // Ports that are free now.

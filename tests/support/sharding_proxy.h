@@ -12,8 +12,8 @@
 
 namespace holdfast::testing {
 
-// In front of one real server, which says that it is no node of a cluster. A script whose keys are
-// in several hash slots is refused in the words of such services; all else goes to the server.
+// Sits in front of one real server that is not in cluster mode. Refuses a script whose keys span
+// several hash slots, with the error text of such services, and forwards all other commands.
 class ShardingProxy {
  public:
   explicit ShardingProxy(std::uint16_t target_port, bool sharded = true)
@@ -21,7 +21,7 @@ class ShardingProxy {
 
   std::string url() const { return peer_.url(); }
 
-  // As a service does that is given a second server.
+  // Simulates adding a second server to the service.
   void Shard() { sharded_ = true; }
 
  private:
@@ -30,7 +30,7 @@ class ShardingProxy {
 
   const std::uint16_t target_port_;
   std::atomic<bool> sharded_;
-  std::map<int, TcpClient> targets_;  // By the client's connection. The peer's thread's.
+  std::map<int, TcpClient> targets_;  // By client connection. Used on the peer's thread only.
   ScriptedPeer peer_{[this](const Received& received) { return Serve(received); }};
 };
 

@@ -24,7 +24,7 @@ void RedisCluster::MigrateSlot(int slot, int from, int to) {
   EndMigration(slot, from, to);
 }
 
-// In this order: `from` must send nobody to a node that does not expect him.
+// The order matters: `from` must not redirect clients to a node that does not expect them.
 void RedisCluster::BeginMigration(int slot, int from, int to) {
   Must(to, {"CLUSTER", "SETSLOT", std::to_string(slot), "IMPORTING", id(from)});
   Must(from, {"CLUSTER", "SETSLOT", std::to_string(slot), "MIGRATING", id(to)});

@@ -29,9 +29,8 @@ Fd BindLoopback(std::uint16_t port);
 
 std::uint16_t PortOf(const Fd& socket);
 
-// A port that nobody has now, and no other test gets until this process ends. Below the range from
-// which the kernel takes the ports of outgoing connections: there, a client that connects to a dead
-// server's port may connect to itself.
+// Returns a free port, reserved against other tests until this process ends. The port is below the
+// kernel's ephemeral range, where a client that dials a dead server may connect to itself.
 std::uint16_t FreePort();
 
 }  // namespace holdfast::testing

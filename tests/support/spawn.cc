@@ -14,7 +14,7 @@
 namespace holdfast::testing {
 namespace {
 
-// Before main(), so that each program with these helpers has it.
+// Runs before main() in every program that links these helpers.
 [[maybe_unused]] const bool streams_are_open = (cli::OccupyStandardStreams(), true);
 
 std::vector<char*> Pointers(const std::vector<std::string>& strings) {

@@ -16,9 +16,9 @@ struct Streams {
   int err = -1;
 };
 
-// Starts argv[0], searched in PATH, with the variables `env` ("NAME=value") on top of the
-// environment. The kernel kills the child when the calling thread ends: call it on a thread that
-// lasts as long as the child shall. Aborts when there is no process to be had.
+// Starts argv[0], searched in PATH, with the variables `env` ("NAME=value") added to the
+// environment. The kernel kills the child when the calling thread ends, so that thread must outlive
+// the child. Aborts if no process can be created.
 pid_t Spawn(const std::vector<std::string>& argv, const Streams& streams,
             const std::vector<std::string>& env = {});
 

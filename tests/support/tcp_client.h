@@ -27,13 +27,13 @@ class TcpClient {
   // False when the connection is broken, or the peer does not read.
   bool Send(std::string_view bytes, std::chrono::milliseconds deadline = kPatience) const;
 
-  // Just `count` bytes; fewer at the end of the stream, or at the deadline.
+  // Reads exactly `count` bytes, or fewer at the end of the stream or at the deadline.
   std::string Receive(std::size_t count, std::chrono::milliseconds deadline = kPatience);
 
-  // What comes until the end of the stream, or the deadline.
+  // Reads until the end of the stream or the deadline.
   std::string ReceiveAll(std::chrono::milliseconds deadline = kPatience);
 
-  // What Receive found the stream to end with.
+  // Whether Receive saw the stream end, and whether the end was a reset.
   bool ended() const { return ended_; }
   bool was_reset() const { return was_reset_; }
 

@@ -56,7 +56,7 @@ const std::string& Root() {
 TempDir::TempDir() : path_(MakeDir(Root() + "/XXXXXX")) {}
 
 TempDir::~TempDir() {
-  std::error_code ignored;  // What is left here, the janitor removes.
+  std::error_code ignored;  // The janitor removes any leftovers.
   std::filesystem::remove_all(path_, ignored);
 }
 

@@ -28,7 +28,7 @@ TEST(RingTest, KeepsTheOrderWhenItGrowsWhileWrappedAround) {
   for (int shift = 0; shift < 16; ++shift) {
     Ring<int> ring;
     for (int i = -shift; i <= 0; ++i) ring.push_back(i);
-    // Not to the last one: an empty ring begins at its start again.
+    // Keep one element, because an empty ring resets to its start.
     for (int i = -shift; i < 0; ++i) ring.pop_front();
     for (int i = 1; i < 40; ++i) ring.push_back(i);
     for (int i = 0; i < 40; ++i) ASSERT_EQ(ring.pop_front(), i) << "shifted by " << shift;

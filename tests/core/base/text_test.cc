@@ -37,7 +37,7 @@ TEST(DigitsTest, WritesEveryNumber) {
   EXPECT_EQ(Digits(std::numeric_limits<std::int64_t>::max()).view(), "9223372036854775807");
 }
 
-// These are written in another way than the others.
+// Sixteen-digit numbers take a separate code path.
 TEST(DigitsTest, WritesNumbersOfSixteenDigits) {
   constexpr std::int64_t kFirst = 1'000'000'000'000'000;
   constexpr std::int64_t kStep = 7'654'321'987'654;  // Gets to all digits in all places.

@@ -52,7 +52,7 @@ TEST(TimerHeapTest, NeverClears) {
   EXPECT_EQ(timers.Pop(), 1U) << "and it can be set again";
 }
 
-// The same, without the cleverness.
+// A simple reference implementation.
 class Model {
  public:
   void Set(std::uint32_t id, TimePoint when) {
@@ -64,7 +64,7 @@ class Model {
   }
   TimePoint next() const { return by_time_.empty() ? kNever : by_time_.begin()->first; }
 
-  // Of several that are due at once the heap may choose any.
+  // The heap may choose any of the timers that are due together.
   void ExpectFirst(std::uint32_t id) {
     for (auto it = by_time_.begin(); it != by_time_.end() && it->first == next(); ++it) {
       if (it->second == id) return;

@@ -232,7 +232,7 @@ TEST(AcquireTest, ExpiryBeyondAllMeasureIsShownAsALongOne) {
   EXPECT_THAT(std::string(h.status().message()), Not(HasSubstr("-")));
 }
 
-// It would be carried to the other nodes, as a token.
+// An invalid counter would spread to the other nodes as a token.
 TEST(AcquireTest, GrantWithACounterThatIsNoneIsAnError) {
   for (const char* counter : {":0", ":-1", ":9007199254740992", ":9223372036854775807"}) {
     Connected h(1);

@@ -74,14 +74,14 @@ class AdmissionHarness {
                   ":" + std::to_string(guard.mark), guard.young ? "1" : "0", ":0", "42",
                   std::to_string(guard.till.time_since_epoch().count()), guard.cause});
   }
-  // What a connected node is asked first, and what it says.
+  // Connects the node and answers its first question.
   void Admit(int node) {
     Connect(node);
     EXPECT_EQ(Next(node), Question::kAdmit);
     AnswerState(node);
   }
 
-  // Carries questions and answers, with `way` between them, until `end`.
+  // Delivers questions and answers until `end`. Each answer takes `way`.
   void RunUntil(TimePoint end, milliseconds way = 1ms) {
     for (int steps = 0; now < end; ++steps) {
       ASSERT_LT(steps, 100'000) << "it asks without end";
@@ -96,7 +96,7 @@ class AdmissionHarness {
   Admission admission;
   TimePoint now{1000s};
   std::int64_t unix_ms = 5'000;  // Our wall clock.
-  // Of each node that was opened: "node floor young".
+  // One entry per opened node: "node floor young".
   std::vector<std::string> opened;
 
  private:

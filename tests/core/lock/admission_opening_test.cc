@@ -65,7 +65,7 @@ TEST_F(OpeningTest, WorksWithNodesThatAnswerSlowerThanTheyAreAsked) {
 TEST_F(OpeningTest, WaitsForTheSlowestNodeInsteadOfAskingAllAnew) {
   five_.ConnectAll();
   five_.RunUntil(till_ - 1ms);
-  five_.guards[4].silent = true;  // Its answers are given here.
+  five_.guards[4].silent = true;  // The test gives this node's answers.
   for (int i = 1; i <= 70 && five_.opened.empty(); ++i) {
     five_.RunUntil(five_.now + 100ms);
     if (i % 7 == 0) five_.AnswerState(4);
@@ -175,7 +175,7 @@ TEST_F(OpeningTest, NodeThatLostItsGuardOverItIsSaidToBeWiped) {
   five_.ConnectAll();
   five_.RunUntil(till_ - 1ms);
   ASSERT_EQ(five_.admission.standing(0), Standing::kQuarantined);
-  five_.guards[0].silent = true;  // Its answers are given here.
+  five_.guards[0].silent = true;  // The test gives this node's answers.
   while (five_.opened.empty() && five_.now < till_ + 5s) {
     five_.RunUntil(five_.now + 10ms);
     if (five_.opened.empty()) five_.AnswerState(0);

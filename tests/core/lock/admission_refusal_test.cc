@@ -46,7 +46,7 @@ TEST(RefusalTest, NodeOfAnotherConfigurationIsAskedAgainAfterFiveSeconds) {
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
 }
 
-// Their clients need one node only, and would not ask the two that were added to it.
+// Clients of this configuration need only one node and would not ask the two added nodes.
 constexpr std::string_view kOfOneNode = "schema=1 nodes=1 quorum=1 max_ttl=60000 membership=m";
 
 TEST(RefusalTest, NobodyVotesWhileAnotherConfigurationHasAQuorum) {
@@ -186,7 +186,7 @@ TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
   EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
 }
 
-// A new node knows no lease of the old configuration, but has to wait for them as well.
+// A new node knows no leases of the old configuration, but must also wait for them to expire.
 TEST(InstallTest, TellsEachNodeOfTheLeasesOfTheOldQuorum) {
   AdmissionHarness h = WithFingerprint();
   h.Admit(1);

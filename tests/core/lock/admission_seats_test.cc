@@ -31,7 +31,7 @@ TEST(SeatAdmissionTest, HasAGuardOfItsOwn) {
   EXPECT_EQ(voters.admission.guard_key(2), "{fjl}holdfast:guard");
 }
 
-// Neither its age nor its fsync tells where its data comes from.
+// Neither a server's uptime nor its fsync setting shows where a seat's data came from.
 TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   AdmissionHarness h(SeatOptions());
   Greeting durable = SeatGreeting(1);

@@ -55,7 +55,7 @@ TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
   EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(8), "");
 }
 
-// It took locks for expired when it loaded them.
+// The node treated locks as expired when it loaded them.
 TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   AdmissionHarness h(3, 2);
   Greeting durable = AdmissionHarness::GreetingOf(0);
@@ -224,7 +224,8 @@ TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
   EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(4), "0");
 }
 
-// Its guard must note a replica that comes later: that one has copies of the locks.
+// The node's guard must record a replica that attaches later, because the replica has copies of the
+// locks.
 TEST(AdmissionTest, NodeThatForgetsNothingIsAskedAgainEachMinute) {
   AdmissionHarness h(1, 1);
   Greeting durable = AdmissionHarness::GreetingOf(0);
@@ -239,7 +240,7 @@ TEST(AdmissionTest, NodeThatForgetsNothingIsAskedAgainEachMinute) {
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
 }
 
-// A server with less than it has shown us lost data, or has another's.
+// A server whose counter has fallen has lost data or has another server's data.
 TEST(AdmissionTest, LargestCounterIsRememberedWhileANodeIsAway) {
   AdmissionHarness h(1, 1);
   h.guards[0].mark = 70;
@@ -284,7 +285,7 @@ TEST(AdmissionTest, QuestionAskedAgainDoesNotBeginTheWaitAnew) {
   EXPECT_EQ(h.admission.VotesIn(0, h.now), 1s);
 }
 
-// Its run_id stays the same when it becomes a replica and a master again, but its data does not.
+// A server that becomes a replica and then a master again keeps its run_id but not its data.
 TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
   AdmissionHarness h(1, 1);
   Greeting promoted = AdmissionHarness::GreetingOf(0);

@@ -1,5 +1,5 @@
-// In steady state a lock costs the core no allocation: neither in the engine, nor in encoding its
-// commands and reading their replies. Nor does an attempt that is refused and made again.
+// In steady state the core allocates nothing for a lock, in the engine or in encoding commands and
+// reading replies. Retrying a refused attempt allocates nothing either.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -29,7 +29,7 @@ void* Allocate(std::size_t size) {
 }  // namespace
 
 void* operator new(std::size_t size) { return Allocate(size); }
-// Beside a sanitizer the default of this one is the sanitizer's own, which does not call the above.
+// A sanitizer supplies its own nothrow operator new, which would bypass the replacement above.
 void* operator new(std::size_t size, const std::nothrow_t&) noexcept {
   ++allocations;
   return std::malloc(size);
@@ -119,7 +119,7 @@ void ExpectNone(const std::vector<std::string>& tags) {
   const AcquireOptions wanted;
   LeaseId held;
   int pairs = 0;
-  // Made beforehand: what the engine gets is not the engine's.
+  // The callbacks are made beforehand, so that their allocations do not count against the engine.
   std::vector<StatusDone> done;
   for (int i = 0; i < 1100; ++i) {
     done.emplace_back([&pairs](const absl::Status& status) { pairs += status.ok(); });

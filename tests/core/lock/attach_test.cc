@@ -85,7 +85,7 @@ TEST(AttachTest, TokenOfALockIsWhatItsNodesWereShown) {
   EXPECT_EQ(h.engine()->token(h.Attach(token)), token);
 }
 
-// As where there was no memory to attach it.
+// A lock has an empty id if there was no memory to attach it.
 TEST(AttachTest, WhatIsNoLeaseAtAllIsLost) {
   Connected h(3);
   h.Release(LeaseId());

@@ -202,7 +202,7 @@ TEST(AttemptsTest, ServerThatForgotItsScriptsAndTakesNothingMoreGivesNoAnswer) {
   EXPECT_EQ(vote.reason, "too many commands are unanswered");
 }
 
-// It may have been another call's key, that it was joined with.
+// The forbidden key may belong to another of the joined calls.
 TEST(AttemptsTest, ForbiddenCallIsAskedAgainOnceWhileWanted) {
   constexpr std::string_view kForbidden = "NOPERM No permissions to access a key";
   Connected h(3);
@@ -222,7 +222,7 @@ TEST(AttemptsTest, ForbiddenCallIsAskedAgainOnceWhileWanted) {
   EXPECT_EQ(h.Waiting(1), "release");
 }
 
-// Part of what it does may have been done.
+// The script may have run in part.
 TEST(AttemptsTest, CallThatWasForbiddenSomethingWhileItRanIsNotAskedAgain) {
   for (const std::string_view error :
        {"NOPERM this user has no permissions to run the 'hset' command script: f00, on "
@@ -236,7 +236,8 @@ TEST(AttemptsTest, CallThatWasForbiddenSomethingWhileItRanIsNotAskedAgain) {
   }
 }
 
-// What the others have decided it is for; but there the lock would run out, time and again.
+// The other nodes have decided the extension, but without a retry the lock would keep expiring on
+// this node.
 TEST(AttemptsTest, ExtensionThatWasForbiddenIsAskedAgainAloneAlsoWhenItIsDecided) {
   for (const std::string_view error :
        {"NOPERM No permissions to access a key", "NOSCRIPT No matching script."}) {
@@ -284,7 +285,7 @@ TEST(AttemptsTest, CancelEndsTheCallThatItNames) {
   EXPECT_EQ(ended, std::vector<std::string>{"b cancelled"});
 }
 
-// Behind the address of a replica may be a master soon; a Sentinel will not become one.
+// A replica's address may soon lead to a master; a Sentinel never becomes a master.
 TEST(AttemptsTest, RefusalThatMayPassIsWaitedForAWhile) {
   for (const bool may_pass : {true, false}) {
     EngineHarness h(1);

@@ -18,21 +18,21 @@ constexpr int kSilent = 4;
 
 class BacklogTest : public ::testing::Test {
  protected:
-  // Asks all nodes for so many locks, each of its own name.
+  // Requests `locks` locks with distinct names from all nodes.
   void Acquire(std::size_t locks) {
     for (std::size_t i = 0; i < locks; ++i) {
       h_.Acquire({.ttl = 10s}, {"lock " + std::to_string(next_name_++)});
     }
   }
 
-  // All of them answer what they were asked.
+  // Nodes `first` to `last` grant all their pending requests.
   void Grant(int first, int last) {
     for (int node = first; node <= last; ++node) {
       while (!h_.Waiting(node).empty()) h_.Grant(node);
     }
   }
 
-  // Another lock, which the first nodes grant: so they are heard of.
+  // Nodes 0 to `last` grant another lock, which shows that they respond.
   void HearOf(int last) {
     Acquire(1);
     Grant(0, last);

@@ -1,4 +1,4 @@
-// What is asked of a lock that was released before reaches neither the nodes nor another lock.
+// Operations on a released lock affect neither the nodes nor another lock.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@ using ::testing::HasSubstr;
 
 class ClosedLeaseTest : public ::testing::Test, public LeaseObserver {
  protected:
-  // Asks everything of it that can be asked.
+  // Tries every operation on the lease.
   void ExpectClosed(LeaseId id) {
     const std::size_t sent = h_.history().size();
     h_.Extend(id, 10s);

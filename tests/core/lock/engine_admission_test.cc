@@ -78,7 +78,7 @@ TEST(EngineAdmissionTest, QuarantineEndsAndTheNodeVotes) {
   EXPECT_EQ(h.At(0).arguments.at(3), "4712");
 }
 
-// Else clients that come for one try, and go, would never end it.
+// Otherwise clients that make one attempt and exit would never end the quarantine.
 TEST(EngineAdmissionTest, FirstOperationsWaitForTheOpeningOfANodeWhoseQuarantineIsOver) {
   EngineHarness h(1);
   h.Connect(0);

@@ -31,7 +31,7 @@ struct Sent {
   Tag tag = 0;
   std::string script;
   bool with_text = false;
-  std::size_t together = 1;  // How many the call was for.
+  std::size_t together = 1;  // How many requests were joined in the call.
   std::vector<std::string> keys;
   std::vector<std::string> arguments;
 
@@ -62,8 +62,8 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     return options;
   }
 
-  // Calls the engine. What it then has to ask goes out at the end of the statement; or, while there
-  // is an older one of these, at the end of that.
+  // Gives access to the engine. The engine's requests go out when the outermost Caller is
+  // destroyed, usually at the end of the statement.
   class Caller {
    public:
     explicit Caller(EngineHarness& harness) : harness_(harness) { ++harness_.callers_; }
@@ -88,7 +88,7 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     Admit(node);
   }
   void Connect(int node) { ConnectTo(node, node); }
-  // The node's name leads to `server`, of which it is another name.
+  // Connects `node` as an alias of `server`.
   void ConnectTo(int node, int server) { engine()->OnNodeReady(node, GreetingOf(server), now_); }
   void Admit(int node) { AnswerState(node, kPass); }
   // Answers the question about a node's guard; `pass` is empty while the node is shut.
@@ -111,7 +111,7 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     for (const Sent& lost : TakeAll(node)) engine()->OnNodeNoReply(node, lost.tag, now_);
   }
 
-  // Time passes, and what is due then happens at its own instant.
+  // Advances the clock and fires each timer at its due time.
   void Advance(nanoseconds by) {
     const TimePoint end = now_ + by;
     while (engine()->next_timer() <= end) {
@@ -140,7 +140,7 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     Deliver(node);
   }
 
-  // Answers all that was sent, in that order.
+  // Answers all pending commands in the order in which they were sent.
   void AnswerAll(std::string_view text) {
     reply_.Clear();
     AddElement(reply_, Reply::kNone, text);

@@ -223,7 +223,7 @@ TEST(EngineRedirectTest, ExtensionThatWasRedirectedDeniesNothing) {
   EXPECT_EQ(h.losses(), 0) << "it still is what it was";
 }
 
-// Before that, the old server may grant what is prolonged on the new one.
+// Until it stops, the old server may grant a lock that the new server extends.
 TEST(EngineSeatsTest, SeatIsAskedForExtensionsOnceItsOldServerHasStopped) {
   SeatHarness h;
   h.UpAll();
@@ -241,7 +241,7 @@ TEST(EngineSeatsTest, SeatIsAskedForExtensionsOnceItsOldServerHasStopped) {
   EXPECT_EQ(h.Waiting(0), "extend");
 }
 
-// It may have been released since, and a node that lost its last writes still has it.
+// The lock may have been released since, and a node that lost its last writes still has the key.
 TEST(EngineSeatsTest, LockTakenOverByItsTokenIsNotExtendedWhereItsReleaseMayBeForgotten) {
   SeatHarness h;
   h.UpAll();
@@ -258,7 +258,7 @@ TEST(EngineSeatsTest, LockTakenOverByItsTokenIsNotExtendedWhereItsReleaseMayBeFo
   EXPECT_EQ(h.Waiting(0), "extend") << "it is held now: what is there cannot have been released";
 }
 
-// The server that is there now did not grant it.
+// The seat's current server did not grant the lock.
 TEST(EngineSeatsTest, TokenIsNotMadeFinalWhereTheSeatDoesNotVote) {
   SeatHarness h;
   h.UpAll();

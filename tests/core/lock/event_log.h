@@ -14,7 +14,7 @@ namespace holdfast::core {
 
 class EventLog : public Observer {
  public:
-  // What was heard since the last call.
+  // Returns the events since the last call.
   std::vector<std::string> Take() { return std::exchange(events_, {}); }
 
   void OnAcquired(const LockEvent& lock, std::chrono::nanoseconds took, int attempts) override {

@@ -90,7 +90,7 @@ TEST(FencingTest, HintIsAboveTheLargestCounterSeen) {
   EXPECT_EQ(HintAt(h, 0), "20000");
 }
 
-// Of two names that are new to it a node gives the second one a counter above the first one's.
+// Given two new names, a node gives the second name a higher counter than the first.
 TEST(FencingTest, HintsOfOneMomentRise) {
   Connected h(1);
   h.SetUnixMicros(5'000);

@@ -65,7 +65,7 @@ TEST(GateTest, CallEndsAtItsDeadlineWhileAllAreConnecting) {
   EXPECT_THAT(std::string(h.status().message()), HasSubstr("still connecting"));
 }
 
-// What one of three could grant would only have to be undone.
+// A grant from one node of three would only have to be undone.
 TEST(GateTest, AttemptThatEndsWhileOthersAreConnectingAsksNobody) {
   EngineHarness h(3);
   h.Acquire({.wait = 100ms});
@@ -121,7 +121,7 @@ TEST(GateTest, WhoWaitsForTheFirstConnectionsIsToldWhatBecameOfThem) {
   EXPECT_EQ(told, (std::vector<std::string>{"++-", "+++"}));
 }
 
-// A busy machine may connect one of them late, and that is no finding.
+// A busy machine may connect a node late, which must not be reported as a problem.
 TEST(GateTest, WhoAsksAboutTheNodesHearsOfThoseThatAcquisitionsDoNotWaitFor) {
   EngineHarness h(3);
   std::vector<std::string> told;

@@ -73,7 +73,7 @@ TEST(HeartbeatTest, JoinedCallHasAnAnswerForEach) {
   EXPECT_TRUE(heartbeat.IsStale(kStart + 4001ms));
 }
 
-// All come at once: the first must not be judged by an older sign of life.
+// The answers arrive together, so the first must not be judged by an older sign of life.
 TEST(HeartbeatTest, FirstAnswerToAJoinedCallProvesAsMuchAsTheLast) {
   Heartbeat heartbeat(8s, kStart);
   heartbeat.OnSent(kStart + 3s, 2);

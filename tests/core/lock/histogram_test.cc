@@ -25,7 +25,7 @@ Histogram HistogramOf(const std::vector<nanoseconds>& durations) {
   return histogram;
 }
 
-// Of sorted durations.
+// The durations must be sorted.
 nanoseconds ExactQuantile(const std::vector<nanoseconds>& sorted, double q) {
   const auto place = static_cast<std::size_t>(std::ceil(q * static_cast<double>(sorted.size())));
   return sorted[std::clamp<std::size_t>(place, 1, sorted.size()) - 1];
@@ -58,8 +58,8 @@ TEST(HistogramTest, QuantilesOfRandomDataAreNearTheExactOnes) {
   }
 }
 
-// Where one bucket ends and the next begins, in each doubling: the smaller of two, so that nothing
-// but its bucket tells it.
+// Tests the bucket boundaries in each doubling. The value is the smaller of two samples, so only
+// its bucket determines the result.
 TEST(HistogramTest, EveryBucketIsNearWhatItCounts) {
   for (int bit = 0; bit < 42; ++bit) {
     for (std::int64_t part = 0; part < 64; ++part) {

@@ -35,7 +35,7 @@ class JoinedCallsTest : public ::testing::Test {
         i + 1, kept_names, kept_options,
         [this, i](Engine&, absl::StatusOr<LeaseId> id) { results_[i] = std::move(id); }, h_.now());
   }
-  // So many locks, which all nodes have granted.
+  // Acquires `count` locks on all nodes.
   void Hold(int count, const AcquireOptions& options = {}) {
     for (int i = 0; i < count; ++i) ids_.push_back(h_.Hold(options, {"held" + std::to_string(i)}));
     h_.history().clear();
@@ -43,7 +43,7 @@ class JoinedCallsTest : public ::testing::Test {
   void Release(int i) { h_.engine()->Release(ids_.at(i), {}, h_.now()); }
   void Extend(int i, milliseconds ttl = 10s) { h_.engine()->Extend(ids_.at(i), ttl, {}, h_.now()); }
 
-  // How many were asked for by each call that this node got, in their order.
+  // The number of requests in each call to `node`, in order.
   std::vector<std::size_t> Calls(int node = 0) const {
     std::vector<std::size_t> calls;
     std::size_t left = 0;
@@ -102,7 +102,7 @@ TEST_F(JoinedCallsTest, QuestionsOfSeveralTurnsAreSeveralCalls) {
   EXPECT_THAT(Calls(), ElementsAre(1, 1));
 }
 
-// What the scripts read for each of them.
+// The scripts read these arguments for each joined call.
 TEST_F(JoinedCallsTest, EachHasItsOwnArguments) {
   InOneTurn([&] {
     for (const int i : {0, 1}) {
@@ -201,7 +201,7 @@ TEST_F(JoinedCallsTest, ExtensionsOfAnotherTtlAreApart) {
   EXPECT_THAT(Calls(), ElementsAre(2, 1));
 }
 
-// Nodes that do not know its token's history may be asked about the others, but not about it.
+// Nodes that do not know a taken-over token's history may extend other locks, but not that lock.
 TEST_F(JoinedCallsTest, ExtensionsOfLocksThatWereTakenOverAreApart) {
   Hold(1);
   for (const char digit : {'a', 'b'}) ids_.push_back(h_.Attach(std::string(32, digit)));
@@ -223,7 +223,7 @@ TEST_F(JoinedCallsTest, QuestionsForOtherNodesAreApart) {
   EXPECT_THAT(Calls(), ElementsAre(2, 1));
 }
 
-// Those who were told that it is unknown must get the text, and not be told so again.
+// Requests that got NOSCRIPT must be resent with the text, so that they do not get NOSCRIPT again.
 TEST_F(JoinedCallsTest, QuestionsWithTheTextAreApart) {
   Acquire({"a"});
   h_.history().clear();
@@ -286,7 +286,7 @@ TEST_F(JoinedCallsTest, ThoseWhoseScriptWasForgottenAreAskedAgainTogether) {
   EXPECT_TRUE(h_.At(0).with_text);
 }
 
-// It may have been another's key. And those who are to blame must not be joined again.
+// The forbidden key may belong to another call, and the offending calls must not be joined again.
 TEST_F(JoinedCallsTest, ThoseThatWereRefusedForKeysAreAskedAgainEachAlone) {
   constexpr std::string_view kForbidden = "NOPERM No permissions to access a key";
   InOneTurn([&] {
@@ -304,7 +304,7 @@ TEST_F(JoinedCallsTest, ThoseThatWereRefusedForKeysAreAskedAgainEachAlone) {
   EXPECT_THAT(Calls(), ElementsAre(1, 1)) << "also with the text";
 }
 
-// Released with others again and again, they would never get away.
+// Releases that were joined again would be refused again, forever.
 TEST_F(JoinedCallsTest, ReleasesThatWereRefusedForKeysStayAlone) {
   Hold(2);
   InOneTurn([&] {

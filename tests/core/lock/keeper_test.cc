@@ -211,7 +211,7 @@ TEST(KeeperTest, TenThousandLocksCostNoMoreThanTheirCommands) {
   EXPECT_LE(wakes, 3 * kRounds) << "locks that are due together wake it once";
 }
 
-// A slot is used again; what was there before must not be kept on.
+// A reused slot must not inherit the automatic extension of its previous lock.
 TEST(KeeperTest, NextLockInTheSameSlotIsNotKept) {
   Connected h(1);
   AcquireOptions options = kKept;

@@ -22,7 +22,7 @@ class OneServerTest : public ::testing::Test {
     if (h_.Waiting(1) == "admit") h_.Admit(1);
   }
 
-  // Half a second ago the node n0 granted it, too, but is gone since.
+  // Holds a lock that n0 also granted half a second ago, before n0 went down.
   LeaseId HoldWithoutFirst() {
     h_.Acquire({.ttl = 2s});
     h_.Grant(0);
@@ -55,7 +55,7 @@ TEST_F(OneServerTest, LeaseIsNotProlongedByTheSecondName) {
   EXPECT_EQ(h_.losses(), 1);
 }
 
-// Its data is durable, and it is running again before the break of one connection is noticed.
+// The server is durable and restarts before the client notices that one connection broke.
 TEST_F(OneServerTest, LeaseIsNotProlongedByTheSecondNameAfterARestart) {
   const LeaseId id = HoldWithoutFirst();
   const TimePoint until = h_.valid_until();

@@ -15,7 +15,7 @@ namespace {
 using ::testing::HasSubstr;
 using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
-// Each number another one, so that no two can be mixed up.
+// All values differ, so that a mix-up shows.
 Stats SomeStats() {
   return {.attempts = 1,
           .acquired = 2,

@@ -55,7 +55,7 @@ TEST(ReleaseTest, WithoutAQuorumTellsWhoIsMissing) {
   EXPECT_EQ(h.Waiting(0), "release") << "told when it is back";
 }
 
-// As where a server has closed a connection that was idle for long.
+// A server may close a connection that has been idle for long.
 TEST(ReleaseTest, IsRepeatedOnTheNextConnectionBeforeItsEndIsTold) {
   Connected h(1);
   const LeaseId id = h.Hold();
@@ -72,7 +72,7 @@ TEST(ReleaseTest, IsRepeatedOnTheNextConnectionBeforeItsEndIsTold) {
   EXPECT_EQ(h.engine()->leftover(), Leftover::kNothing);
 }
 
-// The node had done it, but the connection broke before it could say so.
+// The node released the lock, but the connection broke before the reply.
 TEST(ReleaseTest, WhoseAnswerWasLostIsNoLossOfTheLock) {
   Connected h(1);
   const LeaseId id = h.Hold();
@@ -144,7 +144,7 @@ TEST(ReleaseTest, OfAnExpiredLockAnswersAtOnceAndAsksNobody) {
   EXPECT_EQ(h.engine()->leases_in_use(), 0U);
 }
 
-// Where the loop is late, the holder has been told of the loss by somebody else by then.
+// If the loop is late, the holder has already learned of the loss in another way.
 TEST(ReleaseTest, OfALockWhoseLossIsDueIsLostAndSweepsTheRest) {
   Connected h(3);
   const LeaseId id = h.Hold({.ttl = 1s});
@@ -232,7 +232,7 @@ TEST(ReleaseTest, IsOwedAsLongAsALateExtensionCouldProlong) {
   EXPECT_EQ(h.Waiting(0), "release");
 }
 
-// The process slept before it heard: the answer may be from before what was adrift.
+// The process slept before reading the answer, which may predate the request that was adrift.
 TEST(ReleaseTest, IsOwedAgainIfItWasSentWhileARequestWasAdrift) {
   Connected h(3);
   h.Acquire({.ttl = 10s});

@@ -34,7 +34,7 @@ inline void AdmitSeat(AdmissionHarness& h, int node) {
   h.AnswerState(node);
 }
 
-// As `stored` says.
+// Connects the seat, which refuses the client because of its `stored` configuration.
 inline void RefuseSeat(AdmissionHarness& h, int node, const std::string& stored) {
   h.Connect(node, SeatGreeting(node));
   EXPECT_EQ(h.Next(node), Question::kAdmit);

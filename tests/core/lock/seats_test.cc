@@ -15,7 +15,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::ElementsAreArray;
 
-// All that there are, one after the other.
+// The tags of all groups in one list.
 std::vector<std::string> AllTags(int seats, int groups) {
   std::vector<std::string> all;
   for (const auto& group : SeatTags(seats, groups)) {
@@ -56,7 +56,7 @@ TEST(SeatsTest, AreWhereTheyHaveAlwaysBeen) {
   EXPECT_EQ(SlotOf("{1x3}"), 13653);
 }
 
-// FNV-1a of all tags of all setups: whoever changes one of them loses the locks there.
+// FNV-1a of all tags of all setups. Changing a tag would lose the locks stored under it.
 TEST(SeatsTest, NoTagOfAnySetupHasChanged) {
   std::uint64_t hash = 14695981039346656037U;
   ForEachSetup([&](int seats, int groups) {

@@ -119,7 +119,7 @@ TEST(ServerInfoTest, KeysInsideOtherKeysAreNotMistaken) {
   EXPECT_FALSE(info.replica);
 }
 
-// Whatever comes: nothing is shown that is longer or worse than it may be.
+// No input may produce overlong or unsafe output.
 TEST(ServerInfoTest, SurvivesRandomText) {
   const std::uint32_t seed = TestSeed();
   SCOPED_TRACE(SeedText(seed));
@@ -152,7 +152,7 @@ TEST(ServerInfoTest, SurvivesRandomText) {
   }
 }
 
-// Its data is another server's.
+// A promoted replica has another server's data.
 TEST(ServerInfoTest, KnowsAMasterThatWasAReplica) {
   EXPECT_EQ(Read("second_repl_offset:-1\r\n").promoted, "");
   EXPECT_EQ(Read("second_repl_offset:4711\r\n").promoted, "4711");

@@ -33,7 +33,7 @@ class ShareHarness : public Connected {
 
   explicit ShareHarness(const EngineOptions& options = OptionsFor(kNodes)) : Connected(options) {}
 
-  // Of the oldest unanswered command of `node`.
+  // Returns an argument of the oldest unanswered command of `node`.
   const std::string& Asked(int node, ShareArgument which) const {
     return At(node).arguments.at(static_cast<std::size_t>(which));
   }
@@ -68,7 +68,7 @@ class ShareHarness : public Connected {
 
   void Downgrade(LeaseId lease) { engine()->Downgrade(lease, NoteChange(), now()); }
   void Resize(int permits) { engine()->Resize("a", permits, NoteChange(), now()); }
-  // The result of the last of these two.
+  // The result of the last Downgrade or Resize.
   const std::optional<absl::Status>& changed() const { return changed_; }
 
   int slot() { return engine()->share(id()).slot; }

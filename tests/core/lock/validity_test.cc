@@ -94,8 +94,7 @@ TEST(ValidityTest, NameHasOneVoteWhereverItLed) {
   EXPECT_EQ(validity.Until(1), t + 3s) << "never shortened";
 }
 
-// Equal instants are no case of their own: each a little later than the one before makes nearly the
-// same of it.
+// Equal instants are not a special case: slightly staggered instants give nearly the same result.
 TEST(ValidityTest, EqualInstantsCountAsOthersDo) {
   const std::uint32_t seed = TestSeed();
   SCOPED_TRACE(SeedText(seed));
@@ -325,7 +324,7 @@ TEST(ExtendTest, LateAnswerCorrectsTheNodesClock) {
   EXPECT_TRUE(h.extended()->ok());
 }
 
-// Its validity stays what it was, so that only the margin is new.
+// The lock's validity is unchanged; only the margin changes.
 TEST(LossTest, HolderWhoWasToldOtherwiseWhileTheMarginChangesHasLostTheLock) {
   Connected h(3);
   const LeaseId id = h.Hold({.ttl = 10s});

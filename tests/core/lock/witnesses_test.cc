@@ -104,7 +104,7 @@ TEST(WitnessesTest, ThatAgreedDoSoUntilTwoDiffer) {
   EXPECT_FALSE(h.admission.witnesses().agreed);
 }
 
-// Their counters are not those of the locks that may be there.
+// The witnesses' counters do not belong to the locks that may be on those seats.
 TEST(WitnessesTest, WithoutLocksAreNotOpened) {
   for (const Witnesses witnesses : {Witnesses::kHere, Witnesses::kOnly}) {
     AdmissionHarness h(SeatOptions(witnesses));

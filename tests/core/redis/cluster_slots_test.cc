@@ -1,4 +1,4 @@
-// Reading CLUSTER SLOTS, also from servers that mean no good.
+// Reading CLUSTER SLOTS, including hostile replies.
 #include <gtest/gtest.h>
 
 #include <string>

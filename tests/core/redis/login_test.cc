@@ -111,7 +111,7 @@ TEST_F(LoginTest, WhoMayNotSelectIsDenied) {
   EXPECT_EQ(login_.problem().vote, Vote::kDenied);
 }
 
-// Said before the first command was read, so that it is no answer to AUTH.
+// The server sends this error before reading any command, so the error does not answer AUTH.
 TEST_F(LoginTest, FullServerIsDown) {
   Start(Account("", "pw"));
   EXPECT_EQ(Receive("-ERR max number of clients reached\r\n"), State::kFailed);

@@ -219,7 +219,7 @@ TEST_F(PipelineTest, EachTagGetsItsAnswer) {
   EXPECT_THAT(recorder_.heard, ElementsAre("1 ['OK' :5]", "2 -ERR x", "3 ['SHUT']"));
 }
 
-// A server that does not do as the scripts do. None may wait for ever, or get another's answer.
+// Even if a server breaks the scripts' contract, no call may hang or get another call's answer.
 TEST_F(PipelineTest, AnswersThatAreNotAsManyAsTheTagsAreNone) {
   Call({1, 2, 3});
   Call({4, 5});
@@ -253,7 +253,7 @@ TEST_F(PipelineTest, AbandonTellsOfEachTagOfACall) {
   EXPECT_EQ(pipeline_.unanswered(), 0U);
 }
 
-// As when the answer to the first shows that the connection is of no use.
+// The first answer may show that the connection is unusable.
 TEST_F(PipelineTest, ReceiverMayAbandonWhileTheTagsOfACallAreAnswered) {
   for (const char* reply : {"*3\r\n+a\r\n+b\r\n+c\r\n", "-x\r\n", "*1\r\n+a\r\n", "+a\r\n"}) {
     Pipeline pipeline;

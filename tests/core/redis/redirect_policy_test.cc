@@ -77,7 +77,7 @@ TEST_F(ClusterRouteTest, AnAddressOutsideTheTopologyIsLookedUpFirst) {
     Topology topology = topology_;
     const RouteAction refresh = route.OnError(code + " 5 new:3", kA, topology, kNow);
     EXPECT_EQ(refresh.step, Step::kRefresh);
-    EXPECT_EQ(refresh.address, kA);  // Whoever sends there knows that node.
+    EXPECT_EQ(refresh.address, kA);  // The redirecting node knows the target.
     topology.AddMaster({"new", 3}, "");
     const RouteAction follow = route.OnRefreshed(absl::OkStatus(), topology, kNow);
     EXPECT_EQ(follow.step, Step::kSendTo);

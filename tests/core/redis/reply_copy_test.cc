@@ -1,4 +1,4 @@
-// The copies that users get of replies: the same, and of nobody else's memory.
+// Copies of replies equal the originals and own their memory.
 #include "redis/core/reply_copy.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// A reply's elements, asked for what they are and for what they are not.
+// Accessing a reply's elements as the right type and as the wrong type.
 #include "redis/core/reply.h"
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// What a broken, foreign or hostile peer can make of a reader: an error in words, and no memory.
+// Input from a broken, foreign or hostile peer gives a readable error and uses little memory.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ std::string Repeat(std::string_view text, int times) {
   return repeated;
 }
 
-// The most that a reader with the usual limits was ever fed before it gave up on `piece` for ever.
+// Feeds `piece` repeatedly to a reader with default limits. Returns the bytes fed before the error.
 std::size_t FedUntilError(const std::string& start, const std::string& piece, std::size_t most) {
   ReplyReader reader;
   reader.Feed(start);
@@ -49,7 +49,7 @@ TEST(ReplyLimitsTest, HugeBulkStringIsRefusedByItsHeader) {
   EXPECT_THAT(ReadPieces({"$65537\r\n"}), refused);
   EXPECT_THAT(ReadPieces({"$65536\r\n"}), ElementsAre());
   EXPECT_THAT(ReadPieces({"$5368"}), ElementsAre());
-  // Of all texts of a reply together, behind whatever was read before.
+  // The limit covers all strings of one reply together, but not earlier replies.
   const std::string half = Bulk(std::string(40'000, 'x'));
   EXPECT_THAT(ReadPieces({"*2\r\n" + half + "$40000\r\n"}), refused);
   EXPECT_THAT(ReadPieces({half + "*2\r\n" + "$40000\r\n"}), ElementsAre(StartsWith("'xxx")));

@@ -70,7 +70,7 @@ TEST(ReplyReaderTest, ReadsNumbersOfAnyLength) {
   }
 }
 
-// Read as a whole or not, what is no digit is none.
+// A non-digit is rejected even when several digits are parsed at once.
 TEST(ReplyReaderTest, ReadsNoNumberWhereAnyCharacterIsNoDigit) {
   for (const std::string number : {"12345678", "1234567890123456", "123456789012345678"}) {
     for (std::size_t place = 0; place < number.size(); ++place) {

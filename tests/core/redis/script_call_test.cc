@@ -53,7 +53,7 @@ TEST(ScriptCallTest, KeysAndArgumentsMayComeInTurns) {
               ElementsAre("EVALSHA", kScript.sha1, "4", "guard", "k1", "k2", "k3", "a", "b", "c"));
 }
 
-// What each of several servers is told must be as if it were the only one.
+// Each server must get the same call as if it were the only server.
 TEST(ScriptCallTest, ArgumentsOfAServerKeepTheirPlace) {
   ScriptCall call(kScript, false);
   call.Key("k");

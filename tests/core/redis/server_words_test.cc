@@ -1,4 +1,4 @@
-// What servers of all versions say in words, taken from them.
+// Error texts taken from servers of each version.
 #include "redis/core/server_words.h"
 
 #include <gtest/gtest.h>

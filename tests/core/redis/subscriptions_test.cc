@@ -1,4 +1,4 @@
-// What is asked of a server for those who subscribe, and what its pushes mean to them.
+// The commands sent for subscribers, and how the server's pushes reach those subscribers.
 #include "redis/core/subscriptions.h"
 
 #include <gmock/gmock.h>
@@ -75,7 +75,7 @@ class SubscriptionsTest : public ::testing::Test {
     return ReadPieces({commands});
   }
 
-  // What it makes of these bytes.
+  // Feeds the bytes to the subscriptions and describes the result.
   std::string Hear(const std::string& bytes, TimePoint now = kNow) {
     said_ += subscriptions_.TakeCommands(kNow);
     ReplyReader reader;
@@ -185,7 +185,7 @@ TEST_F(SubscriptionsTest, AMessageForWhoeverLeftIsForNobody) {
   EXPECT_EQ(Hear(Answer("unsubscribe", "a")), "nothing");
 }
 
-// It was let go and asked for anew, while the first answer was on its way.
+// The channel is unsubscribed and resubscribed while the first reply is in flight.
 TEST_F(SubscriptionsTest, OnlyTheLatestSubscribeConfirms) {
   Connect();
   Add(1, {"a"});
@@ -335,7 +335,7 @@ TEST_F(SubscriptionsTest, AgreesWithTheServerWhateverComesAndGoes) {
       if (Add(id, {wanted[id]})) confirmed.insert(id);
     }
     move_commands();
-    // Who is confirmed hears what is published from now on: nothing unsubscribes him in the pipe.
+    // A confirmed subscriber gets all later messages: no command in flight may unsubscribe it.
     for (const Subscriptions::Id one : confirmed) {
       ASSERT_TRUE(on_server.contains(wanted[one])) << "step " << step;
     }

@@ -17,7 +17,7 @@
 
 namespace holdfast::testing {
 
-// Of a busy machine; what is asked of the client in less is said where it is.
+// The timeouts suit a busy machine. A test that needs a tighter limit sets its own.
 inline RedisOptions ClusterOptions(std::vector<std::string> roots) {
   RedisOptions options;
   options.cluster = std::move(roots);
@@ -29,14 +29,14 @@ inline BlockingRedis NewRedis(RedisCluster& cluster) {
   return NewRedis(ClusterOptions(cluster.urls()));
 }
 
-// All of them; none if the client cannot tell.
+// Returns all nodes, or none on error.
 inline std::vector<BlockingRedisNode> NodesOf(const BlockingRedis& redis) {
   auto nodes = redis.Nodes();
   if (!nodes.ok()) return {};
   return *std::move(nodes);
 }
 
-// The reply as text; "-" and the error.
+// The reply as text, or "-" followed by the error.
 inline std::string TextOf(const absl::StatusOr<Reply>& reply) {
   if (!reply.ok()) return "-" + std::string(reply.status().message());
   if (reply->is_integer()) return std::to_string(reply->integer());

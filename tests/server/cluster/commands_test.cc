@@ -145,7 +145,7 @@ TEST_F(ClusterCommandsTest, ScriptsAreLoadedWhereTheirKeysAre) {
   EXPECT_EQ(Do({"GET", "c"}), "2");
 }
 
-// It was executed: sent anywhere again, it would be executed again.
+// The script has run, so resending it would run it twice.
 TEST_F(ClusterCommandsTest, AScriptsOwnErrorIsNoRedirection) {
   for (const std::string error : {"TRYAGAIN later", "MOVED to archive", "NOSCRIPT of mine"}) {
     const Script script("redis.call('INCR', KEYS[1]) return redis.error_reply('" + error + "')");
@@ -185,7 +185,7 @@ TEST(ClusterOfOneTest, AClusterOfOneNodeServes) {
   EXPECT_EQ(redis.Nodes()->size(), 1U);
 }
 
-// So that what is meant for its slots can go where these are meanwhile.
+// Commands for the node's slots must be free to go to the slots' new owner.
 TEST(ClusterOfOneTest, NothingWaitsWithANodeThatIsDown) {
   RedisCluster cluster(1, 0);
   RedisOptions options = ClusterOptions(cluster.urls());

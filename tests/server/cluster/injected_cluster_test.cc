@@ -19,8 +19,8 @@ using ::testing::Ge;
 using ::testing::HasSubstr;
 using namespace std::chrono_literals;
 
-// Node 0 tells who the others are, and sends on to node 1: for good where a slot was moved, and for
-// keys that it has not got where one is on its way.
+// Node 0 reports the topology and redirects to node 1: permanently for a moved slot, and for
+// missing keys of a migrating slot.
 class InjectedClusterTest : public ::testing::TestWithParam<StepFault> {
  protected:
   using Tallies = std::map<std::string, CounterTally>;  // By key.
@@ -31,7 +31,7 @@ class InjectedClusterTest : public ::testing::TestWithParam<StepFault> {
 
   InjectedClusterTest() { cluster_.BeginMigration(kAsked, 0, 1); }
 
-  // The proxy stands in front of `node`, who is the first to be asked for the others.
+  // The proxy is in front of `node`, which is asked for the topology first.
   RedisOptions Options(const FaultProxy& proxy, int node) {
     std::vector<std::string> roots = cluster_.urls();
     std::swap(roots[0], roots[static_cast<std::size_t>(node)]);
@@ -79,7 +79,7 @@ class InjectedClusterTest : public ::testing::TestWithParam<StepFault> {
     for (auto& [key, tally] : tallies) tally.Add((reply++)->status());
   }
 
-  // Once the client has recovered.
+  // Reads the key once the client has recovered.
   static std::string Get(FaultProxy& proxy, const BlockingRedis& redis, const std::string& key) {
     absl::StatusOr<Reply> value = absl::UnknownError("not asked");
     const auto answers = [&] { return (value = redis.Execute({"GET", key})).ok(); };
@@ -113,7 +113,7 @@ class InjectedClusterTest : public ::testing::TestWithParam<StepFault> {
   }
 
   RedisCluster cluster_{3, 0};
-  std::mutex mutex_;  // Of the cluster's own connections.
+  std::mutex mutex_;  // Guards the cluster's own connections.
 };
 
 TEST_P(InjectedClusterTest, EachStepWithANodeThatRedirectsMayFail) { ExpectEachStepMayFail(0); }

@@ -51,7 +51,7 @@ class ClusterLoad {
     }
   }
 
-  // Of all keys together.
+  // The sum over all keys.
   Tally total() {
     Tally total;
     const std::lock_guard lock(mutex_);

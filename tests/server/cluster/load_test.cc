@@ -53,7 +53,7 @@ void ExpectNoneLost(const BlockingRedis& redis, ClusterLoad& load) {
   }
 }
 
-// What a master has acknowledged its replica has, too.
+// Whether the replica has every write that the master acknowledged.
 bool IsReplicated(RedisServer& master) {
   const std::string info = master.Command({"INFO", "replication"});
   const auto after = [&info](const std::string& name) {

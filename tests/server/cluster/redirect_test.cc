@@ -17,7 +17,7 @@ using ::testing::AllOf;
 using ::testing::HasSubstr;
 using namespace std::chrono_literals;
 
-// How often a node sent somebody away.
+// How often the node answered MOVED.
 int MovedBy(RedisServer& node) {
   const std::string info = node.Command({"INFO", "errorstats"});
   const std::string start = "errorstat_MOVED:count=";
@@ -66,7 +66,7 @@ TEST(ClusterRedirectTest, WhatWaitsForADeadMasterGoesToItsReplica) {
 
 class SlotTest : public ::testing::Test {
  protected:
-  static constexpr int kSlot = 100;  // Of master 0.
+  static constexpr int kSlot = 100;  // Belongs to master 0.
 
   std::string Key(const std::string& name) { return KeyIn(kSlot, name); }
   std::string Do(Command command) { return TextOf(redis_.Execute(std::move(command))); }

@@ -26,7 +26,7 @@ class ReplicaReadsTest : public ::testing::Test {
     redis_.emplace(NewRedis(options));
   }
   std::string Do(Command command) { return TextOf(redis_->Execute(std::move(command))); }
-  // The cluster does not show a replica before that has got something; the client finds it then.
+  // The cluster lists a replica only after the replica has received data.
   void AwaitReads() {
     ASSERT_EQ(Do({"SET", "a", "1"}), "OK");
     ASSERT_TRUE(Eventually([this] { return cluster_[1].Command({"DBSIZE"}) == "1"; }));
@@ -57,14 +57,14 @@ TEST_F(ReplicaReadsTest, ReadsGoToMasterAndReplicaInTurn) {
 TEST_F(ReplicaReadsTest, TheMasterStandsInForAReplicaThatIsDown) {
   AwaitReads();
   cluster_.Kill(1);
-  // What was on its way when the connection broke is told.
+  // Commands that were in flight when the connection broke report an error.
   ASSERT_TRUE(Eventually([this] { return Do({"GET", "a"}) == "1" && Do({"GET", "a"}) == "1"; }));
   for (int i = 0; i < 20; ++i) ASSERT_EQ(Do({"GET", "a"}), "1");
 }
 
 TEST_F(ReplicaReadsTest, TheMasterStandsInForAReplicaThatDoesNotServe) {
   AwaitReads();
-  // Without a link to its master it answers MASTERDOWN.
+  // A replica without a link to its master answers MASTERDOWN.
   ASSERT_EQ(cluster_[1].Command({"CONFIG", "SET", "replica-serve-stale-data", "no"}), "OK");
   ASSERT_EQ(cluster_[0].Command({"CONFIG", "SET", "requirepass", "other"}), "OK");
   cluster_[0].Command({"CLIENT", "KILL", "TYPE", "replica"});
@@ -83,7 +83,7 @@ TEST(ClusterRolesTest, NodesHaveRolesAndReplicasTheirMasters) {
       {cluster[1].address(), ""},
       {cluster[2].address(), cluster[0].address()},
       {cluster[3].address(), cluster[1].address()}};
-  // Not every node that is asked for them knows all the others' replicas from the beginning.
+  // At first, a node may not know all replicas of the other nodes.
   std::map<std::string, std::string> masters;
   EXPECT_TRUE(Eventually([&] {
     masters.clear();
@@ -153,7 +153,7 @@ TEST(ClusterEventsTest, ANodeThatLeavesTheClusterEnds) {
   }
   cluster.Kill(0);
   ASSERT_TRUE(Eventually([&] {
-    (void)redis.Execute({"SET", KeyIn(0), "1"});  // Whatever comes of it.
+    (void)redis.Execute({"SET", KeyIn(0), "1"});  // The result does not matter.
     const std::vector<std::string> events = log.Of(cluster[0].address());
     return !events.empty() && events.back() == "end";
   }));

@@ -85,7 +85,7 @@ class AdmissionScriptsTest : public ::testing::Test {
     return Admit({});
   }
 
-  // Its time of being shut is over; it only has to be opened.
+  // Ends the node's quarantine, so that the node only needs to be opened.
   void ShutLongEnough() {
     Admit({});
     node_.SetGuard("till", "1");

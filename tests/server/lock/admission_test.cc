@@ -51,7 +51,7 @@ absl::StatusOr<BlockingLock> AcquireOnTwo(const BlockingClient& alice, Nodes& no
                                           milliseconds ttl) {
   nodes[2].Command({"SET", "lock:a", "in the way"});
   auto lock = alice.Acquire("a", {.ttl = ttl});
-  // Behind the acquire in each node's stream: the third one has refused it by now.
+  // The inspection follows the acquire in each stream, so the third node has refused by then.
   EXPECT_THAT(alice.Inspect("a"), IsOk());
   nodes[2].Command({"DEL", "lock:a"});
   return lock;
@@ -81,15 +81,15 @@ class EmptyRestartTest : public ::testing::TestWithParam<Guard> {};
 INSTANTIATE_TEST_SUITE_P(Guards, EmptyRestartTest, ::testing::Values(Guard{true}, Guard{false}),
                          ::testing::PrintToStringParamName());
 
-// Everywhere else the second holder comes in: a crash without persistence is enough.
+// Without admission, a crash without persistence is enough to let a second holder in.
 TEST_P(EmptyRestartTest, InsideATtlLetsNoSecondHolderIn) {
   constexpr milliseconds kTtl = 6s;
   Nodes nodes(3, Durability::kNone);
   Install(nodes, kTtl);
   ClientOptions options = OptionsFor(nodes, "alice", kTtl);
   options.new_installation = !GetParam().on;
-  // Alice's process holds the lock and is not heard of again: a client of hers that is connected
-  // knows that the node had a guard, and tells it.
+  // Alice's client must vanish with the lock, because a connected client would report that the node
+  // once had a guard.
   std::uint64_t fence = 0;
   const auto valid_until = HoldAndVanish(options, nodes, kTtl, fence);
   ASSERT_EQ(nodes.CountWith("lock:a"), 2);
@@ -129,7 +129,7 @@ TEST(Quarantine, IsWhatTheErrorNames) {
   EXPECT_THAT(lock->valid_for(), Gt(0s));
 }
 
-// It may extend and release meanwhile: what it kept, it kept.
+// The holder may extend and release its lock during the quarantine.
 TEST(Quarantine, LeavesTheHolderItsLock) {
   Nodes nodes(3, Durability::kNone);
   Install(nodes, 60s);
@@ -146,8 +146,8 @@ TEST(Quarantine, LeavesTheHolderItsLock) {
   EXPECT_THAT(lock->Release(), IsOk());
 }
 
-// The token must be known to the quorum that comes after it, though the node that they share has
-// lost its counters. It is ahead of all clocks, so that no hint hides what the floor is for.
+// The next quorum must know the token, although the node that both quorums share has lost its
+// counters. The token is ahead of all clocks, so that no hint hides a missing floor.
 TEST(Quarantine, EndsAfterMaxTtlWithCountersAboveTheFloor) {
   constexpr milliseconds kMaxTtl = 2s;
   Nodes nodes(3, Durability::kNone);
@@ -203,7 +203,7 @@ class FlushTest : public ::testing::TestWithParam<Durability> {};
 INSTANTIATE_TEST_SUITE_P(Nodes, FlushTest,
                          ::testing::Values(Durability::kAlways, Durability::kNone));
 
-// No restart and no lost connection gives it away, and the lock's own key is gone as well.
+// No restart or broken connection reveals the flush, and the lock's own key is gone too.
 TEST_P(FlushTest, OfARunningNodeIsNoticedByTheNextAcquisition) {
   Nodes nodes(3, GetParam());
   Install(nodes, 60s);

@@ -24,7 +24,7 @@ TEST_F(AdmitScriptTest, ANewNodeIsShutUntilLeasesThatItMayHaveForgottenAreOver) 
   EXPECT_EQ(node_.Acquire({.pass = state.pass}), "SHUT\n");
 }
 
-// Its disk may have been flushed before its last start, or be another one than before.
+// The node's disk may have been wiped or replaced before its last start.
 TEST_F(AdmitScriptTest, ANewNodeIsShutHoweverDurableItIs) {
   const State state = Admit({.trust = "1"});
   EXPECT_THAT(state, IsShutForAMinute());
@@ -68,7 +68,7 @@ TEST_F(AdmitScriptTest, ANewNodeOfANewInstallationGetsAPass) {
   EXPECT_EQ(node_.Acquire({.pass = state.pass}), "1");
 }
 
-// The first client did not say so, and its error told the user to.
+// The first client did not declare a new installation, and its error told the user to do so.
 TEST_F(AdmitScriptTest, ThatNobodyHeldAnythingIsHeededLaterToo) {
   EXPECT_EQ(Admit({}).cause, "empty");
   const State state = Admit({.fresh = "1"});
@@ -162,7 +162,7 @@ TEST_F(AdmitScriptTest, ARestartDoesNotShortenTheTimeOfBeingShut) {
   EXPECT_THAT(Admit({.run_id = "r2", .uptime = "59"}), IsShutForAMinute());
 }
 
-// Of a master that was a replica the id ends with an offset, until its backlog is given up.
+// A promoted replica's id ends with an offset until the server drops its backlog.
 TEST_F(AdmitScriptTest, AMasterThatForgotThatItWasAReplicaIsTheSame) {
   const State old = OpenedLongAgo();
   const State promoted = Admit({.run_id = "r2:65", .uptime = "61"});
@@ -197,7 +197,7 @@ TEST_F(AdmitScriptTest, ARestartedNodeThatForgetsNothingIsOpenWithAnotherPass) {
   EXPECT_EQ(node_.Acquire({.pass = state.pass}), "71");
 }
 
-// Its clients wrote no more than run_id, pass and times, and relied on each durable node.
+// A first-version guard has only run_id, pass and times, and its clients trust every durable node.
 TEST_F(AdmitScriptTest, AGuardOfTheFirstVersionIsTrustedOnce) {
   OpenedLongAgo();
   node_.Command({"HDEL", kGuard, "durable", "copied", "wall", "cause", "new"});
@@ -213,7 +213,7 @@ TEST_F(AdmitScriptTest, ARestartedNodeThatWasNotDurableBeforeIsShut) {
   EXPECT_EQ(state.cause, "restart");
 }
 
-// Whatever starts with its data may be the replica, which lacks the last locks, at any time.
+// Any server that starts with this data may be the replica, which lacks the latest locks.
 TEST_F(AdmitScriptTest, ARestartedNodeThatHadAReplicaIsShutFromNowOn) {
   OpenedLongAgo();
   const RedisServer replica;
@@ -230,7 +230,7 @@ TEST_F(AdmitScriptTest, ARestartedNodeThatHadAReplicaIsShutFromNowOn) {
   EXPECT_EQ(state.cause, "copy");
 }
 
-// An older state of its disk, or a copy of which nobody knew.
+// The node may have started from an older disk state or from an unknown copy.
 TEST_F(AdmitScriptTest, ARestartedNodeThatLacksACounterIsShut) {
   OpenedLongAgo();
   EXPECT_THAT(Admit({.run_id = "r2", .uptime = "0", .trust = "1", .seen = "71"}),
@@ -261,7 +261,7 @@ TEST_F(AdmitScriptTest, ThatItIsNoLongerDurableIsKeptWhereTheClientDoesNotKnow) 
   EXPECT_EQ(node_.Guard("durable"), "1");
 }
 
-// It started with its clock behind, which has been set since.
+// The node started with its clock behind, and the clock has been corrected since.
 TEST_F(AdmitScriptTest, AnUptimeThatTheDataContradictIsNone) {
   OpenedLongAgo();
   node_.SetGuard("hwm", std::to_string(node_.NowUs() - 10'000'000));
@@ -290,14 +290,14 @@ TEST_F(AdmitScriptTest, ClientsWhoseClocksAreApartWaitNoLongerThanALease) {
       << "a client whose clock is behind changes nothing for others";
 }
 
-// Else the next client would wait for as long again, and so would all until the hour is over.
+// Otherwise every later client would restart the wait until the hour is over.
 TEST_F(AdmitScriptTest, AClientWhoseClockIsAheadProlongsItOnce) {
   Admit({.clock_ahead_ms = 3'600'000});
   Admit({});
   EXPECT_LE(std::stoll(node_.Guard("wall")), node_.NowMs() + 60'000);
 }
 
-// It forgets nothing: not that it was shut either.
+// A durable node also remembers that it was shut.
 TEST_F(AdmitScriptTest, ARestartDoesNotOpenANodeThatWasShut) {
   Admit({});
   EXPECT_THAT(Admit({.run_id = "r2", .trust = "1"}), IsShutForAMinute());
@@ -380,7 +380,7 @@ TEST_F(AdmitScriptTest, NamesTheConfigurationUntilAnotherIsInstalled) {
   EXPECT_EQ(node_.Extend({"a"}, "30000", "99999999999999", second.config), "ABSENT");
 }
 
-// A restart right after it must not be a way around the wait.
+// A restart right after a forced admission must not bypass the wait.
 TEST_F(AdmitScriptTest, ForcedAndRestartedItStaysShut) {
   OpenedLongAgo();
   Admit({.fingerprint = "f2", .force = "1"});

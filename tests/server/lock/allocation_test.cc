@@ -20,7 +20,7 @@
 
 namespace {
 
-// Only those of the thread that runs the loop.
+// Only allocations on the loop's thread count.
 thread_local std::size_t allocations = 0;
 
 // As malloc(): for no more than the usual alignment.
@@ -35,7 +35,7 @@ void* operator new(std::size_t size) {
   if (void* memory = Allocate(size)) return memory;
   throw std::bad_alloc();
 }
-// Beside a sanitizer the default of this one is the sanitizer's own, which does not call the above.
+// A sanitizer supplies its own nothrow operator new, which would bypass the replacement above.
 void* operator new(std::size_t size, const std::nothrow_t&) noexcept { return Allocate(size); }
 void* operator new(std::size_t size, std::align_val_t alignment) {
   ++allocations;
@@ -45,7 +45,7 @@ void* operator new(std::size_t size, std::align_val_t alignment) {
 }
 void operator delete(void* memory, std::align_val_t) noexcept { std::free(memory); }
 void operator delete(void* memory, std::size_t, std::align_val_t) noexcept { std::free(memory); }
-// Where Asio has its memory from.
+// Asio allocates through this function.
 extern "C" void* aligned_alloc(std::size_t alignment, std::size_t size) noexcept {
   EXPECT_LE(alignment, alignof(std::max_align_t));
   return Allocate(size);
@@ -64,9 +64,9 @@ class Pairs {
     EXPECT_THAT(client_, IsOk());
   }
 
-  // The allocations of a pair, once the first ones have made room. Rounds live until the last node
-  // has answered: one that falls further behind than ever before, on a busy machine, takes more
-  // room once. What a pair takes each time is the least of several tries.
+  // Returns the allocations per pair after a warm-up. Rounds live until the last node has answered,
+  // so a node that lags on a busy machine causes one-off growth. The result is therefore the
+  // minimum of several tries.
   double AllocationsOfEach(int in_flight) {
     locks_.resize(static_cast<std::size_t>(in_flight));
     for (int i = 0; i < in_flight; ++i) names_.push_back("a-name-" + std::to_string(i));

@@ -29,7 +29,7 @@ absl::Status CreateWith(const ClientOptions& options) {
 struct BadUrl {
   std::string name;
   std::string url;
-  std::string cause;  // A part of the error that tells.
+  std::string cause;  // A distinctive part of the error message.
 };
 std::ostream& operator<<(std::ostream& os, const BadUrl& bad) { return os << bad.name; }
 

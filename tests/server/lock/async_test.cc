@@ -75,7 +75,7 @@ class AsyncTest : public ::testing::Test {
   std::optional<Client> client_;
 };
 
-// Both are released in one go; while the first is, the other runs out.
+// Both locks are released together, and the second expires during the release of the first.
 TEST_F(AsyncTest, WhatRanOutWhileItsReleaseWaitedForItsTurnIsLost) {
   std::optional<Lock> slow, brief;
   client_->Acquire("a", {.ttl = 20s}, [&](absl::StatusOr<Lock> lock) {
@@ -233,7 +233,7 @@ TEST_F(AsyncTest, EndOfTheClientCancelsItsCalls) {
   EXPECT_TRUE(io_.stopped()) << "something of the client still keeps the loop busy";
 }
 
-// Another client's users found their process aborted here.
+// Another library aborts the process in this case.
 TEST_F(AsyncTest, LockMayBeDestroyedDuringItsExtension) {
   auto future = client_->Acquire("a", {.ttl = 20s}, asio::use_future);
   ASSERT_TRUE(RunUntil([&] { return future.wait_for(0s) == std::future_status::ready; }));

@@ -49,7 +49,7 @@ class AtomizeTest : public ::testing::Test {
   bool Present(const std::string& key) {
     return Eventually([&] { return nodes_.CountWith(key) == 3; });
   }
-  // By a release: sooner than a ttl of kLong is over.
+  // Waits for less than the ttl, so only a release can have freed the key.
   bool Freed(const std::string& key = "lock:default") {
     return Eventually([&] { return nodes_.CountWith(key) == 0; }, kLong / 2);
   }
@@ -126,7 +126,7 @@ TEST_F(AtomizeTest, FencesRise) {
   EXPECT_THAT(*third, Gt(*second));
 }
 
-// Raises a counter that only the lock protects: one that lost an update shows two holders.
+// Increments a counter that only the lock protects. A lost update reveals two holders.
 auto Raiser(const BlockingClient& client, std::atomic<int>& counter) {
   return Atomize(
       client, [] { return "counter"; }, kContend,
@@ -198,7 +198,7 @@ TEST_F(AtomizeTest, ExceptionsPassThroughAfterTheRelease) {
   }
 }
 
-// Others report their failed release instead of what the routine returned or threw.
+// Other libraries report a failed release instead of the function's result or exception.
 TEST_F(AtomizeTest, FailedReleaseReplacesNothing) {
   const auto result = Atomize(client_, {.ttl = kLong}, [this] {
     KillAll();
@@ -313,7 +313,7 @@ TEST_F(AtomizeTest, SeveralChannelsCanBeComputed) {
   EXPECT_THAT(transfer(2, 1).value(), ElementsAre("order:1", "order:2"));
 }
 
-// Others overshoot: a bound of 1000 ms became 1857 ms.
+// Another library was seen to take 1857 ms for a 1000 ms wait.
 TEST_F(AtomizeTest, WaitEndsInTime) {
   constexpr auto kWait = 2000ms;
   const auto held = other_.Acquire("default", {.ttl = kLong});

@@ -34,7 +34,7 @@ constexpr AcquireOptions kKept{.ttl = 1s, .wait = kPatience, .auto_extend = true
 
 class BlockingTurnsTest : public ::testing::Test {
  protected:
-  // For three times as long as `lock` would last by itself.
+  // Checks that `lock` stays valid for three times its ttl.
   void ExpectKept(const BlockingLock& lock) {
     const auto end = net::Now() + 3 * kKept.ttl;
     EXPECT_TRUE(Eventually([&] { return lock.valid_for() <= 0s || net::Now() >= end; }));
@@ -47,7 +47,7 @@ class BlockingTurnsTest : public ::testing::Test {
   BlockingClient other_ = NewClient(nodes_, "bob");
 };
 
-// Long before their ttl is over.
+// The keys must go long before their ttl ends.
 TEST_F(BlockingTurnsTest, LocksThatGoOutOfScopeAreReleased) {
   for (int i = 0; i < 20; ++i) {
     std::optional<absl::StatusOr<BlockingLock>> lock = client_.Acquire("a", kLong);

@@ -15,7 +15,7 @@
 
 namespace holdfast::testing {
 
-// Nobody ever held a lock there. Of a busy machine: a command may take long.
+// Options for a new installation, with timeouts that suit a busy machine.
 inline ClientOptions LockOptions(const RedisCluster& cluster, const std::string& owner = "alice") {
   return {.clusters = {cluster.urls()},
           .owner = owner,
@@ -24,7 +24,7 @@ inline ClientOptions LockOptions(const RedisCluster& cluster, const std::string&
           .new_installation = true};
 }
 
-// All of its `votes` seats vote.
+// Returns a client once `votes` seats vote.
 inline BlockingClient NewLockClient(const ClientOptions& options, int votes = 3) {
   BlockingClient client = NewClient(options);
   AwaitNodes(client, votes);

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 // Five masters, three of them with seats: enough to replace two at once.
 class LostGrantTest : public ::testing::Test {
  protected:
-  // Says of each empty seat that nobody held anything there: only a guard tells otherwise.
+  // The client declares every empty seat new, unless a guard says otherwise.
   BlockingClient Client(const std::string& owner, std::chrono::milliseconds max_ttl) {
     ClientOptions options = LockOptions(cluster_, owner);
     options.max_ttl = max_ttl;
@@ -64,7 +64,7 @@ class LostGrantTest : public ::testing::Test {
     return true;
   }
 
-  // What only the masters know, which are replaced then.
+  // Acquires a lock that only the masters know, and then replaces those masters.
   absl::StatusOr<BlockingLock> HoldUnknownToReplicas(std::chrono::milliseconds ttl) {
     const BlockingClient first = Client("first", ttl);
     AwaitNodes(first, 3);
@@ -90,12 +90,12 @@ TEST_F(LostGrantTest, NobodyElseGetsTheLockBeforeItsValidityIsOver) {
   EXPECT_GT(next->fence(), lock->fence());
 }
 
-// What the test above is worth: without admission it would fail.
+// This control shows that the test above would fail without admission.
 TEST_F(LostGrantTest, WithoutGuardsTwoHoldItAtOnce) {
   constexpr std::chrono::milliseconds kTtl = 60s;
   const auto lock = HoldUnknownToReplicas(kTtl);
   ASSERT_THAT(lock, IsOk());
-  // Again for each try: the first client puts a seat into quarantine when it comes back to it.
+  // Each try deletes the guards again, because the first client quarantines a seat on reconnecting.
   absl::StatusOr<BlockingLock> next = absl::UnknownError("not tried");
   ASSERT_TRUE(Eventually([&] {
     ForgetGuards();

@@ -1,4 +1,4 @@
-// Node filters: they take reach away, never votes.
+// Node filters limit which nodes a client reaches, but never change the quorum.
 #include <gmock/gmock.h>
 
 #include <map>

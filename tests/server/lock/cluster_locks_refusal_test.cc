@@ -29,7 +29,7 @@ std::string ErrorOf(const absl::StatusOr<BlockingLock>& lock) {
 
 class DisagreementTest : public ::testing::Test {
  protected:
-  // The first to come is right.
+  // The first client's configuration wins.
   void Refuses(const ClientOptions& first, const ClientOptions& second, const std::string& words) {
     const BlockingClient right = NewLockClient(first, first.seats * first.groups);
     const BlockingClient wrong = NewClient(second);

@@ -90,7 +90,7 @@ class CoAtomizeTest : public ::testing::Test {
   template <class Function>
   void StartAndCancel(const Function& function, const bool& running, End& end);
 
-  // By a release: sooner than a ttl of kLong is over.
+  // Waits for less than the ttl, so only a release can have freed the key.
   bool Freed() {
     return RunUntil([this] { return nodes_.CountWith("lock:default") == 0; }, kLong / 2);
   }

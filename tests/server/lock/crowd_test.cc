@@ -28,7 +28,7 @@ class Crowd {
     EXPECT_THAT(client_, IsOk());
   }
 
-  // So many pairs. Returns how long it took at most until one lock was there.
+  // Runs `pairs` pairs and returns the longest acquisition time.
   Clock::duration Run(int pairs) {
     to_start_ = to_finish_ = pairs;
     longest_ = {};
@@ -62,8 +62,8 @@ class Crowd {
   Clock::duration longest_{};
 };
 
-// Whichever node it is that falls silent, the one that decides now among them: others decide in its
-// place, long before its silence is noticed (2 s).
+// If any node falls silent, even the deciding node, the other nodes decide long before the silence
+// is noticed (2 s).
 TEST(CrowdTest, NobodyWaitsForANodeThatHasFallenSilent) {
   Nodes nodes(3);
   Crowd crowd(nodes);

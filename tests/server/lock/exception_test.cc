@@ -35,7 +35,7 @@ class ExceptionTest : public ::testing::Test {
     client_->Acquire(name, options,
                      [&result](absl::StatusOr<Lock> lock) { result.emplace(std::move(lock)); });
   }
-  // Until there is a result.
+  // Runs the loop until there is a result.
   void Run(const Result& result) {
     io_.restart();
     while (!result && io_.run_one_for(10s) > 0) continue;

@@ -1,4 +1,4 @@
-// What it is for: one at a time.
+// Mutual exclusion: a lock has one holder at a time.
 #include <gmock/gmock.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -27,7 +27,7 @@ using namespace std::chrono_literals;
 constexpr AcquireOptions kContend{
     .ttl = 10s, .wait = 60s, .retry_delay = 10ms, .retry_jitter = 10ms};
 
-// Raises a counter that only the lock protects: one that lost an update shows two holders.
+// Increments a counter that only the lock protects. A lost update reveals two holders.
 void RaiseUnderLock(const BlockingClient& client, std::atomic<int>& counter, int times) {
   for (int i = 0; i < times; ++i) {
     auto lock = client.Acquire("counter", kContend);
@@ -118,7 +118,7 @@ TEST(Exclusion, EightProcessesWithANodeKilledInTheMiddle) {
   EXPECT_EQ(ReadNumber(path), 8 * kTimes);
 }
 
-// Random numbers that a fork repeats gave two processes the same token.
+// Random state inherited over a fork would give two processes the same token.
 TEST(Exclusion, ForkedProcessesDrawDifferentTokens) {
   RedisServer node;
   const TempDir dir;

@@ -34,7 +34,7 @@ class FarNode {
                   "--dir", dir_.path(), "--appendonly", "yes", "--appendfsync", "always", "--save",
                   "", "--logfile", dir_.File("log")},
                  {});
-    // For benchmarks of networks (RFC 2544): no machine's own.
+    // The range is reserved for network benchmarks (RFC 2544), so it clashes with no real address.
     std::random_device random;
     const unsigned net = random() % (2 * 256 * 64) * 4;
     const std::string block =
@@ -60,7 +60,7 @@ class FarNode {
   bool good() const { return good_; }
   std::string url() const { return "redis://" + address_; }
 
-  // From now on nothing that is sent arrives, in neither direction, and nobody is told.
+  // Silently drops all packets in both directions from now on.
   bool CutOff() { return There({"ip", "link", "set", "cable", "down"}); }
 
  private:

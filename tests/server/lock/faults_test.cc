@@ -39,7 +39,7 @@ class FaultTest : public ::testing::TestWithParam<Case> {
     }
   }
 
-  // Longer than the test's own patience with a healthy quorum: who waits for it fails.
+  // The timeout exceeds kSoon, so a call that waits for a broken node fails the test.
   static constexpr milliseconds kCommandTimeout = 8s;
   static constexpr milliseconds kSoon = kCommandTimeout / 2;
 
@@ -140,7 +140,7 @@ TEST_P(MajorityTest, EndsANewClientsAttemptWithTheReasons) {
               Lt(kCommandTimeout));
 }
 
-// Others overshoot: 1000 ms that became 1857.
+// Another library was seen to take 1857 ms for a 1000 ms wait.
 TEST_P(MajorityTest, WaitBoundsTheWholeCall) {
   const BlockingClient client = NewClient(options_);
   AwaitNodes(client, GetParam().nodes);

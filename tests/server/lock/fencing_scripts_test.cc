@@ -20,7 +20,7 @@ class FencingScriptsTest : public ::testing::Test {
  protected:
   FencingScriptsTest() { node_.SetGuard("pass", kPass); }
 
-  // Granted, and given up again without a token.
+  // Acquires the lock, then releases it without a token.
   std::string Turn(const std::string& hint = "1", const std::string& name = "a") {
     std::string answer = node_.Acquire({.names = {name}, .hint = hint});
     node_.Release({name}, {"0"});
@@ -104,7 +104,7 @@ TEST_F(CounterTest, RubbishInItsPlaceCostsNeitherTheLockNorTheOrder) {
   EXPECT_EQ(node_.Counter(), std::to_string(last));
 }
 
-// Beyond it two numbers could look the same: an error, and nothing changed.
+// Beyond the range, two numbers could look equal, so the script fails and changes nothing.
 TEST_F(CounterTest, StopsAtTheEndOfItsRange) {
   node_.Command({"SET", "holdfast:fence:lock:a", "9007199254740990"});
   EXPECT_EQ(Turn(), "9007199254740991");

@@ -76,8 +76,8 @@ TEST_F(FencingTest, UncontendedTokensAreFinalInOneRoundTrip) {
   EXPECT_EQ(stats->final_in_one_round_trip + stats->finalised, 100U);
 }
 
-// Counters that differ, ahead of the clock so that no hint levels them: the largest of the quorum
-// becomes the token, on each node of it.
+// The counters differ, and are ahead of the clock so that no hint levels them. The quorum's largest
+// counter becomes the token on each node of the quorum.
 TEST_F(FencingTest, NodesThatDisagreeAreBroughtTogether) {
   const std::uint64_t in_an_hour = static_cast<std::uint64_t>(time(nullptr) + 3600) * 1'000'000;
   for (int i = 0; i < 3; ++i) {
@@ -92,7 +92,7 @@ TEST_F(FencingTest, NodesThatDisagreeAreBroughtTogether) {
     level += std::stoull(CounterOf(*node, "a")) >= lock->fence() ? 1 : 0;
   }
   EXPECT_THAT(level, ::testing::Ge(2));
-  // The release takes it to all of them, and the next one is final at once.
+  // The release carries the token to all nodes, so the next token is final at once.
   const std::uint64_t first = lock->fence();
   ASSERT_THAT(lock->Release(), IsOk());
   EXPECT_TRUE(Eventually([&] {
@@ -143,7 +143,7 @@ TEST_F(FencingTest, WithoutItThereIsNoTokenAndNoSecondKey) {
   EXPECT_EQ(nodes_.CountWith("holdfast:fence:lock:a"), 0);
 }
 
-// It belongs to the acquisition: what happens to the name later does not change it.
+// The token belongs to the acquisition and does not change with later holders.
 TEST_F(FencingTest, TokenOfALostLockStaysWhatItWas) {
   auto lock = alice_.Acquire("a", {.ttl = 300ms});
   ASSERT_THAT(lock, IsOk());

@@ -121,7 +121,8 @@ TEST(ForeignLocker, ReleasesOurLockByComparingAndDeleting) {
   EXPECT_EQ(nodes.CountWith("lock:a"), 0) << "the extension made the key anew";
 }
 
-// Among an even number of nodes others never settle a tie: each keeps its half, both try again.
+// With an even number of nodes, some libraries never settle a tie: each client keeps its half and
+// retries.
 class TieTest : public ::testing::TestWithParam<int> {};
 INSTANTIATE_TEST_SUITE_P(Nodes, TieTest, ::testing::Values(2, 4));
 
@@ -136,7 +137,7 @@ TEST_P(TieTest, EndsAtOnceAndLeavesNoKey) {
   for (int i = 0; i < half; ++i) EXPECT_EQ(nodes[i].Command({"GET", "lock:a"}), "somebody");
 }
 
-// Two that ask at the same time and again and again: one after the other gets it.
+// Two clients that keep asking at the same time get the lock in turn.
 TEST_P(TieTest, IsSettledWhenBothTryAgain) {
   Nodes nodes(GetParam());
   const auto contend = [&nodes] {
@@ -152,7 +153,7 @@ TEST_P(TieTest, IsSettledWhenBothTryAgain) {
   other.join();
 }
 
-// An own leftover of the last attempt blocks the next one in other clients.
+// In some other libraries, keys left by a failed attempt block the same client's next attempt.
 TEST(Retry, GetsTheLockSoonAfterTheOthersEnded) {
   Nodes nodes(3);
   for (int i = 0; i < 2; ++i) nodes[i].Command({"SET", "lock:a", "x", "PX", "700"});

@@ -36,7 +36,7 @@ class InjectedLocksTest : public ::testing::TestWithParam<StepFault> {
 
   InjectedLocksTest(int nodes, milliseconds timeout) : nodes_(nodes), timeout_(timeout) {}
 
-  // The proxy's port is another each time, so the nodes have a name together.
+  // The proxy's port changes each time, so a membership name identifies the nodes.
   ClientOptions Options(const FaultProxy& proxy) const {
     ClientOptions options{.nodes = nodes_.urls(),
                           .connect_timeout = timeout_,
@@ -58,7 +58,7 @@ class InjectedLocksTest : public ::testing::TestWithParam<StepFault> {
     return result;
   }
 
-  // On a connection of its own, since conversations go on side by side.
+  // Uses a separate connection, because conversations run in parallel.
   std::string Ask(std::size_t node, const std::vector<std::string>& argv) {
     return nodes_[node].Connect().Command(argv);
   }
@@ -74,7 +74,7 @@ class InjectedLocksTest : public ::testing::TestWithParam<StepFault> {
         proxy, [&] { return IsFree(name); }, kLongBeforeTheTtl);
   }
 
-  // No attempt was sent twice. And where all went well, all that is to be broken was there.
+  // Checks that no attempt was sent twice, and that a run without a fault sent all `scripts`.
   static void ExpectDelivered(const FaultProxy& proxy, const std::vector<std::string>& scripts) {
     std::map<std::string, int> acquires;
     std::set<std::string> names;
@@ -101,7 +101,7 @@ class BothNodesTest : public InjectedLocksTest {
     const auto future = std::chrono::system_clock::now().time_since_epoch() + 1h;
     const auto counter = std::chrono::duration_cast<std::chrono::microseconds>(future).count();
     Ask(0, {"SET", "holdfast:fence:lock:" + name, std::to_string(counter)});
-    // Else it would take over what other locks have reached there.
+    // Otherwise the counter would start from the values that other locks reached on this node.
     Ask(1, {"SET", "holdfast:fence:lock:" + name, "1"});
   }
 
@@ -124,7 +124,7 @@ class BothNodesTest : public InjectedLocksTest {
     EXPECT_THAT(lock.valid_for(), Gt(0s));
   }
 
-  // One that failed has changed nothing, and may be tried again.
+  // A failed extension changes nothing and may be retried.
   void Extend(FaultProxy& proxy, BlockingLock& lock) {
     const auto extend = [&] { return lock.Extend(kTtl + 5s); };
     if (!Try(proxy, extend).ok()) {
@@ -165,8 +165,8 @@ TEST_P(BothNodesTest, EachStepMayFail) {
   EXPECT_THAT(AtEachStep([this](int step) { return Converse(step); }), Ge(20));
 }
 
-// The other two are a quorum. They must not be late, so their time is longer than elsewhere.
-// Without fencing, since an attempt that has to finalise a node that fails then is over.
+// The other two nodes form a quorum and must not time out, so the timeout is longer here. Fencing
+// is off, because an attempt fails if the node that must finalise fails.
 class OneOfThreeNodesTest : public InjectedLocksTest {
  protected:
   OneOfThreeNodesTest() : InjectedLocksTest(3, std::max(TimeoutFor(GetParam()), 1'000ms)) {}

@@ -1,4 +1,4 @@
-// How long before the end of a lock its holder is told, whatever it is that ends it.
+// Tests how early a holder is warned of the end of its lock, for each cause of loss.
 #include <gmock/gmock.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -36,13 +36,13 @@ using namespace std::chrono_literals;
 
 constexpr AcquireOptions kKept{.ttl = 4s, .auto_extend = true};
 
-// When a lock ended as its holder was told, and when it would have ended.
+// Records when the loss was reported, and when the lock would have expired.
 class Watch {
  public:
   explicit Watch(const BlockingLock& lock)
       : lock_(lock), on_loss_(lock.lost(), [this] { told_ = net::Now(); }) {}
 
-  // Until the loss. The end is never taken for later than it was: the clock is read first.
+  // Waits for the loss. The clock is read first, so that the expiry is never overestimated.
   bool AwaitLoss() {
     return Eventually([this] {
       const TimePoint now = net::Now();
@@ -73,7 +73,7 @@ void ExpectLeadAfter(const BlockingClient& client, const char* what,
   auto lock = client.Acquire("a", kKept);
   ASSERT_THAT(lock, IsOk());
   Watch watch(*lock);
-  // By now it has been extended: the end is not that of the first lease.
+  // Wait for an extension, so that the expiry under test is not the first lease's.
   ASSERT_TRUE(Eventually([&] { return client.GetStats()->auto_extended > 0; }));
   misfortune();
   ASSERT_TRUE(watch.AwaitLoss());
@@ -126,8 +126,8 @@ TEST(LossLead, MajorityPartitioned) {
 // What a holder in another process saw of its lock.
 struct Sight {
   std::atomic<bool> held = false;
-  std::atomic<bool> resumed = false;  // Set by who lets it run on.
-  std::atomic<bool> claimed = false;  // After that it said that it was valid.
+  std::atomic<bool> resumed = false;  // Set by the process that resumes the holder.
+  std::atomic<bool> claimed = false;  // The lock claimed to be valid after the resume.
   std::atomic<TimePoint> told = TimePoint::max();
 };
 
@@ -137,7 +137,7 @@ int HoldAndLook(const std::vector<std::string>& urls, Sight& sight) {
   const std::stop_callback on_loss(lock->lost(), [&] { sight.told = net::Now(); });
   sight.held = true;
   const bool ended = Eventually([&] {
-    // Looked at in this order, it cannot have been resumed only after it was still valid.
+    // Read `resumed` first, so that a validity from before the stop is not counted.
     const bool resumed = sight.resumed;
     if (lock->valid_for() > 0s && resumed) sight.claimed = true;
     return sight.told.load() != TimePoint::max();
@@ -145,7 +145,7 @@ int HoldAndLook(const std::vector<std::string>& urls, Sight& sight) {
   return ended && lock->valid_for() == 0s ? 0 : 1;
 }
 
-// No clock of a stopped process rings: it finds out when it runs again, and then at once.
+// No timer fires in a stopped process, which must notice the loss as soon as it resumes.
 TEST(LossLead, ProcessStoppedPastTheTtl) {
   Nodes nodes(3);
   void* memory =

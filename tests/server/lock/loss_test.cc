@@ -38,7 +38,7 @@ class LossTest : public ::testing::Test {
   BlockingClient other_ = NewClient(nodes_, "bob");
 };
 
-// The signal of others comes when the lock is long gone: expiry at 988 ms, signal at 2493.
+// Another library was seen to signal at 2493 ms for a lock that expired at 988 ms.
 TEST_F(LossTest, IsToldBeforeTheLockExpires) {
   using Clock = std::chrono::steady_clock;
   const Clock::time_point start = Clock::now();
@@ -65,7 +65,7 @@ TEST_F(LossTest, IsToldInTimeWithEveryNodeStopped) {
   EXPECT_TRUE(Freed());
 }
 
-// Others retry for two seconds and end with a quorum error: their users' most frequent complaint.
+// Other libraries retry for two seconds and then report a confusing quorum error.
 TEST_F(LossTest, ReleaseOfAnExpiredLockAsksNobody) {
   auto lock = client_.Acquire("a", {.ttl = 100ms});
   ASSERT_THAT(lock, IsOk());
@@ -73,7 +73,7 @@ TEST_F(LossTest, ReleaseOfAnExpiredLockAsksNobody) {
   ASSERT_THAT(client_.Inspect("a"), IsOk());
   const int calls = ScriptCalls(nodes_[0]);
   EXPECT_THAT(TimeOf([&] { EXPECT_THAT(lock->Release(), FailsAs(IsLost)); }), Lt(1s));
-  ASSERT_THAT(client_.Inspect("a"), IsOk());  // Behind all that the release may have sent.
+  ASSERT_THAT(client_.Inspect("a"), IsOk());  // Follows any request of the release.
   EXPECT_EQ(ScriptCalls(nodes_[0]), calls + 1);
 }
 
@@ -174,7 +174,7 @@ void ExpectCancelEndsTheWait(const BlockingClient& waiter, const std::function<b
   EXPECT_THAT(status, FailsAs(absl::IsCancelled));
 }
 
-// Users of others found the lock taken for ever when the context of an attempt was cancelled.
+// In some other libraries, cancelling an attempt leaves the lock taken forever.
 TEST_F(LossTest, CancelOfAWaitLeavesNoKey) {
   auto lock = other_.Acquire("a", {.ttl = 30s});
   ASSERT_THAT(lock, IsOk());

@@ -83,7 +83,7 @@ class LostWatchTest : public ::testing::Test {
     thread_.join();
   }
 
-  // Acquires it, and returns when its validity ends.
+  // Acquires the lock and returns the end of its validity.
   TimePoint Acquire() {
     auto lock = client_->Acquire("a", {.ttl = kTtl, .wait = kPatience}, asio::use_future).get();
     EXPECT_THAT(lock, IsOk());
@@ -128,13 +128,13 @@ TEST_F(LostWatchTest, LossIsToldInTimeWithTheExecutorBlocked) {
   EXPECT_EQ(listener.calls(), 1);
 }
 
-// The nodes have prolonged it, but its holder was told otherwise before the answers were read.
+// The nodes extended the lock, but the loss was reported before their answers were read.
 TEST_F(LostWatchTest, ExtensionReadTooLateDoesNotBringALockBack) {
   Acquire();
   const Listener listener(*lock_);
   for (const auto& node : nodes_) node->Stop();
   std::future<absl::Status> extended = lock_->Extend(20s, asio::use_future);
-  ASSERT_THAT(client_->Nodes(asio::use_future).get(), IsOk());  // By now it was sent.
+  ASSERT_THAT(client_->Nodes(asio::use_future).get(), IsOk());  // The extension is sent by now.
   Block();
   for (const auto& node : nodes_) node->Continue();
   // A node that was slow to connect does not have the lock.

@@ -27,7 +27,7 @@ using ::testing::HasSubstr;
 using ::testing::Le;
 using namespace std::chrono_literals;
 
-// The address is a symbolic link to the unix socket of one of them.
+// The address is a symbolic link to one server's unix socket.
 class MovedMaster : public ::testing::Test {
  protected:
   MovedMaster() {
@@ -100,7 +100,7 @@ TEST_F(MovedMaster, GrantsLocksToWhoWasConnectedBefore) {
   EXPECT_EQ(new_.Command({"EXISTS", "lock:a"}), "1");
 }
 
-// As where a name is renewed some time after the fail-over.
+// A DNS name may be updated some time after the failover.
 TEST_F(MovedMaster, IsFoundWhenTheAddressFollowsLater) {
   const BlockingClient client = NewClient(LockOptions());
   UseLock(client);
@@ -173,7 +173,7 @@ TEST_F(MovedMaster, CostsNoAnswerOfWhatIsUnderWay) {
   EXPECT_THAT(redis.Execute({"SET", "a", "3"}), IsOk());
 }
 
-// It is asked for by its own address, and stays what it is.
+// The client uses the replica's own address, and the replica is never promoted.
 TEST_F(MovedMaster, ReplicaThatIsWrittenToSaysSoEachTime) {
   const Events events;
   const BlockingRedis redis = NewRedis({.url = new_.url(), .on_event = events.handler()});

@@ -40,7 +40,7 @@ class MutexTest : public ::testing::Test {
   bool Present(const std::string& key) {
     return Eventually([&] { return nodes_.CountWith(key) == 3; });
   }
-  // By a release: sooner than the ttl of kLong is over.
+  // Waits for less than the ttl, so only a release can have freed the key.
   bool Freed(const std::string& key = "lock:a") {
     return Eventually([&] { return nodes_.CountWith(key) == 0; }, kLong.ttl / 2);
   }
@@ -54,7 +54,7 @@ class MutexTest : public ::testing::Test {
   BlockingClient other_ = NewClient(nodes_, "bob");
 };
 
-// Raises a counter that only the lock protects: one that lost an update shows two holders.
+// Increments a counter that only the lock protects. A lost update reveals two holders.
 void RaiseUnderLock(Mutex& mutex, std::atomic<int>& counter, int times) {
   for (int i = 0; i < times; ++i) {
     const std::lock_guard guard(mutex);
@@ -148,7 +148,7 @@ TEST_F(MutexTest, WaiterOfTheSameProcessGetsItNext) {
   EXPECT_TRUE(got);
 }
 
-// Others overshoot: a bound of 1000 ms became 1857 ms.
+// Another library was seen to take 1857 ms for a 1000 ms wait.
 TEST_F(MutexTest, TimedLocksEndInTime) {
   constexpr auto kWait = 2000ms;
   Mutex ours(client_, "a"), theirs(other_, "a");
@@ -317,9 +317,8 @@ TEST_F(MutexTest, ScopedLockThatThrowsKeepsNothing) {
   EXPECT_TRUE(good.try_lock());
 }
 
-// Runs `use` in a callback of `lost()`, on the client's own thread: that is where the nodes'
-// answers arrive that it is gone. (A loss by the clock may be told on another one, where the
-// machine is busy.)
+// Runs `use` in a callback of `lost()` on the client's own thread, where the nodes report the lock
+// gone. (On a busy machine, another thread may report a loss by expiry.)
 void UseInACallback(const BlockingClient& client, Nodes& nodes, const std::function<void()>& use) {
   Mutex lost(client, "a", {.ttl = 6s});
   lost.lock();

@@ -36,7 +36,7 @@ class NoticesTest : public ::testing::Test, public net::Notices::Owner {
     while (!done() && std::chrono::steady_clock::now() < end) io_.run_one_for(100ms);
     EXPECT_TRUE(done());
   }
-  // All at one time.
+  // Publishes all messages at once.
   void Publish(int count, const std::string& text) {
     server_.Command({"EVAL", "for _ = 1, ARGV[1] do redis.call('PUBLISH', 'c', ARGV[2]) end", "0",
                      std::to_string(count), text});
@@ -62,7 +62,7 @@ TEST_F(NoticesTest, BringWhatIsPublished) {
   EXPECT_THAT(said_, ElementsAre("listens", "turn", "turn"));
 }
 
-// A durable server may have sent them before it had persisted the hand-over.
+// A durable server may have sent the notices before persisting the hand-over.
 TEST_F(NoticesTest, ThoseThatMayHaveWaitedInTheServerDoNotCount) {
   Publish(100, std::string(10'000, 'x'));
   RunUntil([this] { return said_.size() >= 3; });

@@ -64,7 +64,7 @@ TEST_F(OneSlot, ServiceMayStandBesideServers) {
   EXPECT_THAT(lock->Release(), IsOk());
 }
 
-// Its locks are under other keys from then on: nobody gets one that may be held by the old ones.
+// Sharding changes the lock keys, so no lock is granted while an old key may still be held.
 TEST_F(OneSlot, ServiceThatIsShardedLaterWaitsUntilItsLocksAreOver) {
   ShardingProxy grows(server_.port(), false);
   ClientOptions options{.nodes = {grows.url()}, .max_ttl = 2s, .new_installation = true};

@@ -90,7 +90,7 @@ TEST_F(OpenScriptTest, DoesNotOpenANodeThatIsAnotherByNow) {
   EXPECT_EQ(node_.Everything(), "");
 }
 
-// Its floor was read before: what was counted since is not in it.
+// The floor was read before the node was shut again, and misses later counter values.
 TEST_F(OpenScriptTest, DoesNotOpenANodeThatWasShutAnew) {
   Admit({});
   node_.SetGuard("till", "1000");

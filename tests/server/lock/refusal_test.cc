@@ -97,7 +97,7 @@ TEST_F(SetupTest, WithANameOfItsOwnMayHaveOtherAddresses) {
   EXPECT_THAT(NewClient(options).Acquire("a", {.ttl = 1s}), IsOk());
 }
 
-// The clocks of the old leases run on: nobody may be granted what they still hold.
+// The old leases are still valid, so their locks must not be granted again yet.
 TEST_F(SetupTest, IsReplacedByReconfigureOnceTheOldLeasesHaveExpired) {
   const BlockingClient old = NewClient(options_);
   AwaitNodes(old, 3);
@@ -122,7 +122,7 @@ TEST_F(SetupTest, IsReplacedByReconfigureOnceTheOldLeasesHaveExpired) {
               StatusIs(kMisconfigured, HasSubstr("for a max_ttl of 3000 ms")));
 }
 
-// One node decides alone for its clients. Two more make a quorum of three without it.
+// The old clients rely on one node. The two added nodes form a quorum without that node.
 TEST(MoreNodes, WaitForTheLocksOfTheOneThatWasThereBefore) {
   Nodes nodes(3);
   const BlockingClient old = NewClient({.nodes = {nodes[0].url()}, .max_ttl = 3s});
@@ -156,7 +156,7 @@ class Warnings final : public Observer {
   std::vector<std::string> seen_;
 };
 
-// A full server that evicts takes the locks as well; volatile keys first, which all of them are.
+// A full server may evict locks, even under a volatile policy, since all lock keys have a ttl.
 TEST(EvictionPolicy, IsWarnedOf) {
   Nodes nodes(3);
   nodes[1].Command({"CONFIG", "SET", "maxmemory-policy", "volatile-lru"});
@@ -181,7 +181,7 @@ TEST(Observer, IsToldOfANodeThatIsRefused) {
   EXPECT_THAT(refusals->seen(), Contains(HasSubstr("max_ttl")));
 }
 
-// Rights that were enough for the locks of others are not for the guard.
+// Rights that suffice for other lock libraries do not cover the guard.
 TEST(Rights, ThatLackTheGuardAreToldSo) {
   Nodes nodes(3);
   ClientOptions options;

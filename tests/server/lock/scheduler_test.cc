@@ -62,7 +62,7 @@ class SchedulerTest : public ::testing::Test {
   }
 
   static CronTimes EachSecond() { return CronTimes::Every(1s).value(); }
-  // About a day, but neither just over nor about to be over.
+  // Returns a period of about a day whose boundaries are at least an hour from `now`.
   static std::chrono::seconds AboutADay(sys_seconds now) {
     std::chrono::seconds period = 24h;
     while (now.time_since_epoch() % period < 1h || now.time_since_epoch() % period > period - 1h) {

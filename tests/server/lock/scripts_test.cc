@@ -35,8 +35,8 @@ class ExtendScriptTest : public ScriptsTest {};
 class ReleaseScriptTest : public ScriptsTest {};
 class InspectScriptTest : public ScriptsTest {};
 
-// A replica gets what is published, too. Whoever listens there must not hear of a lock that is
-// given to somebody else.
+// Published messages also reach replicas. A subscriber there must not be notified of a lock that
+// goes to another client.
 TEST_F(ReleaseScriptTest, NothingIsHandedToAClientThatListensAtAReplica) {
   const std::string client = "feedfeedfeedfeed";
   RedisServer replica;
@@ -182,7 +182,7 @@ TEST_F(AcquireScriptTest, TakesNoneWhenOneIsHeldBehindItsOwn) {
   EXPECT_EQ(node_.Everything(), before);
 }
 
-// Who is refused learns by whom, also of a server that cannot write.
+// A refused caller learns who holds the lock, even from a server that cannot write.
 TEST_F(AcquireScriptTest, RefusesWithoutWriting) {
   node_.Acquire({.names = {"b"}, .nonce = kBob, .owner = "bob"});
   node_.Command({"CONFIG", "SET", "maxmemory", "1"});
@@ -212,8 +212,8 @@ TEST_F(AcquireScriptTest, AnswersEachOfSeveralAttempts) {
   EXPECT_THAT(acquire(), MatchesRegex("-OOM[^\n]*\nBUSY\n[0-9]+\nbob\n1\n1\n\n-OOM[^\n]*\n"));
 }
 
-// Somebody deleted one of them meanwhile.
-// Were the second attempt an error, the first one's counter would be above the high-water mark.
+// If the second attempt raised an error, the first attempt's counter would stay above the
+// high-water mark.
 TEST_F(AcquireScriptTest, FinishesWhatItBeganWhereItMayNotAskHowLongAnotherHolds) {
   node_.Acquire({.names = {"b"}, .nonce = kBob, .owner = "bob"});
   node_.Command({"ACL", "SETUSER", "default", "-pttl"});

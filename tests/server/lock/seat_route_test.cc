@@ -86,7 +86,7 @@ TEST(SeatRoute, FollowsFailOversByHandAndOfNecessity) {
   EXPECT_TRUE(asker.Finds(cluster[first].address()));
 }
 
-// As it wakes, it still says for a moment that it is the master.
+// On waking, the old master briefly still claims to be the master.
 TEST(SeatRoute, MasterThatWasStoppedIsNotBelievedWhenItWakes) {
   RedisCluster cluster(3, 1);
   Asker asker({.roots = RootsOf(cluster.urls()), .link = {.command_timeout = 1s}});

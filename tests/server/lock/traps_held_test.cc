@@ -72,7 +72,7 @@ TEST_F(Trap08, RenewalOutlivesADeadNode) {
   EXPECT_THAT(bob_.Acquire("a"), FailsAs(IsHeld));
 }
 
-// "Extended", it said of a lock that was somebody else's by then.
+// An extension succeeded although another client held the lock by then.
 TEST_F(Trap09, LockOfAnotherIsNotExtended) {
   auto lock = alice_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
@@ -141,7 +141,7 @@ TEST_F(Trap13, FailedReleaseDoesNotReplaceTheResult) {
   EXPECT_THAT(work(), StatusIs(absl::StatusCode::kDataLoss, "mine"));
 }
 
-// Two seconds of retries and a quorum error, for a lock that was long gone.
+// Releasing an expired lock took two seconds of retries and ended in a quorum error.
 TEST_F(Trap14, ReleasingAnExpiredLockAnswersAtOnce) {
   auto lock = alice_.Acquire("a", {.ttl = 300ms});
   ASSERT_THAT(lock, IsOk());
@@ -195,7 +195,7 @@ TEST_F(Trap22, CountersExpireAndATokenIsThatOfItsHolder) {
   }
 }
 
-// Who was cancelled while he held the lock could not release it: it stayed until it expired.
+// A cancelled holder could not release its lock, which stayed until it expired.
 TEST_F(Trap23, CancelledHolderCanRelease) {
   std::stop_source stop;
   auto lock = alice_.Acquire("a", {.ttl = 30s}, stop.get_token());

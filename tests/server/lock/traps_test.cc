@@ -1,5 +1,5 @@
-// What went wrong in other lock libraries, each of which was seen to do it: one test each. Here the
-// traps on the way to a lock; those of holding it and giving it up are in traps_held_test.cc.
+// One test for each bug observed in other lock libraries. This file covers acquiring a lock;
+// traps_held_test.cc covers holding and releasing.
 #include <gmock/gmock.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -37,8 +37,7 @@ using ::testing::Lt;
 using ::testing::Not;
 using namespace std::chrono_literals;
 
-// Far below the command timeout of Patient(): who waits for a node that does not answer is too
-// late.
+// Far below the command timeout of Patient(), so a call that waits for a silent node fails.
 constexpr std::chrono::milliseconds kSoon = 5s;
 
 BlockingClient Patient(const Nodes& nodes) {
@@ -68,7 +67,7 @@ class Peers {
   std::vector<std::unique_ptr<FakePeer>> peers_;
 };
 
-// One vote each of two nodes, for ever: neither tried again.
+// Two clients each kept one of two votes forever, and neither retried.
 TEST(Trap01, ATieAmongAnEvenNumberOfNodesIsSettled) {
   Nodes nodes(2);
   const auto contend = [&nodes] {
@@ -98,7 +97,7 @@ TEST(Trap03, OwnFailedTryIsNotInTheWayOfTheNext) {
   for (const int node : {0, 1}) nodes[node].Command({"SET", "lock:a", "in the way"});
   EXPECT_THAT(client.Acquire("a", {.ttl = 30s}), FailsAs(IsHeld));
   for (const int node : {0, 1}) nodes[node].Command({"DEL", "lock:a"});
-  nodes[0].Kill();  // So that the one that had granted it is needed.
+  nodes[0].Kill();  // The quorum now needs the node that granted the failed attempt.
   EXPECT_THAT(client.Acquire("a", {.ttl = 30s}), IsOk());
 }
 
@@ -130,7 +129,7 @@ TEST(Trap06, AllNodesAreAskedAtOnce) {
   const Peers peers([&asked](const Received& received) -> std::optional<Answer> {
     if (NameOf(received.argv) != "acquire") return std::nullopt;
     ++asked;
-    EXPECT_TRUE(Eventually([&] { return asked == 3; }));  // None answers before.
+    EXPECT_TRUE(Eventually([&] { return asked == 3; }));  // No node answers before all are asked.
     return std::nullopt;
   });
   EXPECT_THAT(peers.Connected().Acquire("a"), IsOk());
@@ -149,7 +148,7 @@ TEST(Trap07, WaitKeepsToTheRetryDelay) {
   EXPECT_THAT(waiter.GetStats()->attempts, Le(7U));
 }
 
-// A filter for nodes that are up made two of two out of two of three, and one of one.
+// Filtering for live nodes turned a quorum of two of three into two of two, or one of one.
 TEST(Trap18, QuorumIsCountedOfAllNodesWhicheverAreUp) {
   Nodes nodes(3);
   for (const int node : {0, 1}) nodes[node].Kill();
@@ -157,7 +156,7 @@ TEST(Trap18, QuorumIsCountedOfAllNodesWhicheverAreUp) {
   EXPECT_THAT(lock, StatusIs(absl::StatusCode::kUnavailable, HasSubstr("2 votes are needed")));
 }
 
-// 1000 ms became 1857, and what had gone wrong was swallowed.
+// A 1000 ms wait took 1857 ms, and the cause of the failure was swallowed.
 TEST(Trap19, WaitBoundsTheCallAndTheErrorTellsWhy) {
   Nodes nodes(3);
   const BlockingClient client = Patient(nodes);
@@ -171,7 +170,7 @@ TEST(Trap19, WaitBoundsTheCallAndTheErrorTellsWhy) {
   for (const int node : {0, 1}) EXPECT_EQ(failure->votes[node].vote, Vote::kNoAnswer);
 }
 
-// A second try under the same random value: the late release of the first one freed it.
+// A retry reused the random value, so the first attempt's late release freed the lock.
 TEST(Trap20, EachTryHasANonceOfItsOwn) {
   const Peers peers(AnswerTo("acquire", {.bytes = "", .close = true}, 3));
   const auto lock =
@@ -212,7 +211,7 @@ TEST(Trap26, TokensOfForkedProcessesDiffer) {
   EXPECT_FALSE(tokens.contains(""));
 }
 
-// A clock that was set made locks longer or shorter. Here the nodes' are a day off.
+// Setting a clock changed how long locks lasted. Here the nodes' clocks are a day off.
 TEST(Trap27, WallClocksHaveNoPartInTheValidity) {
   for (const int off_s : {-86'400, 86'400}) {
     const std::string seconds = std::to_string(time(nullptr) + off_s);

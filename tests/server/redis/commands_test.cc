@@ -109,7 +109,5 @@ TEST_F(RedisCommandsTest, BusyServerIsUnavailable) {
   EXPECT_EQ(server_.Command({"EXISTS", "n"}), "0");
 }
 
-// The text of a script goes by the time that was given for both commands together.
-
 }  // namespace
 }  // namespace holdfast::testing::commands_test

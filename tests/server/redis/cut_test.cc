@@ -21,7 +21,7 @@ using namespace std::chrono_literals;
 // What a client was told of the counter that it increments.
 struct Told {
   int executed = 0;
-  int maybe = 0;  // At most so many more.
+  int maybe = 0;  // Increments whose outcome is unknown.
   int answers = 0;
   int questions = 0;
 

@@ -160,7 +160,7 @@ TEST(RedisEndpointsTest, MissingPasswordIsToldAtOnce) {
               StatusIs(absl::StatusCode::kPermissionDenied, HasSubstr("NOAUTH")));
 }
 
-// Whom the server lets in later need not make another client.
+// A client that was refused must work once the server accepts its password.
 TEST(RedisEndpointsTest, PasswordThatBecomesRightIsTakenLater) {
   RedisServer server({.durability = Durability::kNone, .password = "old"});
   const BlockingRedis redis = NewRedis(Prompt(server.url(":new@")));

@@ -23,7 +23,7 @@
 
 namespace holdfast::testing {
 
-// Writes down the events of connections. Copies share it. Thread-safe.
+// Records connection events. Copies share the record. Thread-safe.
 class Events {
  public:
   std::function<void(const ConnectionEvent&)> handler() const {
@@ -78,7 +78,7 @@ inline BlockingRedis NewRedis(RedisOptions options) {
 
 inline BlockingRedis NewRedis(const std::string& url) { return NewRedis(RedisOptions{.url = url}); }
 
-// One that tries again at once, so that tests do not wait.
+// Options for a client that reconnects at once, so that tests do not wait.
 inline RedisOptions Prompt(const std::string& url) {
   return {.url = url, .reconnect = ReconnectAfter(std::chrono::milliseconds(5))};
 }
@@ -97,7 +97,7 @@ class DrivenRedis {
     }
     redis_.emplace(*std::move(redis));
   }
-  // In order: handlers that were never run hold copies of the client.
+  // The order matters: handlers that never ran hold copies of the client.
   ~DrivenRedis() {
     redis_.reset();
     io_.restart();

@@ -1,4 +1,4 @@
-// Servers that break the protocol: the connection ends, the memory does not.
+// A server that breaks the protocol loses its connection and cannot exhaust the client's memory.
 #include <gmock/gmock.h>
 
 #include <chrono>

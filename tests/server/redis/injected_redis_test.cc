@@ -31,7 +31,7 @@ class InjectedRedisTest : public ::testing::TestWithParam<StepFault> {
     return InTime(proxy, GetParam(), std::move(call));
   }
 
-  // As the server has it, in the database of the client.
+  // Reads the value directly from the server, in the client's database.
   std::string Value(const std::string& key) {
     RedisConnection connection = server_.Connect();
     connection.Command({"SELECT", "3"});
@@ -46,11 +46,11 @@ class InjectedRedisTest : public ::testing::TestWithParam<StepFault> {
       tally.Add(reply.status());
     }
     tally.Add(Try(proxy, [&] { return redis.Transaction(two); }).status(), 2);
-    server_.Connect().Command({"SCRIPT", "FLUSH"});  // So it takes two commands.
+    server_.Connect().Command({"SCRIPT", "FLUSH"});  // Running the script now takes two commands.
     tally.Add(Try(proxy, [&] { return redis.Run(script_, {key}, {}); }).status());
   }
 
-  // On a connection of its own, which is not made anew.
+  // A watch has its own connection, which does not reconnect.
   void IncrementWatched(FaultProxy& proxy, const BlockingRedis& redis, const std::string& key,
                         CounterTally& tally) {
     const auto watch = Try(proxy, [&] { return redis.WatchKeys({key}); });
@@ -59,7 +59,7 @@ class InjectedRedisTest : public ::testing::TestWithParam<StepFault> {
     tally.Add(Try(proxy, [&] { return watch->Transaction(one); }).status());
   }
 
-  // On a connection of its own, which comes back.
+  // A subscription has its own connection, which reconnects.
   void Listen(FaultProxy& proxy, const BlockingRedis& redis, const std::string& channel) {
     // A call of the handler may be under way when the subscription has ended.
     const auto heard = std::make_shared<std::atomic<int>>(0);

@@ -17,7 +17,7 @@ namespace holdfast::testing {
 // Events with what the client says of itself meanwhile: "ready: open, ready".
 class RedisStatesTest : public ::testing::Test {
  protected:
-  // What is 5 s by default and would be waited for.
+  // Shortens the 5 s default timeouts, which the tests would otherwise wait out.
   RedisOptions Options(const std::string& url) {
     RedisOptions options = Prompt(url);
     options.connect_timeout = std::chrono::milliseconds(500);

@@ -28,7 +28,7 @@ RedisOptions OptionsFor(const std::string& url) {
   return {.url = url, .reconnect = ReconnectAfter(10ms)};
 }
 
-// A server that goes dumb is found out soon.
+// These options detect a silent server quickly.
 RedisOptions Impatient(const std::string& url) {
   RedisOptions options = OptionsFor(url);
   options.command_timeout = 500ms;
@@ -80,7 +80,7 @@ TEST_F(SubscribeFaultsTest, HearsARestartedServerAgain) {
   EXPECT_TRUE(ear.ends().empty());
 }
 
-// Told of a gap is who was confirmed before, and nobody else.
+// Only subscribers that were confirmed before the break are told of a gap.
 TEST_F(SubscribeFaultsTest, WhoSubscribesWhileTheServerIsDownIsToldOfNoGap) {
   RedisOnThread redis(OptionsFor(server_.url()));
   const Ear old;
@@ -153,8 +153,8 @@ TEST_F(SubscribeFaultsTest, AQuietServerThatLivesIsKept) {
   EXPECT_EQ(ear.gaps(), 0);
 }
 
-// It takes longer than the server may be silent, and what it asks for goes out only at its end: the
-// server is not to blame.
+// The handler outlasts the timeout, and its requests go out only when it returns, so the delay is
+// not the server's fault.
 TEST_F(SubscribeFaultsTest, ASlowHandlerDoesNotLoseTheConnection) {
   RedisOnThread redis(Impatient(server_.url()));
   const Ear ear;

@@ -22,7 +22,7 @@
 
 namespace holdfast::testing {
 
-// Aborts the program when it does not come.
+// Aborts the program if the result does not come in time.
 template <class Result>
 Result Await(std::future<Result> future) {
   if (future.wait_for(kPatience) == std::future_status::ready) return future.get();
@@ -30,7 +30,7 @@ Result Await(std::future<Result> future) {
   std::abort();
 }
 
-// Subscriptions must go before it does: its destructor waits until nothing is under way.
+// Destroy subscriptions before this object, whose destructor waits for all pending work.
 class RedisOnThread {
  public:
   explicit RedisOnThread(RedisOptions options) {
@@ -75,7 +75,7 @@ class RedisOnThread {
     return Await(std::move(future));
   }
 
-  // Runs on the thread, and is waited for.
+  // Runs `action` on the client's thread and waits for it.
   template <class Action>
   void OnThread(Action action) {
     std::promise<void> promise;
@@ -93,7 +93,7 @@ class RedisOnThread {
   std::thread thread_;
 };
 
-// Writes down what it hears. Copies share it. Thread-safe.
+// Records a subscription's messages. Copies share the record. Thread-safe.
 class Ear {
  public:
   SubscriptionHandler handler() const {

@@ -146,7 +146,7 @@ TEST_F(SubscribeTest, HearsALargeMessage) {
   EXPECT_EQ(ear.heard()[0].size(), large.size() + 2);
 }
 
-// One handler publishes, and lets itself and its neighbour go: neither hears of it.
+// A handler publishes, then unsubscribes itself and its neighbour. Neither gets the message.
 TEST_F(SubscribeTest, AHandlerMayLetItselfAndOthersGo) {
   const Ear ear;
   const Ear neighbour;

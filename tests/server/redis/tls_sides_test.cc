@@ -45,7 +45,7 @@ class TlsSidesTest : public ::testing::Test {
             .more = {"--loglevel", "verbose", "--logfile", log_}};
   }
 
-  // Without a second try.
+  // Pings once, without a retry.
   std::string Ping(const std::string& url) const {
     const auto reply =
         NewRedis(
@@ -85,7 +85,7 @@ TEST_F(TlsSidesTest, AnAlertInsteadOfAReplyMeansTls) {
   EXPECT_THAT(Ping(peer.url()), HasSubstr("it speaks TLS: its URL must start with rediss://"));
 }
 
-// A plain server waits for the end of a line, so nothing but time tells.
+// A plain server waits for the end of a line, so only a timeout reveals the mismatch.
 TEST_F(TlsSidesTest, TlsClientOfAPlainPortLearnsOfRedis) {
   const RedisServer server(SetupOfServer());
   EXPECT_THAT(Ping("rediss://" + server.address()), HasSubstr(kWriteRedis));

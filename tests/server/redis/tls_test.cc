@@ -38,7 +38,7 @@ class RedisTlsTest : public ::testing::Test {
     return "rediss://localhost:" + std::to_string(server.tls_port());
   }
 
-  // Without a second try.
+  // Pings once, without a retry.
   absl::StatusOr<Reply> Ping(const std::string& url, const TlsOptions& tls) const {
     return NewRedis({.url = url,
                      .tls = tls,
@@ -206,7 +206,7 @@ class SystemAuthorities {
   SystemAuthorities(const SystemAuthorities&) = delete;
   SystemAuthorities& operator=(const SystemAuthorities&) = delete;
 
-  // Since the last call.
+  // Whether the file was opened since the last call.
   bool WereRead() const {
     std::array<char, 4096> events = {};
     return read(events_, events.data(), events.size()) > 0;
@@ -216,7 +216,7 @@ class SystemAuthorities {
   const int events_;
 };
 
-// Reading them takes more processor time than thousands of locks.
+// Reading the system's authorities takes more CPU time than thousands of locks.
 TEST_F(RedisTlsTest, TheSystemsAuthoritiesAreReadOnlyForTls) {
   const SystemAuthorities authorities(dir_.File("authorities.pem"));
   const std::string node = "127.0.0.1:" + std::to_string(FreePort());

@@ -72,7 +72,7 @@ TEST(RedisClusterTest, ReplicaOfKilledMasterIsPromotedAndOldMasterFollows) {
 
 class MigrationTest : public ::testing::Test {
  protected:
-  static constexpr int kSlot = 100;  // Of master 0.
+  static constexpr int kSlot = 100;  // Belongs to master 0.
 
   MigrationTest() {
     for (const char* key : {"one", "two", "three"}) keys_.push_back(KeyIn(kSlot, key));
@@ -80,7 +80,7 @@ class MigrationTest : public ::testing::Test {
   void SetKeys() {
     for (const std::string& key : keys_) ASSERT_EQ(cluster_[0].Command({"SET", key, "1"}), "OK");
   }
-  // Of `node` in a connection that said ASKING.
+  // Returns the reply of `node` on a connection that sent ASKING.
   std::string Asking(int node, const std::vector<std::string>& argv) {
     RedisConnection connection = cluster_[node].Connect();
     connection.Command({"ASKING"});

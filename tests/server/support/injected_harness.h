@@ -19,8 +19,8 @@
 
 namespace holdfast::testing {
 
-// What is silent, or gone until the test has it back, is waited for until time runs out, so it must
-// run out soon. Nothing else may depend on how busy the machine is.
+// A silent or refusing server makes the client wait out its timeout, so these faults get a short
+// timeout. Other faults get a long timeout, so that a busy machine does not change the result.
 inline std::chrono::milliseconds TimeoutFor(StepFault fault) {
   const bool waits = fault == StepFault::kSilence || fault == StepFault::kRefused;
   return std::chrono::milliseconds(waits ? 200 : 5'000);
@@ -29,7 +29,7 @@ inline std::chrono::milliseconds TimeoutFor(StepFault fault) {
 // What a busy machine may add.
 inline constexpr std::chrono::milliseconds kSlack{5'000};
 
-// Calls it; it must end by the deadline. Then the server is back.
+// Runs `call`, checks that it ends by the deadline, and heals the proxy.
 template <class Call>
 auto InTime(FaultProxy& proxy, StepFault fault, Call call) {
   const auto start = std::chrono::steady_clock::now();
@@ -39,7 +39,7 @@ auto InTime(FaultProxy& proxy, StepFault fault, Call call) {
   return result;
 }
 
-// Until it is so; the server is back, also if the fault fires only now.
+// Waits for `condition` and keeps healing the proxy, because the fault may fire during the wait.
 inline bool InTheEnd(FaultProxy& proxy, const std::function<bool()>& condition,
                      std::chrono::milliseconds deadline = kPatience) {
   const auto healed = [&] {
@@ -52,7 +52,7 @@ inline bool InTheEnd(FaultProxy& proxy, const std::function<bool()>& condition,
 // What a client was told of a counter that it increments.
 struct CounterTally {
   int executed = 0;
-  int maybe = 0;  // At most so many more.
+  int maybe = 0;  // Increments whose outcome is unknown.
 
   void Add(const absl::Status& status, int increments = 1) {
     if (status.ok()) executed += increments;
@@ -62,20 +62,20 @@ struct CounterTally {
               1)
         << status << ": none of what is documented, or more than one";
   }
-  // `value`: of GET.
+  // `value` is the reply to GET.
   void Check(const std::string& value) const {
     const int count = std::atoi(value.c_str());  // 0 for "(nil)".
     EXPECT_THAT(count, ::testing::AllOf(::testing::Ge(executed), ::testing::Le(executed + maybe)));
   }
 };
 
-// Nothing of a client that is gone is left.
+// Checks that a destroyed client leaves no connection open.
 inline void ExpectNoConnection(const FaultProxy& proxy) {
   EXPECT_TRUE(Eventually([&] { return proxy.open_connections() == 0; }));
 }
 
-// Calls `converse` for step 1, 2, 3 …, some at a time since most of it is waiting, until it returns
-// that the fault did not fire. How often it fired.
+// Calls `converse` for step 1, 2, 3 …, until it reports that the fault did not fire. Several steps
+// run in parallel, because they mostly wait. Returns how often the fault fired.
 inline int AtEachStep(const std::function<bool(int step)>& converse) {
   std::atomic<int> next = 1;
   std::atomic<int> fired = 0;

@@ -18,7 +18,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-// What a stranger gets who runs PING with these arguments of redis-cli.
+// The output of a PING by redis-cli with these arguments.
 std::string PingBy(const std::vector<std::string>& arguments) {
   std::vector<std::string> argv = {ServerCli(), "--no-auth-warning"};
   argv.insert(argv.end(), arguments.begin(), arguments.end());

@@ -40,11 +40,11 @@ using mutants::Mutant;
 
 // How one mutant ended.
 struct Hunt {
-  std::uint64_t schedules = 0;  // That it took.
-  std::uint64_t seed = 0;       // Of the last of them.
+  std::uint64_t schedules = 0;  // The number of schedules tried.
+  std::uint64_t seed = 0;       // The seed of the last schedule.
   bool killed = false;
   bool unjust = false;  // The run is bad without the mutant, too.
-  char how[120] = {};   // It was noticed.
+  char how[120] = {};   // How the mutant was detected.
 };
 
 // In memory that all processes see.
@@ -159,7 +159,7 @@ int Run(const Settings& settings) {
   if (memory == MAP_FAILED) return perror("sim_mutants: mmap"), 2;
   Board& board = *new (memory) Board;
   printf("%zu mutants, first seed %" PRIu64 "\n", settings.mutants.size(), settings.first_seed);
-  fflush(stdout);  // Not once more by each child.
+  fflush(stdout);  // Otherwise each child would inherit the buffered output.
   std::vector<pid_t> workers;
   for (int i = 0; i < settings.jobs; ++i) workers.push_back(StartWorker(settings, board));
   bool ended = true;

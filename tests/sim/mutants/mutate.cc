@@ -90,7 +90,7 @@ Mutant ReadMutant(const std::filesystem::path& path) {
   return mutant;
 }
 
-// Where `needle` is in `lines`, which it must be exactly once.
+// Returns the position of the hunk's old lines, which must occur exactly once in `lines`.
 std::size_t Find(const Lines& lines, const Hunk& hunk, const std::string& mutant) {
   const Lines& needle = hunk.minus;
   const auto where = [&] { return mutant + ".mutant, " + hunk.file; };
@@ -130,7 +130,7 @@ std::string InCpp(const Place& place) {
   return text + "} else {\n" + Joined(place.minus) + "}\n";
 }
 
-// The file with `as_text` of each place in its stead.
+// Returns the file with each place replaced by the result of `as_text`.
 template <class AsText>
 std::string Replaced(const Lines& lines, const Places& places, AsText as_text) {
   std::string text;

@@ -11,7 +11,7 @@ namespace holdfast::mutants {
 
 struct MutatedScript {
   int mutant;
-  core::Script script;  // Under a SHA-1 of its own, which is none, but no other script's.
+  core::Script script;  // Has a fake but unique SHA-1.
 };
 
 extern const std::span<const Mutant> kMutants;

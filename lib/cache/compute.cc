@@ -6,6 +6,7 @@
 #include <asio/cancellation_signal.hpp>
 #include <asio/dispatch.hpp>
 #include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
 #include <chrono>
 #include <exception>
 #include <functional>
@@ -32,8 +33,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// The cache is read again after this number of attempts to get the lock.
-constexpr int kAttemptsPerLook = 2;
+// How often a caller reads the cache while it waits for the lock. Without that, a crowd would get
+// the value one by one, and would miss a value that is stored without the lock.
+constexpr milliseconds kPeekPause{100};
 constexpr milliseconds kRetryDelay{100}, kRetryJitter{50};
 
 // Returns whether to go on without the lock: with a stale value, or with another attempt.
@@ -74,6 +76,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
         key_(key),
         options_(options),
         strand_(net::MakeStrand(cache_->redis.get_executor())),
+        peek_timer_(strand_),
         compute_(std::move(compute)) {}
 
   void Start(detail::Completion<Result> done) {
@@ -94,12 +97,16 @@ class Computation : public std::enable_shared_from_this<Computation> {
   }
 
  private:
-  // Returns a handler that calls `member` on the strand.
-  template <class Member>
-  auto Then(Member member) {
-    return asio::bind_executor(strand_, [self = shared_from_this(), member](auto&& result) {
-      ((*self).*member)(std::forward<decltype(result)>(result));
-    });
+  using Stored = absl::StatusOr<std::optional<std::string>>;
+  using OnRead = void (Computation::*)(Stored&& value, bool fresh);
+
+  // Returns a handler that calls `member` on the strand, with the result and `more`.
+  template <class Member, class... More>
+  auto Then(Member member, More... more) {
+    return asio::bind_executor(strand_,
+                               [self = shared_from_this(), member, more...](auto&& result) {
+                                 ((*self).*member)(std::forward<decltype(result)>(result), more...);
+                               });
   }
 
   // Checks the options, and sets expiry_.
@@ -127,31 +134,33 @@ class Computation : public std::enable_shared_from_this<Computation> {
     return absl::OkStatus();
   }
 
-  void Look() {
+  void Look() { Read(&Computation::OnLook); }
+
+  void Read(OnRead then) {
     const std::string key = cache_->KeyOf(key_);
     if (options_.stale_for == milliseconds(0)) {
-      return cache_->redis.Execute({"GET", key}, Then(&Computation::OnValue));
+      return cache_->redis.Execute({"GET", key}, Then(&Computation::OnValue, then));
     }
     // A transaction, because the expiry must be that of the value.
     cache_->redis.Transaction(Batch().Add({"GET", key}).Add({"PTTL", key}),
-                              Then(&Computation::OnValueAndTtl));
+                              Then(&Computation::OnValueAndTtl, then));
   }
 
-  void OnValue(const absl::StatusOr<Reply>& reply) {
-    if (!reply.ok()) return Finish(reply.status());
-    OnLook(cache_->Decode(key_, *reply), true);
+  void OnValue(const absl::StatusOr<Reply>& reply, OnRead then) {
+    if (!reply.ok()) return (this->*then)(reply.status(), false);
+    (this->*then)(cache_->Decode(key_, *reply), true);
   }
 
-  void OnValueAndTtl(const absl::StatusOr<std::vector<Reply>>& replies) {
-    if (!replies.ok()) return Finish(replies.status());
+  void OnValueAndTtl(const absl::StatusOr<std::vector<Reply>>& replies, OnRead then) {
+    if (!replies.ok()) return (this->*then)(replies.status(), false);
     const Reply ttl = replies->size() == 2 ? replies->back() : Reply();
-    if (!ttl.is_integer()) return Finish(absl::InternalError("PTTL: no number"));
+    if (!ttl.is_integer()) return (this->*then)(absl::InternalError("PTTL: no number"), false);
     const bool expires = ttl.integer() >= 0;
-    OnLook(cache_->Decode(key_, replies->front()),
-           !expires || milliseconds(ttl.integer()) > options_.stale_for);
+    (this->*then)(cache_->Decode(key_, replies->front()),
+                  !expires || milliseconds(ttl.integer()) > options_.stale_for);
   }
 
-  void OnLook(absl::StatusOr<std::optional<std::string>> value, bool fresh) {
+  void OnLook(Stored&& value, bool fresh) {
     if (!value.ok()) return Finish(value.status());
     if (*value && fresh) return Finish(**std::move(value));
     stale_ = *std::move(value);
@@ -166,11 +175,13 @@ class Computation : public std::enable_shared_from_this<Computation> {
     // After the end of the wait, at least 1 ms is left for Acquire: a `wait` of 0 would mean one
     // attempt of up to the command timeout.
     const bool once = options_.wait == milliseconds(0);
+    acquiring_ = true;
+    peek_ended_wait_ = false;
+    PeekLater();
     cache_->locks->Acquire(
         "compute:" + cache_->KeyOf(key_),
         {.ttl = options_.lock_ttl,
          .wait = once ? options_.wait : std::max(Left(), milliseconds(1)),
-         .max_attempts = kAttemptsPerLook,
          .retry_delay = kRetryDelay,
          .retry_jitter = kRetryJitter,
          .auto_extend = true,
@@ -178,7 +189,27 @@ class Computation : public std::enable_shared_from_this<Computation> {
         asio::bind_cancellation_slot(cancel_.slot(), Then(&Computation::OnLock)));
   }
 
+  void PeekLater() {
+    peek_timer_.expires_after(kPeekPause);
+    peek_timer_.async_wait(Then(&Computation::Peek));
+  }
+
+  void Peek(const asio::error_code& error) {
+    if (!error && acquiring_) Read(&Computation::OnPeek);
+  }
+
+  // A peek only ends the wait. The next look decides, because the lock may be granted meanwhile.
+  void OnPeek(Stored&& value, bool fresh) {
+    if (!acquiring_) return;
+    if (value.ok() && !(*value && fresh)) return PeekLater();
+    peek_ended_wait_ = true;
+    cancel_.emit(asio::cancellation_type::terminal);
+  }
+
   void OnLock(absl::StatusOr<Lock> lock) {
+    acquiring_ = false;
+    peek_timer_.cancel();
+    if (peek_ended_wait_ && absl::IsCancelled(lock.status())) return Look();
     if (lock.ok()) {
       lock_.emplace(*std::move(lock));
     } else if (!GoesOnWithout(lock.status())) {
@@ -237,6 +268,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   const std::string key_;
   const ComputeOptions options_;
   const asio::any_io_executor strand_;
+  asio::steady_timer peek_timer_;
   Cache::Compute compute_;
 
   detail::CacheExpiry expiry_;  // How long the value is stored.
@@ -244,6 +276,8 @@ class Computation : public std::enable_shared_from_this<Computation> {
   detail::Completion<Result> done_;
   asio::cancellation_signal cancel_;
   bool cancelled_ = false;
+  bool acquiring_ = false;
+  bool peek_ended_wait_ = false;
   std::optional<std::string> stale_;
   std::optional<absl::Status> refusal_;  // Why the lock was not acquired. Absent before an attempt.
   std::optional<Lock> lock_;

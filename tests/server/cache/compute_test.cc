@@ -96,6 +96,22 @@ TEST_F(CacheComputeTest, WaitEndsWithAnothersValue) {
   computing.join();
 }
 
+TEST_F(CacheComputeTest, TheCallerThatHasWaitedLongestComputes) {
+  BlockingLock lock = Hold();
+  std::vector<std::jthread> callers;
+  for (const std::string value : {"1", "2", "3"}) {
+    callers.emplace_back([this, value] {
+      const auto compute = [&] { return std::string(value); };
+      EXPECT_THAT(NewLockingCache(server_).GetOrCompute("a", {.wait = kPatience}, compute),
+                  Yields("1"));
+    });
+    ASSERT_TRUE(Eventually([&] {
+      return Command({"EVAL", "return #redis.call('KEYS', 'holdfast:client:*')", "0"}) == value;
+    }));
+  }
+  EXPECT_THAT(lock.Release(), IsOk());
+}
+
 TEST_F(CacheComputeTest, WithoutAStaleValueTheErrorIsTheLocks) {
   const BlockingLock lock = Hold();
   EXPECT_THAT(cache_.GetOrCompute("a", {.wait = 0ms}, Never()), FailsAs(IsHeld));

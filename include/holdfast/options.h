@@ -185,7 +185,9 @@ enum class Overlap : std::uint8_t {
 struct Firing {
   using Time = std::chrono::sys_time<std::chrono::milliseconds>;
 
-  // The planned time or the start time of the run, at most 31 days ago.
+  // The planned time or the start time of the run, at most 31 days ago and 1 s ahead.
+  // A node does not vote on an instant before the end of its last quarantine plus `apart` and 1 s,
+  // because it may have forgotten that run.
   Time instant{};
 
   // If machines start a job by their own clocks, their instants differ. Instants that differ by

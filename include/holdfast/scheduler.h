@@ -105,8 +105,8 @@ struct SchedulerOptions {
   // How long running functions may continue after the stop request to Run(), before JobRun::stop()
   // fires. The default is below the 30 s after which Kubernetes kills a pod.
   std::chrono::milliseconds patience{25'000};
-  // The callback for each planned run. The callback runs on the thread of the run, so calls may
-  // overlap, and must not throw.
+  // The callback for each run that this scheduler tried to its end. The callback runs on the
+  // thread of the run, so calls may overlap, and must not throw.
   std::function<void(const JobEvent&)> on_event = {};
 };
 
@@ -141,6 +141,7 @@ class Scheduler {
   // arguments, and returns void or absl::Status. An exception counts as a failure of the job. Two
   // calls never overlap, unless a lock was lost or JobOptions::overlap allows it.
   // Errors: kInvalidArgument if the name is invalid or taken, or an option is out of bounds.
+  // A `ttl` above the client's `max_ttl` shows only later: each run ends as kNotRun.
   template <class Function>
   absl::Status Add(std::string job, CronTimes times, Function function, JobOptions options = {}) {
     return AddJob(std::move(job), std::move(times),

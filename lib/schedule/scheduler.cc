@@ -163,6 +163,7 @@ class SchedulerState {
     {
       const std::lock_guard lock(mutex_);
       Count(entry, event);
+      if (event.late && result) ++entry.stats.late;
     }
     if (options_.on_event) options_.on_event(event);
   }
@@ -217,7 +218,6 @@ class SchedulerState {
         ++stats.not_run;
         break;
     }
-    if (event.late && event.fence > 0) ++stats.late;
   }
 
   const BlockingClient client_;

@@ -153,10 +153,11 @@ TEST_F(SchedulerTest, ARunThatGoesOnIsNotOverlappedAndIsAskedToStopAtTheEnd) {
 
 // The machines are down when the job is due, but not for the first time.
 TEST_F(SchedulerTest, AMissedRunIsMadeUpForUnlessTheJobIsNew) {
+  const BlockingClient unfenced = NewClient({.nodes = nodes_.urls(), .fencing = false});
   const auto start = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   const auto run_for = [&](const std::string& job) {
     Events events;
-    Scheduler scheduler(client_, events.Options());
+    Scheduler scheduler(unfenced, events.Options());
     std::atomic<int> late = 0;
     const CronTimes daily = CronTimes::Every(AboutADay(start)).value();
     EXPECT_THAT(

@@ -12,12 +12,8 @@
 namespace holdfast::core::engine_random_test {
 namespace {
 
-// A sanitizer makes the runs several times slower.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+// scripts/soak searches for much longer.
 constexpr int kSchedules = 1'000;
-#else
-constexpr int kSchedules = 3'000;
-#endif
 
 // The schedules are split into separate tests, so that they can run in parallel.
 class EngineRandomTest : public ::testing::TestWithParam<int> {};

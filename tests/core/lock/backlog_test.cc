@@ -27,9 +27,7 @@ class BacklogTest : public ::testing::Test {
 
   // Nodes `first` to `last` grant all their pending requests.
   void Grant(int first, int last) {
-    for (int node = first; node <= last; ++node) {
-      while (!h_.Waiting(node).empty()) h_.Grant(node);
-    }
+    for (int node = first; node <= last; ++node) h_.GrantAll(node);
   }
 
   // Nodes 0 to `last` grant another lock, which shows that they respond.

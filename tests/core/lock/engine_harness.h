@@ -159,6 +159,15 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
   void Extended(int node) { AnswerText(node, "EXTENDED"); }
   void Absent(int node) { AnswerText(node, "ABSENT"); }
 
+  // Grants all unanswered commands of `node`.
+  void GrantAll(int node) {
+    reply_.Clear();
+    AddElement(reply_, Reply::kNone, ":1");
+    for (const Sent& command : TakeAll(node)) {
+      engine()->OnNodeReply(node, command.tag, reply_.root(), now_);
+    }
+  }
+
   // The oldest unanswered command of `node`.
   const Sent& At(int node) const {
     const auto of_node = [node](const Sent& command) { return command.node == node; };

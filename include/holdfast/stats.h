@@ -71,6 +71,12 @@ struct Stats {
   LatencySummary acquire = {};  // Includes the wait for other holders.
   LatencySummary extend = {};
   LatencySummary release = {};
+
+  // Queues. Positions and lengths are those that the nodes last told, so they may be out of date.
+  std::uint64_t queued = 0;  // Gauge: the calls among `waiting` that have a place in a queue.
+  std::uint64_t queue_position = 0;  // Gauge: the largest position of such a call; 1 is next.
+  std::uint64_t queue_length = 0;    // Gauge: the waiters of all clients in the longest such queue.
+  LatencySummary queue_wait = {};    // As `acquire`, but only the calls that waited in a queue.
 };
 
 // Returns `stats` in Prometheus' text exposition format, version 0.0.4 (serve it with the content

@@ -108,7 +108,7 @@ std::string MissingQueues(const Finding& finding) {
   return text;
 }
 
-// Nor is this one.
+// Exclusive locks work without these rights, so this is no warning.
 std::string MissingSharing(const Finding& finding) {
   std::string nodes;
   for (std::size_t i = 0; i < finding.rights.size(); ++i) {

@@ -27,7 +27,10 @@ def compare_command(world: World, block: Block) -> None:
     """The block has the words that a client sends, with <names> for those that change."""
     shown = re.findall(r"<[^>]*>|\S+", block.text)
     script = re.findall(r"<sha1 of (\w+\.lua)>", block.text)[0]
-    text = (world.root / "lib/lock/core/scripts" / script).read_bytes()
+    scripts = world.root / "lib/lock/core/scripts"
+    text = re.sub(rb"-- include (\w+)\n",
+                  lambda part: b"\n" + (scripts / f"parts/{part[1].decode()}.lua").read_bytes(),
+                  (scripts / script).read_bytes())
     shown[1] = hashlib.sha1(text).hexdigest()
     lock = next(word.removeprefix("lock:") for word in shown if word.startswith("lock:"))
     with subprocess.Popen(["redis-cli", "-h", NODES[0], "MONITOR"], stdout=subprocess.PIPE,

@@ -346,12 +346,28 @@ TEST_F(JoinedScriptsTest, DoWhatTheyDoAlone) {
   for (const auto& [answer, count] : seen_) {
     std::printf("[ answers  ] %6d %s\n", count, answer.c_str());
   }
-  for (const char* answer :
-       {"acquire number", "acquire OK", "acquire OWN", "acquire BUSY", "acquire SHUT",
-        "acquire LATE", "acquire ERR", "acquire WRONGTYPE", "acquire otherwise for those before it",
-        "extend EXTENDED", "extend ABSENT", "extend FOREIGN", "extend SHUT", "extend LATE",
-        "extend WRONGTYPE", "release number", "release ABSENT", "release FOREIGN",
-        "release otherwise for those before it"}) {
+  for (const char* answer : {"acquire number",
+                             "acquire_all OK",
+                             "acquire_all OWN",
+                             "acquire_all BUSY",
+                             "acquire_all otherwise for those before it",
+                             "acquire OWN",
+                             "acquire BUSY",
+                             "acquire SHUT",
+                             "acquire LATE",
+                             "acquire ERR",
+                             "acquire WRONGTYPE",
+                             "acquire otherwise for those before it",
+                             "extend EXTENDED",
+                             "extend ABSENT",
+                             "extend FOREIGN",
+                             "extend SHUT",
+                             "extend LATE",
+                             "extend WRONGTYPE",
+                             "release number",
+                             "release ABSENT",
+                             "release FOREIGN",
+                             "release otherwise for those before it"}) {
     EXPECT_TRUE(seen_.contains(answer)) << "never: " << answer;
   }
 }

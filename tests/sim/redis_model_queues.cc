@@ -1,6 +1,7 @@
 // The commands of queues: sorted sets and messages.
 #include <algorithm>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,19 +58,23 @@ void RedisModel::ZRem(const Call& call) {
 
 void RedisModel::ZRange(const Call& call) {
   const bool last = call.argv[2] == "-1";
-  if (call.argv[2] != call.argv[3] || (!last && call.argv[2] != "0")) {
-    NotModelled("ranges of several members");
+  const auto end = ParseNumber<std::size_t>(call.argv[3]);
+  if (last ? call.argv[3] != "-1" : call.argv[2] != "0" || !end) {
+    NotModelled("ranges other than the first members or the last one");
   }
   SortedSet* set = nullptr;
   if (!FindSortedSet(call, set)) return;
   const std::size_t array = call.reply.AddArray(Reply::kNone);
   const std::vector<Member> members = InOrder(set);
   if (members.empty()) return;
-  const Member& member = last ? members.back() : members.front();
-  call.reply.AddText(array, ReplyType::kString, member.second);
-  if (call.argv.size() == 4) return;
-  call.reply.AddText(array, ReplyType::kString,
-                     Digits(static_cast<std::int64_t>(member.first)).view());
+  const std::span all(members);
+  for (const Member& member :
+       last ? all.last(1) : all.first(std::min(end.value_or(0) + 1, all.size()))) {
+    call.reply.AddText(array, ReplyType::kString, member.second);
+    if (call.argv.size() == 4) continue;
+    call.reply.AddText(array, ReplyType::kString,
+                       Digits(static_cast<std::int64_t>(member.first)).view());
+  }
 }
 
 void RedisModel::ZRank(const Call& call) {

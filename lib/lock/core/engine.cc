@@ -179,7 +179,7 @@ Stats Engine::GetStats() const {
   return sum.Total();
 }
 
-void Engine::AddTo(StatsSum& sum) const { report_.AddTo(sum, acquisitions_.in_use()); }
+void Engine::AddTo(StatsSum& sum) const { report_.AddTo(sum, acquisitions_); }
 
 Engine::Leftover Engine::leftover() const {
   Leftover most = Leftover::kNothing;

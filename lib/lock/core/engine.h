@@ -320,6 +320,7 @@ class Engine {
   nanoseconds SplitPause(const Round& round, int splits) const;
   void AwaitRest(RoundNo r, TimePoint now);
   void AwaitTurn(RoundNo r, TimePoint now);
+  void PlanLook(const Round& round, TimePoint now);
   void OnWaitTimer(AcquisitionNo a, TimePoint now);
   void Renew(AcquisitionNo a, TimePoint now);
 

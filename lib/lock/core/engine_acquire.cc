@@ -173,7 +173,7 @@ void Engine::Win(RoundNo r, TimePoint now) {
   lease.open = true;
   ++open_leases_;
   ++report_.counters().held;
-  report_.Acquired(lease, now - acquisition.started, acquisition.attempts);
+  report_.Acquired(lease, acquisition, now);
   if (acquisition.wants) Want(a, milliseconds(0), now);
   if (!keeps_lock) LetOthersRun(id.slot, options, now);
   FreeIfDone(r, now);

@@ -21,6 +21,9 @@ constexpr char kChannelPrefix[] = "holdfast:to:";
 // A notice with this text in place of the counter: the lock is free, and left to clients that know
 // no queues for kWayTime.
 constexpr std::string_view kWay = "way";
+// The same for the callers behind the first one. They ask later, in case the first one is gone.
+constexpr std::string_view kBehindWay = "behind";
+constexpr milliseconds kBehindPause{30};
 // With this text: the node will not serve the attempt, so the client has to ask again.
 constexpr std::string_view kOut = "out";
 
@@ -108,7 +111,8 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
     return OnStrayNotice(node, nonce, word, ToStd(words[3]), now);
   }
   LeaseSlot& lease = leases_[found->second];
-  if (word != kWay) lease.gone_by = std::max(lease.gone_by, now + lease.ttl);
+  const bool way = word == kWay || word == kBehindWay;
+  if (!way) lease.gone_by = std::max(lease.gone_by, now + lease.ttl);
   const auto grant = ReadGrantText(word, lease.share.limit);
   if (grant && !grant->slots.empty() && lease.share.slot != 0 &&
       grant->slots.front() != lease.share.slot) {
@@ -124,9 +128,10 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
   const bool counts = round.active && queue_.listening.test(node) &&
                       MayBeAsked(round, now).test(node) && (pending || round.queued.test(node));
   if (!counts) return;
-  if (word == kWay) {
+  if (way) {
+    const TimePoint end = now + kWayTime + (word == kWay ? milliseconds(0) : kBehindPause);
     const TimePoint deadline = acquisitions_[round.acquisition].deadline;
-    return SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(now + kWayTime, deadline));
+    return SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(end, deadline));
   }
   if (word == kOut) return Renew(round.acquisition, now);
   if (!grant || (grant->counter > 0) != options_.fencing) return;

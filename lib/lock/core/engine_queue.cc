@@ -32,12 +32,29 @@ constexpr milliseconds kStandBy{1'000};
 
 std::int64_t MicrosOf(TimePoint time) { return time.time_since_epoch().count() / 1'000; }
 
+// A holder without a counter belongs to another library.
 bool IsForeign(const Votes& votes) {
   if (votes.holders > 0) return false;
   for (int node = 0; node < votes.nodes(); ++node) {
     if (votes.vote(node) == Vote::kHeld && votes.views[node].counter > 0) return false;
   }
   return true;
+}
+
+void NotePlace(const Votes& votes, Acquisition& acquisition) {
+  bool same_holder = false;
+  std::uint64_t counter = 0;
+  for (int node = 0; node < votes.nodes(); ++node) {
+    if (votes.vote(node) != Vote::kHeld) continue;
+    same_holder = same_holder || votes.views[node].counter == acquisition.holder_counter;
+    counter = std::max(counter, votes.views[node].counter);
+  }
+  if (!same_holder && acquisition.position > 0) {
+    acquisition.overtaken = votes.queue_position >= acquisition.position;
+  }
+  acquisition.holder_counter = counter;
+  acquisition.position = votes.queue_position;
+  acquisition.queue_length = votes.queue_length;
 }
 
 }  // namespace
@@ -202,8 +219,12 @@ void Engine::JudgeWait(RoundNo r, TimePoint now) {
     return FailAttempt(r, KindOf(round.votes), nullptr, now);
   }
   if (leases_[round.lease].share.pinned) return AwaitPinnedSlot(r, now);
+  // Until a quorum has answered, a grant only shows that one node is nearer than the others.
+  if (granted + round.votes.count(Vote::kHeld) < quorum()) return;
   if (granted > 0) return AwaitRest(r, now);
-  if (pending == 0) AwaitTurn(r, now);
+  if (pending == 0) return AwaitTurn(r, now);
+  // A silent node must not keep the client from looking at the lock.
+  if (round.queued.count() >= quorum() && IsFirstHere(round.acquisition)) PlanLook(round, now);
 }
 
 nanoseconds Engine::SplitPause(const Round& round, int splits) const {
@@ -224,14 +245,24 @@ void Engine::AwaitRest(RoundNo r, TimePoint now) {
   SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(now + pause, acquisition.deadline));
 }
 
-// All nodes have refused. Usually they tell when the turn has come. But a holder may die, or may
-// release the lock without handing it over.
+// All nodes have refused the attempt.
 void Engine::AwaitTurn(RoundNo r, TimePoint now) {
   const Round& round = rounds_[r];
-  const Acquisition& acquisition = acquisitions_[round.acquisition];
+  Acquisition& acquisition = acquisitions_[round.acquisition];
   if ((queue_.listening - round.queued).none()) {
     queue_.shown = std::max(queue_.shown, round.sent);
   }
+  NotePlace(round.votes, acquisition);
+  PlanLook(round, now);
+  if (report_.observer() != nullptr) {
+    report_.AttemptFailed(acquisition.names, FailureOf(round));
+  }
+}
+
+// Usually the nodes send a notice when the turn has come. But a holder may die, or may release the
+// lock without handing it over.
+void Engine::PlanLook(const Round& round, TimePoint now) {
+  const Acquisition& acquisition = acquisitions_[round.acquisition];
   const auto random = [this](nanoseconds most) {
     return nanoseconds(static_cast<std::int64_t>(
         Random64() % static_cast<std::uint64_t>(std::max<std::int64_t>(most.count(), 1))));
@@ -239,22 +270,20 @@ void Engine::AwaitTurn(RoundNo r, TimePoint now) {
   const int position = std::clamp(round.votes.queue_position, 1, 1'000);
   const nanoseconds look = kShortestLook + random(position * kLook);
   const nanoseconds longest = position == 1 ? kLongestLookOfFirst : kLongestLook;
-  // A holder without a counter belongs to another library, and hands nothing over.
-  const nanoseconds waited =
-      IsForeign(round.votes) ? nanoseconds(0) : (now - acquisition.started) / 4;
+  // Other libraries and older versions hand nothing over. A caller that looked ever more rarely
+  // would lose the lock to their polling clients each time.
+  const bool competes = IsForeign(round.votes) || acquisition.overtaken;
+  const nanoseconds waited = competes ? nanoseconds(0) : (now - acquisition.started) / 4;
   TimePoint next = now + std::min(std::max(look, waited), longest);
   if (const auto free = FreeIn(round.votes)) {
     const nanoseconds spread = std::min<nanoseconds>(kTurnSpread * (position - 1), kLongestSpread);
     next = std::min(next, now + *free + kExpiryMargin + random(spread));
   }
   SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(next, acquisition.deadline));
-  if (report_.observer() != nullptr) {
-    report_.AttemptFailed(acquisition.names, FailureOf(round));
-  }
 }
 
 void Engine::OnWaitTimer(AcquisitionNo a, TimePoint now) {
-  const Acquisition& acquisition = acquisitions_[a];
+  Acquisition& acquisition = acquisitions_[a];
   const RoundNo r = acquisition.round;
   if (r == RoundNo::kNone) return StartAttempt(a, now);
   if (now >= acquisition.deadline) {
@@ -268,6 +297,11 @@ void Engine::OnWaitTimer(AcquisitionNo a, TimePoint now) {
   if (!acquisition.splitting && places == (queue_.listening & MayBeAsked(round, now)) &&
       !IsFirstHere(a)) {
     return SetTimer(TimerKind::kAcquisition, a, std::min(now + kStandBy, acquisition.deadline));
+  }
+  // No node has granted this attempt, so earlier splits and late grants were about another turn.
+  if (!acquisition.splitting && round.votes.count(Vote::kHeld) >= quorum()) {
+    acquisition.splits = 0;
+    acquisition.refreshed = false;
   }
   Renew(a, now);
 }

@@ -122,6 +122,15 @@ void WriteNodes(MetricWriter& writer, const Stats& stats) {
                  stats.node_quarantines);
 }
 
+void WriteQueues(MetricWriter& writer, const Stats& stats) {
+  writer.Gauge("queued", "Calls that have a place in a queue.", stats.queued);
+  writer.Gauge("queue_position", "The largest position of such a call.", stats.queue_position);
+  writer.Gauge("queue_length", "Waiters in the longest queue with such a call.",
+               stats.queue_length);
+  writer.Summary("queue_wait_seconds", "From the call to the lock, for calls that queued.",
+                 stats.queue_wait);
+}
+
 }  // namespace
 
 std::string PrometheusText(const Stats& stats, std::string_view labels) {
@@ -135,6 +144,7 @@ std::string PrometheusText(const Stats& stats, std::string_view labels) {
   writer.Summary("acquire_seconds", "From the call to the lock, waiting included.", stats.acquire);
   writer.Summary("extend_seconds", "From the call to the extension.", stats.extend);
   writer.Summary("release_seconds", "From the call to the release.", stats.release);
+  WriteQueues(writer, stats);
   return writer.Take();
 }
 

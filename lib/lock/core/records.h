@@ -219,6 +219,10 @@ struct AcquisitionFacts {
   int splits = 0;           // Attempts in a row that too few nodes granted.
   bool splitting = false;   // Too few nodes have granted the current attempt.
   bool refreshed = false;   // The last attempt was granted late, and was made anew.
+  int position = 0;         // As the nodes last told it; 0 if the call never had a place.
+  int queue_length = 0;
+  std::uint64_t holder_counter = 0;  // The holder's counter at that time.
+  bool overtaken = false;            // The holder has changed, and the call has not moved up.
 
   // These fields are for readers and permits (engine_share.cc).
   bool parked = false;     // The call is in QueueState::parked.

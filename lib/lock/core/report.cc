@@ -1,5 +1,6 @@
 #include "lock/core/report.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 
@@ -30,12 +31,14 @@ std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
 
 }  // namespace
 
-void Report::Acquired(const LeaseSlot& lease, nanoseconds took, int attempts) {
+void Report::Acquired(const LeaseSlot& lease, const Acquisition& acquisition, TimePoint now) {
+  const nanoseconds took = now - acquisition.started;
   ++counters_.acquired;
   acquire_times_.Record(took);
+  if (acquisition.position > 0) queue_times_.Record(took);
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
-  observer_->OnAcquired(EventOf(name, lease), took, attempts);
+  observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
 }
 
 void Report::Refused(std::span<const std::string> names, Failure::Kind kind,
@@ -74,6 +77,18 @@ void Report::Lost(const LeaseSlot& lease, const char* why) {
   observer_->OnLost(EventOf(name, lease), why);
 }
 
+void Report::AddTo(StatsSum& sum, const Pool<Acquisition, AcquisitionNo>& acquisitions) const {
+  Stats stats = counters_;
+  stats.waiting = acquisitions.in_use();
+  acquisitions.ForEach([&stats](AcquisitionNo, const Acquisition& call) {
+    if (!call.in_line || call.position == 0) return;
+    ++stats.queued;
+    stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.position);
+    stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.queue_length);
+  });
+  sum.Add(stats, acquire_times_, extend_times_, release_times_, queue_times_);
+}
+
 namespace {
 
 constexpr std::uint64_t Stats::*kCounters[] = {
@@ -87,20 +102,23 @@ constexpr std::uint64_t Stats::*kCounters[] = {
     &Stats::released,          &Stats::release_failed,
     &Stats::node_ups,          &Stats::node_downs,
     &Stats::node_quarantines,  &Stats::held,
-    &Stats::waiting,
+    &Stats::waiting,           &Stats::queued,
 };
-static_assert(sizeof(Stats) ==
-                  std::size(kCounters) * sizeof(std::uint64_t) + 3 * sizeof(LatencySummary),
+constexpr std::uint64_t Stats::*kMaxima[] = {&Stats::queue_position, &Stats::queue_length};
+static_assert(sizeof(Stats) == (std::size(kCounters) + std::size(kMaxima)) * sizeof(std::uint64_t) +
+                                   4 * sizeof(LatencySummary),
               "all counters are in the list");
 
 }  // namespace
 
 void StatsSum::Add(const Stats& counters, const Histogram& acquire, const Histogram& extend,
-                   const Histogram& release) {
+                   const Histogram& release, const Histogram& queue_wait) {
   for (const auto counter : kCounters) counters_.*counter += counters.*counter;
+  for (const auto gauge : kMaxima) counters_.*gauge = std::max(counters_.*gauge, counters.*gauge);
   acquire_.Add(acquire);
   extend_.Add(extend);
   release_.Add(release);
+  queue_wait_.Add(queue_wait);
 }
 
 Stats StatsSum::Total() const {
@@ -108,6 +126,7 @@ Stats StatsSum::Total() const {
   total.acquire = acquire_.Summary();
   total.extend = extend_.Summary();
   total.release = release_.Summary();
+  total.queue_wait = queue_wait_.Summary();
   return total;
 }
 

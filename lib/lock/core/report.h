@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/pool.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "holdfast/errors.h"
@@ -20,7 +21,7 @@ class StatsSum {
  public:
   // The latencies in `counters` are ignored.
   void Add(const Stats& counters, const Histogram& acquire, const Histogram& extend,
-           const Histogram& release);
+           const Histogram& release, const Histogram& queue_wait);
 
   Stats Total() const;
 
@@ -29,6 +30,7 @@ class StatsSum {
   Histogram acquire_;
   Histogram extend_;
   Histogram release_;
+  Histogram queue_wait_;
 };
 
 // Creates texts only if there is an observer.
@@ -39,7 +41,7 @@ class Report {
   Observer* observer() const { return observer_; }  // May be null.
   Stats& counters() { return counters_; }           // All but the latencies.
 
-  void Acquired(const LeaseSlot& lease, nanoseconds took, int attempts);
+  void Acquired(const LeaseSlot& lease, const Acquisition& acquisition, TimePoint now);
   void Refused(std::span<const std::string> names, Failure::Kind kind, const absl::Status& status);
   void AttemptFailed(std::span<const std::string> names, const absl::Status& status) {
     if (observer_ != nullptr) observer_->OnAttemptFailed({.name = Joined(names)}, status);
@@ -50,11 +52,7 @@ class Report {
   void ReleaseTook(nanoseconds took) { release_times_.Record(took); }
   void Lost(const LeaseSlot& lease, const char* why);
 
-  void AddTo(StatsSum& sum, std::size_t waiting) const {
-    Stats counters = counters_;
-    counters.waiting = waiting;
-    sum.Add(counters, acquire_times_, extend_times_, release_times_);
-  }
+  void AddTo(StatsSum& sum, const Pool<Acquisition, AcquisitionNo>& acquisitions) const;
 
  private:
   Observer* const observer_;
@@ -62,6 +60,7 @@ class Report {
   Histogram acquire_times_;
   Histogram extend_times_;
   Histogram release_times_;
+  Histogram queue_times_;
 };
 
 }  // namespace holdfast::core

@@ -47,7 +47,12 @@ Stats SomeStats() {
                       .sum = 5'450'250ms},
           .extend =
               {.count = 1, .p50 = 1ns, .p90 = 1ns, .p99 = 1ns, .p999 = 1ns, .max = 1ns, .sum = 1ns},
-          .release = {}};
+          .release = {},
+          .queued = 23,
+          .queue_position = 24,
+          .queue_length = 25,
+          .queue_wait = {
+              .count = 2, .p50 = 1s, .p90 = 2s, .p99 = 3s, .p999 = 4s, .max = 5s, .sum = 6s}};
 }
 
 constexpr char kText[] =
@@ -135,6 +140,24 @@ holdfast_release_seconds{quantile="0.999"} NaN
 holdfast_release_seconds{quantile="1"} NaN
 holdfast_release_seconds_sum 0
 holdfast_release_seconds_count 0
+# HELP holdfast_queued Calls that have a place in a queue.
+# TYPE holdfast_queued gauge
+holdfast_queued 23
+# HELP holdfast_queue_position The largest position of such a call.
+# TYPE holdfast_queue_position gauge
+holdfast_queue_position 24
+# HELP holdfast_queue_length Waiters in the longest queue with such a call.
+# TYPE holdfast_queue_length gauge
+holdfast_queue_length 25
+# HELP holdfast_queue_wait_seconds From the call to the lock, for calls that queued.
+# TYPE holdfast_queue_wait_seconds summary
+holdfast_queue_wait_seconds{quantile="0.5"} 1
+holdfast_queue_wait_seconds{quantile="0.9"} 2
+holdfast_queue_wait_seconds{quantile="0.99"} 3
+holdfast_queue_wait_seconds{quantile="0.999"} 4
+holdfast_queue_wait_seconds{quantile="1"} 5
+holdfast_queue_wait_seconds_sum 6
+holdfast_queue_wait_seconds_count 2
 )";
 
 TEST(PrometheusTest, GoldenText) { EXPECT_EQ(PrometheusText(SomeStats()), kText); }
@@ -201,8 +224,8 @@ TEST(PrometheusTest, EveryLineIsOfTheFormat) {
   for (const std::string labels :
        {R"()", R"(client="billing")", R"(a="with \" and \\ and \n, too",b="}")"}) {
     SCOPED_TRACE(labels);
-    EXPECT_EQ(Scrape(PrometheusText(SomeStats(), labels)).samples(), 42U);
-    EXPECT_EQ(Scrape(PrometheusText(Stats(), labels)).samples(), 42U);
+    EXPECT_EQ(Scrape(PrometheusText(SomeStats(), labels)).samples(), 52U);
+    EXPECT_EQ(Scrape(PrometheusText(Stats(), labels)).samples(), 52U);
   }
 }
 

@@ -44,16 +44,30 @@ class QueueTest : public ::testing::Test {
     ASSERT_THAT(h_.Waiting(node), StartsWith("wait"));
     nonce_ = h_.At(node).nonce();
     ticket_ = h_.At(node).arguments.at(kTicket);
-    h_.Answer(node, {"BUSY", ":9000", "other:1", ":1", ":1", position});
+    h_.Answer(node, {"BUSY", ":9000", "other:1", holder_counter_, ":1", position, ":7"});
   }
   void Tell(int node, std::string_view word = "5", std::string_view pass = EngineHarness::kPass) {
     const std::string text = nonce_ + ":" + std::string(word) + ":" + std::string(pass) + ":lock:a";
     h_.engine()->OnNotice(node, text, h_.now());
   }
+  // Refuses all attempts for 10 s. Returns the number of calls that a node got.
+  std::size_t CallsIn10s() {
+    h_.history().clear();
+    for (int step = 0; step < 1'000; ++step) {
+      h_.Advance(10ms);
+      for (int node = 0; node < kNodes; ++node) {
+        while (h_.Waiting(node).starts_with("wait")) Refuse(node);
+        while (h_.Waiting(node).starts_with("leave")) h_.Absent(node);
+        while (h_.Waiting(node).starts_with("present")) h_.Answer(node, {"OK"});
+      }
+    }
+    return h_.history().size() / kNodes;
+  }
 
   Connected h_{kNodes};
   std::string nonce_;
   std::string ticket_;
+  std::string holder_counter_ = ":1";
 };
 
 TEST_F(QueueTest, AClientSubscribesWhenItIsRefusedForTheFirstTime) {
@@ -157,20 +171,74 @@ TEST_F(QueueTest, ALockThatIsLeftToOthersIsAskedForLater) {
 
 TEST_F(QueueTest, AWaitCostsANodeAboutOneCommandASecond) {
   Queue();
-  const auto wait_for_10_s = [this] {
-    h_.history().clear();
-    for (int step = 0; step < 1'000; ++step) {
-      h_.Advance(10ms);
-      for (int node = 0; node < kNodes; ++node) {
-        while (h_.Waiting(node).starts_with("wait")) Refuse(node);
-        while (h_.Waiting(node).starts_with("leave")) h_.Absent(node);
-        while (h_.Waiting(node).starts_with("present")) h_.Answer(node, {"OK"});
-      }
-    }
-    return h_.history().size() / kNodes;
-  };
-  wait_for_10_s();
-  EXPECT_THAT(wait_for_10_s(), AllOf(Ge(5), Le(12)));
+  CallsIn10s();
+  EXPECT_THAT(CallsIn10s(), AllOf(Ge(5), Le(12)));
+}
+
+// Clients of an older version take the lock from each other by polling.
+TEST_F(QueueTest, ACallerThatIsOvertakenLooksAsOftenAsAPollingClient) {
+  Queue();
+  CallsIn10s();
+  holder_counter_ = ":2";
+  CallsIn10s();
+  EXPECT_GE(CallsIn10s(), 2 * 50U) << "a look is a wait and a leave";
+}
+
+TEST_F(QueueTest, AFreeLockTakesOneAttemptWhereOneNodeIsNearAndTheOthersAreFar) {
+  h_.Acquire({.wait = 60s});
+  h_.Grant(0);
+  h_.Advance(800ms);
+  ASSERT_EQ(h_.Waiting(1), "wait");
+  h_.Grant(1);
+  EXPECT_TRUE(h_.acquired());
+}
+
+TEST_F(QueueTest, ASilentNodeDoesNotDelayTheNextLook) {
+  Queue();
+  Tell(0, "out");
+  for (const int node : {0, 1}) {
+    Refuse(node);
+    h_.Absent(node);
+  }
+  h_.Advance(250ms);
+  EXPECT_EQ(h_.Waiting(0), "wait leave");
+}
+
+TEST_F(QueueTest, ACallerBehindTheFirstAsksSoonAfterAWay) {
+  Queue();
+  Tell(0, "behind");
+  h_.Advance(300ms);
+  EXPECT_EQ(h_.Waiting(0), "");
+  h_.Advance(50ms);
+  EXPECT_EQ(h_.Waiting(0), "wait leave");
+}
+
+TEST_F(QueueTest, ACallerThatLostALateTurnRefreshesTheNextLateTurn) {
+  Queue();
+  for (int turn = 0; turn < 2; ++turn) {
+    h_.Freeze(2'600ms);
+    Tell(0);
+    Tell(1);
+    ASSERT_FALSE(h_.done());
+    CallsIn10s();
+  }
+}
+
+TEST_F(QueueTest, StatisticsHaveThePlaceAndTheTimeWaited) {
+  Queue();
+  h_.Hold({}, {"free"});
+  Stats stats = h_.engine()->GetStats();
+  EXPECT_EQ(stats.queued, 1U);
+  EXPECT_EQ(stats.queue_position, 1U);
+  EXPECT_EQ(stats.queue_length, 7U);
+  h_.Advance(40ms);
+  Tell(0);
+  Tell(1);
+  stats = h_.engine()->GetStats();
+  EXPECT_EQ(stats.queued + stats.queue_position + stats.queue_length, 0U);
+  EXPECT_EQ(stats.acquire.count, 2U);
+  EXPECT_EQ(stats.queue_wait.count, 1U);
+  EXPECT_EQ(stats.queue_wait.max, 40ms);
 }
 
 TEST_F(QueueTest, AnUnwantedTurnIsGivenBack) {

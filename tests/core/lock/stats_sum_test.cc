@@ -12,8 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
-constexpr std::size_t kCounters =
-    (sizeof(Stats) - 3 * sizeof(LatencySummary)) / sizeof(std::uint64_t);
+constexpr std::size_t kCounters = offsetof(Stats, acquire) / sizeof(std::uint64_t);
 
 std::vector<std::uint64_t> CountersOf(const Stats& stats) {
   std::vector<std::uint64_t> counters(kCounters);
@@ -38,8 +37,8 @@ Histogram HistogramOf(nanoseconds duration) {
 
 TEST(StatsSumTest, EveryCounterIsAdded) {
   StatsSum sum;
-  sum.Add(Numbered(1), {}, {}, {});
-  sum.Add(Numbered(1'000), {}, {}, {});
+  sum.Add(Numbered(1), {}, {}, {}, {});
+  sum.Add(Numbered(1'000), {}, {}, {}, {});
   std::vector<std::uint64_t> expected;
   for (std::uint64_t i = 0; i < kCounters; ++i) expected.push_back(1'001 + 2 * i);
   EXPECT_EQ(CountersOf(sum.Total()), expected);
@@ -47,14 +46,24 @@ TEST(StatsSumTest, EveryCounterIsAdded) {
 
 TEST(StatsSumTest, LatenciesAreOfAllOfThemTogether) {
   StatsSum sum;
-  sum.Add({}, HistogramOf(1ms), HistogramOf(2ms), HistogramOf(3ms));
-  sum.Add({}, HistogramOf(5ms), {}, {});
+  sum.Add({}, HistogramOf(1ms), HistogramOf(2ms), HistogramOf(3ms), HistogramOf(4ms));
+  sum.Add({}, HistogramOf(5ms), {}, {}, {});
   const Stats total = sum.Total();
   EXPECT_EQ(total.acquire.count, 2U);
   EXPECT_EQ(total.acquire.sum, 6ms);
   EXPECT_EQ(total.acquire.max, 5ms);
   EXPECT_EQ(total.extend.max, 2ms);
   EXPECT_EQ(total.release.max, 3ms);
+  EXPECT_EQ(total.queue_wait.max, 4ms);
+}
+
+TEST(StatsSumTest, PositionAndLengthAreThoseOfTheWorstQueue) {
+  StatsSum sum;
+  sum.Add({.queued = 1, .queue_position = 5, .queue_length = 6}, {}, {}, {}, {});
+  sum.Add({.queued = 2, .queue_position = 3, .queue_length = 9}, {}, {}, {}, {});
+  EXPECT_EQ(sum.Total().queued, 3U);
+  EXPECT_EQ(sum.Total().queue_position, 5U);
+  EXPECT_EQ(sum.Total().queue_length, 9U);
 }
 
 }  // namespace

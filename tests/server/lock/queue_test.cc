@@ -12,7 +12,9 @@
 #include <thread>
 #include <vector>
 
+#include "holdfast/atomize.h"
 #include "holdfast/errors.h"
+#include "holdfast/mutex.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_server.h"
@@ -150,6 +152,50 @@ TEST_F(QueueTest, AWaitThatEndsLeavesTheQueue) {
   ASSERT_TRUE(IsHeldByOther(late.status())) << late.status();
   EXPECT_EQ(GetFailure(late.status())->holder, "holder");
   EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 0; }));
+}
+
+TEST_F(QueueTest, MutexAndAtomizeQueueAndAnErrorHasThePosition) {
+  auto lock = holder_.Acquire("a", {.ttl = 20s});
+  ASSERT_THAT(lock, IsOk());
+  const auto note = [this](const char* name) {
+    const std::lock_guard guard(mutex_);
+    order_.emplace_back(name);
+  };
+  threads_.emplace_back([this, note] {
+    Mutex mutex(NewClient(nodes_, "mutex"), "a");
+    const std::lock_guard guard(mutex);
+    note("mutex");
+  });
+  ASSERT_TRUE(Eventually([&] { return Queued() == 1; }));
+  threads_.emplace_back([this, note] {
+    EXPECT_THAT(Atomize(NewClient(nodes_, "atomize"), {.channel = "a", .wait = 20s},
+                        [&] { note("atomize"); })(),
+                IsOk());
+  });
+  ASSERT_TRUE(Eventually([&] { return Queued() == 2; }));
+  // A caller has two places while it looks at the lock, so one error may count too many.
+  EXPECT_TRUE(Eventually([&] {
+    const auto failure = GetFailure(holder_.Acquire("a", {.wait = 300ms}).status());
+    return failure && failure->queue_position == 3 && failure->queue_length == 3;
+  }));
+  ASSERT_THAT(lock->Release(), IsOk());
+  JoinAll();
+  EXPECT_THAT(order_, ElementsAre("mutex", "atomize"));
+}
+
+TEST_F(QueueTest, AUserThatCannotSkipADeadWaiterPolls) {
+  ASSERT_THAT(holder_.Nodes(), IsOk());
+  for (const auto& node : nodes_) {
+    std::string place = std::string(32, 'e') + ":feed:20000:";
+    ASSERT_TRUE(Eventually([&] {
+      return node->Command({"HSTRLEN", "holdfast:guard", "pass"}) != "0";
+    }));
+    place += node->Command({"HGET", "holdfast:guard", "pass"});
+    node->Command({"ZADD", "holdfast:wait:lock:a", "1", place});
+    node->Command({"SET", "holdfast:client:feed", "dead"});
+    node->Command({"ACL", "SETUSER", "default", "-pubsub"});
+  }
+  EXPECT_THAT(NewClient(nodes_, "other").Acquire("a", {.wait = 20s}), IsOk());
 }
 
 // The pause between two tries would be longer than the test may take.

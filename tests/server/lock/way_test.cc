@@ -2,11 +2,14 @@
 #include <gmock/gmock.h>
 
 #include <chrono>
+#include <mutex>
 #include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "holdfast/blocking_redis.h"
 #include "server/lock/script_node.h"
 #include "support/clients.h"
 #include "support/eventually.h"
@@ -26,7 +29,7 @@ class WayScriptTest : public ::testing::Test {
   bool GivesWay(const std::string& way) {
     node_.SetGuard("pass", kPass);
     const std::string fence = node_.Acquire({});
-    node_.Command({"DEL", kQueue});
+    node_.Command({"ZREMRANGEBYSCORE", kQueue, "0", "0"});
     node_.Command({"ZADD", kQueue, "100", kBob + ":feed:20000:" + kPass});
     EXPECT_EQ(node_.Run(core::kLeaveScript, {kGuard, LockKey("a"), CounterKey("a")},
                         {kAlice, "604800000", kPass, "1", "", way, fence}),
@@ -47,6 +50,28 @@ TEST_F(WayScriptTest, ANodeGivesWayOnceInAPeriod) {
 TEST_F(WayScriptTest, AfterAReleaseByTokenTheFirstWaiterMustBeOlderThanThePeriod) {
   EXPECT_FALSE(GivesWay("300:100:0"));
   EXPECT_TRUE(GivesWay("300:101:0"));
+}
+
+TEST_F(WayScriptTest, TheFirstThreeClientsThatListenAreTold) {
+  std::mutex mutex;
+  Words heard;
+  const auto hear = [&](const Message& message) {
+    const std::lock_guard lock(mutex);
+    heard.push_back(message.payload.substr(0, message.payload.find(kPass)));
+  };
+  const auto redis = BlockingRedis::Create({.url = node_.server().url()});
+  std::vector<absl::StatusOr<BlockingSubscription>> subscriptions;
+  for (const std::string client : {"101", "102", "103", "104"}) {
+    subscriptions.push_back(redis->Subscribe("holdfast:to:" + client, hear));
+    node_.Command({"ZADD", kQueue, client, absl::StrCat(client, ":", client, ":20000:", kPass)});
+  }
+  ASSERT_TRUE(GivesWay("300:50:1"));
+  node_.Command({"PUBLISH", "holdfast:to:104", "end"});
+  ASSERT_TRUE(Eventually([&] {
+    const std::lock_guard lock(mutex);
+    return !heard.empty() && heard.back() == "end";
+  }));
+  EXPECT_THAT(heard, ::testing::ElementsAre("101:way:", "102:behind:", "103:behind:", "end"));
 }
 
 // The parameter is ClientOptions::fencing.

@@ -29,13 +29,21 @@ end
 -- Gives way once in a period, if the lock was wanted when the period began. Otherwise hands the lock over.
 local function give_way()
   local ms, period, waited = string.match(way, '^(%d+):(%d+):(%d)$')
-  local next_nonce, client = string.match(first_place(waited == '0' and period + 0) or '', '^(%x+):(%x+):')
+  local first = first_place(waited == '0' and period + 0)
   local given = tag .. 'holdfast:way:' .. period .. ':' .. name
-  if not (client and redis.call('SET', given, '1', 'NX', 'PX', '10000')) then
+  if not first or string.sub(first, 1, 4) == 'way:' or not redis.call('SET', given, '1', 'NX', 'PX', '10000') then
     return hand_over(hint, retention)
   end
   open_way(tonumber(ms), 1)
-  tell(client, next_nonce, 'way')
+  -- A waiter has to ask when the way ends. Three clients are told, since the first may be gone by then.
+  local seen, told = {}, 0
+  for _, waiter in ipairs(redis.call('ZRANGE', queue, '0', '999')) do
+    local next_nonce, client = string.match(waiter, '^(%x+):(%x+):')
+    if client and not seen[client] and told < 3 and listens(client) then
+      tell(client, next_nonce, told == 0 and 'way' or 'behind')
+      seen[client], told = true, told + 1
+    end
+  end
 end
 
 -- Returns -1 if the lock was ours.

@@ -29,6 +29,8 @@ end
 -- include hand_over
 local others = first_place()
 if place and others then
+  -- Without the right to this command the caller cannot skip dead waiters. The error makes it poll.
+  redis.call('PUBSUB', tag == '' and 'NUMSUB' or 'SHARDNUMSUB', tag .. 'holdfast:to:' .. client)
   enqueue(place, ticket, client, owner)
 end
 local digits, refusal = others and hand_over(hint, retention, place)

@@ -11,9 +11,15 @@ local function first_place(before)
   return first[1] and (not before or first[2] + 0 < before) and first[1] or nil, first[2]
 end
 
+-- The queue may have been empty, and has no expiry then.
+local function put(ticket, member)
+  redis.call('ZADD', queue, ticket, member)
+  redis.call('PEXPIRE', queue, '600000')
+end
+
 -- Leaves the free lock to clients that know no queues for so many ms.
 local function open_way(ms, times)
-  redis.call('ZADD', queue, 0, string.format('way:%.0f:%d:%.0f:%d', now_ms + ms, ms, read_counter(0), times))
+  put(0, string.format('way:%.0f:%d:%.0f:%d', now_ms + ms, ms, read_counter(0), times))
 end
 
 -- Returns the time in ms for which the lock is still left to others, given the first member of its queue.
@@ -74,7 +80,7 @@ local function serve(first, ticket, hint, retention, mine)
       redis.call('DEL', lock)
     end
   end
-  redis.call('ZADD', queue, ticket, first)
+  put(ticket, first)
   return false
 end
 

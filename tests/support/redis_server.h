@@ -86,7 +86,7 @@ class RedisServer {
   [[noreturn]] void GiveUp() const;
 
   const ServerSetup setup_;
-  TempDir dir_;
+  TempDir dir_{TempDir::InMemory()};
   const std::string socket_path_;
   ServerPorts ports_;
   pid_t pid_ = -1;

@@ -33,9 +33,8 @@ std::string MakeDir(std::string pattern) {
 
 // The folder of this program. A janitor process removes it when the pipe that only this program
 // holds breaks, however the program ended.
-std::string StartRoot() {
-  const std::string root =
-      MakeDir((std::filesystem::temp_directory_path() / "holdfast-test-XXXXXX").string());
+std::string StartRoot(const std::filesystem::path& parent) {
+  const std::string root = MakeDir((parent / "holdfast-test-XXXXXX").string());
   std::array<int, 2> lifeline{};
   if (pipe2(lifeline.data(), O_CLOEXEC) != 0) {
     perror("pipe2");
@@ -47,13 +46,27 @@ std::string StartRoot() {
 }
 
 const std::string& Root() {
-  static const std::string root = StartRoot();
+  static const std::string root = StartRoot(std::filesystem::temp_directory_path());
+  return root;
+}
+
+// Containers often have only 64 MB there.
+bool HasRoom(const char* folder) {
+  std::error_code error;
+  const auto space = std::filesystem::space(folder, error);
+  return !error && space.available > (1U << 31U) && access(folder, W_OK) == 0;
+}
+
+const std::string& RootInMemory() {
+  static const std::string root = HasRoom("/dev/shm") ? StartRoot("/dev/shm") : Root();
   return root;
 }
 
 }  // namespace
 
 TempDir::TempDir() : path_(MakeDir(Root() + "/XXXXXX")) {}
+
+TempDir::TempDir(InMemory) : path_(MakeDir(RootInMemory() + "/XXXXXX")) {}
 
 TempDir::~TempDir() {
   std::error_code ignored;  // The janitor removes any leftovers.

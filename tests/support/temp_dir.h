@@ -9,7 +9,12 @@ namespace holdfast::testing {
 // Removed with its contents by the destructor, and also when the test program is killed.
 class TempDir {
  public:
+  // Asks for a folder in memory, if the machine has room. On a busy disk, one fsync can keep a
+  // server silent for longer than the ttl of a test.
+  struct InMemory {};
+
   TempDir();
+  explicit TempDir(InMemory);
   ~TempDir();
   TempDir(const TempDir&) = delete;
   TempDir& operator=(const TempDir&) = delete;

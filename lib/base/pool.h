@@ -7,6 +7,8 @@
 #include <memory>
 #include <vector>
 
+#include "base/prefetch.h"
+
 namespace holdfast::core {
 
 // A slot keeps the memory that its members own from one use to the next, so a new owner must set
@@ -22,6 +24,7 @@ class Pool {
     }
     const Number number = free_.back();
     free_.pop_back();
+    if (!free_.empty()) Prefetch((*this)[free_.back()]);
     (*this)[number].used = true;
     return number;
   }

@@ -123,8 +123,10 @@ void LockGroup::OnAnswers(int node, core::Pipeline::Answers& answers) {
   const bool each = options_.observer != nullptr || engine_->IsExtension(answers.first());
   if (each) return Listener::OnAnswers(node, answers);
   Enter([&](core::Engine& engine, core::TimePoint now) {
-    answers.ForEach(
-        [&](core::Tag tag, core::ReplyView reply) { engine.OnNodeReply(node, tag, reply, now); });
+    answers.ForEach([&](core::Tag tag, core::ReplyView reply) {
+      if (answers.left() > 3) engine.ExpectReplies(answers.upcoming(1), answers.upcoming(3));
+      engine.OnNodeReply(node, tag, reply, now);
+    });
   });
 }
 

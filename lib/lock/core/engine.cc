@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/prefetch.h"
 #include "base/text.h"
 
 namespace holdfast::core {
@@ -73,6 +74,16 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   round.votes.took[node] = now - round.sent;
   ReadReply(r, node, reply, now);
   Judge(r, now);
+}
+
+// A round must be in the cache before it can name its lease and its acquisition.
+void Engine::ExpectReplies(Tag soon, Tag later) const {
+  Prefetch(rounds_[RoundOf(later)]);
+  const Round& round = rounds_[RoundOf(soon)];
+  Prefetch(leases_[round.lease]);
+  if (round.active && round.acquisition != AcquisitionNo::kNone) {
+    Prefetch<AcquisitionFacts>(acquisitions_[round.acquisition]);
+  }
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {

@@ -60,6 +60,9 @@ class Engine {
   void OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
+  // Prefetches the records for two further answers of a joined call.
+  void ExpectReplies(Tag soon, Tag later) const;
+
   // The subscription of Transport::Listen() begins or ends on a node, or brings a message.
   void OnListening(int node, bool listening, TimePoint now);
   void OnNotice(int node, std::string_view text, TimePoint now);

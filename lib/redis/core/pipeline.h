@@ -102,6 +102,10 @@ class Pipeline::Answers {
   // The tag that gets the first answer.
   Tag first() const { return pipeline_.tags_.front(); }
 
+  // Inside ForEach(): the number of answers that are still to come, and their tags.
+  std::size_t left() const { return pipeline_.to_hand_over_; }
+  Tag upcoming(std::size_t i) const { return pipeline_.tags_[i]; }
+
   // The error that answers all tags; empty if the reply is no error.
   std::string_view error() const { return reply_.is_error() ? reply_.text() : std::string_view(); }
 

@@ -179,7 +179,7 @@ class Cache {
   // Returns the value if it is fresh. Otherwise computes it under a lock, so that only one process
   // computes it at a time, and stores it for `ttl` and `stale_for` as a plain value, which Get
   // returns even when it is stale. Other callers wait in the lock's queue, and read the cache
-  // every 100 ms meanwhile.
+  // every 100 ms meanwhile. A wait that ends that way counts in `Stats::cancelled`.
   //
   // The name of the lock is "compute:" and the key with its prefix, at most 1 KiB.
   //

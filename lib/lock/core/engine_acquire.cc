@@ -38,7 +38,7 @@ void Engine::StartAttempt(AcquisitionNo a, TimePoint now) {
   if (shares && Parks(a, now)) return;
   ++acquisition.attempts;
   ++report_.counters().attempts;
-  // A client's first call queues even before the client has subscribed. Otherwise short-lived
+  // A client's first call respects the queue, though it has no place yet. Otherwise short-lived
   // programs that take one lock and exit would starve the queued callers.
   const bool has_asked = std::exchange(has_asked_, true);
   const bool queues =

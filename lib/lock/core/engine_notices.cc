@@ -129,9 +129,10 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
                       MayBeAsked(round, now).test(node) && (pending || round.queued.test(node));
   if (!counts) return;
   if (way) {
-    const TimePoint end = now + kWayTime + (word == kWay ? milliseconds(0) : kBehindPause);
-    const TimePoint deadline = acquisitions_[round.acquisition].deadline;
-    return SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(end, deadline));
+    Acquisition& acquisition = acquisitions_[round.acquisition];
+    acquisition.look_at = now + kWayTime + (word == kWay ? milliseconds(0) : kBehindPause);
+    return SetTimer(TimerKind::kAcquisition, round.acquisition,
+                    std::min(acquisition.look_at, acquisition.deadline));
   }
   if (word == kOut) return Renew(round.acquisition, now);
   if (!grant || (grant->counter > 0) != options_.fencing) return;

@@ -93,6 +93,7 @@ void Engine::ReadQueueTime(const Round& round, int node, std::int64_t node_us, T
 void Engine::Enqueue(AcquisitionNo a, RoundNo r, TimePoint now) {
   Acquisition& acquisition = acquisitions_[a];
   acquisition.splitting = false;
+  acquisition.look_at = kNever;
   if (acquisition.ticket == 0) {
     if (acquisition.in_line) EndWait(a);
     acquisition.ticket = NodeMicros(acquisition.started);
@@ -248,11 +249,10 @@ void Engine::AwaitRest(RoundNo r, TimePoint now) {
 // All nodes have refused the attempt.
 void Engine::AwaitTurn(RoundNo r, TimePoint now) {
   const Round& round = rounds_[r];
-  Acquisition& acquisition = acquisitions_[round.acquisition];
+  const Acquisition& acquisition = acquisitions_[round.acquisition];
   if ((queue_.listening - round.queued).none()) {
     queue_.shown = std::max(queue_.shown, round.sent);
   }
-  NotePlace(round.votes, acquisition);
   PlanLook(round, now);
   if (report_.observer() != nullptr) {
     report_.AttemptFailed(acquisition.names, FailureOf(round));
@@ -262,7 +262,8 @@ void Engine::AwaitTurn(RoundNo r, TimePoint now) {
 // Usually the nodes send a notice when the turn has come. But a holder may die, or may release the
 // lock without handing it over.
 void Engine::PlanLook(const Round& round, TimePoint now) {
-  const Acquisition& acquisition = acquisitions_[round.acquisition];
+  Acquisition& acquisition = acquisitions_[round.acquisition];
+  NotePlace(round.votes, acquisition);
   const auto random = [this](nanoseconds most) {
     return nanoseconds(static_cast<std::int64_t>(
         Random64() % static_cast<std::uint64_t>(std::max<std::int64_t>(most.count(), 1))));
@@ -274,7 +275,9 @@ void Engine::PlanLook(const Round& round, TimePoint now) {
   // would lose the lock to their polling clients each time.
   const bool competes = IsForeign(round.votes) || acquisition.overtaken;
   const nanoseconds waited = competes ? nanoseconds(0) : (now - acquisition.started) / 4;
-  TimePoint next = now + std::min(std::max(look, waited), longest);
+  // An attempt is judged several times, which must not put off its look.
+  TimePoint& next = acquisition.look_at;
+  if (next == kNever) next = now + std::min(std::max(look, waited), longest);
   if (const auto free = FreeIn(round.votes)) {
     const nanoseconds spread = std::min<nanoseconds>(kTurnSpread * (position - 1), kLongestSpread);
     next = std::min(next, now + *free + kExpiryMargin + random(spread));

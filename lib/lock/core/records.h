@@ -223,6 +223,7 @@ struct AcquisitionFacts {
   int queue_length = 0;
   std::uint64_t holder_counter = 0;  // The holder's counter at that time.
   bool overtaken = false;            // The holder has changed, and the call has not moved up.
+  TimePoint look_at = kNever;        // When the current attempt is made anew if no grant comes.
 
   // These fields are for readers and permits (engine_share.cc).
   bool parked = false;     // The call is in QueueState::parked.

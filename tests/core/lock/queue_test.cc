@@ -204,6 +204,26 @@ TEST_F(QueueTest, ASilentNodeDoesNotDelayTheNextLook) {
   EXPECT_EQ(h_.Waiting(0), "wait leave");
 }
 
+// The attempt is judged again when the time for its answers is over, 2 s after the request.
+TEST_F(QueueTest, TheLookAtTheEndOfALeaseIsNotPutOff) {
+  Queue();
+  h_.Freeze(20s);
+  h_.Advance(0ms);
+  for (int node = 0; node < kNodes; ++node) {
+    while (!h_.Waiting(node).empty()) {
+      if (h_.At(node).script != "wait") {
+        h_.Absent(node);
+      } else {
+        h_.Answer(node, {"BUSY", ":3000", "other:1", ":1", ":1", ":3", ":3"});
+      }
+    }
+  }
+  h_.Advance(2'990ms);
+  EXPECT_THAT(h_.Waiting(0), ::testing::Not(HasSubstr("wait")));
+  h_.Advance(60ms);
+  EXPECT_THAT(h_.Waiting(0), HasSubstr("wait"));
+}
+
 TEST_F(QueueTest, ACallerBehindTheFirstAsksSoonAfterAWay) {
   Queue();
   Tell(0, "behind");

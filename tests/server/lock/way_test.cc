@@ -52,7 +52,7 @@ TEST_F(WayScriptTest, AfterAReleaseByTokenTheFirstWaiterMustBeOlderThanThePeriod
   EXPECT_TRUE(GivesWay("300:101:0"));
 }
 
-TEST_F(WayScriptTest, TheFirstThreeClientsThatListenAreTold) {
+TEST_F(WayScriptTest, TheFirstThreeWaitersThatListenAreTold) {
   std::mutex mutex;
   Words heard;
   const auto hear = [&](const Message& message) {

@@ -31,17 +31,19 @@ local function give_way()
   local ms, period, waited = string.match(way, '^(%d+):(%d+):(%d)$')
   local first = first_place(waited == '0' and period + 0)
   local given = tag .. 'holdfast:way:' .. period .. ':' .. name
-  if not first or string.sub(first, 1, 4) == 'way:' or not redis.call('SET', given, '1', 'NX', 'PX', '10000') then
+  local noted = first and string.sub(first, 1, 4) ~= 'way:' and redis.pcall('SET', given, '1', 'NX', 'PX', '10000')
+  if not (noted and noted.ok) then
     return hand_over(hint, retention)
   end
   open_way(tonumber(ms), 1)
-  -- A waiter has to ask when the way ends. Three clients are told, since the first may be gone by then.
+  -- A waiter has to ask when the way ends. The first one may have left by then, or its client may have died.
+  -- So three are told, at most two of them in one client.
   local seen, told = {}, 0
   for _, waiter in ipairs(redis.call('ZRANGE', queue, '0', '999')) do
     local next_nonce, client = string.match(waiter, '^(%x+):(%x+):')
-    if client and not seen[client] and told < 3 and listens(client) then
+    if client and told < 3 and seen[client] ~= 2 and listens(client) then
       tell(client, next_nonce, told == 0 and 'way' or 'behind')
-      seen[client], told = true, told + 1
+      seen[client], told = (seen[client] or 0) + 1, told + 1
     end
   end
 end

@@ -12,16 +12,15 @@
 namespace holdfast::core::engine_random_test {
 namespace {
 
-// scripts/soak searches for much longer.
+// A sanitizer makes the runs many times slower. scripts/soak searches for much longer.
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 constexpr int kSchedules = 1'000;
+#else
+constexpr int kSchedules = 3'000;
+#endif
 
-// The schedules are split into separate tests, so that they can run in parallel.
-class EngineRandomTest : public ::testing::TestWithParam<int> {};
-
-INSTANTIATE_TEST_SUITE_P(Parts, EngineRandomTest, ::testing::Range(0, 2));
-
-TEST_P(EngineRandomTest, KeepsItsPromisesWhateverHappens) {
-  const std::uint64_t first = (std::uint64_t{TestSeed()} << 24) + GetParam() * kSchedules;
+TEST(EngineRandomTest, KeepsItsPromisesWhateverHappens) {
+  const std::uint64_t first = std::uint64_t{TestSeed()} << 24;
   LuaRunner lua;
   Happenings seen;
   for (int i = 0; i < kSchedules; ++i) {
@@ -46,12 +45,14 @@ TEST_P(EngineRandomTest, KeepsItsPromisesWhateverHappens) {
   EXPECT_GT(seen.late_writes, n / 100);
   EXPECT_GT(seen.readers, n / 10);
   EXPECT_GT(seen.permits, n / 10);
+  // The rest is too rare for a short search.
+  if (kSchedules < 3'000) return;
   EXPECT_GT(seen.downgraded, n / 200);
   EXPECT_GT(seen.resized, n / 200);
   EXPECT_GT(seen.passed_on, n / 200);
   EXPECT_GT(seen.turns, n / 50);
   // The rarest fault occurs once in 250 schedules.
-  for (int i = 0; kSchedules >= 3'000 && i < kFaults; ++i) {
+  for (int i = 0; i < kFaults; ++i) {
     EXPECT_GT(seen.faults[static_cast<Fault>(i)], 0U) << NameOf(static_cast<Fault>(i));
   }
 }

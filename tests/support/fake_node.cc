@@ -21,10 +21,10 @@ std::string Lower(std::string text) {
   return text;
 }
 
-std::array<const core::Script*, 8> Scripts() {
+std::array<const core::Script*, 9> Scripts() {
   return {&core::kAdmitScript,      &core::kOpenScript,     &core::kAcquireScript,
           &core::kAcquireAllScript, &core::kFinaliseScript, &core::kExtendScript,
-          &core::kReleaseScript,    &core::kInspectScript};
+          &core::kReleaseScript,    &core::kInspectScript,  &core::kWaitScript};
 }
 
 std::string LoadedSha(const std::string& text) {

@@ -32,9 +32,10 @@ struct HandshakeStep {
   };
 };
 
+// A node that lacks a script may miss a lock that the other nodes grant meanwhile.
 const Script* const kScripts[] = {&kAdmitScript,      &kOpenScript,     &kAcquireScript,
                                   &kAcquireAllScript, &kFinaliseScript, &kReleaseScript,
-                                  &kExtendScript,     &kInspectScript};
+                                  &kExtendScript,     &kInspectScript,  &kWaitScript};
 
 NodeProblem ProblemAt(Tag tag, std::string_view error) {
   return tag == HandshakeStep::kAuth ? AuthProblemOf(error) : ProblemOf(error);

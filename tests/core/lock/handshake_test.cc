@@ -50,8 +50,8 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   std::vector<std::string> Commands() {
     std::vector<std::string> commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
     for (const Script* script :
-         {&kInspectScript, &kExtendScript, &kReleaseScript, &kFinaliseScript, &kAcquireAllScript,
-          &kAcquireScript, &kOpenScript, &kAdmitScript}) {
+         {&kWaitScript, &kInspectScript, &kExtendScript, &kReleaseScript, &kFinaliseScript,
+          &kAcquireAllScript, &kAcquireScript, &kOpenScript, &kAdmitScript}) {
       EXPECT_EQ(commands.back(), "['SCRIPT' 'LOAD' '" + std::string(script->text) + "']");
       commands.pop_back();
     }
@@ -82,7 +82,7 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   State ReceiveHashes() {
     for (const Script* script :
          {&kAdmitScript, &kOpenScript, &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
-          &kReleaseScript, &kExtendScript, &kInspectScript}) {
+          &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript}) {
       EXPECT_EQ(handshake_.state(), State::kUnderWay);
       Receive(Bulk(script->sha1));
     }

@@ -58,7 +58,7 @@ class CompletionOfNames : public ProgramTest {};
 
 TEST_F(CompletionOfNames, OffersLocksThatAreHeld) {
   for (const std::string name : {"order:1", "order:2", "report"}) {
-    EXPECT_EQ(Run({"acquire", name}).exit_status, 0);
+    EXPECT_EQ(Run({"acquire", "--ttl", "30s", name}).exit_status, 0);
   }
   Words env = Env();
   env.push_back(PathWithProgram());

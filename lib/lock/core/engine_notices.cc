@@ -49,10 +49,12 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
   queue_.listening.set(node);
   if (!IsListening()) return;
   // Callers that poll can queue now. Callers that queue have no place on this node yet.
-  acquisitions_.ForEach([&](AcquisitionNo a, const Acquisition& acquisition) {
+  acquisitions_.ForEach([&](AcquisitionNo a, Acquisition& acquisition) {
     const bool waits = acquisition.round == RoundNo::kNone ||
                        rounds_[acquisition.round].kind == Round::Kind::kWait;
-    if (waits && MayQueue(acquisition)) SetTimer(TimerKind::kAcquisition, a, now);
+    if (!waits || !MayQueue(acquisition)) return;
+    acquisition.look_at = now;
+    SetTimer(TimerKind::kAcquisition, a, now);
   });
 }
 

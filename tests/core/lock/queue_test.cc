@@ -224,6 +224,17 @@ TEST_F(QueueTest, TheLookAtTheEndOfALeaseIsNotPutOff) {
   EXPECT_THAT(h_.Waiting(0), HasSubstr("wait"));
 }
 
+TEST_F(QueueTest, AnAnswerDoesNotPutOffTheRequestAfterANewSubscription) {
+  Queue();
+  h_.engine()->OnListening(2, false, h_.now());
+  Tell(0, "out");
+  h_.engine()->OnListening(2, true, h_.now());
+  for (int node = 0; node < kNodes; ++node) Refuse(node, node == 2 ? ":0" : ":1");
+  AnswerReleases();
+  h_.Advance(0ms);
+  EXPECT_EQ(h_.Waiting(2), "wait leave");
+}
+
 TEST_F(QueueTest, ACallerBehindTheFirstAsksSoonAfterAWay) {
   Queue();
   Tell(0, "behind");

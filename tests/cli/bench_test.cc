@@ -51,6 +51,21 @@ TEST_F(BenchTest, MeasuresAndLeavesNothingBehind) {
   }
 }
 
+// A run may end while its lock is left to polling clients. The queue then keeps the mark of that.
+TEST_F(BenchTest, RemovesAQueueThatGivesWay) {
+  const auto bench = Start({"bench", "--duration", "1s", "--clients", "3", "--names", "1"});
+  std::string queue;
+  ASSERT_TRUE(Eventually([&] {
+    queue = nodes_[0].Command({"KEYS", "holdfast:wait:*own-1"});
+    return queue.starts_with("holdfast:");
+  }));
+  queue.replace(queue.rfind("own-1"), queue.npos, "same");
+  nodes_[0].Command({"ZADD", queue, "0", "way:99999999999999:300:0:1"});
+  const Finished end = bench->Wait();
+  ASSERT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(nodes_[0].Command({"KEYS", "*"}), ::testing::Not(HasSubstr(queue)));
+}
+
 // Bursts leave the servers to other users most of the time.
 TEST_F(BenchTest, OnSharedServersManyClientsWorkInBursts) {
   const Json shared = Json::parse(Run({"bench", "--json", "--duration", "1s"}).out)["runs"];

@@ -100,7 +100,7 @@ absl::Status Benchmark::Run() {
   absl::Status status;
   for (BenchRun& run : RunsOf(plan_)) {
     if (status.ok() && stopwatch_.signal() == 0) status = Measure(*made, run);
-    RemoveCounters(*nodes, made->key_prefix, run.plan.names);
+    RemoveKeys(*nodes, made->key_prefix, run.plan.names);
     if (run.result.acquired > 0) result_.runs.push_back(std::move(run));
   }
   return status;

@@ -102,18 +102,19 @@ std::vector<NodeFacts> AskFacts(KeyNodes& nodes) {
   return facts;
 }
 
-void RemoveCounters(KeyNodes& nodes, const std::string& prefix,
-                    const std::vector<std::string>& names) {
+void RemoveKeys(KeyNodes& nodes, const std::string& prefix, const std::vector<std::string>& names) {
   for (const KeyNodeGroup& group : nodes.groups()) {
     for (const KeyNode& node : group.nodes) {
       core::KeySet keys;
       keys.Assign(names, prefix, std::vector<std::string>{node.tag});
-      std::vector<std::string> counters;
-      for (std::size_t i = 0; i < keys.size(); ++i) counters.emplace_back(keys.counter(0, i));
-      for (const std::string& name : names) {
-        counters.push_back(absl::StrCat(node.tag, std::string(core::kLimitPrefix), prefix, name));
+      holdfast::Command remove("DEL");
+      for (std::size_t i = 0; i < names.size(); ++i) {
+        remove.Add(keys.counter(0, i));
+        for (const std::string_view kind : {core::kLimitPrefix, core::kQueuePrefix}) {
+          remove.Add(absl::StrCat(node.tag, std::string(kind), prefix, names[i]));
+        }
       }
-      Ask(nodes, node, holdfast::Command("DEL").AddAll(counters));
+      Ask(nodes, node, std::move(remove));
     }
   }
 }

@@ -25,10 +25,9 @@ inline constexpr int kVotes = 21;
 // Nodes that do not answer are left out.
 std::vector<NodeFacts> AskFacts(KeyNodes& nodes);
 
-// Removes the fencing counters of these locks, which would else be kept for an hour, and
-// their numbers of permits.
-void RemoveCounters(KeyNodes& nodes, const std::string& prefix,
-                    const std::vector<std::string>& names);
+// Removes the keys that would outlast these locks: their fencing counters, their numbers of
+// permits, and their queues.
+void RemoveKeys(KeyNodes& nodes, const std::string& prefix, const std::vector<std::string>& names);
 
 }  // namespace holdfast::cli
 

@@ -14,6 +14,11 @@
 namespace holdfast::cli {
 namespace {
 
+// The Redis client has no sharded subscriptions, so a script asks whether one would be allowed.
+constexpr char kMaySubscribe[] =
+    "return redis.acl_check_cmd('SSUBSCRIBE', ARGV[1]) or "
+    "redis.error_reply('NOPERM this user may not run SSUBSCRIBE on ' .. ARGV[1])";
+
 absl::Status Refusal(const absl::Status& status) {
   const auto error = GetRedisError(status);
   return error && error->code == "NOPERM" ? status : absl::OkStatus();
@@ -44,6 +49,7 @@ absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
       .Add(holdfast::Command("ZREM", queue, "nobody"))
       .Add(holdfast::Command("PUBSUB", tag.empty() ? "NUMSUB" : "SHARDNUMSUB", channel))
       .Add(holdfast::Command(tag.empty() ? "PUBLISH" : "SPUBLISH", channel, ""));
+  if (!tag.empty()) batch.Add(holdfast::Command("EVAL", kMaySubscribe, 1, queue, channel));
   absl::Status refusal = FirstRefusal(redis, std::move(batch));
   if (!refusal.ok() || !tag.empty()) return refusal;
   return Refusal(redis.Subscribe(channel, [](const Message&) {}).status());

@@ -154,6 +154,15 @@ TEST_F(ClusterProgramTest, ALockExcludesOthersAndIsShownSeatBySeat) {
               AllOf(HasSubstr("SERVER"), HasSubstr("{fjl}"), HasSubstr(cluster_[0].address())));
 }
 
+TEST_F(ClusterProgramTest, DoctorNamesTheMissingRightToSubscribe) {
+  EXPECT_THAT(Run({"doctor"}).out, Not(HasSubstr("queues")));
+  for (int node = 0; node < cluster_.size(); ++node) {
+    ASSERT_EQ(cluster_[node].Command({"ACL", "SETUSER", "default", "-ssubscribe"}), "OK");
+  }
+  EXPECT_THAT(Run({"doctor"}).out,
+              AllOf(HasSubstr("lacks rights for queues"), HasSubstr("SSUBSCRIBE")));
+}
+
 TEST_F(ClusterProgramTest, PermitsAreResizedListedAndBroken) {
   ASSERT_EQ(Run({"acquire", "--max-holders=2", "--ttl=30s", "a"}).exit_status, 0);
   EXPECT_EQ(Run({"resize", "a", "3"}).exit_status, 0);

@@ -177,9 +177,11 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
   reader.Read(&file, "Holdfast's options", ClientOptionsRows(config.locks));
   const std::chrono::milliseconds max_ttl = config.locks.max_ttl;
   AcquireOptions& lock = config.lock;
-  ReadTimes(
-      file.Find("lock"), reader, max_ttl, lock, lock.auto_extend,
-      {{"maxAttempts", &lock.max_attempts, 0, 1'000'000'000}, {"autoExtend", &lock.auto_extend}});
+  ReadTimes(file.Find("lock"), reader, max_ttl, lock, lock.auto_extend,
+            {{"maxAttempts", &lock.max_attempts, 0, 1'000'000'000},
+             {"autoExtend", &lock.auto_extend},
+             {"fair", &lock.fair},
+             {"givesWay", &lock.gives_way}});
   ReadTimes(file.Find("atomize"), reader, max_ttl, config.atomize, true,
             {{"channel", ToChannel(config.atomize)}});
   AcquireOptions& program = config.program;

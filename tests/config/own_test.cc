@@ -101,6 +101,15 @@ atomize: {channel: orders, ttl: 2s, wait: 500, maxHold: 10s, retryDelay: 20, ret
   EXPECT_EQ(config.atomize.retry_jitter, 10ms);
 }
 
+TEST(ConfigOwnTest, QueuesAndGivingWayCanBeTurnedOff) {
+  const AcquireOptions polls = MustParse("lock: {fair: false}\n").lock;
+  EXPECT_FALSE(polls.fair);
+  EXPECT_TRUE(polls.gives_way);
+  const AcquireOptions queues = MustParse("lock: {givesWay: false}\n").lock;
+  EXPECT_TRUE(queues.fair);
+  EXPECT_FALSE(queues.gives_way);
+}
+
 TEST(ConfigOwnTest, TheProgramHasTimesOfItsOwn) {
   const Config config = MustParse("lock: {ttl: 3s, wait: 4s}\nprogram: {ttl: 20s, wait: 5m}\n");
   EXPECT_EQ(config.program.ttl, 20s);

@@ -124,7 +124,7 @@ void Schedule::ComeToRest() {
              !stage_.AnyNodeForgot() && std::none_of(clients_.begin(), clients_.end(), died));
     if (!run_until(11s)) return;
   }
-  if (shape_.permit_percent > 0 && must_succeed) {
+  if (shape_.permit_percent > 0 && must_succeed && !stage_.AnyRevivedLock()) {
     permit_probe_.emplace(*clients_[first]);
     if (!run_until(18s)) return;
   }

@@ -51,6 +51,8 @@ constexpr Regression kRegressions[] = {
     {2000940, "a writer that lost its subscriptions for a moment kept readers from a free lock"},
     {27021677, "a caller paused although its subscriptions had come during its attempt"},
     {26003931, "of the grants to places that were left behind, only the first was released"},
+    {47601822571044569,
+     "a permit that was copied from a server with another clock counted as free"},
 };
 
 TEST(RunTest, BugsThatWereFoundAreGone) {

@@ -62,4 +62,11 @@ bool Stage::AnyNodeForgot() const {
   return std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return node->forgot(); });
 }
 
+bool Stage::AnyRevivedLock() const {
+  return std::ranges::any_of(nodes, [](const auto& node) {
+    return std::ranges::any_of(node->locks(),
+                               [&](const auto& lock) { return node->revived(lock.nonce); });
+  });
+}
+
 }  // namespace holdfast::core

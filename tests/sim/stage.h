@@ -68,6 +68,9 @@ struct Stage {
   void CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role = {});
 
   bool AnyNodeForgot() const;
+  // Whether a node has a lock from a copy of data. Such a lock expires by the clock of the server
+  // that granted it, which may be far ahead.
+  bool AnyRevivedLock() const;
 };
 
 }  // namespace holdfast::core

@@ -122,6 +122,7 @@ TEST_F(LossTest, DeletionOnAMinorityIsSurvived) {
   auto lock = client_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Eventually([this] { return nodes_.CountWith("lock:a") == 3; }));
+  ASSERT_THAT(client_.Inspect("a"), IsOk());  // By then the client has read the third grant, too.
   nodes_[0].Command({"DEL", "lock:a"});
   EXPECT_THAT(lock->Extend(20s), IsOk());
   EXPECT_FALSE(lock->lost().stop_requested());

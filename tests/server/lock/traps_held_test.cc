@@ -175,6 +175,7 @@ TEST_F(Trap21, ExtensionCreatesNoKey) {
   auto lock = alice_.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Everywhere());
+  ASSERT_THAT(alice_.Inspect("a"), IsOk());  // By then the client has read the third grant, too.
   nodes_[0].Command({"DEL", "lock:a"});
   EXPECT_THAT(lock->Extend(20s), IsOk());
   EXPECT_EQ(nodes_.CountWith("lock:a"), 2);

@@ -46,6 +46,8 @@ static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
 // The same limits, and the names to lock: `.channel = {"stock", "orders"}` locks all of them or
 // none. All calls without a channel share the channel "default".
+// Limits: locks are not recursive. A nested call on the same channel waits for `wait`, and then
+//   fails with IsHeldByOther (unless the calls are readers or take permits).
 struct AtomizeOptions {
   Names channel = "default";
   std::chrono::milliseconds ttl = AtomizeLimits{}.ttl;
@@ -73,10 +75,11 @@ class Atomized {
   // a `const Held&`, that parameter comes before `args`.
   // Result: the result of the function. void becomes absl::Status, and R becomes absl::StatusOr<R>,
   //   unless R is a Status or a StatusOr already.
-  // Errors: those of `Client::Acquire` if the function was not called. Otherwise the function's own
-  //   error or exception, whatever the release returns. If the function succeeded, but the lock was
-  //   lost before it returned, the error is IsLost: the work was done, but another holder may have
-  //   worked at the same time. `Held` lets the function notice and prevent that.
+  // Errors:
+  //   - The errors of `Client::Acquire`: the function was not called.
+  //   - The function's own error or exception, which is passed on even if the release fails.
+  //   - IsLost: the function succeeded, but the lock was lost while the function ran, so another
+  //     holder may have worked at the same time. `Held` lets the function notice the loss.
   // Time: up to `wait` for the lock (see `Client::Acquire`), the time of the function, and up to
   //   the client's command timeout for the release.
   // Cancellation: see CancelledBy.

@@ -82,7 +82,8 @@ class BlockingLock {
 // Callbacks: those of `lost()` and of an observer run one at a time. They run on the client's
 //   thread, or on a thread that is blocked in a call of the client. So do not hold a mutex during a
 //   call if a callback locks the same mutex, and do not let a callback wait for a thread that may
-//   be in a call. In a callback, calls of the same client fail at once with kFailedPrecondition.
+//   be in a call. In a callback, calls of the same client fail at once with kFailedPrecondition,
+//   except Attach, redis() and Close, which do not block.
 // Destruction: the destructor of the last copy or BlockingLock waits for releases that are under
 //   way, for 200 ms, or for up to 1 s if a lock would stay taken otherwise. Locks that are not
 //   released by then expire with their ttl.

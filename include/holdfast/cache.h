@@ -99,9 +99,9 @@ class Cache {
     return Start(MakeSet(key, value, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Stores several values. Without a ttl this is atomic (MSET; on a cluster, for the keys of each
-  // slot). With a ttl each value is stored by itself, and the error has the number of failures and
-  // the reason of the first.
+  // Stores several values. Values that do not expire are stored atomically (MSET; on a cluster,
+  // for the keys of each slot). With a ttl, from `options` or from `CacheOptions::ttl`, each value
+  // is stored by itself, and an error has the number of failures and the reason for the first.
   // Signature: void(absl::Status).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto SetMany(const Entries& entries, SetManyOptions options,
@@ -109,7 +109,7 @@ class Cache {
     return Start(MakeSetMany(entries, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes a key of any type. Returns whether it existed.
+  // Removes a key of any type. Returns whether the key existed.
   // Signature: void(absl::StatusOr<bool>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
   auto Remove(std::string_view key, CompletionToken&& completion_token) const {
@@ -176,12 +176,15 @@ class Cache {
   // not block. If the function throws, the computation fails with kInternal.
   using Compute = absl::AnyInvocable<void(Done)>;
 
-  // Returns the value if it is fresh. Otherwise computes it under a lock, so that only one process
-  // computes it at a time, and stores it for `ttl` and `stale_for` as a plain value, which Get
-  // returns even when it is stale. Other callers wait in the lock's queue, and read the cache
-  // every 100 ms meanwhile. A wait that ends that way counts in `Stats::cancelled`.
+  // Returns the value if it is fresh. Otherwise calls `compute` under a lock, so that only one
+  // caller computes at a time, and stores the result for `ttl` plus `stale_for`. The result is a
+  // plain value, so Get returns it too, even when it is stale.
+  // Waiting: other callers wait in the lock's queue, and read the cache every 100 ms. A caller
+  //   that finds a fresh value leaves the queue, and counts in `Stats::cancelled`.
   //
-  // The name of the lock is "compute:" and the key with its prefix, at most 1 KiB.
+  // Limits: the lock's name is "compute:", the prefix and the key, at most 1 KiB together. A longer
+  //   name, or an invalid `lock_ttl` or `max_hold`, is kInvalidArgument, but only when the value is
+  //   missing or stale.
   //
   // Signature: void(absl::StatusOr<std::string>).
   // Errors:
@@ -192,8 +195,10 @@ class Cache {
   //   - The value cannot be stored: the call returns it all the same.
   // Lost lock: the value is returned but not stored, because another process may have stored a
   //   newer one.
-  // Time: `wait`, the duration of `compute`, and a few command timeouts. The lock is released then.
-  // Cancellation: as for `Client::Acquire`. A computation that has begun is not interrupted.
+  // Time: up to `wait`, plus the duration of `compute`, plus a few command timeouts. The call
+  //   releases the lock before it completes.
+  // Cancellation: completes with kCancelled, unless the call has found a fresh value or `compute`
+  //   has begun. A computation is not interrupted, and the call returns its result.
   // gcc 12: with `co_await`, a `compute` that captures objects with memory must be a variable (see
   //   `Client`).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::string>)) CompletionToken>
@@ -205,8 +210,9 @@ class Cache {
         std::move(cancel));
   }
 
-  // Adds to a counter and returns its new value. A missing counter starts at 0. Counters are stored
-  // as decimal numbers, which Get returns, if there is no codec.
+  // Adds to a counter and returns its new value. A missing counter starts at 0.
+  // Limits: a counter is stored as a decimal number, without the codec. Get applies the codec, so
+  //   use Get for counters only in a cache without a codec.
   // Signature: void(absl::StatusOr<std::int64_t>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::int64_t>)) CompletionToken>
   auto Increment(std::string_view key, IncrementOptions options,
@@ -264,8 +270,8 @@ class Cache {
     return Start(MakeScan(pattern, options), std::forward<CompletionToken>(completion_token));
   }
 
-  // Removes all keys below the prefix, of any type, and returns their number. It finds them as Scan
-  // does.
+  // Removes all keys below the prefix, of any type, and returns their number. Clear finds the keys
+  // as Scan does.
   // Signature: void(absl::StatusOr<std::int64_t>).
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set. After any
   //   other error, some keys may be left.

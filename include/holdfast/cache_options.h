@@ -29,7 +29,7 @@ inline constexpr std::chrono::milliseconds kLongestTtl = std::chrono::hours(24 *
 // functions or none.
 // Errors: an error of `decode` becomes the error of the operation, with the key in its message.
 // Threads: the functions are called on the threads that call the cache and on the threads of its
-//   executor, several at a time. They must not block or throw.
+//   executor, several at a time. The functions must not block or throw.
 struct CacheCodec {
   std::function<std::string(std::string_view value)> encode = {};
   std::function<absl::StatusOr<std::string>(std::string_view stored)> decode = {};
@@ -106,9 +106,10 @@ struct ComputeOptions {
   // How long a computed value is fresh, more than 0. The default is `CacheOptions::ttl`.
   std::optional<std::chrono::milliseconds> ttl = {};
 
-  // How long the value is kept after that, as a stale value. A caller gets the stale value if its
-  // `wait` ends before it has the lock. An error of the computation, kPermissionDenied and
-  // IsMisconfigured are returned even if there is a stale value. Needs a ttl.
+  // How long the value is kept after `ttl`, as a stale value. Needs a ttl. A caller gets the stale
+  // value only if its `wait` ends before it has the lock. To get the stale value at once while
+  // another caller computes, set `wait` to 0.
+  // Errors: a stale value does not hide a failed computation, kPermissionDenied or IsMisconfigured.
   //
   // A value counts as stale if it expires within `stale_for`. So all users of a key must have the
   // same `stale_for`, and a value that Set stored with a shorter ttl is stale from the start.

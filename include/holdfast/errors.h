@@ -7,8 +7,8 @@
 //
 // Codes:
 //
-//   kAborted             IsHeldByOther: another client held the lock during the whole wait, or
-//                        in all attempts.
+//   kAborted             IsHeldByOther: at the last attempt, the lock was held, or was reserved
+//                        for callers in its queue. The holder may be this same client.
 //   kDeadlineExceeded    IsUndecided: the time was over before the votes decided.
 //   kUnavailable         IsNoQuorum: too few nodes could be reached.
 //   kFailedPrecondition  IsLost: the lock was lost, released or detached.
@@ -19,7 +19,7 @@
 //   kAlreadyExists       IsAlreadyRun: the job was started for this instant or a later one, or
 //                        is paused.
 //   kCancelled           The caller cancelled the operation, or the client was closed.
-//   kInvalidArgument     A name or an option is invalid. The message names it.
+//   kInvalidArgument     A name or an option is invalid. The message says which.
 //   kPermissionDenied    The servers refuse the credentials or the rights of the user.
 //
 // Do not parse messages: they are for people, and may change.
@@ -84,10 +84,13 @@ struct Failure {
   // A short text without the lock's name and the votes, which are also in the message.
   std::string summary = {};
 
-  // kHeld, kAlreadyRun: the `ClientOptions::owner` of the holder, or empty if there is none. For
-  // readers and permits, a text for people, such as "3 readers".
+  // kHeld, kAlreadyRun: the `ClientOptions::owner` of the holder. Empty if another library holds
+  // the lock. A text for people, such as "3 readers", if the lock is shared, or is free but
+  // reserved for its queue.
   std::string holder = {};
-  // kHeld: the time until a quorum of nodes is free, unless the holder extends the lock.
+  // kHeld: the time that the holder's lease had left when the nodes last answered, or nullopt if
+  // unknown. The holder may extend the lock, and queued callers get the lock next.
+  // After a wait in a queue, `remaining` and `holder` may be as old as the whole wait.
   std::optional<std::chrono::milliseconds> remaining = {};
   // The votes of the nodes of the lock's group, in the order of `Client::Nodes`. Empty if no node
   // was asked.
@@ -98,7 +101,7 @@ struct Failure {
   int queue_position = 0;
   int queue_length = 0;
 
-  // kHeld: the number of readers or permits that hold the lock. 0 if it is held exclusively.
+  // kHeld: the number of readers or permits that hold the lock. 0 for an exclusive lock.
   int holders = 0;
   // kHeld, kMisconfigured: the number of permits that the nodes know for the name, or 0.
   int max_holders = 0;

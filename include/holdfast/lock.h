@@ -46,6 +46,7 @@ class LockState;
 class Lock {
  public:
   Lock(Lock&&) noexcept = default;
+  // Releases this object's lock in the background, as the destructor does, and takes over `other`.
   Lock& operator=(Lock&& other) noexcept;
   ~Lock() {
     if (parts_.state != nullptr) ReleaseInBackground(parts_);
@@ -108,7 +109,7 @@ class Lock {
   //   - IsLost: the lock was lost, released or detached.
   //   - IsNoQuorum, IsUndecided, IsMisconfigured, kPermissionDenied: the lock was not extended,
   //     but is still held for `valid_for()`. You may try again until `lost()` fires.
-  //   - kInvalidArgument: the ttl is out of bounds.
+  //   - kInvalidArgument: `ttl` is not within 10 ms to `ClientOptions::max_ttl`.
   // Time: up to the command timeout.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Extend(std::chrono::milliseconds ttl, CompletionToken&& completion_token);

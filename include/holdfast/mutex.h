@@ -67,8 +67,10 @@ static_assert(std::is_trivially_destructible_v<MutexOptions>);
 // lock is still a lease, which can be lost while it is held: see `lost()` and `fence()`.
 //
 // Threads: any member except the destructor may be called from any thread. Threads that lock the
-//   same object wait for each other inside the process, so that only one of them asks the nodes. A
-//   Mutex is not recursive.
+//   same object wait for each other inside the process, so that only one of them asks the nodes.
+// Order: the thread that asks the nodes waits in the lock's queue (`AcquireOptions::fair`). The
+//   threads of one object have no order among themselves.
+// Limits: a Mutex is not recursive. If its holder calls lock() again, that call never returns.
 // Exceptions: only LockError from lock(), and std::bad_alloc.
 class Mutex {
  public:
@@ -81,6 +83,8 @@ class Mutex {
   Mutex& operator=(const Mutex&) = delete;
 
   // Waits without a limit, even while too few nodes can be reached.
+  // Cancellation: only by `Close` of the client. A thread that waits for another thread of this
+  //   Mutex goes on waiting until that thread unlocks.
   // Errors: throws LockError if waiting cannot help: kPermissionDenied, kInvalidArgument,
   //   IsMisconfigured, kCancelled after `Close` of the client, and kFailedPrecondition in a
   //   callback of the client or after fork(2).

@@ -29,8 +29,8 @@ struct LockEvent {
 // Override the functions for the events that you need.
 //
 // Calls: the functions are called on the client's executor, one at a time, in the order of the
-//   events. They must be short, and must not block or throw. They may start operations of an
-//   asynchronous client, but not of a BlockingClient.
+//   events. The functions must be short, and must not block or throw. A function may start
+//   operations of an asynchronous client, but not of a BlockingClient.
 // Exceptions: an exception leaves the run() of the executor. The client is then closed, all its
 //   locks are lost, and later calls fail.
 // Order: a lock ends with either OnLost or OnReleased, never both. A detached lock gets neither. If
@@ -39,10 +39,12 @@ class Observer {
  public:
   virtual ~Observer() = default;
 
-  // `took` is the time from the call to the grant. `attempts` is 1 if the first attempt succeeded.
+  // `took` is the time from the call to the grant. `attempts` counts the call's attempts, and may
+  // be 1 even after a wait in a queue.
   virtual void OnAcquired(const LockEvent&, std::chrono::nanoseconds /*took*/, int /*attempts*/) {}
-  // An attempt failed, and the call tries again. `why` names the holder, or has the votes of the
-  // nodes.
+  // An attempt was refused or failed, and the call goes on waiting. `why` names the holder, or has
+  // the votes of the nodes. For a queued call, `GetFailure(why)` has the position in the queue,
+  // and this event may come more than once for one attempt.
   virtual void OnAttemptFailed(const LockEvent&, const absl::Status& /*why*/) {}
   // The call failed or was cancelled.
   virtual void OnRefused(const LockEvent&, const absl::Status& /*why*/) {}

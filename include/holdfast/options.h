@@ -140,8 +140,8 @@ struct ClientOptions {
 
   // Declares that no client ever held a lock on the nodes that are empty. These nodes then vote at
   // once, even if other clients are already waiting for them. Use this only for a first start, and
-  // for tests. If it stays set, a node that lost its data votes at once, and two clients can hold
-  // one lock.
+  // for tests. If the option stays set, a node that lost its data votes at once, and two clients
+  // can hold one lock.
   //
   // This has no effect on a server that was told to forget data (FLUSHALL, FLUSHDB, SWAPDB) since
   // its start. A script that creates servers can mark each server as new instead
@@ -150,7 +150,7 @@ struct ClientOptions {
 
   // The name of the set of nodes, 1 to 512 bytes. Set it if clients know the same nodes under
   // different addresses. Empty: the sorted list of `nodes`, and for each of `clusters` its sorted
-  // list. For a single cluster it is "cluster", because its clients may name different nodes.
+  // list. A single cluster has the name "cluster", because its clients may name different nodes.
   std::string membership = {};
 
   // The receiver of events (holdfast/observer.h), or null.
@@ -208,6 +208,8 @@ struct Firing {
 // (holdfast/client.h).
 struct AcquireOptions {
   // How long the lock lasts unless it is extended: 10 ms to `ClientOptions::max_ttl` (30 s).
+  // The time counts from the last request to the nodes. After a wait in a queue, up to about a
+  // quarter of the ttl may be over when Acquire completes: see `Lock::valid_for`.
   std::chrono::milliseconds ttl{10'000};
 
   // The limit for the whole call, up to kWaitForever. If other clients hold the lock all that time,
@@ -216,18 +218,22 @@ struct AcquireOptions {
   std::chrono::milliseconds wait{0};
 
   // The limit for the number of attempts within `wait`. 0: no limit. If the limit is reached, the
-  // error is that of the last attempt.
+  // error is that of the last attempt. A call with a limit polls, and does not queue.
   int max_attempts = 0;
 
   // The pause between two attempts is `retry_delay` (1 ms to 1 h), plus or minus a random time of
   // up to `retry_jitter`. A jitter that is larger than the delay counts as equal to the delay.
+  // The pause applies while the client polls or too few nodes answer, but not in a queue.
   std::chrono::milliseconds retry_delay{200};
   std::chrono::milliseconds retry_jitter{100};
 
-  // Whether waiting callers get the lock in order of arrival. If true, the client waits in the
-  // lock's queue on the nodes, and is notified when its turn comes. A call for several names waits
-  // for one name at a time, and holds none meanwhile. If false, the client polls, with the pauses
-  // above. A polling client seldom gets the lock while other callers are queued.
+  // Whether waiting callers get the lock in order of arrival. If true, a call with a `wait` takes
+  // a place in the lock's queue on the nodes, and is notified when its turn comes. If false, the
+  // client polls, with the pauses above, and seldom gets the lock while other callers are queued.
+  // Limits: the order is not guaranteed. The nodes may skip a client that was stopped for 5 s or
+  //   lost its connections, and polling clients may go first (see `gives_way`).
+  // Several names: the call queues for one name at a time, and holds none meanwhile. The call may
+  //   never succeed if the names are never free together.
   //
   // The client polls regardless of this option:
   //   - if the Redis user lacks the rights for queues (docs/operations.md);
@@ -236,10 +242,12 @@ struct AcquireOptions {
   //   - on a service that requires all keys to be in one slot.
   bool fair = true;
 
-  // Whether a release may leave the lock free for 300 ms although callers are queued. The gap gives
-  // polling clients, such as other libraries, a chance to get the lock. A gap follows each hold of
-  // more than 9 s, and comes about once in 9 s with shorter holds. If false, the next caller in the
-  // queue gets the lock at once. Readers and permits never give way.
+  // Whether this caller's release may leave the lock free for 300 ms although others are queued.
+  // The gap gives polling clients, such as other libraries, a chance to get the lock. A gap follows
+  // each hold of more than 9 s, and comes about once in 9 s with shorter holds. If a polling
+  // Holdfast client uses the gap, another gap may follow, up to five in a row.
+  // If false, this caller's release hands the lock to the next in the queue at once.
+  // Limits: readers and permits never give way. Attached locks, Mutex and Atomize always do.
   bool gives_way = true;
 
   // Whether the client extends the lock by itself: by `ttl`, after each third of the ttl, until the

@@ -36,7 +36,7 @@ struct LatencySummary {
 struct Stats {
   // Acquiring locks. Each call with valid arguments is counted once when it ends: in `acquired`, in
   // one of `refused_*`, or in `cancelled`.
-  std::uint64_t attempts = 0;           // Rounds to the nodes; a call that waits makes several.
+  std::uint64_t attempts = 0;           // Rounds to the nodes; a call may make several.
   std::uint64_t acquired = 0;           // Calls that got the lock.
   std::uint64_t refused_held = 0;       // Calls that failed with IsHeldByOther.
   std::uint64_t refused_undecided = 0;  // With IsUndecided: no decision in time.
@@ -72,10 +72,13 @@ struct Stats {
   LatencySummary extend = {};
   LatencySummary release = {};
 
-  // Queues. Positions and lengths are those that the nodes last told, so they may be out of date.
+  // Queues. Positions and lengths are those that the nodes last reported, so they may be old.
+  // These callers have no place in a queue: callers that poll, threads that wait for another
+  // thread of a Mutex, and a client's readers or permits beyond its first 32 for a name.
+  // The place of a client that died may count until its turn comes.
   std::uint64_t queued = 0;  // Gauge: the calls among `waiting` that have a place in a queue.
   std::uint64_t queue_position = 0;  // Gauge: the largest position of such a call; 1 is next.
-  std::uint64_t queue_length = 0;    // Gauge: the waiters of all clients in the longest such queue.
+  std::uint64_t queue_length = 0;    // Gauge: the places of all clients in the longest such queue.
   LatencySummary queue_wait = {};    // As `acquire`, but only the calls that waited in a queue.
 };
 
@@ -85,9 +88,9 @@ struct Stats {
 // Names: a counter is holdfast_NAME_total, with the name of its member. All `refused_…` counters
 //   are one metric with the label `reason`. A gauge is holdfast_NAME. A latency is a summary in
 //   seconds, holdfast_NAME_seconds, whose quantile 1 is the maximum.
-// Labels: `labels` comes before the other labels of each sample: `client="billing",zone="a"`. It is
-//   copied as it is, so the values must be quoted, with \, " and newlines escaped, and there must
-//   be no comma at the end.
+// Labels: `labels` comes before the other labels of each sample: `client="billing",zone="a"`. The
+//   text is copied unchanged, so the values must be quoted, with \, " and newlines escaped, and
+//   there must be no comma at the end.
 std::string PrometheusText(const Stats& stats, std::string_view labels = {});
 
 }  // namespace holdfast

@@ -58,9 +58,10 @@ void RedisModel::ZRem(const Call& call) {
 
 void RedisModel::ZRange(const Call& call) {
   const bool last = call.argv[2] == "-1";
+  const auto start = ParseNumber<std::size_t>(call.argv[2]);
   const auto end = ParseNumber<std::size_t>(call.argv[3]);
-  if (last ? call.argv[3] != "-1" : call.argv[2] != "0" || !end) {
-    NotModelled("ranges other than the first members or the last one");
+  if (last ? call.argv[3] != "-1" : !start || !end) {
+    NotModelled("ranges from the end, other than the last member");
   }
   SortedSet* set = nullptr;
   if (!FindSortedSet(call, set)) return;
@@ -68,8 +69,9 @@ void RedisModel::ZRange(const Call& call) {
   const std::vector<Member> members = InOrder(set);
   if (members.empty()) return;
   const std::span all(members);
+  const auto front = all.first(std::min(end.value_or(0) + 1, all.size()));
   for (const Member& member :
-       last ? all.last(1) : all.first(std::min(end.value_or(0) + 1, all.size()))) {
+       last ? all.last(1) : front.subspan(std::min(start.value_or(0), front.size()))) {
     call.reply.AddText(array, ReplyType::kString, member.second);
     if (call.argv.size() == 4) continue;
     call.reply.AddText(array, ReplyType::kString,

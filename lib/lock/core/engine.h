@@ -317,6 +317,7 @@ class Engine {
   void DropPlaces(LeaseNo lease, TimePoint now);
   void EndWait(AcquisitionNo a);
   bool ChooseQueue(AcquisitionNo a);
+  void NoteEarlyReleases(int node);
   void TakeAll(AcquisitionNo a, TimePoint now);
   bool IsFirstHere(AcquisitionNo a) const;
   void JudgeWait(RoundNo r, TimePoint now);
@@ -363,6 +364,7 @@ class Engine {
   void StartEnded(LeaseNo lease, TimePoint now);
 
   // engine_lease.cc: the extension, loss and release of leases
+  LeaseNo LeaseOfToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   bool IsOpen(LeaseId id) const;
   RoundNo NewExtension(LeaseNo lease, milliseconds ttl, TimePoint now);
   void Refresh(LeaseNo lease, TimePoint now);

@@ -166,7 +166,8 @@ void Engine::Win(RoundNo r, TimePoint now) {
   lease.kept = options.auto_extend && keeps_lock;
   if (options.max_hold.count() > 0) lease.kept_until = now + options.max_hold;
   SetTimer(TimerKind::kLease, id.slot, lease.valid_until - lease.margin);
-  if (lease.kept) KeepSince(id.slot, now);
+  // A late grant has used up much of the ttl already.
+  if (lease.kept) KeepSince(id.slot, std::min(now, lease.valid_until - lease.ttl * 3 / 4));
   ClearTimer(TimerKind::kRound, r);
   round.active = false;
   lease.phase = LeaseSlot::Phase::kHeld;

@@ -13,19 +13,28 @@ constexpr char kToldOtherwise[] = "its holder was told by the clock before this 
 
 }  // namespace
 
-LeaseId Engine::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
+// Makes a lease of which only the token is known. No caller has the lease yet.
+LeaseNo Engine::LeaseOfToken(std::span<const std::string> names, std::string_view token,
+                             TimePoint now) {
   const LeaseNo index = NewLease(names, max_ttl());
   LeaseSlot& lease = leases_[index];
   token.copy(lease.nonce.data(), lease.nonce.size());
   lease.share = ShareOfToken(token).value_or(Share());
-  lease.phase = LeaseSlot::Phase::kHeld;
+  lease.phase = LeaseSlot::Phase::kEnded;
   lease.attached = true;
+  lease.told = NodeSet::First(nodes());
+  lease.gone_by = now + max_ttl();
+  return index;
+}
+
+LeaseId Engine::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
+  const LeaseNo index = LeaseOfToken(names, token, now);
+  LeaseSlot& lease = leases_[index];
+  lease.phase = LeaseSlot::Phase::kHeld;
   lease.gives_way = true;
   lease.open = true;
   ++open_leases_;
   ++report_.counters().held;
-  for (int node = 0; node < nodes(); ++node) lease.told.set(node);
-  lease.gone_by = now + max_ttl();
   return {index, lease.generation};
 }
 

@@ -156,9 +156,7 @@ void Engine::OnStrayNotice(int node, std::string_view nonce, std::string_view wo
   // A release does not depend on the slot.
   const std::string token =
       std::string(nonce) + (word.find(',') == word.npos ? "" : TokenSuffix(0));
-  const LeaseId unwanted = Attach(std::span(&name, 1), token, now);
-  leases_[unwanted.slot].gives_way = false;
-  Release(unwanted, nullptr, now);
+  StartRelease(LeaseOfToken(std::span(&name, 1), token, now), nullptr, now);
 }
 
 }  // namespace holdfast::core

@@ -15,6 +15,9 @@ namespace {
 constexpr milliseconds kSplitPause{5};
 constexpr int kMostSplits = 7;
 
+// How often in a row a call for several names queues at once for a name that a minority refused.
+constexpr int kMostMinorities = 3;
+
 // How much later each further client asks again when the holder's lease is over.
 constexpr milliseconds kTurnSpread{20};
 constexpr milliseconds kLongestSpread{1'000};
@@ -39,6 +42,15 @@ bool IsForeign(const Votes& votes) {
     if (votes.vote(node) == Vote::kHeld && votes.views[node].counter > 0) return false;
   }
   return true;
+}
+
+// Returns how many nodes have refused an attempt at several names because of this one.
+int RefusalsOf(const Votes& votes, const std::string& name) {
+  int refusals = 0;
+  for (int node = 0; node < votes.nodes(); ++node) {
+    if (votes.vote(node) == Vote::kHeld && votes.views[node].reason == name) ++refusals;
+  }
+  return refusals;
 }
 
 void NotePlace(const Votes& votes, Acquisition& acquisition) {
@@ -133,16 +145,17 @@ bool Engine::ChooseQueue(AcquisitionNo a) {
   if (acquisition.in_line) EndWait(a);
   acquisition.busy = -1;
   if (acquisition.failed_as != Failure::Kind::kHeld || !MayQueue(acquisition)) return false;
-  const Votes& votes = acquisition.votes;
-  for (int node = 0; node < nodes() && acquisition.busy < 0; ++node) {
-    if (votes.vote(node) != Vote::kHeld) continue;
-    const auto name =
-        std::find(acquisition.names.begin(), acquisition.names.end(), votes.views[node].reason);
-    if (name != acquisition.names.end()) {
-      acquisition.busy = static_cast<int>(name - acquisition.names.begin());
-    }
+  int most = 0;
+  for (int name = 0; name < std::ssize(acquisition.names); ++name) {
+    const int refusals = RefusalsOf(acquisition.votes, acquisition.names[name]);
+    const bool fresher = refusals == most && most > 0 && acquisition.busy == acquisition.had_turn;
+    if (refusals > most || fresher) acquisition.busy = name;
+    most = std::max(most, refusals);
   }
-  return acquisition.busy >= 0;
+  // A name that only a minority refuses may be granted at once. If the names stay held on
+  // different minorities, the caller would spin without a pause.
+  acquisition.minorities = nodes() - most < quorum() ? 0 : acquisition.minorities + 1;
+  return most > 0 && acquisition.minorities <= kMostMinorities;
 }
 
 // It is the caller's turn for the name that was held. The caller lets it go, and takes all names in
@@ -150,7 +163,7 @@ bool Engine::ChooseQueue(AcquisitionNo a) {
 void Engine::TakeAll(AcquisitionNo a, TimePoint now) {
   const RoundNo won = acquisitions_[a].round;
   EndWait(a);
-  acquisitions_[a].busy = -1;
+  acquisitions_[a].had_turn = std::exchange(acquisitions_[a].busy, -1);
   leases_[rounds_[won].lease].retaken = true;
   UndoLease(won, now);
   StartAttempt(a, now);
@@ -164,8 +177,9 @@ void Engine::PlanHandOver(Round& release, TimePoint now) {
   release.hint = options_.fencing ? NextHint(now) : 0;
   if (!lease.gives_way) return;
   const std::int64_t period = NodeMicros(now) / kWayEveryUs * kWayEveryUs;
-  if (lease.wanted_since == kNever || NodeMicros(lease.wanted_since) < period)
+  if (lease.wanted_since == kNever || NodeMicros(lease.wanted_since) < period) {
     release.way_us = period;
+  }
 }
 
 // Others wait for a lock that this client got without waiting. So the node has kept it.
@@ -177,6 +191,17 @@ void Engine::HandOver(RoundNo r, int node, TimePoint now) {
     PlanHandOver(round, now);
   }
   AddQuestion(r, NodeSet().set(node), false, now);
+}
+
+// A release that follows a new connection at once has no pass yet, so the node hands nothing over.
+// Such a release stays owed, and is repeated after the admission.
+void Engine::NoteEarlyReleases(int node) {
+  if (admission_.settled(node)) return;
+  for (const Tag tag : outbox_.tags()) {
+    Round& round = rounds_[RoundOf(tag)];
+    const LeaseSlot& lease = leases_[round.lease];
+    if ((lease.queued || lease.share.shares) && !lease.retaken) round.early.set(node);
+  }
 }
 
 // The process that takes over a detached lock does not know its places in queues. If a node handed
@@ -229,11 +254,11 @@ void Engine::JudgeWait(RoundNo r, TimePoint now) {
 }
 
 nanoseconds Engine::SplitPause(const Round& round, int splits) const {
-  nanoseconds slowest = kSplitPause;
+  nanoseconds pause = kSplitPause * (1 << std::min(splits, kMostSplits));
   for (int node = 0; node < nodes(); ++node) {
-    slowest = std::max(slowest, round.votes.took[node] * 5 / 4);
+    pause = std::max(pause, round.votes.took[node] * 5 / 4);
   }
-  return slowest * (1 << std::min(splits, kMostSplits));
+  return pause;
 }
 
 // Nodes have granted the lock, but too few. If the others have given it to another client, both
@@ -242,7 +267,11 @@ void Engine::AwaitRest(RoundNo r, TimePoint now) {
   const Round& round = rounds_[r];
   Acquisition& acquisition = acquisitions_[round.acquisition];
   if (std::exchange(acquisition.splitting, true)) return;
-  const nanoseconds pause = SplitPause(round, acquisition.splits++);
+  nanoseconds pause = SplitPause(round, acquisition.splits++);
+  // The other nodes may have a holder that died.
+  if (const auto free = FreeIn(round.votes)) {
+    pause = std::clamp<nanoseconds>(*free + kExpiryMargin, SplitPause(round, 0), pause);
+  }
   SetTimer(TimerKind::kAcquisition, round.acquisition, std::min(now + pause, acquisition.deadline));
 }
 

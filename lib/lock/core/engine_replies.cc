@@ -106,7 +106,11 @@ void Engine::ReadReply(RoundNo r, int node, ReplyView reply, TimePoint now) {
       if (reply.integer() == kAwaited || reply.integer() == kAwaitedInPart) {
         return HandOver(r, node, now);
       }
-      return ReadReleaseReply(round, node, reply);
+      ReadReleaseReply(round, node, reply);
+      if (round.early.test(node) && admission_.settled(node)) {
+        AddQuestion(r, NodeSet().set(node), false, now);
+      }
+      return;
     case Round::Kind::kInspect:
       return ReadInspectReply(round, node, reply);
   }
@@ -307,7 +311,7 @@ void Engine::ReadReleaseReply(Round& round, int node, ReplyView reply) {
   if (!deleted && reply.text() != "ABSENT" && reply.text() != "FOREIGN") {
     return round.votes.Cast(node, Vote::kError, kUnknownAnswer);
   }
-  Settle(round, node);
+  if (!round.early.test(node)) Settle(round, node);
   // If the lock is gone at a second release, the first one may have deleted it.
   round.votes.Cast(node, deleted || round.unheard.test(node) ? Vote::kGranted : Vote::kAbsent);
 }

@@ -125,6 +125,7 @@ void Engine::AddQuestion(RoundNo r, NodeSet nodes, bool with_text, TimePoint now
   round.given_text = with_text ? round.given_text | nodes : round.given_text - nodes;
   if (IsOwed(round.kind)) {
     round.asked |= nodes;
+    round.early = round.early - nodes;
     const bool settles = now > leases_[round.lease].adrift_until;
     round.settles = settles ? round.settles | nodes : round.settles - nodes;
   }
@@ -280,6 +281,7 @@ bool Engine::Tell(int node, TimePoint now) {
   std::string_view pass = admission_.pass(node);
   if (!acquires && !admission_.voters().test(node)) pass = {};
   if (!may_be_asked.test(node)) return false;
+  if (pass.empty() && first.kind == Round::Kind::kRelease) NoteEarlyReleases(node);
   if (acquires && backlogs_.IsLeftBehind(node, may_be_asked, quorum())) return false;
   const bool queues = first.kind == Round::Kind::kWait && queue_.listening.test(node);
   if (queues) {

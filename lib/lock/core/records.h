@@ -149,6 +149,7 @@ struct RoundFacts {
   NodeSet unheard;           // kRelease: nodes whose answer was lost.
   NodeSet asked;             // kRelease: nodes that have not answered yet.
   NodeSet settles;           // kRelease: nodes whose confirmation will be final.
+  NodeSet early;             // kRelease: nodes that were asked too early to hand the lock over.
   NodeSet given_text;        // Nodes that were sent the text of the script.
   NodeSet alone;             // Nodes whose call must not be joined.
   NodeSet runs;              // kFired: nodes on which the last run of the job goes on.
@@ -214,6 +215,8 @@ struct AcquisitionFacts {
 
   // These fields are for the queue (engine_queue.cc).
   int busy = 0;             // The index of the name that the call waits for; -1 if unknown.
+  int had_turn = -1;        // The index of the name that the call waited for last; -1 if none.
+  int minorities = 0;       // Attempts in a row in which no single name prevented a quorum.
   bool in_line = false;     // The call is in QueueState::waits.
   std::int64_t ticket = 0;  // 0 before the first attempt that queues.
   int splits = 0;           // Attempts in a row that too few nodes granted.

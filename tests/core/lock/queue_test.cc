@@ -278,6 +278,7 @@ TEST_F(QueueTest, AnUnwantedTurnIsGivenBack) {
   Tell(0);
   EXPECT_THAT(h_.Waiting(0), AnyOf(HasSubstr("release"), HasSubstr("leave")));
   EXPECT_EQ(h_.At(0).nonce(), nonce_);
+  EXPECT_EQ(h_.engine()->GetStats().released, 0U) << "no caller had that lock";
 }
 
 TEST_F(QueueTest, ADetachedLockLeavesTheQueuesAndKeepsItsKeys) {
@@ -369,6 +370,119 @@ TEST_F(QueueTest, ACallForSeveralNamesWaitsForTheOneThatIsHeld) {
     h_.Answer(node, {"OK", ":7", ":7"});
   }
   EXPECT_TRUE(h_.acquired());
+}
+
+// Node 0 has a key of a, and node 1 has a key of b. Each name alone is free on a quorum.
+class NamesOnMinoritiesTest : public QueueTest {
+ protected:
+  void SetUp() override {
+    h_.Acquire({.ttl = 10s, .wait = 60s}, {"a", "b"});
+    AnswerCalls();
+    for (int node = 0; node < kNodes; ++node) h_.engine()->OnListening(node, true, h_.now());
+    for (int step = 0; step < 20; ++step) {
+      h_.Advance(1ms);
+      AnswerCalls();
+    }
+  }
+  void AnswerCalls() {
+    while (!h_.sent().empty()) {
+      const Sent call = h_.sent().front();
+      if (call.script == "wait" && call.node == 0) awaited_ += call.keys.at(1).back();
+      const bool has_key = call.keys.at(1) == (call.node == 0 ? "lock:a" : "lock:b");
+      if (call.script == "release" || call.script == "leave") {
+        h_.Absent(call.node);
+      } else if (call.node < 2 && (call.script == "acquire_all" || has_key)) {
+        h_.Answer(call.node, {"BUSY", ":9000", "other:1", ":1", call.node == 0 ? ":1" : ":2"});
+      } else if (call.script == "wait") {
+        h_.Grant(call.node);
+      } else {
+        h_.Answer(call.node, {"OK", ":1", ":1"});
+      }
+    }
+  }
+
+  std::string awaited_;  // The names for which the call has queued.
+};
+
+TEST_F(NamesOnMinoritiesTest, TheCallTriesEachQueueAndThenPauses) {
+  EXPECT_EQ(awaited_, "aba");
+  h_.Advance(300ms);
+  AnswerCalls();
+  EXPECT_EQ(awaited_, "abab");
+}
+
+// The holder has nodes 0 and 1 alone, so node 2 grants each attempt.
+class MinorityTest : public QueueTest {
+ protected:
+  void SetUp() override {
+    Queue();
+    Tell(2);
+    for (int split = 0; split < 10; ++split) {
+      AwaitAttempt();
+      AnswerAttempt(":9000");
+    }
+    AwaitAttempt();
+  }
+  // Returns how long the caller has paused.
+  milliseconds AwaitAttempt() {
+    const TimePoint start = h_.now();
+    while (h_.Waiting(0).find("wait") == std::string::npos) h_.Advance(1ms);
+    return std::chrono::floor<milliseconds>(h_.now() - start);
+  }
+  void AnswerAttempt(std::string_view pttl) {
+    for (int node = 0; node < kNodes; ++node) {
+      while (!h_.Waiting(node).empty()) {
+        if (h_.At(node).script != "wait") {
+          h_.Absent(node);
+        } else if (node == 2) {
+          h_.Grant(node);
+        } else {
+          h_.Answer(node, {"BUSY", pttl, "other:1", ":1", ":1", ":1", ":1"});
+        }
+      }
+    }
+  }
+};
+
+TEST_F(MinorityTest, TheCallerAsksAgainWhenTheHoldersLeaseEnds) {
+  AnswerAttempt(":100");
+  EXPECT_THAT(AwaitAttempt(), AllOf(Ge(100ms), Le(110ms)));
+}
+
+TEST_F(MinorityTest, ASlowAnswerDoesNotMultiplyThePause) {
+  h_.Advance(200ms);
+  AnswerAttempt(":9000");
+  EXPECT_EQ(AwaitAttempt(), 640ms);
+}
+
+// Without a pass the node deletes the key, but hands nothing over.
+TEST_F(QueueTest, AReleaseBeforeTheAdmissionIsRepeatedWithThePass) {
+  const LeaseId id = h_.Hold({.wait = 60s});
+  for (const int node : {0, 1}) h_.Down(node);
+  h_.Release(id);
+  for (const int node : {0, 1}) {
+    h_.Connect(node);
+    ASSERT_EQ(h_.Waiting(node), "admit leave");
+    h_.Admit(node);
+    EXPECT_EQ(h_.At(node).arguments.at(2), "");
+    h_.Deleted(node);
+    ASSERT_EQ(h_.Waiting(node), "leave");
+    EXPECT_EQ(h_.At(node).arguments.at(2), EngineHarness::kPass);
+    h_.Absent(node);
+  }
+  h_.Deleted(2);
+  h_.Advance(2s);
+  EXPECT_EQ(h_.Waiting(0) + h_.Waiting(1), "");
+  EXPECT_TRUE(h_.released()->ok());
+}
+
+TEST_F(QueueTest, ALockThatIsGrantedLateIsExtendedInTime) {
+  h_.Acquire({.ttl = 1s, .auto_extend = true});
+  h_.Advance(700ms);
+  for (int node = 0; node < kNodes; ++node) h_.Grant(node);
+  ASSERT_TRUE(h_.acquired());
+  h_.Advance(100ms);
+  EXPECT_EQ(h_.Waiting(0), "extend");
 }
 
 TEST_F(QueueTest, WithoutTheRightsForQueuesACallTriesWithoutThem) {

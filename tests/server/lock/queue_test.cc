@@ -91,12 +91,29 @@ TEST_F(QueueTest, AHandOverTakesNoTry) {
   EXPECT_LE(ScriptCalls(nodes_[0]) - calls, 4 + 4);
 }
 
+// A leader may hold its lock for months, while the hosts that wait for it come and go.
+TEST_F(QueueTest, ThePlacesOfDeadWaitersGoWhileTheLockIsHeld) {
+  const auto lock = holder_.Acquire("a", {.ttl = 20s});
+  ASSERT_THAT(lock, IsOk());
+  for (const auto& node : nodes_) {
+    for (const char digit : {'1', '2', '3'}) {
+      node->Command(
+          {"ZADD", "holdfast:wait:lock:a", "1", std::string(32, digit) + ":dead:20000:1"});
+    }
+    node->Command({"ZADD", "holdfast:wait:lock:a", "0", std::string(32, 'e') + ":feed:20000:1"});
+    node->Command({"SET", "holdfast:client:feed", "a client that is subscribing again"});
+  }
+  const absl::Status refusal = NewClient(nodes_).Acquire("a", {.wait = 1s}).status();
+  EXPECT_THAT(std::string(refusal.message()), ::testing::HasSubstr("number 2 of 2 in"));
+}
+
 TEST_F(QueueTest, ADeadWaiterIsSkipped) {
   auto lock = holder_.Acquire("a", {.ttl = 20s});
   ASSERT_THAT(lock, IsOk());
   for (const auto& node : nodes_) {
     node->Command(
         {"ZADD", "holdfast:wait:lock:a", "1", std::string(32, 'e') + ":feedfeedfeedfeed:20000:1"});
+    node->Command({"SET", "holdfast:client:feedfeedfeedfeed", "a client that has just died"});
   }
   Wait("first");
   ASSERT_THAT(lock->Release(), IsOk());

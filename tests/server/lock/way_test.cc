@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include <chrono>
+#include <future>
 #include <mutex>
 #include <stop_token>
 #include <string>
@@ -31,10 +32,12 @@ class WayScriptTest : public ::testing::Test {
     const std::string fence = node_.Acquire({});
     node_.Command({"ZREMRANGEBYSCORE", kQueue, "0", "0"});
     node_.Command({"ZADD", kQueue, "100", kBob + ":feed:20000:" + kPass});
-    EXPECT_EQ(node_.Run(core::kLeaveScript, {kGuard, LockKey("a"), CounterKey("a")},
-                        {kAlice, "604800000", kPass, "1", "", way, fence}),
-              "-1");
+    EXPECT_EQ(Leave(way, fence), "-1");
     return node_.Command({"ZRANGE", kQueue, "0", "0"}).starts_with("way:");
+  }
+  std::string Leave(const std::string& way, const std::string& fence) {
+    return node_.Run(core::kLeaveScript, {kGuard, LockKey("a"), CounterKey("a")},
+                     {kAlice, "604800000", kPass, "1", "", way, fence});
   }
 
   ScriptNode node_;
@@ -72,6 +75,38 @@ TEST_F(WayScriptTest, TheFirstThreeWaitersThatListenAreTold) {
     return !heard.empty() && heard.back() == "end";
   }));
   EXPECT_THAT(heard, ::testing::ElementsAre("101:way:", "102:behind:", "103:behind:", "end"));
+}
+
+TEST_F(WayScriptTest, WaitersAreToldWhenTheWayIsOpenedAgain) {
+  std::promise<std::string> heard;
+  const auto redis = BlockingRedis::Create({.url = node_.server().url()});
+  const auto subscription = redis->Subscribe(
+      "holdfast:to:feed", [&](const Message& message) { heard.set_value(message.payload); });
+  node_.Command({"ZADD", kQueue, "0", "way:1:300:0:1"});
+  node_.SetGuard("pass", kPass);
+  const std::string fence = node_.Acquire({});  // By a polling client.
+  node_.Command({"ZADD", kQueue, "100", kBob + ":feed:20000:" + kPass});
+  ASSERT_EQ(Leave("0", fence), "-1");
+  std::future<std::string> notice = heard.get_future();
+  ASSERT_EQ(notice.wait_for(kPatience), std::future_status::ready);
+  EXPECT_THAT(notice.get(), ::testing::StartsWith(kBob + ":way:"));
+}
+
+TEST(WayErrorTest, TheWayIsNoWaiter) {
+  RedisServer server;
+  const BlockingClient client = NewClient({.nodes = {server.url()}});
+  const auto lock = client.Acquire("a", {.ttl = 20s});
+  server.Command({"ZADD", kQueue, "0", "way:1:300:0:1"});
+  const absl::Status refusal = client.Acquire("a", {.wait = 1s}).status();
+  EXPECT_THAT(std::string(refusal.message()), ::testing::HasSubstr("number 1 of 1 in"));
+}
+
+TEST(WayErrorTest, AFreeLockThatGivesWayIsNotBlamedOnAnotherProgram) {
+  RedisServer server;
+  const BlockingClient client = NewClient({.nodes = {server.url()}});
+  server.Command({"ZADD", kQueue, "0", "way:99999999999999:300:0:1"});
+  const absl::Status refusal = client.Acquire("a", {.wait = 1s}).status();
+  EXPECT_THAT(std::string(refusal.message()), ::testing::HasSubstr("whose turn comes first"));
 }
 
 // The parameter is ClientOptions::fencing.

@@ -36,16 +36,6 @@ local function give_way()
     return hand_over(hint, retention)
   end
   open_way(tonumber(ms), 1)
-  -- A waiter has to ask when the way ends. The first one may have left by then, or its client may have died.
-  -- So three are told, at most two of them in one client.
-  local seen, told = {}, 0
-  for _, waiter in ipairs(redis.call('ZRANGE', queue, '0', '999')) do
-    local next_nonce, client = string.match(waiter, '^(%x+):(%x+):')
-    if client and told < 3 and seen[client] ~= 2 and listens(client) then
-      tell(client, next_nonce, told == 0 and 'way' or 'behind')
-      seen[client], told = (seen[client] or 0) + 1, told + 1
-    end
-  end
 end
 
 -- Returns -1 if the lock was ours.

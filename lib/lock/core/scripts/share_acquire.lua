@@ -16,7 +16,7 @@ do
   local left = soonest and soonest - now_ms or -1
   if left >= 0 and string.match(redis.call('GET', tag .. 'holdfast:limit:' .. name) or limit, '^%d+') == limit then
     enqueue(nonce .. place, ticket, string.match(place, '%x+'), owner)
-    local answer = busy(1, left, nil, nonce .. place, 0)
+    local answer = busy(1, left, nil, nonce .. place)
     answer[8], answer[9] = limit + 0, limit + 0
     return answer
   end
@@ -42,7 +42,7 @@ local function refuse(lease, i)
   local all, left = known.holders, redis.call('PTTL', lock)
   local way = left == -2 and way_left(first_place()) or 0
   left = left == -2 and math.max(way, 1) or left
-  local answer = busy(i, left, redis.pcall('GET', lock), lease.place, math.min(way, 1))
+  local answer = busy(i, left, redis.pcall('GET', lock), lease.place)
   if all then
     local wanted, permits = wanted_for(), lease.limit > 0 and all.limit > 0 and all.count > 0
     answer[2] = wanted >= 0 and wanted or permits and all.soonest - now_ms or left

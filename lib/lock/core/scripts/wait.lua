@@ -22,7 +22,7 @@ if held then
   if place and not (type(held) == 'string' and string.sub(held, 1, 32) == nonce) then
     enqueue(place, ticket, client, owner)
   end
-  return busy(1, redis.call('PTTL', lock), held, place, 0)
+  return busy(1, redis.call('PTTL', lock), held, place)
 end
 
 -- Most calls have ended by now, and need not make these functions.
@@ -43,4 +43,4 @@ if digits or refusal then
 end
 local way = way_left(first_place())
 local left = redis.call('PTTL', lock)
-return busy(1, left >= 0 and left or math.max(way, wanted_for(), 1), redis.pcall('GET', lock), place, math.min(way, 1))
+return busy(1, left >= 0 and left or math.max(way, wanted_for(), 1), redis.pcall('GET', lock), place)

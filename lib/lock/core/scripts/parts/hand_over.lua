@@ -20,6 +20,16 @@ end
 -- Leaves the free lock to clients that know no queues for so many ms.
 local function open_way(ms, times)
   put(0, string.format('way:%.0f:%d:%.0f:%d', now_ms + ms, ms, read_counter(0), times))
+  -- A waiter has to ask when the way ends. The first one may have left by then, or its client may have died.
+  -- So three are told, at most two of them in one client.
+  local seen, told = {}, 0
+  for _, waiter in ipairs(redis.call('ZRANGE', queue, '0', '999')) do
+    local nonce, client = string.match(waiter, '^(%x+):(%x+):')
+    if client and told < 3 and seen[client] ~= 2 and listens(client) then
+      tell(client, nonce, told == 0 and 'way' or 'behind')
+      seen[client], told = (seen[client] or 0) + 1, told + 1
+    end
+  end
 end
 
 -- Returns the time in ms for which the lock is still left to others, given the first member of its queue.

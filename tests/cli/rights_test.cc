@@ -60,7 +60,7 @@ TEST(Rights, DoctorNamesThoseForQueues) {
   EXPECT_THAT(lacking.out, HasSubstr("lacks rights for queues"));
   EXPECT_THAT(RunAlone({"doctor", "--json"}, env).out, HasSubstr(R"("queues":false)"));
   Words rules = {"ACL", "SETUSER", "holdfast"};
-  for (std::string word : WordsAfter("| callers that wait are to be served in order |")) {
+  for (std::string word : WordsAfter("| **rights for queues**, so that callers wait in order |")) {
     word.erase(std::remove_if(word.begin(), word.end(),
                               [](char c) {
                                 return std::string_view("`|,").find(c) != std::string_view::npos;

@@ -14,6 +14,7 @@ from driver.workers import Worker, Workers
 NODES = 3
 HOLD_US = 1_000
 WAY_EVERY_S = 9
+TURNS = {2: 1, 8: 5, 64: 3}  # By the number of contenders.
 UNYIELDING = "holdfast, gives no way"
 SHOWN = (("acquisitions", "/s"), ("hand-over p50", "ms"), ("Jain's index", ""),
          ("longest wait", "ms"), ("commands per acquisition", ""))
@@ -124,9 +125,9 @@ def other_contestants(bench: Bench) -> dict[str, Peer]:
 
 
 def measure_all(bench: Bench, figures: Figures, contenders: int) -> Metrics:
-    """Most bounds are for 8 contenders, so our contestants take several turns there."""
+    """Our contestants take several turns where there are bounds, since one run is mostly noise."""
     others = other_contestants(bench)
-    turns = [*our_contestants(bench).items()] * (bench.rounds(5) if contenders == 8 else 1)
+    turns = [*our_contestants(bench).items()] * TURNS[contenders]
     metrics: Metrics = {}
     for name, peer in [*turns, *others.items()]:
         if name in others and bench.is_late():
@@ -141,7 +142,7 @@ def measure_all(bench: Bench, figures: Figures, contenders: int) -> Metrics:
 
 
 def run(bench: Bench, figures: Figures) -> None:
-    for contenders in (2, 8, 64):
+    for contenders in TURNS:
         metrics = measure_all(bench, figures, contenders)
         for (metric, unit), values in metrics.items():
             added = figures.add("contention", {"contenders": contenders}, metric, unit, values)
@@ -172,10 +173,15 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
     def of(metric: str, unit: str, name: str) -> float:
         return statistics.median(metrics[metric, unit][name])
 
+    def ratio(metric: str, unit: str, name: str, other: str) -> float:
+        """Compares runs of the same turn, since the machine's speed drifts."""
+        runs = metrics[metric, unit]
+        return statistics.median(a / b for a, b in zip(runs[name], runs[other]))
+
     for nodes in ("", ", 5 nodes"):
         queue, polling = "holdfast" + nodes, "holdfast polling" + nodes
         figures.bound(f"{where}acquisitions, queue / polling{nodes}",
-                      of("acquisitions", "/s", queue) / of("acquisitions", "/s", polling),
+                      ratio("acquisitions", "/s", queue, polling),
                       at_least=0.9 if contenders == 8 else 0.85)
         figures.bound(f"{where}Jain's index{nodes}", of("Jain's index", "", queue), at_least=0.99)
         if contenders == 8:
@@ -184,5 +190,4 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
                           at_most=2.1)
     if contenders == 8:
         figures.bound(f"{where}hand-over p50, queue / ring",
-                      of("hand-over p50", "ms", "holdfast") / of("hand-over p50", "ms", "ring"),
-                      at_most=2.5)
+                      ratio("hand-over p50", "ms", "holdfast", "ring"), at_most=2.5)

@@ -23,7 +23,7 @@ def free_locks(bench: Bench, figures: Figures, in_flight: int, how: str) -> None
     cores = Cores(least=2) if in_flight == 1 else bench.cores
     programs = {"before": os.path.join(bench.against, "holdfast_bench"), "now": bench.program}
     measured: dict[str, list[Pairs]] = {name: [] for name in programs}
-    for _ in range(bench.rounds(8)):
+    for _ in range(bench.rounds(24)):
         with Servers(cores, NODES) as servers, Workers(bench, cores) as workers:
             words = ["worker", "async", ",".join(servers.urls), how]
             contestants = {name: workers.start(name, [program, *words]).ready()

@@ -8,6 +8,16 @@
 -- takes it for a grant.) Answers -2 if others wait in the queue of a lock: then nothing is released, the
 -- lock is kept for a moment, and the caller is to hand it over (leave.lua). Answers -3 if, besides, not all
 -- locks were ours.
+
+-- The usual case needs none of the tables below: one lock whose counter is its fence, and nobody waits.
+if #KEYS == 3 then
+  local found, grant = redis.call('MGET', KEYS[2], KEYS[1] .. ':waits'), ARGV[1] .. ':' .. ARGV[3] .. ':'
+  if found[1] and not found[2] and string.sub(found[1], 1, #grant) == grant then
+    redis.call('DEL', KEYS[2])
+    return -1
+  end
+end
+
 local retention = ARGV[2]
 local count = (#KEYS - 1) / 2
 local leases = #ARGV - 1 - count

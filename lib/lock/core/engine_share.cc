@@ -107,10 +107,9 @@ void Engine::JudgeDisagreement(RoundNo r, TimePoint now) {
   const nanoseconds pause = SplitPause(round, 0);
   if (undecided) return SetTimer(TimerKind::kRound, r, std::min(now + pause, round.deadline));
 
-  constexpr char kSummary[] = "the nodes granted different permits";
   const TimePoint next = now + nanoseconds(Random64() % static_cast<std::uint64_t>(pause.count()));
   if (++acquisition.disagreements > kMostDisagreements || next + pause >= acquisition.deadline) {
-    return FailAttempt(r, Failure::Kind::kUndecided, kSummary, now);
+    return FailAttempt(r, Failure::Kind::kUndecided, "the nodes granted different permits", now);
   }
   // A permit is probably free, so even a caller that wants a single attempt gets another one.
   Undo(r, now);

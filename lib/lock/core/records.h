@@ -210,7 +210,7 @@ struct AcquisitionFacts {
 
   // Why the latest attempt failed. The text is only created if it is needed.
   Failure::Kind failed_as = Failure::Kind::kOther;
-  const char* summary = nullptr;  // Null: the votes give the reason.
+  const char* summary = nullptr;  // A literal, or null if the votes give the reason.
   bool final = false;             // Further attempts would fail as well.
 
   // These fields are for the queue (engine_queue.cc).

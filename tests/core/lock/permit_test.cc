@@ -112,6 +112,19 @@ TEST(PermitTest, DisagreementsEndByTheirNumberOrTheDeadline) {
   }
 }
 
+// The text of the earlier failure must outlive the function that gave it.
+TEST(PermitTest, ADisagreementIsReportedIfTheNextAttemptIsCutShort) {
+  ShareHarness h;
+  h.Acquire({.wait = 1s, .fair = false, .max_holders = 3});
+  for (int attempt = 0; attempt < 7; ++attempt) {
+    Disagree(h);
+    h.AnswerAll(h.kDeleted);
+    while (h.sent().empty()) h.Advance(1ms);
+  }
+  h.Advance(1s);
+  EXPECT_EQ(h.failure().summary, "the nodes granted different permits");
+}
+
 TEST(PermitTest, MalformedAnswersAreErrors) {
   const char* const answers[][2] = {{"SLOT", "7"},   {"SLOT", "7,4"},    {"SLOT", "0,1"},
                                     {"SLOT", ":7"},  {"OK", ":7"},       {"OWN", ":7"},

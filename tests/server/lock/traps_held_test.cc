@@ -26,7 +26,6 @@ using ::testing::AllOf;
 using ::testing::Gt;
 using ::testing::Le;
 using ::testing::Lt;
-using ::testing::Not;
 using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{.wait = kPatience, .retry_delay = 20ms, .retry_jitter = 5ms};

@@ -175,7 +175,9 @@ TEST_F(SchedulerTest, AMissedRunIsMadeUpForUnlessTheJobIsNew) {
   EXPECT_EQ(run_for("new"), 0);
   EXPECT_EQ(run_for("new"), 0) << "it counts as run up to then";
   const Firing earlier = {.instant = Firing::Time(start - 48h)};
-  ASSERT_THAT(client_.Acquire("known", {.firing = earlier}), IsOk());
+  auto earlier_run = client_.Acquire("known", {.firing = earlier});
+  ASSERT_THAT(earlier_run, IsOk());
+  ASSERT_THAT(earlier_run->Release(), IsOk());  // The scheduler skips a job that still runs.
   EXPECT_EQ(run_for("known"), 1);
   EXPECT_EQ(run_for("known"), 0);
 }

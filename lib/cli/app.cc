@@ -108,8 +108,6 @@ std::vector<std::string> ToWords(const CommonOptions& options) {
     words.push_back(absl::StrCat(flag, "=", value));
   };
   if (!options.config.empty()) add("--config", options.config);
-  if (!options.nodes.empty()) add("--nodes", absl::StrJoin(options.nodes, ","));
-  for (const std::string& urls : options.clusters) add("--cluster", urls);
   if (options.seats) add("--seats", absl::StrCat(*options.seats));
   if (options.groups) add("--groups", absl::StrCat(*options.groups));
   if (options.key_prefix) add("--key-prefix", *options.key_prefix);

@@ -87,7 +87,7 @@ void AddJson(CLI::App& app, bool& json);
 
 void AddCommonOptions(CLI::App& app, CommonOptions& options);
 
-// Returns the words that give another process these options, but for `json`.
+// Returns the words that give another process these options, but for `json` and the servers.
 std::vector<std::string> ToWords(const CommonOptions& options);
 
 // Adds NAME..., the names of one lock.

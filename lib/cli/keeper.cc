@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
@@ -112,6 +113,7 @@ class KeeperProcess {
                                         absl::StatusOr<ClientOptions> made, const Names& names,
                                         std::string_view token) const {
     if (!made.ok()) return made.status();
+    made->new_installation = false;  // A server that is empty by now has lost its data.
     const auto client = OpenBlockingClient(options, *std::move(made));
     if (!client.ok()) return client.status();
     auto lock = client->Attach(names, token);
@@ -174,8 +176,13 @@ class KeeperProcess {
 
 [[noreturn]] void BeKeeper(int socket, int process, const CommonOptions& options,
                            const Names& names) {
-  Isolate("holdfast-keep");
-  KeepOnly({socket, process});
+  // Neither the terminal nor a service manager's signal to all processes may end the keeper.
+  setsid();
+  sigset_t all;
+  sigfillset(&all);
+  sigprocmask(SIG_SETMASK, &all, nullptr);
+  prctl(PR_SET_NAME, "holdfast-keep");
+  if (!KeepOnly({socket, process})) _exit(1);
   KeeperProcess(kFirstKept, kFirstKept + 1, options.process).Run(options, names);
   _exit(0);
 }

@@ -17,11 +17,12 @@ constexpr std::chrono::milliseconds kCloseBound{1'500};
 
 }  // namespace
 
-absl::Status Session::Open(const CommonOptions& options) {
+absl::Status Session::Open(const CommonOptions& options, bool is_first_start) {
   auto settings = ReadSettings(options);
   if (!settings.ok()) return settings.status();
   lock_ = settings->lock;
   max_ttl_ = settings->client.max_ttl;
+  if (!is_first_start) settings->client.new_installation = false;
   settings->client.observer = events_;
   auto client = OpenClient(io_.get_executor(), options, std::move(settings->client));
   if (!client.ok()) return client.status();

@@ -112,7 +112,9 @@ class Session {
   Session& operator=(const Session&) = delete;
   ~Session();
 
-  absl::Status Open(const CommonOptions& options);
+  // Replaces the client, if there is one. `new_installation` is a statement about the moment at
+  // which the user started the program, so it applies only if this `is_first_start`.
+  absl::Status Open(const CommonOptions& options, bool is_first_start = true);
 
   asio::io_context& io() { return io_; }
   Signals& signals() { return signals_; }

@@ -22,6 +22,9 @@ class Signals {
 
   void Catch(const std::vector<int>& signals);
 
+  // Stops catching these signals, and drops those that have not been handled yet.
+  void Restore(const std::vector<int>& signals);
+
   // Replaces the handler. Without a handler, signals are dropped.
   void OnSignal(std::function<void(int)> handler) { handler_ = std::move(handler); }
 
@@ -32,6 +35,7 @@ class Signals {
   void Stop();
 
  private:
+  bool IsCaught(int signal) const;
   void Wait();
 
   asio::signal_set set_;

@@ -74,6 +74,12 @@ TEST_F(EndingTest, KeyboardsSignalThatCameToTheCommandAloneEndsBoth) {
   }
 }
 
+// The parent of the command is the watchdog.
+TEST_F(EndingTest, SignalOfTheCommandToItsParentReachesTheWrapper) {
+  const Finished end = Run({"run", "a", "--", "sh", "-c", "kill $PPID; exec sleep 60"});
+  EXPECT_EQ(end.signal, SIGTERM) << end;
+}
+
 TEST_F(EndingTest, ShellSeesTheSignalsNumberInAnyCase) {
   for (const std::string signal : {"INT", "QUIT", "TERM", "KILL"}) {
     const Finished end =
@@ -102,9 +108,9 @@ TEST_F(EndingTest, AsProcess1ItExitsWithTheSignalsNumber) {
   probe.push_back("true");
   if (Process(probe).Wait().exit_status != 0) GTEST_SKIP() << "no right to make a namespace";
   const Finished end =
-      StartUnder(launcher, {"run", "a", "--", "sh", "-c", "echo $PPID; kill -INT $$"})->Wait();
+      StartUnder(launcher, {"run", "a", "--", "sh", "-c", "echo $$; kill -INT $$"})->Wait();
   EXPECT_EQ(end.exit_status, 128 + SIGINT) << end;
-  EXPECT_EQ(end.out, "1\n");
+  EXPECT_LT(std::stoi(end.out), 20) << "the command has run in the new namespace";
   EXPECT_TRUE(Freed("a"));
 }
 
@@ -119,10 +125,6 @@ TEST_F(EndingTest, ReapsOrphans) {
   ASSERT_TRUE(run->WaitForOutput("up"));
   const std::string orphan = "/proc/" + std::to_string(std::stoi(run->out()));
   EXPECT_TRUE(Eventually([&] { return !std::filesystem::exists(orphan); })) << "a zombie is left";
-  const std::string children =
-      "/proc/" + std::to_string(run->pid()) + "/task/" + std::to_string(run->pid()) + "/children";
-  const auto count = [&] { return Process({"wc", "-w", children}).Wait().out.substr(0, 2); };
-  EXPECT_TRUE(Eventually([&] { return count() == "2 "; })) << "the guardian and the command";
   run->Signal(SIGTERM);
   EXPECT_EQ(run->Wait().signal, SIGTERM);
 }

@@ -136,7 +136,7 @@ TEST_F(RunLossTest, StoppedWrappersCommandEndsBeforeTheKeyCanExpire) {
                              Not(HasSubstr(nodes_[0].address()))));
 }
 
-// The guardian uses the deadline of the last extension, not that of the first lease.
+// The watchdog uses the deadline of the last extension, not that of the first lease.
 TEST_F(RunLossTest, StoppedWrappersCommandEndsInTimeAlsoAfterExtensions) {
   const auto run = StartRun(kStubborn);
   const auto pids = PidsIn(run->out());

@@ -7,6 +7,7 @@
 #include <array>
 #include <cstdio>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 
 namespace holdfast::testing {
@@ -71,6 +72,11 @@ TempDir::TempDir(InMemory) : path_(MakeDir(RootInMemory() + "/XXXXXX")) {}
 TempDir::~TempDir() {
   std::error_code ignored;  // The janitor removes any leftovers.
   std::filesystem::remove_all(path_, ignored);
+}
+
+std::string TempDir::Write(const std::string& name, const std::string& text) const {
+  std::ofstream(File(name)) << text;
+  return File(name);
 }
 
 }  // namespace holdfast::testing

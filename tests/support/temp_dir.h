@@ -22,6 +22,9 @@ class TempDir {
   const std::string& path() const { return path_; }
   std::string File(const std::string& name) const { return path_ + "/" + name; }
 
+  // Creates or replaces a file, and returns its path.
+  std::string Write(const std::string& name, const std::string& text) const;
+
  private:
   std::string path_;
 };

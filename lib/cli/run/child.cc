@@ -4,12 +4,10 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdlib>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,19 +25,13 @@
 namespace holdfast::cli {
 namespace {
 
-// The null-terminated array of pointers that exec takes.
-class Pointers {
- public:
-  explicit Pointers(std::vector<std::string> strings) : strings_(std::move(strings)) {
-    for (std::string& string : strings_) pointers_.push_back(string.data());
-    pointers_.push_back(nullptr);
-  }
-  char* const* get() const { return pointers_.data(); }
-
- private:
-  std::vector<std::string> strings_;
-  std::vector<char*> pointers_;
-};
+// Returns the null-terminated array that exec takes.
+std::vector<char*> PointersTo(std::vector<std::string>& strings) {
+  std::vector<char*> pointers;
+  for (std::string& string : strings) pointers.push_back(string.data());
+  pointers.push_back(nullptr);
+  return pointers;
+}
 
 bool Sets(const std::string& entry, const std::string& name) {
   return entry.compare(0, name.size(), name) == 0 && entry[name.size()] == '=';
@@ -56,66 +48,6 @@ std::vector<std::string> MakeEnvironment(
   return entries;
 }
 
-// Everything that the child needs between fork and exec. It is made before the fork, because then
-// the child may only make system calls: it has copies of locks that other threads held.
-struct Launch {
-  Pointers arguments;
-  Pointers environment;
-  std::vector<int> default_signals;
-  sigset_t mask;  // The signal mask of the command.
-  pid_t parent;
-  int socket;
-};
-
-void ResetSignals(const Launch& launch) {
-  struct sigaction standard {};
-  standard.sa_handler = SIG_DFL;
-  for (const int signal : launch.default_signals) sigaction(signal, &standard, nullptr);
-}
-
-void DieWithParent(pid_t parent) {
-  prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (getppid() != parent) _exit(kExitSystem);  // The parent died before prctl().
-}
-
-[[noreturn]] void BecomeCommand(const Launch& launch) {
-  setpgid(0, 0);
-  DieWithParent(launch.parent);
-  ResetSignals(launch);
-  char go = 0;
-  if (read(launch.socket, &go, 1) != 1) _exit(kExitSystem);
-  OpenNullStreams();
-  sigprocmask(SIG_SETMASK, &launch.mask, nullptr);
-  execvpe(launch.arguments.get()[0], launch.arguments.get(), launch.environment.get());
-  const int error = errno;
-  const ssize_t written = write(launch.socket, &error, sizeof error);
-  _exit(written == sizeof error ? kExitCannotExecute : kExitSystem);
-}
-
-// Blocks all signals during the fork, because the signal handlers write to a pipe that the child
-// shares.
-pid_t ForkQuietly(Launch& launch, int parents_end) {
-  sigset_t all;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &launch.mask);
-  const pid_t pid = fork();
-  if (pid == 0) {
-    close(parents_end);
-    BecomeCommand(launch);
-  }
-  const int error = errno;
-  pthread_sigmask(SIG_SETMASK, &launch.mask, nullptr);
-  errno = error;
-  return pid;
-}
-
-siginfo_t Query(pid_t pid, int options) {
-  siginfo_t info{};
-  while (waitid(P_PID, static_cast<id_t>(pid), &info, options) != 0 && errno == EINTR) {
-  }
-  return info;
-}
-
 absl::Status CannotExecute(const std::string& program, int error) {
   // A whole command line in one word, as sh -c takes it.
   const bool for_shell = error == ENOENT && program.find(' ') != program.npos;
@@ -130,11 +62,6 @@ int ErrorOf(const std::string& file) {
   struct stat info {};
   if (stat(file.c_str(), &info) != 0) return errno;
   return S_ISREG(info.st_mode) && access(file.c_str(), X_OK) == 0 ? 0 : EACCES;
-}
-
-Ending EndingOf(const siginfo_t& info) {
-  if (info.si_code == CLD_EXITED) return info.si_status;
-  return {kExitSignal + info.si_status, info.si_status};
 }
 
 }  // namespace
@@ -161,37 +88,50 @@ absl::Status CheckProgram(const std::string& program) {
   return CannotExecute(program, error);
 }
 
-absl::StatusOr<Child> Child::Fork(const ChildPlan& plan) {
+absl::StatusOr<Child> Child::Prepare(const ChildPlan& plan) {
   int ends[2];
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
     return SystemError("cannot make a socket for the command");
   }
-  net::UniqueFd ours(ends[0]), theirs(ends[1]);
-  Launch launch{Pointers(plan.command),
-                Pointers(MakeEnvironment(plan.environment)),
-                plan.default_signals,
-                {},
-                getpid(),
-                theirs.get()};
-  const pid_t pid = ForkQuietly(launch, ours.get());
-  if (pid < 0) return SystemError("cannot fork for the command");
-  setpgid(pid, pid);  // The child does the same, because either process may run first.
-  return Child(pid, plan.command[0], std::move(ours));
+  return Child(plan, ends[0], ends[1]);
 }
 
-Child::Child(Child&& other) noexcept
-    : pid_(std::exchange(other.pid_, 0)),
-      program_(std::move(other.program_)),
-      socket_(std::move(other.socket_)) {}
+Child::Child(const ChildPlan& plan, int wrappers_end, int childs_end)
+    : plan_(plan),
+      environment_(MakeEnvironment(plan.environment)),
+      wrappers_end_(wrappers_end),
+      childs_end_(childs_end) {
+  pthread_sigmask(SIG_BLOCK, nullptr, &mask_);
+}
 
-Child::~Child() {
-  if (pid_ <= 0) return;
-  Signal(SIGKILL);
-  Reap();
+pid_t Child::Fork() {
+  wrappers_end_.Reset();
+  const pid_t parent = getpid();
+  const pid_t pid = fork();
+  if (pid == 0) BecomeCommand(parent);
+  if (pid > 0) setpgid(pid, pid);  // The child waits for Execute(), which comes later.
+  return pid;
+}
+
+void Child::BecomeCommand(pid_t parent) {
+  prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (getppid() != parent) _exit(kExitSystem);  // The parent died before prctl().
+  for (const int each : plan_.default_signals) signal(each, SIG_DFL);
+  const std::vector<char*> arguments = PointersTo(plan_.command);
+  const std::vector<char*> environment = PointersTo(environment_);
+  char go = 0;
+  if (read(childs_end_.get(), &go, 1) != 1) _exit(kExitSystem);
+  OpenNullStreams();
+  sigprocmask(SIG_SETMASK, &mask_, nullptr);
+  execvpe(arguments[0], arguments.data(), environment.data());
+  const int error = errno;
+  const ssize_t written = write(childs_end_.get(), &error, sizeof error);
+  _exit(written == sizeof error ? kExitCannotExecute : kExitSystem);
 }
 
 absl::Status Child::Execute() {
-  const net::UniqueFd socket = std::move(socket_);
+  childs_end_.Reset();
+  const net::UniqueFd socket = std::move(wrappers_end_);
   const char go = 1;
   send(socket.get(), &go, 1, MSG_NOSIGNAL);
   int error = 0;
@@ -199,25 +139,7 @@ absl::Status Child::Execute() {
   while ((size = recv(socket.get(), &error, sizeof error, 0)) < 0 && errno == EINTR) {
   }
   if (size != sizeof error) return absl::OkStatus();  // exec has closed the socket.
-  return CannotExecute(program_, error);
+  return CannotExecute(plan_.command[0], error);
 }
-
-bool Child::Signal(int signal) const {
-  return pid_ > 0 && (kill(-pid_, signal) == 0 || errno == ESRCH);
-}
-
-std::optional<Ending> Child::Ended() const {
-  const siginfo_t info = Query(pid_, WEXITED | WNOWAIT | WNOHANG);
-  if (info.si_pid != pid_) return std::nullopt;
-  return EndingOf(info);
-}
-
-std::optional<int> Child::Stopped() const {
-  const siginfo_t info = Query(pid_, WSTOPPED | WNOHANG);
-  if (info.si_pid != pid_) return std::nullopt;
-  return info.si_status;
-}
-
-Ending Child::Reap() { return EndingOf(Query(std::exchange(pid_, 0), WEXITED)); }
 
 }  // namespace holdfast::cli

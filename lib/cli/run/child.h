@@ -1,18 +1,16 @@
-// The command that `run` runs.
+// Starts the command that `run` runs.
 #ifndef HOLDFAST_CLI_RUN_CHILD_H_
 #define HOLDFAST_CLI_RUN_CHILD_H_
 
 #include <signal.h>
 #include <sys/types.h>
 
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "cli/exit_codes.h"
 #include "net/unique_fd.h"
 
 namespace holdfast::cli {
@@ -27,41 +25,28 @@ struct ChildPlan {
 // executed.
 absl::Status CheckProgram(const std::string& program);
 
-// A child process in its own process group. The kernel kills it when the thread that forked it
-// ends.
+// The wrapper prepares the child, the watchdog forks it, and the wrapper lets it execute.
 class Child {
  public:
-  // Forks the child, which waits for Execute(), so that the guardian knows its deadlines first.
-  static absl::StatusOr<Child> Fork(const ChildPlan& plan);
+  static absl::StatusOr<Child> Prepare(const ChildPlan& plan);
 
-  Child(Child&& other) noexcept;
-  Child& operator=(Child&&) = delete;
-  ~Child();  // Kills the group and reaps the child, unless Reap() was called.
-
-  pid_t pid() const { return pid_; }
+  // Forks the child into its own process group, and returns as fork() does in the parent. All
+  // signals must be blocked. The kernel kills the child if the caller dies.
+  pid_t Fork();
 
   // Lets the child execute the command. An error has the exit code kExitNotFound or
-  // kExitCannotExecute, and the child has then ended.
+  // kExitCannotExecute, and the child then exits.
   absl::Status Execute();
 
-  // Signals the processes of the group, as far as that is permitted. Returns false if it is
-  // permitted for none of them. Must not be called after Reap().
-  bool Signal(int signal) const;
-
-  std::optional<Ending> Ended() const;  // How the child ended, until it is reaped.
-  std::optional<int> Stopped() const;   // The signal that stopped the child, once for each stop.
-
-  // Waits for the end of the child. Then the number of its process group may be used again.
-  Ending Reap();
-
  private:
-  Child(pid_t pid, std::string program, net::UniqueFd socket)
-      : pid_(pid), program_(std::move(program)), socket_(std::move(socket)) {}
+  Child(const ChildPlan& plan, int wrappers_end, int childs_end);
+  [[noreturn]] void BecomeCommand(pid_t parent);
 
-  pid_t pid_;
-  std::string program_;
-  // The parent writes a byte to start the command. The child writes errno if exec fails.
-  net::UniqueFd socket_;
+  ChildPlan plan_;
+  std::vector<std::string> environment_;
+  sigset_t mask_{};  // The signal mask of the command.
+  // The wrapper writes a byte to start the command. The child writes errno if exec fails.
+  net::UniqueFd wrappers_end_, childs_end_;
 };
 
 }  // namespace holdfast::cli

@@ -40,7 +40,7 @@ bool LossReport::MaxHoldIsOver() const {
 }
 
 std::string LossReport::Reason() const {
-  if (guardian_gone_) return "the guardian process ended";
+  if (watchdog_gone_) return "the watchdog process ended";
   if (pause_.count() > 0) {
     const auto pause = std::chrono::floor<milliseconds>(pause_);
     return absl::StrCat("holdfast itself was stopped for ", core::FormatDuration(pause),
@@ -55,7 +55,7 @@ std::string LossReport::Threat() const { return absl::StrCat(name_, ": ", Reason
 
 std::string LossReport::Loss() const {
   // The text of such an extension begins with "lost".
-  if (!guardian_gone_ && pause_.count() == 0 && IsLost(last_extension_)) return Threat();
+  if (!watchdog_gone_ && pause_.count() == 0 && IsLost(last_extension_)) return Threat();
   return absl::StrCat(name_, ": lost: ", Reason());
 }
 

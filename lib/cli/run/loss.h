@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "base/time.h"
-#include "cli/run/guardian.h"
+#include "cli/run/watchdog.h"
 
 namespace holdfast::cli {
 
@@ -36,7 +36,7 @@ class LossReport {
   LossReport(const std::string& name, const LossPolicy& policy);
 
   void NoteExtension(const absl::Status& status) { last_extension_ = status; }
-  void NoteGuardianGone() { guardian_gone_ = true; }
+  void NoteWatchdogGone() { watchdog_gone_ = true; }
   // This process did not run for so long, and the lock could not be extended in that time. Zero
   // takes that back.
   void NotePause(std::chrono::nanoseconds pause) { pause_ = pause; }
@@ -65,7 +65,7 @@ class LossReport {
   const core::TimePoint hold_end_;
   absl::Status last_extension_;
   std::chrono::nanoseconds pause_{};
-  bool guardian_gone_ = false;
+  bool watchdog_gone_ = false;
 };
 
 }  // namespace holdfast::cli

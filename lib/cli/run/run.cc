@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "cli/app.h"
 #include "cli/arguments.h"
+#include "cli/job_process.h"
 #include "cli/run/under_lock.h"
 #include "cli/usage.h"
 
@@ -98,6 +99,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   return {sub, [run, sub] {
             const Arguments unexpected = sub->remaining();
             if (!unexpected.empty()) run->unexpected = UnexpectedText(unexpected[0], *sub);
+            run->is_scheduled = InheritFromParent(run->common) && run->once_at;
             return RunUnderLock(*run, "run");
           }};
 }

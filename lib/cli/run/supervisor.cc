@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -21,12 +23,11 @@
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "cli/run/child.h"
-#include "cli/run/guardian.h"
+#include "cli/run/descendants.h"
 #include "cli/run/loss.h"
 #include "cli/run/orphans.h"
-#include "cli/run/process_group.h"
+#include "cli/run/watchdog.h"
 #include "cli/session.h"
-#include "cli/system.h"
 #include "holdfast/lock.h"
 #include "net/clock.h"
 
@@ -35,6 +36,14 @@ namespace {
 
 constexpr std::chrono::milliseconds kLongestBeat{500};
 
+// A process that still lives so long after SIGKILL is reported. It may wait for a disk.
+constexpr std::chrono::seconds kTimeToDie{1};
+
+Ending EndingOf(int wait_status) {
+  if (WIFEXITED(wait_status)) return WEXITSTATUS(wait_status);
+  return {kExitSignal + WTERMSIG(wait_status), WTERMSIG(wait_status)};
+}
+
 std::string OutcomeOf(const Ending& ending) {
   if (ending.signal != 0) return absl::StrCat("signal ", ending.signal);
   return ending.exit_code == 0 ? "ok" : absl::StrCat("exit ", ending.exit_code);
@@ -42,20 +51,19 @@ std::string OutcomeOf(const Ending& ending) {
 
 }  // namespace
 
-Supervisor::Supervisor(Session& session, Orphans& orphans, Guardian guardian, Lock lock,
-                       const LossPolicy& policy)
+Supervisor::Supervisor(Session& session, Lock lock, const LossPolicy& policy)
     : session_(session),
-      orphans_(orphans),
       policy_(policy),
       report_(lock.name(), policy),
       lock_(std::move(lock)),
-      guardian_(std::move(guardian)),
-      guardian_events_(session.io(), fcntl(guardian_.fd(), F_DUPFD_CLOEXEC, 0)),
-      rest_(session.io()),
+      watchdog_events_(session.io()),
       beat_(session.io()),
       last_beat_(net::Now()) {}
 
-RunResult Supervisor::Run(const ChildPlan& plan) {
+RunResult Supervisor::Run(const ChildPlan& plan, Leftovers leftovers) {
+  leftovers_ = leftovers;
+  session_.signals().OnSignal([self = shared_from_this()](int signal) { self->OnSignal(signal); });
+  session_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
   const absl::Status started = Start(plan);
   if (started.ok()) {
     session_.RunUntil([this] { return ended_; });
@@ -63,35 +71,37 @@ RunResult Supervisor::Run(const ChildPlan& plan) {
     lock_->NotRun();
   }
   RunResult result = Finish();
-  if (!started.ok() && result.status.ok()) return {started, ExitCodeOf(started)};
+  session_.signals().OnSignal(nullptr);
+  session_.signals().Restore({SIGCHLD, SIGTSTP, SIGCONT});
+  if (!started.ok()) return {started, ExitCodeOf(started)};
   return result;
 }
 
 absl::Status Supervisor::Start(const ChildPlan& plan) {
-  session_.signals().OnSignal([self = shared_from_this()](int signal) { self->OnSignal(signal); });
-  session_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
-  auto child = Child::Fork(plan);
+  auto child = Child::Prepare(plan);
   if (!child.ok()) return child.status();
-  child_.emplace(*std::move(child));
-  orphans_.Spare(child_->pid());
-  WatchLease();
-  session_.events().OnExtension([this](const absl::Status& status) { OnExtension(status); });
-  ListenToGuardian();
-  if (terminal_.IsOursAlone()) LendTerminal();
-  absl::Status executed = child_->Execute();
+  deadlines_ = LeaseDeadlines();
+  auto watchdog = Watchdog::Start(*child, deadlines_);
+  if (!watchdog.ok()) return watchdog.status();
+  watchdog_.emplace(*std::move(watchdog));
+  watchdog_events_.assign(watchdog_->fd());
+  if (terminal_.IsOursAlone()) terminal_.GiveTo(watchdog_->group());
+  absl::Status executed = child->Execute();
   if (!executed.ok()) return executed;
+  session_.events().OnExtension([this](const absl::Status& status) { OnExtension(status); });
+  ListenToWatchdog();
   ListenToLoss();
   Beat();
   return absl::OkStatus();
 }
 
-void Supervisor::ListenToGuardian() {
-  guardian_events_.async_wait(asio::posix::stream_descriptor::wait_read,
+void Supervisor::ListenToWatchdog() {
+  watchdog_events_.async_wait(asio::posix::stream_descriptor::wait_read,
                               [self = shared_from_this()](const asio::error_code& error) {
                                 if (error || self->ended_) return;
-                                self->ReadGuardian();
-                                if (self->guardian_.gone()) return self->OnGuardianGone();
-                                self->ListenToGuardian();
+                                self->ReadWatchdog();
+                                if (self->watchdog_->gone()) return self->OnWatchdogGone();
+                                self->ListenToWatchdog();
                               });
 }
 
@@ -105,27 +115,27 @@ void Supervisor::ListenToLoss() {
 RunResult Supervisor::Finish() {
   ended_ = true;
   on_lost_.reset();
-  session_.signals().OnSignal(nullptr);
-  guardian_events_.close();
-  rest_.close();
   beat_.cancel();
-  guardian_.Dismiss();
-  ReadGuardian();
-  RunResult result;
-  if (child_) {
-    if (stopping_) child_->Signal(SIGKILL);  // The rest of its group must not outlive the lease.
-    terminal_.TakeBackFrom(child_->pid());
-    result.ending = child_->Reap();
-    lock_->SetOutcome(OutcomeOf(result.ending));
-    if (!EndsUsToo(result.ending.signal)) result.ending.signal = 0;
+  if (watchdog_) {
+    terminal_.TakeBackFrom(watchdog_->group());
+    watchdog_events_.release();
+    watchdog_.reset();
   }
-  if (stopping_ || refusal_told_ == Refusal::kLostTheLock) {
+  RunResult result;
+  result.lost = stopping_ || refusal_told_ == Refusal::kLostTheLock;
+  if (result.lost) {
     AwaitVotes();
     lock_->SetOutcome("lost");
-    result = {report_.AsStatus(Outcome()), kExitLost};
+    result.status = report_.AsStatus(Outcome());
+    result.ending = kExitLost;
+  } else if (ending_) {
+    lock_->SetOutcome(OutcomeOf(*ending_));
+    result.command = ending_;
+    result.ending = {ending_->exit_code, EndsUsToo(ending_->signal) ? ending_->signal : 0};
   }
   session_.events().OnExtension(nullptr);
   Release();
+  result.asked_to_exit = asked_to_exit_;
   return result;
 }
 
@@ -141,55 +151,55 @@ void Supervisor::Release() {
 }
 
 void Supervisor::OnSignal(int signal) {
+  const bool interrupts = signal == SIGTERM || signal == SIGINT;
+  // A command that still runs may take these as a request to reload, or to dump its state.
+  const bool may_interrupt = signal == SIGHUP || signal == SIGQUIT;
+  if (interrupts || (may_interrupt && (ending_ || stopping_))) asked_to_exit_ = true;
+  if (interrupts || may_interrupt) leftovers_ = Leftovers::kStop;
   if (ended_) return;
-  if (signal == SIGCHLD) return OnChildChanged();
+  if (watchdog_gone_) return KillWithoutWatchdog();
+  if (signal == SIGCHLD) return watchdog_->Wake();
   if (signal == SIGCONT) return OnContinued();
   PassOn(signal);
 }
 
+// Other signals than these two would kill helper processes that do not expect them.
 void Supervisor::PassOn(int signal) {
+  using Kind = WatchdogOrder::Kind;
   passed_on_.insert(signal);
-  child_->Signal(signal);
-  const std::string refusal = RefusalText(OutOfReach(child_->pid()));
+  Order({signal == SIGTERM || signal == SIGINT ? Kind::kSignalAll : Kind::kSignalGroup, signal});
+  const std::string refusal = RefusalText(descendants_.List());
   if (refusal.empty()) return;
   Say(absl::StrCat("cannot pass SIG", sigabbrev_np(signal), " on: ", refusal,
                    "; the lock is kept until the command ends"));
 }
 
-void Supervisor::OnChildChanged() {
-  if (rest_.is_open()) return;
-  if (const auto ending = child_->Ended()) return OnChildEnded(ending->signal);
-  if (const auto signal = child_->Stopped()) OnChildStopped(*signal);
-}
-
-// The lock does not cover processes that the command leaves behind when it ends by itself. But if
-// the command was told to end, all its processes must end before the lock is released.
-void Supervisor::OnChildEnded(int signal) {
-  ReadGuardian();  // The guardian may have ended the command.
-  if (!stopping_ && !EndsUsToo(signal)) {
+// The lock does not cover processes that a command of `run` leaves behind when it ends by itself.
+// In all other cases they must end before the lock is released.
+void Supervisor::OnCommandEnded(const Ending& ending) {
+  ending_ = ending;
+  if (EndsUsToo(ending.signal)) {
+    asked_to_exit_ = true;
+  } else if (!stopping_ && leftovers_ == Leftovers::kKeep) {
     ended_ = true;
     return;
   }
-  if (stopping_) child_->Signal(SIGKILL);
-  if (NoteRefusal()) {
-    Say(absl::StrCat("the lock is kept until all of the command has ended: ", refusal_));
-  }
-  AwaitRest();
+  const auto now = net::Now();
+  // Many programs take a second SIGTERM as a request to skip their cleanup.
+  leftover_deadlines_ = {passed_on_.contains(SIGTERM) ? core::kNever : now, now + policy_.grace};
+  Watch(deadlines_);
+  if (NoteRefusal()) SayWhatRemains();
 }
 
-void Supervisor::AwaitRest() {
-  rest_.close();
-  for (const GroupMember& member : OutOfReach(child_->pid())) {
-    const int process = PidfdOpen(member.pid);
-    if (process < 0) continue;  // The process has just ended.
-    rest_.assign(process);
-    rest_.async_wait(asio::posix::stream_descriptor::wait_read,
-                     [self = shared_from_this()](const asio::error_code& error) {
-                       if (!error && !self->ended_) self->AwaitRest();
-                     });
-    return;
+void Supervisor::SayWhatRemains() {
+  if (std::exchange(remains_told_, true)) return;
+  const std::vector<Descendant> rest = descendants_.List();
+  std::string why = RefusalText(rest);
+  if (why.empty()) {
+    why = rest.empty() ? "its processes cannot be found; is /proc mounted?"
+                       : "SIGKILL has not yet ended " + ProcessesText(rest);
   }
-  ended_ = true;
+  Say("the lock is kept until all of the command has ended: " + why);
 }
 
 // Returns whether the program ends by the signal that ended the command, so that a shell's loop
@@ -199,30 +209,25 @@ bool Supervisor::EndsUsToo(int signal) const {
 }
 
 // Ctrl-Z must stop the process that the shell knows, which is this one.
-void Supervisor::OnChildStopped(int signal) {
+void Supervisor::OnCommandSuspended(int signal) {
   const bool wants_terminal = signal == SIGTTIN || signal == SIGTTOU;
   if (wants_terminal && terminal_.IsOurs()) {
-    LendTerminal();
-    child_->Signal(SIGCONT);
-    return;
+    terminal_.GiveTo(watchdog_->group());
+    return Order({WatchdogOrder::Kind::kSignalGroup, SIGCONT});
   }
   // A SIGSTOP to the command alone, perhaps of a debugger, does not stop the extension of the lock.
-  if (signal == SIGSTOP && !terminal_lent_) return;
-  terminal_.TakeBackFrom(child_->pid());
+  if (signal == SIGSTOP && !terminal_.was_lent()) return;
+  terminal_.TakeBackFrom(watchdog_->group());
   kill(getpid(), SIGSTOP);
 }
 
 void Supervisor::OnContinued() {
-  ReadGuardian();
+  watchdog_->Wake();
+  ReadWatchdog();
   // The lock was not extended while this process was stopped.
   if (stopping_ || (lock_->valid_for().count() <= 0 && policy_.on_lost != OnLost::kIgnore)) return;
-  if (terminal_lent_ && terminal_.IsOurs()) LendTerminal();
-  child_->Signal(SIGCONT);
-}
-
-void Supervisor::LendTerminal() {
-  terminal_lent_ = true;
-  terminal_.GiveTo(child_->pid());
+  if (terminal_.was_lent() && terminal_.IsOurs()) terminal_.GiveTo(watchdog_->group());
+  Order({WatchdogOrder::Kind::kSignalGroup, SIGCONT});
 }
 
 // Updates the deadlines even after a failure, which may have shortened the lease.
@@ -233,17 +238,22 @@ void Supervisor::OnExtension(const absl::Status& status) {
   votes_missing_ = false;
   if (ended_ || lock_->valid_for().count() <= 0) return;
   if (status.ok() && !report_.MaxHoldIsOver()) refusal_told_ = Refusal::kNone;
-  WatchLease();
+  Watch(LeaseDeadlines());
 }
 
-void Supervisor::WatchLease() {
+Deadlines Supervisor::LeaseDeadlines() const {
   const auto now = net::Now();  // Read first, so that a delay makes the deadline earlier.
-  Watch(policy_.Before(std::min(now + lock_->valid_for(), report_.HoldEnd())));
+  return policy_.Before(std::min(now + lock_->valid_for(), report_.HoldEnd()));
 }
 
 void Supervisor::Watch(const Deadlines& deadlines) {
   deadlines_ = deadlines;
-  if (!guardian_.Watch(child_->pid(), deadlines)) OnGuardianGone();
+  Order({.deadlines = {std::min(deadlines.term_at, leftover_deadlines_.term_at),
+                       std::min(deadlines.kill_at, leftover_deadlines_.kill_at)}});
+}
+
+void Supervisor::Order(const WatchdogOrder& order) {
+  if (!watchdog_->Send(order)) OnWatchdogGone();
 }
 
 void Supervisor::OnLost() {
@@ -254,21 +264,33 @@ void Supervisor::OnLost() {
     return Say(absl::StrCat("warning: ", report_.Loss(), "; the command keeps running"));
   }
   Watch(policy_.AtOnce(net::Now(), deadlines_));
-  if (rest_.is_open()) OnRefused();  // The guardian is silent after the first process has ended.
+  if (ending_ || stopping_) OnRefused();  // The watchdog has nothing more to report.
 }
 
-// Without a guardian, the command would outlive the lock if this process were killed.
-void Supervisor::OnGuardianGone() {
-  if (ended_ || stopping_) return;
-  report_.NoteGuardianGone();
-  stopping_ = child_->Signal(SIGKILL);
-  if (!stopping_) return OnRefused();
-  refusal_.clear();
+// Without a watchdog, the command would outlive the lock if this process were killed.
+void Supervisor::OnWatchdogGone() {
+  if (ended_ || std::exchange(watchdog_gone_, true)) return;
+  if (!stopping_) report_.NoteWatchdogGone();
+  if (!ending_) stopping_ = true;
+  leftover_deadlines_.kill_at = net::Now();
+  KillWithoutWatchdog();
   NoteRefusal();
+}
+
+// This process adopts the children of the watchdog.
+void Supervisor::KillWithoutWatchdog() {
+  descendants_.Kill(0);
+  Orphans::Reap();
+  if (!descendants_.Remain()) ended_ = true;
 }
 
 void Supervisor::Beat() {
   NotePause();
+  if (watchdog_gone_) KillWithoutWatchdog();
+  if (net::Now() - kTimeToDie > leftover_deadlines_.kill_at) {
+    ReadWatchdog();
+    if (!ended_) SayWhatRemains();
+  }
   beat_.expires_after(std::min(policy_.ttl / 8, kLongestBeat));
   beat_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (!error && !self->ended_) self->Beat();
@@ -285,20 +307,41 @@ void Supervisor::NotePause() {
   if (!report_.LastExtensionFailed() && !report_.MaxHoldIsOver()) report_.NotePause(pause);
 }
 
-void Supervisor::ReadGuardian() {
+void Supervisor::ReadWatchdog() {
   NotePause();
-  while (const auto act = guardian_.ReadAct()) OnAct(*act);
+  int suspended_by = 0;
+  while (const auto report = watchdog_->Read()) {
+    // Only the latest report counts: the command may have been continued or ended since.
+    suspended_by = report->kind == WatchdogReport::Kind::kSuspended ? report->value : 0;
+    if (!ended_) OnReport(*report);
+  }
+  if (suspended_by != 0) OnCommandSuspended(suspended_by);
 }
 
-void Supervisor::OnAct(GuardianAct act) {
-  if (act == GuardianAct::kRefused) return OnRefused();
-  const bool first = !std::exchange(stopping_, true);
-  if (first) votes_missing_ = !report_.LastExtensionFailed() && !report_.MaxHoldIsOver();
-  if (ended_ || !first) return;
-  const std::string what = act == GuardianAct::kKill
-                               ? "the command is killed"
-                               : absl::StrCat("the command is told to end, and killed in ",
-                                              core::FormatDuration(policy_.grace));
+void Supervisor::OnReport(const WatchdogReport& report) {
+  using Kind = WatchdogReport::Kind;
+  if (report.kind == Kind::kEnded) OnCommandEnded(EndingOf(report.value));
+  if (report.kind == Kind::kEmpty) ended_ = true;
+  if (report.kind == Kind::kTerm || report.kind == Kind::kKill) {
+    OnDeadline(report.kind == Kind::kKill);
+  }
+  if (report.kind == Kind::kRefused && !ending_) OnRefused();
+}
+
+void Supervisor::OnDeadline(bool kills) {
+  if (stopping_) return;
+  if (ending_) {
+    if (kills) {
+      Say(absl::StrCat(Printable(lock_->name()), ": killing the processes that the command left ",
+                       "behind; --grace sets how long they have after SIGTERM"));
+    }
+    return;
+  }
+  stopping_ = true;
+  votes_missing_ = !report_.LastExtensionFailed() && !report_.MaxHoldIsOver();
+  const std::string what = kills ? "the command is killed"
+                                 : absl::StrCat("the command is told to end, and killed in ",
+                                                core::FormatDuration(policy_.grace));
   refusal_.clear();
   const std::string rest = NoteRefusal() ? absl::StrCat(", but not all of it: ", refusal_) : "";
   Say(absl::StrCat(report_.Loss(), "; ", what, rest));
@@ -316,7 +359,7 @@ void Supervisor::OnRefused() {
 
 // Updates refusal_. Returns whether there are processes that may not be signalled.
 bool Supervisor::NoteRefusal() {
-  const std::string refusal = RefusalText(OutOfReach(child_->pid()));
+  const std::string refusal = RefusalText(descendants_.List());
   if (!refusal.empty()) refusal_ = refusal;
   return !refusal.empty();
 }

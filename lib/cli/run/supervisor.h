@@ -15,86 +15,97 @@
 #include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/run/child.h"
-#include "cli/run/guardian.h"
+#include "cli/run/descendants.h"
 #include "cli/run/loss.h"
-#include "cli/run/orphans.h"
 #include "cli/run/terminal.h"
+#include "cli/run/watchdog.h"
 #include "cli/session.h"
 #include "holdfast/lock.h"
 
 namespace holdfast::cli {
 
 struct RunResult {
-  absl::Status status;  // OK if the command ended by itself.
-  Ending ending = 0;    // How the program must end.
+  absl::Status status = {};  // OK if the command ended by itself.
+  Ending ending = 0;         // How the program must end.
+  // How the command ended, if `ending` is the command's and not one of Holdfast's own.
+  std::optional<Ending> command = {};
+  bool lost = false;           // The lock was lost, or its --max-hold was over.
+  bool asked_to_exit = false;  // The program got a signal that asks it to exit.
 };
 
-// The client extends the lock, and the guardian ends the command before the lock is lost. This
-// class moves the guardian's deadlines, and cares for signals, the terminal and the release.
+// What happens to the processes that a command leaves behind when it ends by itself.
+enum class Leftovers { kKeep, kStop };
+
+// The client extends the lock, and the watchdog stops the command before the lock is lost. This
+// class moves the watchdog's deadlines, and cares for signals, the terminal and the release.
 class Supervisor : public std::enable_shared_from_this<Supervisor> {
  public:
-  Supervisor(Session& session, Orphans& orphans, Guardian guardian, Lock lock,
-             const LossPolicy& policy);
+  Supervisor(Session& session, Lock lock, const LossPolicy& policy);
 
   // Blocks until the command has ended and the lock is released.
-  RunResult Run(const ChildPlan& plan);
+  RunResult Run(const ChildPlan& plan, Leftovers leftovers);
 
  private:
   // The last message about a command that must end but may not be signalled.
   enum class Refusal { kNone, kKeepsTheLock, kLostTheLock };
 
   absl::Status Start(const ChildPlan& plan);
-  void ListenToGuardian();
+  void ListenToWatchdog();
   void ListenToLoss();
   RunResult Finish();
   void Release();
 
   void OnSignal(int signal);
   void PassOn(int signal);
-  void OnChildChanged();
-  void OnChildEnded(int signal);
-  void OnChildStopped(int signal);
   void OnContinued();
   void OnExtension(const absl::Status& status);
   void OnLost();
-  void OnGuardianGone();
+
+  void ReadWatchdog();
+  void OnReport(const WatchdogReport& report);
+  void OnCommandSuspended(int signal);
+  void OnCommandEnded(const Ending& ending);
+  void OnDeadline(bool kills);
+  void OnRefused();
+  void OnWatchdogGone();
+  void KillWithoutWatchdog();
 
   void Beat();
   void NotePause();
-  void ReadGuardian();
-  void OnAct(GuardianAct act);
-  void OnRefused();
   bool NoteRefusal();
+  void SayWhatRemains();
   bool EndsUsToo(int signal) const;
-  void AwaitRest();
-  void WatchLease();
+  Deadlines LeaseDeadlines() const;
   void Watch(const Deadlines& deadlines);
-  void LendTerminal();
+  void Order(const WatchdogOrder& order);
   void AwaitVotes();
   std::string Outcome() const;
 
   Session& session_;
-  Orphans& orphans_;
   const LossPolicy policy_;
   LossReport report_;
   std::optional<Lock> lock_;
   std::optional<std::stop_callback<std::function<void()>>> on_lost_;
   Terminal terminal_;
-  bool terminal_lent_ = false;
-  std::optional<Child> child_;
-  Guardian guardian_;  // After child_, because it must be dismissed before the child is reaped.
-  asio::posix::stream_descriptor guardian_events_;
-  asio::posix::stream_descriptor rest_;  // The process of the group that is waited for last.
+  const Descendants descendants_;
+  std::optional<Watchdog> watchdog_;
+  asio::posix::stream_descriptor watchdog_events_;
   asio::steady_timer beat_;
   core::TimePoint last_beat_;
-  Deadlines deadlines_;
-  std::set<int> passed_on_;  // Signals to the program that were sent to the command.
-  std::string refusal_;      // Which processes could not be signalled; may be empty.
+  Deadlines deadlines_;           // Those of the lease.
+  Deadlines leftover_deadlines_;  // Those of the processes that outlive the command's first one.
+  Leftovers leftovers_ = Leftovers::kKeep;
+  std::optional<Ending> ending_;  // How the command's first process has ended.
+  std::set<int> passed_on_;       // Signals to the program that were sent to the command.
+  std::string refusal_;           // Which processes could not be signalled; may be empty.
   Refusal refusal_told_ = Refusal::kNone;
+  bool remains_told_ = false;
   bool votes_missing_ = false;  // The running extension will say why the lock is lost.
   bool stopping_ = false;       // The command was signalled because of a loss.
+  bool asked_to_exit_ = false;
+  bool watchdog_gone_ = false;
   bool lost_ = false;
-  bool ended_ = false;
+  bool ended_ = false;  // No process is left that the lock has to cover.
 };
 
 }  // namespace holdfast::cli

@@ -4,6 +4,8 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include <cerrno>
+
 #include "cli/signals.h"
 
 namespace holdfast::cli {
@@ -28,10 +30,16 @@ bool Terminal::IsOursAlone() const {
          isatty(STDOUT_FILENO) != 0;
 }
 
-void Terminal::GiveTo(pid_t group) { SetForeground(tty_.get(), group); }
+void Terminal::GiveTo(pid_t group) {
+  lent_ = true;
+  SetForeground(tty_.get(), group);
+}
 
 void Terminal::TakeBackFrom(pid_t group) {
-  if (Foreground() == group) SetForeground(tty_.get(), getpgrp());
+  // A shell with job control may have given the terminal to a job that was killed since.
+  const pid_t foreground = Foreground();
+  const bool abandoned = lent_ && foreground > 0 && kill(-foreground, 0) != 0 && errno == ESRCH;
+  if (foreground == group || abandoned) SetForeground(tty_.get(), getpgrp());
 }
 
 }  // namespace holdfast::cli

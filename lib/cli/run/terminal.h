@@ -21,11 +21,13 @@ class Terminal {
 
   void GiveTo(pid_t group);
   void TakeBackFrom(pid_t group);
+  bool was_lent() const { return lent_; }
 
  private:
   pid_t Foreground() const;
 
   net::UniqueFd tty_;  // Empty without a controlling terminal.
+  bool lent_ = false;
 };
 
 }  // namespace holdfast::cli

@@ -18,10 +18,10 @@
 #include "base/duration.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
+#include "cli/job_process.h"
 #include "cli/obtain.h"
 #include "cli/report.h"
 #include "cli/run/child.h"
-#include "cli/run/guardian.h"
 #include "cli/run/loss.h"
 #include "cli/run/orphans.h"
 #include "cli/run/supervisor.h"
@@ -170,47 +170,69 @@ ChildPlan MakePlan(const RunCommand& run, const Lock& lock, const Signals& signa
   return plan;
 }
 
+absl::Status OpenAndCheck(Session& session, RunCommand& run, bool is_first_start) {
+  absl::Status status = session.Open(run.common, is_first_start);
+  run.acquire = session.lock_defaults();
+  run.wait.SetTimes(run.acquire);
+  if (status.ok() && run.wait.ttl) {
+    status = CheckTtl(run.acquire.ttl, session.max_ttl(),
+                      "leave it out, run keeps the lock as long as the command runs");
+  }
+  if (status.ok()) status = CheckTimes(run);
+  // Other hosts leave when they see that this one runs the job.
+  if (status.ok() && IsOnce(run)) status = CheckProgram(run.command.front());
+  return status;
+}
+
+// Acquires the lock, runs the command and releases the lock. Prints all errors.
+RunResult HoldOnce(Session& session, const RunCommand& run, bool default_sigpipe) {
+  session.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
+  const bool silent = run.wait.is_silent() || (IsOnce(run) && !run.wait.verbose);
+  Obtained obtained = Obtain(session, run.names, OptionsFor(run), silent);
+  if (!obtained.lock.ok() && IsSkipped(run, obtained)) {
+    if (run.wait.verbose) Say(Printable(std::string(obtained.lock.status().message())));
+    return {};
+  }
+  if (!obtained.lock.ok()) {
+    const int code = ReportNotObtained(obtained, run.names, run.wait, run.common.json);
+    return {.ending = {code, obtained.signal}};
+  }
+  const ChildPlan plan = MakePlan(run, *obtained.lock, session.signals(), default_sigpipe);
+  const auto supervisor =
+      std::make_shared<Supervisor>(session, *std::move(obtained.lock), MakePolicy(run));
+  RunResult result = supervisor->Run(plan, run.is_leader ? Leftovers::kStop : Leftovers::kKeep);
+  if (!result.status.ok()) ReportError(result.status, result.ending.exit_code, run.common.json);
+  return result;
+}
+
+// The scheduler takes the exit status of this process for that of Holdfast, so a failure of the
+// command is logged here.
+Ending EndScheduledRun(const RunCommand& run, const Ending& command) {
+  if (command.exit_code == 0) return kExitOk;
+  Say(absl::StrCat(RunText(run.names.front(), *run.once_at), " failed: its command ",
+                   command.signal != 0 ? absl::StrCat("was ended by signal ", command.signal)
+                                       : absl::StrCat("exited with ", command.exit_code)));
+  return kExitOk;
+}
+
 }  // namespace
 
 Ending RunUnderLock(RunCommand& run, const std::string& name) {
   TakeNamesFromCommand(run);
   const absl::Status checked = CheckRun(run, name);
   if (!checked.ok()) return ReportError(checked, run.common.json);
-  // The guardian must be forked before the client starts threads.
-  auto guardian = Guardian::Start();
-  if (!guardian.ok()) return ReportError(guardian.status(), run.common.json);
   const bool default_sigpipe = IgnoreSigpipe();
   run.common.job = run.command.front();
   Session session;
   if (run.wait.verbose) session.events().SayAll();
-  absl::Status opened = session.Open(run.common);
-  run.acquire = session.lock_defaults();
-  run.wait.SetTimes(run.acquire);
-  if (opened.ok() && run.wait.ttl) {
-    opened = CheckTtl(run.acquire.ttl, session.max_ttl(),
-                      "leave it out, run keeps the lock as long as the command runs");
+  const Orphans orphans(session.io());
+  for (bool is_first_start = !run.is_scheduled;; is_first_start = false) {
+    const absl::Status opened = OpenAndCheck(session, run, is_first_start);
+    if (!opened.ok()) return ReportError(opened, run.common.json);
+    const RunResult result = HoldOnce(session, run, default_sigpipe);
+    if (run.is_scheduled && result.command) return EndScheduledRun(run, *result.command);
+    if (!run.is_leader || !result.lost || result.asked_to_exit) return result.ending;
   }
-  if (opened.ok()) opened = CheckTimes(run);
-  // Other hosts leave when they see that this one runs the job.
-  if (opened.ok() && IsOnce(run)) opened = CheckProgram(run.command.front());
-  if (!opened.ok()) return ReportError(opened, run.common.json);
-  session.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
-  Orphans orphans(session.io(), guardian->pid());
-  const bool silent = run.wait.is_silent() || (IsOnce(run) && !run.wait.verbose);
-  Obtained obtained = Obtain(session, run.names, OptionsFor(run), silent);
-  if (!obtained.lock.ok() && IsSkipped(run, obtained)) {
-    if (run.wait.verbose) Say(Printable(std::string(obtained.lock.status().message())));
-    return kExitOk;
-  }
-  if (!obtained.lock.ok()) {
-    return {ReportNotObtained(obtained, run.names, run.wait, run.common.json), obtained.signal};
-  }
-  const ChildPlan plan = MakePlan(run, *obtained.lock, session.signals(), default_sigpipe);
-  const auto supervisor = std::make_shared<Supervisor>(session, orphans, *std::move(guardian),
-                                                       *std::move(obtained.lock), MakePolicy(run));
-  const RunResult result = supervisor->Run(plan);
-  if (!result.status.ok()) ReportError(result.status, result.ending.exit_code, run.common.json);
-  return result.ending;
 }
 
 void AddLossOptions(CLI::App& app, RunCommand& run) {

@@ -25,6 +25,9 @@ struct RunCommand {
   std::chrono::milliseconds max_hold{};
   std::chrono::milliseconds retry_delay = AcquireOptions{}.retry_delay;
   bool gives_way = true;  // See AcquireOptions::gives_way.
+  // For `elect`: no process of the command outlives the lock, and a loss is followed by a new wait.
+  bool is_leader = false;
+  bool is_scheduled = false;  // `holdfast schedule` has started this process.
   std::optional<std::chrono::milliseconds> once_per;
   std::optional<absl::Time> once_at;
   std::optional<absl::Time> catch_up_to;

@@ -23,6 +23,7 @@
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
+#include "cli/job_process.h"
 #include "cli/locks/key_nodes.h"
 #include "cli/locks/listing.h"
 #include "cli/report.h"
@@ -202,7 +203,7 @@ int RunNow(const JobsCommand& command) {
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
   for (const Job& job : *jobs) {
     if (job.name != command.name) continue;
-    std::vector<std::string> options = ToWords(command.common);
+    std::vector<std::string> options = PassToChildren(command.common, /*is_scheduler=*/false);
     options.emplace_back("--verbose");
     const PlannedRun now = {.planned = std::chrono::floor<milliseconds>(system_clock::now())};
     std::vector<std::string> words = WordsFor(job, now, options);

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/duration.h"
 #include "cli/exit_codes.h"
+#include "cli/job_process.h"
 #include "cli/report.h"
 #include "cli/schedule/run_words.h"
 
@@ -25,8 +26,6 @@ using std::chrono::sys_seconds;
 
 // Clocks are set, and machines sleep, so the time is looked at now and then.
 constexpr std::chrono::seconds kLook{10};
-
-constexpr char kNewInstallation[] = "--new-installation";
 
 constexpr std::chrono::seconds kSecond{1};
 
@@ -61,9 +60,12 @@ pid_t StartSelf(const std::vector<std::string>& words, const std::vector<int>& c
   return errno == 0 ? process : 0;
 }
 
+// The status is Holdfast's own: the process itself logs how the job's command ended.
 std::string HowItEnded(int status) {
-  if (WIFSIGNALED(status)) return absl::StrCat("was ended by signal ", WTERMSIG(status));
-  return absl::StrCat("ended with ", WEXITSTATUS(status));
+  return absl::StrCat(" ended with an error of holdfast, not of its command (",
+                      WIFSIGNALED(status) ? absl::StrCat("signal ", WTERMSIG(status))
+                                          : absl::StrCat("exit status ", WEXITSTATUS(status)),
+                      ")");
 }
 
 }  // namespace
@@ -126,8 +128,6 @@ void JobRunner::StartNext(Entry& entry) {
   } else {
     entry.processes.emplace(process, run.planned);
   }
-  // The option applies only to the first start of the nodes.
-  std::erase(options_, kNewInstallation);
 }
 
 void JobRunner::OnSignal(int signal) {
@@ -147,8 +147,7 @@ void JobRunner::Reap() {
       // If the job did not run, that process has said why.
       const bool skipped = WIFEXITED(status) && WEXITSTATUS(status) == kExitNotObtained;
       if (status != 0 && !skipped) {
-        Say(absl::StrCat(Printable(entry.job.name), ": the run of ", InUtc(run.second), " ",
-                         HowItEnded(status)));
+        Say(RunText(entry.job.name, absl::FromChrono(run.second)) + HowItEnded(status));
       }
       return true;
     });

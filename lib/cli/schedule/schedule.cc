@@ -1,4 +1,5 @@
 // `holdfast schedule`: a crontab for many hosts.
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -13,9 +14,11 @@
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
+#include "cli/job_process.h"
 #include "cli/report.h"
 #include "cli/schedule/jobs.h"
 #include "cli/schedule/runner.h"
+#include "holdfast/nodes.h"
 #include "holdfast/options.h"
 #include "nlohmann/json.hpp"
 #include "schedule/plan.h"
@@ -70,6 +73,16 @@ bool PrintJobs(const std::vector<Job>& jobs) {
   return Print(Table(rows, ""));
 }
 
+// Applies `new_installation` now. By the time of a run, an empty server may have lost its data.
+void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& made) {
+  const auto client = OpenBlockingClient(options, made);
+  const auto nodes = client.ok() ? client->Nodes() : client.status();
+  const auto votes = [](const NodeStatus& node) { return node.ready; };
+  if (nodes.ok() && std::all_of(nodes->begin(), nodes->end(), votes)) return;
+  Say("warning: --new-installation applies only at this start, and not all servers vote yet; "
+      "holdfast doctor shows why");
+}
+
 int Schedule(const ScheduleCommand& command) {
   const bool json = command.common.json;
   // The jobs would find out later that no nodes are named.
@@ -83,7 +96,9 @@ int Schedule(const ScheduleCommand& command) {
     return printed ? kExitOk : kExitSystem;
   }
   const std::size_t count = jobs->size();
-  JobRunner runner(*std::move(jobs), ToWords(command.common));
+  std::vector<std::string> options = PassToChildren(command.common, /*is_scheduler=*/true);
+  if (client->new_installation) DeclareNewInstallation(command.common, *client);
+  JobRunner runner(*std::move(jobs), std::move(options));
   Say(absl::StrCat("jobs: ", count, "; holdfast schedule --check shows when they are due"));
   runner.Run();
   return kExitOk;

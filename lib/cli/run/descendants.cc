@@ -1,0 +1,183 @@
+#include "cli/run/descendants.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstddef>
+#include <cstdio>
+#include <cstdlib>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "cli/report.h"
+#include "cli/system.h"
+#include "net/unique_fd.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr std::size_t kNamedAtMost = 3;
+
+// Returns an empty text if the process has exited.
+std::string ReadProcFile(const std::string& path) {
+  const net::UniqueFd file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  std::string text;
+  std::array<char, 4096> buffer;
+  for (ssize_t size = 0; (size = read(file.get(), buffer.data(), buffer.size())) > 0;) {
+    text.append(buffer.data(), static_cast<std::size_t>(size));
+  }
+  return text;
+}
+
+std::vector<pid_t> IdsIn(const std::string& folder) {
+  std::vector<pid_t> ids;
+  const std::unique_ptr<DIR, int (*)(DIR*)> entries(opendir(folder.c_str()), closedir);
+  while (const dirent* entry = entries ? readdir(entries.get()) : nullptr) {
+    if (const pid_t id = std::atoi(entry->d_name); id > 0) ids.push_back(id);
+  }
+  return ids;
+}
+
+struct Stat {
+  std::string program;
+  char state = 0;
+  pid_t parent = 0;
+  pid_t group = 0;
+};
+
+// Reads a line such as "12 (sudo) S 11 12 …". The name may contain parentheses.
+Stat ReadStat(pid_t pid) {
+  const std::string text = ReadProcFile(absl::StrCat("/proc/", pid, "/stat"));
+  const std::size_t open = text.find('('), close = text.rfind(')');
+  Stat stat;
+  if (open == std::string::npos || close == std::string::npos) return stat;
+  stat.program = text.substr(open + 1, close - open - 1);
+  std::sscanf(&text[close], ") %c %d %d", &stat.state, &stat.parent, &stat.group);
+  return stat;
+}
+
+// Finds children by the kernel's lists. Without CONFIG_PROC_CHILDREN it has to read the parent of
+// every process of the host.
+class ProcessTree {
+ public:
+  ProcessTree() {
+    if (access("/proc/thread-self/children", R_OK) == 0) return;
+    scanned_.emplace();
+    for (const pid_t pid : IdsIn("/proc")) (*scanned_)[ReadStat(pid).parent].push_back(pid);
+  }
+
+  std::vector<pid_t> ChildrenOf(pid_t parent) {
+    if (parent == 0) return {};
+    if (scanned_) return std::exchange((*scanned_)[parent], {});
+    std::vector<pid_t> children;
+    const std::string threads = absl::StrCat("/proc/", parent, "/task/");
+    for (const pid_t thread : IdsIn(threads)) {
+      const std::string list = ReadProcFile(absl::StrCat(threads, thread, "/children"));
+      for (const absl::string_view word : absl::StrSplit(list, ' ')) {
+        if (pid_t child = 0; absl::SimpleAtoi(word, &child)) children.push_back(child);
+      }
+    }
+    return children;
+  }
+
+ private:
+  std::optional<std::map<pid_t, std::vector<pid_t>>> scanned_;
+};
+
+bool HasChildren() {
+  siginfo_t child{};
+  return waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0;
+}
+
+}  // namespace
+
+Descendants::Descendants() {
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
+  std::array<char, 16> link{};
+  if (readlink("/proc/self", link.data(), link.size() - 1) > 0) self_ = std::atoi(link.data());
+  foreign_proc_ = self_ != 0 && self_ != getpid();
+  if (HasChildren()) left_out_ = ProcessTree().ChildrenOf(self_);
+}
+
+bool Descendants::Remain() const { return left_out_.empty() ? HasChildren() : !List().empty(); }
+
+// Visits parents first, so that a process that forks in a loop is killed before its children.
+void Descendants::ForEach(absl::FunctionRef<void(pid_t)> visit) const {
+  ProcessTree tree;
+  std::vector<pid_t> pending = tree.ChildrenOf(self_);
+  for (const pid_t pid : left_out_) std::erase(pending, pid);
+  while (!pending.empty()) {
+    const pid_t pid = pending.back();
+    pending.pop_back();
+    visit(pid);
+    for (const pid_t child : tree.ChildrenOf(pid)) pending.push_back(child);
+  }
+}
+
+// Returns false if the signal is not permitted. A security module may use another error than EPERM.
+bool Descendants::Send(pid_t pid, int signal) const {
+  if (!foreign_proc_) return kill(pid, signal) == 0 || errno == ESRCH;
+  // kill() would take the number for another process. A folder of /proc serves as a pidfd.
+  const net::UniqueFd process(open(absl::StrCat("/proc/", pid).c_str(), O_RDONLY | O_CLOEXEC));
+  return !process || PidfdSignal(process.get(), signal) || errno == ESRCH;
+}
+
+std::vector<Descendant> Descendants::List() const {
+  std::vector<Descendant> found;
+  ForEach([&](pid_t pid) {
+    Stat stat = ReadStat(pid);
+    const bool zombie = stat.state == 'Z' || stat.state == 'X';
+    found.push_back({pid, stat.group, std::move(stat.program), zombie, !zombie && !Send(pid, 0)});
+  });
+  return found;
+}
+
+void Descendants::Terminate(int signal, pid_t group) const {
+  // The list comes first: the signal changes the tree, and is not for what a handler starts.
+  const std::vector<Descendant> all = List();
+  const bool by_group = group != 0 && !foreign_proc_;
+  for (const int each : {signal, SIGCONT}) {
+    if (by_group) kill(-group, each);
+    for (const Descendant& process : all) {
+      if (!by_group || process.group != group) Send(process.pid, each);
+    }
+  }
+}
+
+void Descendants::Kill(pid_t group) const {
+  if (group != 0) kill(-group, SIGKILL);
+  ForEach([this](pid_t pid) { Send(pid, SIGKILL); });
+}
+
+std::string ProcessesText(const std::vector<Descendant>& processes) {
+  std::string text = processes.size() == 1 ? "process " : "processes ";
+  const std::size_t named = std::min(processes.size(), kNamedAtMost);
+  for (std::size_t i = 0; i < named; ++i) {
+    const Descendant& process = processes[i];
+    absl::StrAppend(&text, i == 0 ? "" : ", ", process.pid);
+    if (!process.program.empty()) absl::StrAppend(&text, " (", Printable(process.program), ")");
+  }
+  if (named < processes.size()) absl::StrAppend(&text, " and ", processes.size() - named, " more");
+  return text;
+}
+
+std::string RefusalText(std::vector<Descendant> processes) {
+  std::erase_if(processes, [](const Descendant& process) { return !process.out_of_reach; });
+  return processes.empty() ? "" : "no right to signal " + ProcessesText(processes);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,58 @@
+// Finds and signals all processes below this one, whatever their process group or session.
+#ifndef HOLDFAST_CLI_RUN_DESCENDANTS_H_
+#define HOLDFAST_CLI_RUN_DESCENDANTS_H_
+
+#include <sys/types.h>
+
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+
+namespace holdfast::cli {
+
+struct Descendant {
+  pid_t pid = 0;  // As /proc shows it.
+  pid_t group = 0;
+  std::string program;        // Empty if /proc hides the process.
+  bool zombie = false;        // Its main thread has exited. Other threads may still run.
+  bool out_of_reach = false;  // It runs, and may not be signalled, such as a command of sudo.
+};
+
+class Descendants {
+ public:
+  // Makes this process a child subreaper: it adopts orphans, so that no descendant can leave the
+  // tree. Children that exist already, such as the `tee` of a shell's redirection, are left out.
+  Descendants();
+
+  // Returns whether there are descendants. The caller must reap its children first. The answer is
+  // exact, while List() may miss a process that is forked or adopted during the call.
+  bool Remain() const;
+
+  std::vector<Descendant> List() const;
+
+  // Sends `signal` once to each descendant, and then SIGCONT, because a stopped process handles no
+  // signal. `group` is a process group of descendants, or 0; the kernel signals it atomically.
+  void Terminate(int signal, pid_t group) const;
+
+  // Sends SIGKILL. The caller must repeat this while descendants Remain().
+  void Kill(pid_t group) const;
+
+ private:
+  void ForEach(absl::FunctionRef<void(pid_t)> visit) const;
+  bool Send(pid_t pid, int signal) const;
+
+  pid_t self_ = 0;             // This process as /proc shows it; 0 without /proc.
+  bool foreign_proc_ = false;  // /proc is that of an outer PID namespace.
+  std::vector<pid_t> left_out_;
+};
+
+// Returns "process 12 (sh)" or "processes 12 (sh), 13 (dd), 14 (dd) and 2 more".
+std::string ProcessesText(const std::vector<Descendant>& processes);
+
+// Returns "no right to signal process 12 (sudo)"; empty if no process is out of reach.
+std::string RefusalText(std::vector<Descendant> processes);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_RUN_DESCENDANTS_H_

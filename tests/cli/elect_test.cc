@@ -103,14 +103,17 @@ TEST_F(ElectTest, NewInstallationAppliesOnlyToTheFirstTerm) {
     for (const auto& node : nodes_) node->Command({"DEL", "holdfast:guard"});
     const auto host = Stand("echo leads; exec sleep 60", options);
     ASSERT_TRUE(host->WaitForOutput("leads")) << host->out();
-    host->Signal(SIGSTOP);
+    for (const auto& node : nodes_) node->Kill();
+    ASSERT_TRUE(host->WaitForOutput("the command was stopped")) << host->out();
+    ASSERT_TRUE(Eventually([&] {
+      host->WaitForOutput("no such text", {});  // Reads on.
+      return host->out().find("waiting for", host->out().find("was stopped")) != std::string::npos;
+    }));
+    for (const auto& node : nodes_) node->RestartEmpty();
+    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:guard") == 3; }));
     for (const auto& node : nodes_) {
-      node->Kill();
-      node->RestartEmpty();
+      EXPECT_EQ(node->Command({"HGET", "holdfast:guard", "pass"}), "") << "it is in quarantine";
     }
-    host->Signal(SIGCONT);
-    EXPECT_TRUE(host->WaitForOutput("waiting for office")) << host->out();
-    EXPECT_EQ(host->out().rfind("leads"), host->out().find("leads")) << host->out();
   }
 }
 

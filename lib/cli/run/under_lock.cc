@@ -242,7 +242,8 @@ void AddLossOptions(CLI::App& app, RunCommand& run) {
          "only; or let it run (default: term)")
       ->type_name("term|kill|ignore");
   AddDuration(app, "--grace", run.grace,
-              "Time between TERM and KILL (default: 2s, at most a quarter of the ttl)");
+              "Time between TERM and KILL, also for processes that outlive a stopped command "
+              "(default: 2s, at most a quarter of the ttl)");
 }
 
 }  // namespace holdfast::cli

@@ -198,7 +198,7 @@ void BeWatchdog(int socket, Child& child, const Deadlines& deadlines) {
   // Signals to the wrapper's group must not reach the watchdog. It stays in the session, because
   // the command needs the terminal.
   setpgid(0, 0);
-  prctl(PR_SET_NAME, "holdfast-guard");
+  prctl(PR_SET_NAME, "lock-watchdog");  // `pkill -KILL holdfast` must not match it.
   const Descendants descendants;
   sigset_t taken;
   sigemptyset(&taken);

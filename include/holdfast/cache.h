@@ -193,6 +193,10 @@ class Cache {
   //   - `wait` ends before the call has the lock: the call returns the stale value, or if there is
   //     none, the error of `Client::Acquire`, such as IsHeldByOther.
   //   - The value cannot be stored: the call returns it all the same.
+  // Later writes win: if any process sets, removes or clears the key through a Cache while
+  //   `compute` runs, or changes the expiry of its stale value, the computed value is returned but
+  //   not stored. That includes a Remove of a missing key, and a Set whose condition is not met.
+  //   docs/library.md lists the ACL permissions that this needs.
   // Lost lock: the value is returned but not stored, because another process may have stored a
   //   newer one.
   // Time: up to `wait`, plus the duration of `compute`, plus a few command timeouts. The call
@@ -271,7 +275,7 @@ class Cache {
   }
 
   // Removes all keys below the prefix, of any type, and returns their number. Clear finds the keys
-  // as Scan does.
+  // as Scan does, but scans twice: the first pass keeps running computations from storing a value.
   // Signature: void(absl::StatusOr<std::int64_t>).
   // Errors: kInvalidArgument if the cache has no prefix and `whole_database` is not set. After any
   //   other error, some keys may be left.

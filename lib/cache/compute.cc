@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "base/text.h"
 #include "base/time.h"
+#include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
@@ -37,6 +38,8 @@ using std::chrono::milliseconds;
 // the value one by one, and would miss a value that is stored without the lock.
 constexpr milliseconds kPeekPause{100};
 constexpr milliseconds kRetryDelay{100}, kRetryJitter{50};
+// A claim is renewed once per ttl of the lock, and lasts this much longer.
+constexpr milliseconds kClaimMargin{60'000};
 
 // Returns whether to go on without the lock: with a stale value, or with another attempt.
 bool GoesOnWithout(const absl::Status& status) {
@@ -64,7 +67,7 @@ class OneAnswer {
 // Cancel run on its strand.
 //
 // The expiry of the key tells fresh values from stale ones: a value is stored for `ttl` and
-// `stale_for` together, and is stale during the last `stale_for`. So the cache needs only one key,
+// `stale_for` together, and is stale during the last `stale_for`. So the cache keeps only one key,
 // with the plain value.
 class Computation : public std::enable_shared_from_this<Computation> {
  public:
@@ -77,6 +80,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
         options_(options),
         strand_(net::MakeStrand(cache_->redis.get_executor())),
         peek_timer_(strand_),
+        claim_timer_(strand_),
         compute_(std::move(compute)) {}
 
   void Start(detail::Completion<Result> done) {
@@ -107,6 +111,13 @@ class Computation : public std::enable_shared_from_this<Computation> {
                                [self = shared_from_this(), member, more...](auto&& result) {
                                  ((*self).*member)(std::forward<decltype(result)>(result), more...);
                                });
+  }
+
+  // Returns a function for any thread that calls `member` on the strand.
+  detail::Claim::Done Next(void (Computation::*member)()) {
+    return [self = shared_from_this(), member] {
+      asio::post(self->strand_, [self, member] { ((*self).*member)(); });
+    };
   }
 
   // Checks the options, and sets expiry_.
@@ -156,6 +167,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
     const Reply ttl = replies->size() == 2 ? replies->back() : Reply();
     if (!ttl.is_integer()) return (this->*then)(absl::InternalError("PTTL: no number"), false);
     const bool expires = ttl.integer() >= 0;
+    last_read_ = replies->front();
     (this->*then)(cache_->Decode(key_, replies->front()),
                   !expires || milliseconds(ttl.integer()) > options_.stale_for);
   }
@@ -165,7 +177,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
     if (*value && fresh) return Finish(**std::move(value));
     stale_ = *std::move(value);
     if (cancelled_) return Finish(absl::CancelledError("cancelled before the computation"));
-    if (lock_) return Compute();
+    if (lock_) return TakeClaim();
     if (!refusal_ || Left() > milliseconds(0)) return Acquire();
     if (stale_) return Finish(*std::move(stale_));
     Finish(*refusal_);
@@ -221,7 +233,30 @@ class Computation : public std::enable_shared_from_this<Computation> {
     Look();
   }
 
+  void TakeClaim() {
+    std::optional<std::string> stored;
+    if (stale_) stored.emplace(last_read_.text());
+    claim_ = std::make_shared<detail::Claim>(cache_->redis, cache_->KeyOf(key_), std::move(stored),
+                                             options_.lock_ttl + kClaimMargin);
+    claim_->Take(Next(&Computation::Compute));
+  }
+
+  void RenewLater() {
+    claim_timer_.expires_after(options_.lock_ttl);
+    claim_timer_.async_wait(Then(&Computation::Renew));
+  }
+
+  void Renew(const asio::error_code& error) {
+    if (error || computed_ || IsLost()) return;
+    claim_->Renew();
+    RenewLater();
+  }
+
+  bool IsLost() const { return lock_->valid_for() == std::chrono::nanoseconds(0); }
+
   void Compute() {
+    if (cancelled_) return OnComputed(absl::CancelledError("cancelled before the computation"));
+    RenewLater();
     Cache::Compute compute = std::move(compute_);
     auto answer = std::make_unique<OneAnswer>([self = shared_from_this()](Result value) {
       asio::post(self->strand_, [self, value = std::move(value)]() mutable {
@@ -239,18 +274,14 @@ class Computation : public std::enable_shared_from_this<Computation> {
 
   void OnComputed(Result value) {
     // A computation that throws also drops its answer, which comes here as a second result.
-    if (std::exchange(computed_, true)) return;
-    const bool lost = lock_->valid_for() == std::chrono::nanoseconds(0);
-    if (!value.ok() || lost) return Finish(std::move(value));
-    Command set("SET", cache_->KeyOf(key_), cache_->Encode(*value));
-    expiry_.AddTo(set);
-    cache_->redis.Execute(
-        std::move(set),
-        asio::bind_executor(strand_, [self = shared_from_this(), value = std::move(value)](
-                                         const absl::StatusOr<Reply>&) mutable {
-          self->Finish(std::move(value));
-        }));
+    if (computed_) return;
+    computed_.emplace(std::move(value));
+    claim_timer_.cancel();
+    if (!computed_->ok() || IsLost()) return claim_->Drop(Next(&Computation::OnClaimEnded));
+    claim_->Store(cache_->Encode(**computed_), expiry_, Next(&Computation::OnClaimEnded));
   }
+
+  void OnClaimEnded() { Finish(*std::move(computed_)); }
 
   void Finish(Result result) {
     if (!lock_) return std::exchange(done_, {})(std::move(result));
@@ -269,6 +300,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   const ComputeOptions options_;
   const asio::any_io_executor strand_;
   asio::steady_timer peek_timer_;
+  asio::steady_timer claim_timer_;
   Cache::Compute compute_;
 
   detail::CacheExpiry expiry_;  // How long the value is stored.
@@ -279,9 +311,11 @@ class Computation : public std::enable_shared_from_this<Computation> {
   bool acquiring_ = false;
   bool peek_ended_wait_ = false;
   std::optional<std::string> stale_;
+  Reply last_read_;                      // Has the stored form of stale_, before the codec.
   std::optional<absl::Status> refusal_;  // Why the lock was not acquired. Absent before an attempt.
   std::optional<Lock> lock_;
-  bool computed_ = false;
+  std::shared_ptr<detail::Claim> claim_;
+  std::optional<Result> computed_;
 };
 
 }  // namespace

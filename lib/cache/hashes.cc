@@ -1,6 +1,7 @@
 // The members of Cache for hashes.
 #include <utility>
 
+#include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
@@ -10,6 +11,7 @@ namespace holdfast {
 namespace {
 
 using detail::CacheState;
+using detail::CacheWrite;
 using Value = std::optional<std::string>;
 using Fields = std::map<std::string, std::string>;
 
@@ -57,23 +59,27 @@ Cache::Call<std::int64_t> Cache::MakeSetFields(std::string_view key, const Entri
   if (!expiry.ok()) return detail::Answered<Result>(expiry.status());
   const std::string full = state_->KeyOf(key);
   if (expiry->past()) {
-    return detail::Ask<Result>(state_, {"UNLINK", full}, [](const Reply&) { return 0; });
+    return detail::Removing<Result>(state_, key, [](const Reply&) { return 0; });
   }
   if (fields.list().empty()) return detail::Answered<Result>(0);
   Command pairs;
   for (const auto& [field, value] : fields.list()) pairs.Add(field, state_->Encode(value));
   if (!options.ttl && state_->options.ttl == std::chrono::milliseconds(0)) {
-    return detail::AskFor<std::int64_t>(state_, Command("HSET", full).AddAll(pairs.words()));
+    return detail::Revoking(
+        state_, CacheWrite::kValue, key,
+        detail::AskFor<std::int64_t>(state_, Command("HSET", full).AddAll(pairs.words())));
   }
   const bool none = expiry->kind == detail::CacheExpiry::Kind::kNone;
   Arguments arguments = none ? Arguments("none") : Arguments(expiry->ms);
   arguments.AddAll(pairs.words());
-  return [cache = state_, full, arguments = std::move(arguments)](detail::Completion<Result> done) {
+  auto set = [cache = state_, full,
+              arguments = std::move(arguments)](detail::Completion<Result> done) {
     cache->redis.Run(SetFieldsScript(), full, arguments,
                      [done = std::move(done)](const absl::StatusOr<Reply>& reply) mutable {
                        done(reply.ok() ? reply->As<std::int64_t>() : reply.status());
                      });
   };
+  return detail::Revoking<Result>(state_, CacheWrite::kValue, key, std::move(set));
 }
 
 Cache::Call<Value> Cache::MakeGetField(std::string_view key, std::string_view field) const {
@@ -95,7 +101,9 @@ Cache::Call<Fields> Cache::MakeGetAll(std::string_view key) const {
 Cache::Call<std::int64_t> Cache::MakeRemoveFields(std::string_view key, const Keys& fields) const {
   if (fields.list().empty()) return detail::Answered<absl::StatusOr<std::int64_t>>(0);
   Command remove("HDEL", state_->KeyOf(key));
-  return detail::AskFor<std::int64_t>(state_, std::move(remove.AddAll(fields.list())));
+  remove.AddAll(fields.list());
+  return detail::Revoking(state_, CacheWrite::kValue, key,
+                          detail::AskFor<std::int64_t>(state_, std::move(remove)));
 }
 
 }  // namespace holdfast

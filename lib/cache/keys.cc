@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
@@ -30,15 +31,25 @@ absl::StatusOr<std::vector<bool>> ReadEach(const std::vector<absl::StatusOr<Repl
   return there;
 }
 
+// Sends a command that changes the expiry of `key`. An expiry in the past `removes` the key.
+detail::CacheCall<absl::StatusOr<bool>> ChangeExpiry(const detail::CachePointer& cache,
+                                                     std::string_view key, Command command,
+                                                     bool removes) {
+  const auto write = removes ? detail::CacheWrite::kRemoval : detail::CacheWrite::kExpiry;
+  return detail::Revoking(cache, write, key, detail::AskFor<bool>(cache, std::move(command)));
+}
+
 }  // namespace
 
 Cache::Call<bool> Cache::MakeRemove(std::string_view key) const {
-  return detail::AskFor<bool>(state_, {"UNLINK", state_->KeyOf(key)});
+  return detail::Removing<absl::StatusOr<bool>>(
+      state_, key, [](const Reply& reply) { return reply.As<bool>(); });
 }
 
 Cache::Call<std::int64_t> Cache::MakeRemoveMany(const Keys& keys) const {
   if (keys.list().empty()) return detail::Answered<absl::StatusOr<std::int64_t>>(0);
-  return detail::AskFor<std::int64_t>(state_, state_->WithKeys("UNLINK", keys));
+  return detail::Removing<absl::StatusOr<std::int64_t>>(
+      state_, keys, [](const Reply& reply) { return reply.As<std::int64_t>(); });
 }
 
 Cache::Call<bool> Cache::MakeExists(std::string_view key) const {
@@ -63,17 +74,18 @@ Cache::Call<bool> Cache::MakeExpire(std::string_view key, milliseconds ttl) cons
   }
   const auto expiry = detail::ExpiryOf(ttl, milliseconds(0));
   if (!expiry.ok()) return detail::Answered<absl::StatusOr<bool>>(expiry.status());
-  return detail::AskFor<bool>(state_, {"PEXPIRE", state_->KeyOf(key), expiry->ms});
+  return ChangeExpiry(state_, key, {"PEXPIRE", state_->KeyOf(key), expiry->ms}, expiry->past());
 }
 
 Cache::Call<bool> Cache::MakeExpireAt(std::string_view key, system_clock::time_point when) const {
-  const auto at = detail::UnixMs("when", when, system_clock::now());
+  const system_clock::time_point now = system_clock::now();
+  const auto at = detail::UnixMs("when", when, now);
   if (!at.ok()) return detail::Answered<absl::StatusOr<bool>>(at.status());
-  return detail::AskFor<bool>(state_, {"PEXPIREAT", state_->KeyOf(key), *at});
+  return ChangeExpiry(state_, key, {"PEXPIREAT", state_->KeyOf(key), *at}, when <= now);
 }
 
 Cache::Call<bool> Cache::MakePersist(std::string_view key) const {
-  return detail::AskFor<bool>(state_, {"PERSIST", state_->KeyOf(key)});
+  return ChangeExpiry(state_, key, {"PERSIST", state_->KeyOf(key)}, false);
 }
 
 }  // namespace holdfast

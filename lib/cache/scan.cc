@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/text.h"
+#include "cache/claim.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
 #include "holdfast/redis.h"
@@ -44,8 +45,11 @@ class ScanWalk : public std::enable_shared_from_this<ScanWalk> {
   // with an error. A page may be empty, and several pages may have the same key.
   using OnPage = std::function<void(std::vector<std::string> keys, Next next)>;
 
-  ScanWalk(Redis redis, std::string pattern, int page, OnPage on_page)
+  enum class Of { kValues, kClaims };
+
+  ScanWalk(Redis redis, Of of, std::string pattern, int page, OnPage on_page)
       : redis_(std::move(redis)),
+        of_(of),
         pattern_(std::move(pattern)),
         page_(page),
         on_page_(std::move(on_page)) {}
@@ -78,6 +82,9 @@ class ScanWalk : public std::enable_shared_from_this<ScanWalk> {
     if (!page.ok()) return page.status();
     if (++pages_ > kMostPages) return absl::ResourceExhaustedError("SCAN does not come to an end");
     auto& [cursor, keys] = *page;
+    std::erase_if(keys, [this](const std::string& key) {
+      return detail::IsClaim(key) != (of_ == Of::kClaims);
+    });
     on_page_(std::move(keys),
              [self = shared_from_this(), cursor = cursor](const absl::Status& status) {
                if (!status.ok()) return self->done_(status);
@@ -95,6 +102,7 @@ class ScanWalk : public std::enable_shared_from_this<ScanWalk> {
   }
 
   const Redis redis_;
+  const Of of_;
   const std::string pattern_;
   const int page_;
   const OnPage on_page_;
@@ -154,8 +162,8 @@ Cache::Call<std::vector<std::string>> Cache::MakeScan(std::string_view pattern,
   const std::string& prefix = state_->options.prefix;
   const auto found = std::make_shared<FoundKeys>(prefix.size(), options.max_keys);
   const auto walk = std::make_shared<ScanWalk>(
-      state_->redis, EscapedPattern(prefix) + std::string(pattern), options.page,
-      [found](const std::vector<std::string>& keys, const ScanWalk::Next& next) {
+      state_->redis, ScanWalk::Of::kValues, EscapedPattern(prefix) + std::string(pattern),
+      options.page, [found](const std::vector<std::string>& keys, const ScanWalk::Next& next) {
         next(found->Add(keys));
       });
   return [walk, found](detail::Completion<Result> done) {
@@ -173,15 +181,26 @@ Cache::Call<std::int64_t> Cache::MakeClear(const ClearOptions& options) const {
         "a cache without a prefix is the whole database: clearing it needs whole_database");
   }
   if (!status.ok()) return detail::Answered<Result>(status);
+  const auto remove = [&](ScanWalk::Of of, const char* pattern,
+                          std::shared_ptr<std::int64_t> count) {
+    return std::make_shared<ScanWalk>(
+        state_->redis, of, EscapedPattern(state_->options.prefix) + pattern, options.page,
+        [redis = state_->redis, count](const std::vector<std::string>& keys, ScanWalk::Next next) {
+          RemovePage(redis, keys, count, std::move(next));
+        });
+  };
   const auto removed = std::make_shared<std::int64_t>(0);
-  const auto walk = std::make_shared<ScanWalk>(
-      state_->redis, EscapedPattern(state_->options.prefix) + "*", options.page,
-      [redis = state_->redis, removed](const std::vector<std::string>& keys, ScanWalk::Next next) {
-        RemovePage(redis, keys, removed, std::move(next));
+  // Claims go first. In a single pass, a computation could store its value behind the cursor while
+  // its claim is still ahead of the cursor.
+  return [claims = remove(ScanWalk::Of::kClaims, detail::kClaimPattern,
+                          std::make_shared<std::int64_t>(0)),
+          values = remove(ScanWalk::Of::kValues, "*", removed),
+          removed](detail::Completion<Result> done) {
+    claims->Start([values, removed, done = std::move(done)](const absl::Status& revoked) mutable {
+      if (!revoked.ok()) return done(revoked);
+      values->Start([removed, done = std::move(done)](const absl::Status& end) mutable {
+        done(end.ok() ? Result(*removed) : Result(end));
       });
-  return [walk, removed](detail::Completion<Result> done) {
-    walk->Start([removed, done = std::move(done)](const absl::Status& end) mutable {
-      done(end.ok() ? Result(*removed) : Result(end));
     });
   };
 }

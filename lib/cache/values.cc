@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
 #include "holdfast/cache.h"
@@ -13,6 +14,7 @@ namespace {
 
 using detail::CacheExpiry;
 using detail::CacheState;
+using detail::CacheWrite;
 using Value = std::optional<std::string>;
 using Values = std::vector<Value>;
 
@@ -34,12 +36,6 @@ Command SetCommand(const CacheState& cache, std::string_view key, std::string_vi
   Command set("SET", cache.KeyOf(key), cache.Encode(value));
   expiry.AddTo(set);
   return set;
-}
-
-// Returns the command for an expiry in the past: it removes the key. With `only_if_absent` there is
-// nothing to remove, but the command still shows whether the server answers.
-Command ExpiredCommand(const CacheState& cache, std::string_view key, const SetOptions& options) {
-  return {options.only_if_absent ? "EXISTS" : "UNLINK", cache.KeyOf(key)};
 }
 
 Keys KeysOf(const Entries& entries) {
@@ -87,13 +83,16 @@ Cache::Call<bool> Cache::MakeSet(std::string_view key, std::string_view value,
       detail::ExpiryOf(options, state_->options.ttl, std::chrono::system_clock::now());
   if (!expiry.ok()) return detail::Answered<Result>(expiry.status());
   if (expiry->past()) {
-    return detail::Ask<Result>(state_, ExpiredCommand(*state_, key, options),
-                               [](const Reply&) { return false; });
+    const auto not_stored = [](const Reply&) { return false; };
+    if (!options.only_if_absent) return detail::Removing<Result>(state_, key, not_stored);
+    // There is nothing to remove, but the command shows whether the server answers.
+    return detail::Ask<Result>(state_, {"EXISTS", state_->KeyOf(key)}, not_stored);
   }
   Command set = SetCommand(*state_, key, value, *expiry);
   if (options.only_if_absent) set.Add("NX");
   if (options.only_if_present) set.Add("XX");
-  return detail::AskFor<bool>(state_, std::move(set));
+  return detail::Revoking(state_, CacheWrite::kValue, key,
+                          detail::AskFor<bool>(state_, std::move(set)));
 }
 
 Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOptions& options) const {
@@ -101,25 +100,25 @@ Cache::StatusCall Cache::MakeSetMany(const Entries& entries, const SetManyOption
   if (!expiry.ok()) return detail::Answered(expiry.status());
   if (entries.list().empty()) return detail::Answered(absl::OkStatus());
   const auto ok = [](const Reply&) { return absl::OkStatus(); };
-  if (expiry->past()) {
-    return detail::Ask<absl::Status>(state_, state_->WithKeys("UNLINK", KeysOf(entries)), ok);
-  }
+  const Keys keys = KeysOf(entries);
+  if (expiry->past()) return detail::Removing<absl::Status>(state_, keys, ok);
   if (expiry->kind == CacheExpiry::Kind::kNone) {
     Command mset("MSET");
     for (const auto& [key, value] : entries.list()) {
       mset.Add(state_->KeyOf(key), state_->Encode(value));
     }
-    return detail::Ask<absl::Status>(state_, std::move(mset), ok);
+    return detail::Revoking(state_, CacheWrite::kValue, keys,
+                            detail::Ask<absl::Status>(state_, std::move(mset), ok));
   }
   Batch batch;
   for (const auto& [key, value] : entries.list()) {
     batch.Add(SetCommand(*state_, key, value, *expiry));
   }
-  return detail::AskEach<absl::Status>(
-      state_, std::move(batch),
-      [keys = KeysOf(entries)](const std::vector<absl::StatusOr<Reply>>& replies) {
-        return FirstError(keys.list(), replies);
-      });
+  const auto first_error = [keys](const std::vector<absl::StatusOr<Reply>>& replies) {
+    return FirstError(keys.list(), replies);
+  };
+  return detail::Revoking(state_, CacheWrite::kValue, keys,
+                          detail::AskEach<absl::Status>(state_, std::move(batch), first_error));
 }
 
 Cache::Call<std::int64_t> Cache::MakeIncrement(std::string_view key,
@@ -133,14 +132,15 @@ Cache::Call<std::int64_t> Cache::MakeIncrement(std::string_view key,
   const std::string full = state_->KeyOf(key);
   Command add("INCRBY", full, options.by);
   if (expiry->kind == CacheExpiry::Kind::kNone) {
-    return detail::AskFor<std::int64_t>(state_, std::move(add));
+    return detail::Revoking(state_, CacheWrite::kValue, key,
+                            detail::AskFor<std::int64_t>(state_, std::move(add)));
   }
   // The SET does nothing to an existing counter, so that it keeps its expiry.
   Command create("SET", full, 0);
   expiry->AddTo(create);
   Batch batch;
   batch.Add(std::move(create.Add("NX"))).Add(std::move(add));
-  return [cache = state_, batch = std::move(batch)](detail::Completion<Result> done) mutable {
+  auto count = [cache = state_, batch = std::move(batch)](detail::Completion<Result> done) mutable {
     cache->redis.Transaction(
         std::move(batch),
         [done = std::move(done)](const absl::StatusOr<std::vector<Reply>>& replies) mutable {
@@ -149,6 +149,7 @@ Cache::Call<std::int64_t> Cache::MakeIncrement(std::string_view key,
                                     : absl::InternalError("EXEC: replies are missing"));
         });
   };
+  return detail::Revoking<Result>(state_, CacheWrite::kValue, key, std::move(count));
 }
 
 }  // namespace holdfast

@@ -1,0 +1,155 @@
+#include "cache/claim.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <random>
+
+#include "absl/strings/str_cat.h"
+#include "holdfast/script.h"
+#include "redis/core/slots.h"
+
+namespace holdfast::detail {
+namespace {
+
+// Every computation has the first claim. One that replaces a stale value also has the second.
+// Processes of different versions must agree on these names.
+constexpr std::string_view kComputeClaim = ":holdfast-compute:";
+constexpr std::string_view kRefreshClaim = ":holdfast-refresh:";
+static_assert(kComputeClaim.size() == kRefreshClaim.size());
+
+constexpr std::size_t kSlotLetters = 4;
+
+// Writes four bits of `number` into each letter, from '@' to 'O'.
+std::string SlotLetters(unsigned number) {
+  std::string letters;
+  for (std::size_t i = 0; i < kSlotLetters; ++i, number >>= 4) {
+    letters += static_cast<char>('@' + (number & 15));
+  }
+  return letters;
+}
+
+// Returns `key`, `kind`, and letters that put the result into the cluster slot of `key`. So a claim
+// is below the cache's prefix, where ACLs allow it. A hash tag could not be added to every key.
+std::string ClaimOf(std::string_view key, std::string_view kind) {
+  // A CRC is linear: other letters flip the same bits of the slot, whatever precedes them.
+  static const auto letters_that_flip = [] {
+    std::array<std::uint16_t, core::kSlots> table{};
+    const std::uint16_t first = core::SlotOf(SlotLetters(0));
+    for (unsigned number = 1U << 16; number-- > 0;) {
+      table[core::SlotOf(SlotLetters(number)) ^ first] = static_cast<std::uint16_t>(number);
+    }
+    return table;
+  }();
+  std::string claim = std::string(key).append(kind).append(SlotLetters(0));
+  const std::uint16_t number = letters_that_flip[core::SlotOf(claim) ^ core::SlotOf(key)];
+  return claim.replace(claim.size() - kSlotLetters, kSlotLetters, SlotLetters(number));
+}
+
+std::string NewClaimToken() {
+  std::random_device random;
+  return absl::StrCat(random(), "-", random(), "-", random());
+}
+
+// KEYS: the value's key and the claims. ARGV: the token, and to store a value: whether there was a
+// stale value, that value, and the arguments of SET. The value is compared, too, because older
+// versions and other programs do not revoke claims.
+const Script& EndClaimScript() {
+  static const Script script(R"(
+    local ours = {}
+    for i = 2, #KEYS do
+      if redis.call('GET', KEYS[i]) == ARGV[1] then ours[#ours + 1] = KEYS[i] end
+    end
+    if #ARGV > 1 and #ours == #KEYS - 1 then
+      local now = redis.pcall('GET', KEYS[1])
+      if not now or (ARGV[2] == '1' and now == ARGV[3]) then
+        redis.pcall('SET', KEYS[1], unpack(ARGV, 4))
+      end
+    end
+    if #ours > 0 then redis.call('DEL', unpack(ours)) end)");
+  return script;
+}
+
+}  // namespace
+
+Claim::Claim(Redis redis, std::string key, std::optional<std::string> stale,
+             std::chrono::milliseconds ttl)
+    : redis_(std::move(redis)),
+      key_(std::move(key)),
+      stale_(std::move(stale)),
+      ttl_(ttl),
+      token_(NewClaimToken()),
+      claims_{ClaimOf(key_, kComputeClaim)} {
+  if (stale_) claims_.push_back(ClaimOf(key_, kRefreshClaim));
+}
+
+void Claim::Take(Done done) {
+  Batch batch;
+  for (const std::string& claim : claims_) batch.Add({"SET", claim, token_, "PX", ttl_.count()});
+  redis_.Pipeline(std::move(batch), [self = shared_from_this(), done = std::move(done)](
+                                        const std::vector<absl::StatusOr<Reply>>& replies) {
+    // If the ACL allows only the key itself, Store relies on the comparison of values. After any
+    // other error Store finds no claim, and stores nothing.
+    if (absl::IsPermissionDenied(replies.front().status())) self->claims_.clear();
+    done();
+  });
+}
+
+void Claim::Renew() const {
+  for (const std::string& claim : claims_) {
+    redis_.Execute({"PEXPIRE", claim, ttl_.count()}, [](const absl::StatusOr<Reply>&) {});
+  }
+}
+
+void Claim::Store(std::string value, CacheExpiry expiry, Done done) {
+  Arguments arguments(token_, stale_ ? 1 : 0, stale_.value_or(""), value);
+  expiry.AddTo(arguments);
+  redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), arguments,
+             [self = shared_from_this(), value = std::move(value), expiry,
+              done = std::move(done)](const absl::StatusOr<Reply>& reply) {
+               const absl::Status& status = reply.status();
+               if (!absl::IsPermissionDenied(status) && !absl::IsUnimplemented(status)) {
+                 return done();
+               }
+               Command set("SET", self->key_, value);
+               expiry.AddTo(set);
+               if (!self->stale_) set.Add("NX");
+               self->StoreWithoutScript(std::move(set), done);
+             });
+}
+
+// For a user who may not run scripts. The check and the write are one round trip apart.
+void Claim::StoreWithoutScript(Command set, Done done) const {
+  Batch batch;
+  // Checks and ends a claim on the master, with no other permission than that for SET.
+  for (const std::string& claim : claims_) batch.Add({"SET", claim, "", "XX", "PX", 1});
+  redis_.Pipeline(std::move(batch), [redis = redis_, set = std::move(set), done = std::move(done)](
+                                        const std::vector<absl::StatusOr<Reply>>& replies) mutable {
+    const auto existed = [](const auto& reply) { return reply.ok() && reply->is_ok(); };
+    if (!std::all_of(replies.begin(), replies.end(), existed)) return done();
+    redis.Execute(std::move(set), [done](const absl::StatusOr<Reply>&) { done(); });
+  });
+}
+
+void Claim::Drop(Done done) const {
+  redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), token_,
+             [done = std::move(done)](const absl::StatusOr<Reply>&) { done(); });
+}
+
+bool IsClaim(std::string_view key) {
+  const std::size_t ending = kComputeClaim.size() + kSlotLetters;
+  if (key.size() < ending) return false;
+  const std::string_view claimed = key.substr(0, key.size() - ending);
+  const std::string_view kind = key.substr(claimed.size(), kComputeClaim.size());
+  return (kind == kComputeClaim || kind == kRefreshClaim) && key == ClaimOf(claimed, kind);
+}
+
+Command RevokeCommand(const CacheState& cache, CacheWrite write, const Keys& keys) {
+  // A user who may remove values has the permission for UNLINK. A user of locks has that for DEL.
+  Command revoke(write == CacheWrite::kRemoval ? "UNLINK" : "DEL");
+  const std::string_view kind = write == CacheWrite::kExpiry ? kRefreshClaim : kComputeClaim;
+  for (const std::string& key : keys.list()) revoke.Add(ClaimOf(cache.KeyOf(key), kind));
+  return revoke;
+}
+
+}  // namespace holdfast::detail

@@ -1,0 +1,256 @@
+// A write that comes while GetOrCompute computes wins over the computed value.
+#include <gmock/gmock.h>
+
+#include <functional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "server/cache/harness.h"
+#include "server/cluster/client.h"
+#include "support/clients.h"
+#include "support/proxy.h"
+
+namespace holdfast::testing::later_write_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+using namespace std::chrono_literals;
+using std::chrono::system_clock;
+
+using Key = const std::string&;
+using Writer = const BlockingCache&;
+
+constexpr ComputeOptions kRefreshing = {.ttl = kLong, .stale_for = kLong, .wait = kPatience};
+
+struct Write {
+  const char* name;
+  std::function<absl::Status(Writer, Key)> call;
+  bool needs_value = false;  // The call has no effect on a missing key.
+};
+
+std::vector<Write> AllWrites() {
+  return {{"Set", [](Writer c, Key k) { return c.Set(k, "new").status(); }},
+          {"Set the same", [](Writer c, Key k) { return c.Set(k, "stale").status(); }},
+          {"Set if absent",
+           [](Writer c, Key k) { return c.Set(k, "new", {.only_if_absent = true}).status(); }},
+          {"Set if present",
+           [](Writer c, Key k) { return c.Set(k, "new", {.only_if_present = true}).status(); }},
+          {"Set briefly",
+           [](Writer c, Key k) {
+             const absl::Status status = c.Set(k, "new", {.ttl = 1ms}).status();
+             EXPECT_TRUE(Eventually([&] { return !Must(c.Exists(k)); }));
+             return status;
+           }},
+          {"Set expired", [](Writer c, Key k) { return c.Set(k, "new", {.ttl = 0ms}).status(); }},
+          {"SetMany",
+           [](Writer c, Key k) {
+             return c.SetMany({{"b", "1"}, {k, "stale"}});
+           }},
+          {"SetMany ttl",
+           [](Writer c, Key k) {
+             return c.SetMany({{k, "stale"}}, {.ttl = kLong});
+           }},
+          {"SetMany expired",
+           [](Writer c, Key k) {
+             return c.SetMany({{k, "1"}}, {.ttl = 0ms});
+           }},
+          {"Remove", [](Writer c, Key k) { return c.Remove(k).status(); }},
+          {"RemoveMany",
+           [](Writer c, Key k) {
+             return c.RemoveMany({"b", k, "c"}).status();
+           }},
+          {"Clear", [](Writer c, Key) { return c.Clear().status(); }},
+          {"Expire now", [](Writer c, Key k) { return c.Expire(k, 0ms).status(); }},
+          {"ExpireAt past",
+           [](Writer c, Key k) { return c.ExpireAt(k, system_clock::now() - 1h).status(); }},
+          {"SetFields expired",
+           [](Writer c, Key k) {
+             return c.SetFields(k, {{"f", "1"}}, {.ttl = 0ms}).status();
+           }},
+          {"Expire", [](Writer c, Key k) { return c.Expire(k, kLong / 4).status(); }, true},
+          {"ExpireAt",
+           [](Writer c, Key k) { return c.ExpireAt(k, system_clock::now() + 1h).status(); }, true},
+          {"Persist", [](Writer c, Key k) { return c.Persist(k).status(); }, true}};
+}
+
+// Computes "old" for `key`, and calls `meanwhile` during the computation.
+void ComputeOld(const BlockingCache& cache, Key key, const std::function<void()>& meanwhile,
+                const ComputeOptions& options = kRefreshing) {
+  const auto compute = [&] {
+    meanwhile();
+    return "old";
+  };
+  EXPECT_THAT(cache.GetOrCompute(key, options, compute), Yields("old"));
+}
+
+// `computing` and `writing` share nothing but the servers, like two processes.
+void ExpectEachWriteWins(const BlockingCache& computing, const BlockingCache& writing, Key key) {
+  for (const Write& write : AllWrites()) {
+    for (const bool stale : {false, true}) {
+      SCOPED_TRACE(key + ": " + write.name + (stale ? " of a stale value" : " of a missing key"));
+      Must(writing.Set(key, "stale", {.ttl = stale ? kLong / 2 : 0ms}));
+      std::string written;
+      ComputeOld(computing, key, [&] {
+        EXPECT_THAT(write.call(writing, key), IsOk());
+        written = Show(writing.Get(key));
+      });
+      EXPECT_EQ(Show(writing.Get(key)), write.needs_value && !stale ? "'old'" : written);
+    }
+  }
+}
+
+class CacheLaterWriteTest : public CacheTest {
+ protected:
+  // Returns a cache whose data is reached as a user with these ACL rules.
+  BlockingCache CacheOfUser(const std::vector<std::string>& rules) {
+    std::vector<std::string> words = {"ACL", "SETUSER", "app", "reset", "on", ">pw"};
+    words.insert(words.end(), rules.begin(), rules.end());
+    EXPECT_EQ(Command(words), "OK");
+    const auto redis =
+        Must(BlockingRedis::Create({.url = server_.url("app:pw@"), .command_timeout = kPatience}));
+    return Must(BlockingCache::Create(locks_, redis, {.prefix = "p:"}));
+  }
+
+  std::vector<std::string> RawKeys() {
+    return Must(Must(redis_.Execute({"KEYS", "p:*"})).As<std::vector<std::string>>());
+  }
+
+  BlockingClient locks_ = NewClient({.nodes = {server_.url()}, .new_installation = true});
+  BlockingRedis redis_ =
+      Must(BlockingRedis::Create({.url = server_.url(), .command_timeout = kPatience}));
+  BlockingCache computing_ = Must(BlockingCache::Create(locks_, redis_, {.prefix = "p:"}));
+};
+
+TEST_F(CacheLaterWriteTest, EachWriteWins) { ExpectEachWriteWins(computing_, cache_, "a"); }
+
+TEST_F(CacheLaterWriteTest, EachWriteWinsOnACluster) {
+  RedisCluster cluster(3, 0);
+  const auto computing = Must(BlockingCache::Create(locks_, NewRedis(cluster), {.prefix = "p:"}));
+  const auto writing = Must(BlockingCache::Create(NewRedis(cluster), {.prefix = "p:"}));
+  for (const char* const key : {"a", "{tag}a", "a{", "a}", "{}a{b}", ""}) {
+    ExpectEachWriteWins(computing, writing, key);
+  }
+  for (int i = 0; i < 100; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    ComputeOld(computing, key, [] {});
+    EXPECT_EQ(Show(writing.Get(key)), "'old'") << key;
+  }
+}
+
+TEST_F(CacheLaterWriteTest, CountersAndHashesWin) {
+  ComputeOld(computing_, "n", [&] { Must(cache_.Increment("n")); });
+  ComputeOld(computing_, "m", [&] { Must(cache_.Increment("m", {.ttl = kLong})); });
+  EXPECT_EQ(Stored("p:n") + Stored("p:m"), "11");
+  ComputeOld(computing_, "h", [&] { Must(cache_.SetFields("h", {{"f", "1"}})); });
+  EXPECT_EQ(Show(cache_.GetField("h", "f")), "'1'");
+  ComputeOld(computing_, "gone", [&] {
+    Must(cache_.SetFields("gone", {{"f", "1"}}, {.ttl = kLong}));
+    Must(cache_.RemoveFields("gone", "f"));
+  });
+  EXPECT_EQ(Show(cache_.Get("gone")), "absent");
+}
+
+TEST_F(CacheLaterWriteTest, AValueOfAnotherProgramWins) {
+  ComputeOld(computing_, "a", [&] { Command({"SET", "p:a", "theirs", "PX", "300000"}); });
+  EXPECT_EQ(Stored("p:a"), "theirs");
+  ComputeOld(computing_, "a", [&] { Command({"SET", "p:a", "newer"}); });
+  EXPECT_EQ(Stored("p:a"), "newer");
+}
+
+TEST_F(CacheLaterWriteTest, ACacheWithAShorterPrefixWins) {
+  const BlockingCache outer = NewCache(server_, {.prefix = "p"});
+  ComputeOld(computing_, "a", [&] { Must(outer.Remove(":a")); });
+  ComputeOld(computing_, "b", [&] { Must(outer.Clear()); });
+  EXPECT_THAT(RawKeys(), IsEmpty());
+}
+
+TEST_F(CacheLaterWriteTest, EarlierWritesAndThoseOfOtherKeysDoNotCount) {
+  Must(cache_.Remove("a"));
+  ComputeOld(computing_, "a", [&] {
+    Must(cache_.Remove("b"));
+    Must(NewCache(server_, {.prefix = "q:"}).Clear());
+  });
+  EXPECT_EQ(Stored("p:a"), "old");
+}
+
+TEST_F(CacheLaterWriteTest, AStaleValueIsReplacedAlsoWithACodecOrAfterItsExpiry) {
+  const CacheCodec codec = {
+      .encode = [](std::string_view value) { return "v:" + std::string(value); },
+      .decode = [](std::string_view stored) { return std::string(stored.substr(2)); }};
+  const auto coded = Must(BlockingCache::Create(locks_, redis_, {.prefix = "p:", .codec = codec}));
+  for (const char* const key : {"a", "b"}) Must(coded.Set(key, "stale", {.ttl = kLong / 2}));
+  ComputeOld(coded, "a", [] {});
+  ComputeOld(coded, "b", [&] { Command({"PEXPIRE", "p:b", "0"}); });
+  EXPECT_EQ(Stored("p:a") + Stored("p:b"), "v:oldv:old");
+}
+
+TEST_F(CacheLaterWriteTest, ClaimsAreHiddenAndNotLeftBehind) {
+  Must(cache_.Set("a", "stale", {.ttl = kLong / 2}));
+  ComputeOld(computing_, "a", [&] {
+    EXPECT_THAT(RawKeys(), SizeIs(3));
+    EXPECT_THAT(cache_.Scan(), Yields(ElementsAre("a")));
+    EXPECT_THAT(cache_.Clear(), Yields(1));
+  });
+  ComputeOld(computing_, "b", [] {});
+  const auto fails = []() -> absl::StatusOr<std::string> { return absl::NotFoundError("none"); };
+  EXPECT_FALSE(computing_.GetOrCompute("c", {}, fails).ok());
+  EXPECT_THAT(RawKeys(), ElementsAre("p:b"));
+}
+
+TEST_F(CacheLaterWriteTest, TheClaimOfALongComputationIsRenewed) {
+  const auto await_renewal = [&] {
+    const std::vector<std::string> claims = RawKeys();
+    ASSERT_THAT(claims, SizeIs(1));
+    EXPECT_EQ(Command({"PERSIST", claims[0]}), "1") << "a claim expires after a crash";
+    EXPECT_TRUE(Eventually([&] { return Pttl(claims[0]) > 0ms; }));
+  };
+  ComputeOld(computing_, "a", await_renewal, {.wait = kPatience, .lock_ttl = 2s});
+  EXPECT_EQ(Stored("p:a"), "old");
+}
+
+TEST_F(CacheLaterWriteTest, SetSendsAllBeforeItsFirstReply) {
+  Proxy proxy(server_.port());
+  const auto redis =
+      Must(BlockingRedis::Create({.url = proxy.url(), .command_timeout = kPatience}));
+  const auto cache = Must(BlockingCache::Create(redis, {.prefix = "p:"}));
+  ASSERT_THAT(cache.Ping(), IsOk());
+  ComputeOld(computing_, "a", [&] {
+    proxy.Freeze(Direction::kToClient);
+    const std::jthread setting([&] { EXPECT_THAT(cache.Set("a", "new"), IsOk()); });
+    EXPECT_TRUE(Eventually([&] { return RawKeys() == std::vector<std::string>{"p:a"}; }));
+    proxy.Thaw();
+  });
+  EXPECT_EQ(Stored("p:a"), "new");
+}
+
+TEST_F(CacheLaterWriteTest, UsersWithFewPermissionsStillStoreAndWin) {
+  const std::vector<std::string> users[] = {
+      {"~p:*", "+get", "+set", "+unlink", "+del", "+pexpire", "+eval", "+evalsha"},
+      {"~p:*", "+get", "+set", "+unlink"}};
+  for (const std::vector<std::string>& rules : users) {
+    const BlockingCache cache = CacheOfUser(rules);
+    Must(cache.Remove("a"));
+    ComputeOld(cache, "a", [&] { Must(cache.Remove("a")); }, {});
+    EXPECT_EQ(Stored("p:a"), "(nil)");
+    ComputeOld(cache, "a", [&] { Must(cache.Set("a", "new")); }, {});
+    EXPECT_EQ(Stored("p:a"), "new");
+    Must(cache.Remove("a"));
+    ComputeOld(cache, "a", [] {}, {});
+    EXPECT_EQ(Stored("p:a"), "old");
+  }
+}
+
+TEST_F(CacheLaterWriteTest, AUserWhoMayUseOnlyTheKeyItselfStillStores) {
+  const BlockingCache cache = CacheOfUser({"~p:a", "+@all"});
+  ComputeOld(cache, "a", [&] { Must(cache.Set("a", "new")); });
+  EXPECT_EQ(Stored("p:a"), "new");
+  EXPECT_THAT(cache.Remove("a"), Yields(true));
+  ComputeOld(cache, "a", [] {});
+  EXPECT_EQ(Stored("p:a"), "old");
+}
+
+}  // namespace
+}  // namespace holdfast::testing::later_write_test

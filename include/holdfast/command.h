@@ -107,7 +107,8 @@ class Command {
   template <class Range>
   Command& AddAll(const Range& arguments) & {
     for (const auto& argument : arguments) {
-      if constexpr (requires { argument.first; }) {
+      // A text may have a member `first`, too.
+      if constexpr (!requires { detail::CommandWord(argument); }) {
         AddWord(detail::CommandWord(argument.first));
         AddWord(detail::CommandWord(argument.second));
       } else {

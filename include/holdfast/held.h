@@ -3,6 +3,7 @@
 #define HOLDFAST_HELD_H_
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <span>
 #include <stop_token>
@@ -14,13 +15,14 @@ namespace holdfast {
 // view is valid until the function returns. Threads: as for Lock.
 class Held {
  public:
-  // `lock` is a Lock or a BlockingLock.
+  // `lock` is a Lock, a BlockingLock, or any type with their members names(), fences(), fence(),
+  // lost() and valid_for(), such as a test double. If the type has no slot(), the slot is 0.
   template <class AnyLock>
   explicit Held(const AnyLock& lock)
       : names_(lock.names()),
         fences_(lock.fences()),
         fence_(lock.fence()),
-        slot_(lock.slot()),
+        slot_(SlotOf(lock)),
         lost_(lock.lost()),
         lock_(&lock),
         valid_for_(
@@ -34,6 +36,15 @@ class Held {
   std::stop_token lost() const { return lost_; }
 
  private:
+  template <class AnyLock>
+  static int SlotOf(const AnyLock& lock) {
+    if constexpr (requires { requires std::convertible_to<decltype(lock.slot()), int>; }) {
+      return static_cast<int>(lock.slot());
+    } else {
+      return 0;
+    }
+  }
+
   std::span<const std::string> names_;
   std::span<const std::uint64_t> fences_;
   std::uint64_t fence_;

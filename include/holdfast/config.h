@@ -34,24 +34,38 @@ struct Config {
   std::vector<std::string> notices = {};
 };
 
+// The tool that a file belongs to.
+enum class ConfigFormat {
+  kAuto,  // The keys of the file decide.
+  kHoldfast,
+  kLoopBack,
+  kDeepstream,
+  kNodeRedis,
+  kAlova,
+};
+
 // Reads YAML or JSON: Holdfast's own options, or a file of LoopBack, deepstream, node-redis or
 // alova. docs/configuration.md lists the keys of each. `name` stands for the file in errors. With
 // an ending as in "datasources.json#cache", only this section is read.
 //
 // Errors: kInvalidArgument with the file, the line, the key and the reason. Values are never shown,
 //   because they may be secrets. Everything that is not understood is an error, such as an unknown
-//   key. If several sections could be meant, the error lists their names.
+//   key. If several sections could be meant, the error lists their names. If the keys fit two
+//   formats that put the locks in different places, the error describes both: pass a `format`.
 // Limits: 1 MiB, and 32 levels.
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name);
+absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name,
+                                   ConfigFormat format);
 
 // Reads a file, and parses it as ParseConfig does. A "#section" suffix of `path` selects a section,
 // unless a file has that full name. Blocks while reading.
 // Errors: the errors of ParseConfig and of the system, such as kNotFound and kPermissionDenied. A
 //   path that is not a regular file is kInvalidArgument.
 absl::StatusOr<Config> ReadConfigFile(const std::string& path);
+absl::StatusOr<Config> ReadConfigFile(const std::string& path, ConfigFormat format);
 
 // Reads the options from the environment variables in docs/configuration.md. HOLDFAST_CONFIG names
-// a file, and the other variables override its options.
+// a file, HOLDFAST_CONFIG_FORMAT its format, and the other variables override its options.
 // Errors: as for ReadConfigFile, with the name of the variable.
 // Threads: no other thread may set environment variables meanwhile.
 absl::StatusOr<Config> ConfigFromEnvironment();

@@ -14,6 +14,7 @@
 #include "absl/strings/str_split.h"
 #include "base/duration.h"
 #include "cli/exit_codes.h"
+#include "config/format.h"
 
 namespace holdfast::cli {
 namespace {
@@ -78,6 +79,10 @@ void AddCommonOptions(CLI::App& app, CommonOptions& options) {
          "variables override it (default: $HOLDFAST_CONFIG, or if nothing else names the nodes, "
          "~/.config/holdfast.yaml or /etc/holdfast.yaml)")
       ->type_name("FILE");
+  app.add_option("--config-format", options.config_format,
+                 absl::StrCat("The tool that the file belongs to: ", detail::kFormatNames,
+                              " (default: $HOLDFAST_CONFIG_FORMAT, or else auto)"))
+      ->type_name("FORMAT");
   AddVoters(app, options);
   app.add_option("--max-ttl", options.max_ttl,
                  "Bound on every ttl, 10ms to 24h, the same for all clients of these nodes "
@@ -108,6 +113,7 @@ std::vector<std::string> ToWords(const CommonOptions& options) {
     words.push_back(absl::StrCat(flag, "=", value));
   };
   if (!options.config.empty()) add("--config", options.config);
+  if (!options.config_format.empty()) add("--config-format", options.config_format);
   if (options.seats) add("--seats", absl::StrCat(*options.seats));
   if (options.groups) add("--groups", absl::StrCat(*options.groups));
   if (options.key_prefix) add("--key-prefix", *options.key_prefix);

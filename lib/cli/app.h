@@ -48,6 +48,7 @@ std::vector<Command> AddNodes(CLI::App& app);
 // Options that are not given come from environment variables, and otherwise from the file.
 struct CommonOptions {
   std::string config;                 // The file.
+  std::string config_format;          // The tool that the file belongs to.
   std::vector<std::string> nodes;     // The URLs of all --nodes.
   std::vector<std::string> clusters;  // A list of URLs for each --cluster.
   std::optional<int> seats;

@@ -15,6 +15,8 @@
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "config/environment.h"
+#include "config/file.h"
+#include "config/format.h"
 #include "config/servers.h"
 #include "holdfast/blocking.h"
 #include "holdfast/client.h"
@@ -28,6 +30,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr char kFileVariable[] = "HOLDFAST_CONFIG";
+constexpr char kFormatVariable[] = "HOLDFAST_CONFIG_FORMAT";
 constexpr char kNodesVariable[] = "HOLDFAST_NODES";
 constexpr char kClusterVariable[] = "HOLDFAST_CLUSTER";
 constexpr char kCacheVariable[] = "HOLDFAST_CACHE";
@@ -67,15 +70,27 @@ bool IsOverruled(const CommonOptions& options, std::string_view variable) {
          (variable == kMembershipVariable && !options.membership.empty());
 }
 
-// Returns the user's file, or else the machine's, or "" if there is none.
-std::string DefaultFile() {
+bool VariablesNameVoters() {
+  return !detail::GetVariable(kNodesVariable).empty() ||
+         !detail::GetVariable(kClusterVariable).empty();
+}
+
+// Returns the user's file and the machine's file, if they exist.
+std::vector<std::string> DefaultFiles() {
   const std::string home = detail::GetVariable("HOME");
   std::string folder = detail::GetVariable("XDG_CONFIG_HOME");
   if (folder.empty() && !home.empty()) folder = home + "/.config";
-  for (const std::string& file : {folder + "/holdfast.yaml", std::string("/etc/holdfast.yaml")}) {
-    if (file.starts_with('/') && access(file.c_str(), F_OK) == 0) return file;
-  }
-  return "";
+  std::vector<std::string> files;
+  if (folder.starts_with('/')) files.push_back(folder + "/holdfast.yaml");
+  files.emplace_back("/etc/holdfast.yaml");
+  std::erase_if(files, [](const std::string& file) { return access(file.c_str(), F_OK) != 0; });
+  return files;
+}
+
+// Returns the first of these files, or "".
+std::string DefaultFile() {
+  const std::vector<std::string> files = DefaultFiles();
+  return files.empty() ? "" : files.front();
 }
 
 std::string FileOf(const CommonOptions& options) {
@@ -83,9 +98,24 @@ std::string FileOf(const CommonOptions& options) {
   const std::string named = detail::GetVariable(kFileVariable);
   if (!named.empty()) return named;
   // A file for some nodes must not change how others are reached.
-  const bool others = FlagsNameVoters(options) || !detail::GetVariable(kNodesVariable).empty() ||
-                      !detail::GetVariable(kClusterVariable).empty();
-  return others ? "" : DefaultFile();
+  return FlagsNameVoters(options) || VariablesNameVoters() ? "" : DefaultFile();
+}
+
+// Returns the name of the file's format, or "". If HOLDFAST_CONFIG is set, HOLDFAST_CONFIG_FORMAT
+// describes that file, and not another one that --config names.
+std::string FormatNameOf(const CommonOptions& options) {
+  if (!options.config_format.empty()) return options.config_format;
+  const std::string named = detail::GetVariable(kFileVariable);
+  return named.empty() || named == FileOf(options) ? detail::GetVariable(kFormatVariable) : "";
+}
+
+// Reads a file without the variables, for anything but the keys of its locks.
+absl::StatusOr<detail::FileConfig> PeekAtFile(const std::string& path,
+                                              const std::string& format_name) {
+  const auto format = detail::ReadFormatName(kFormatVariable, format_name);
+  if (!format.ok()) return format.status();
+  return detail::LoadConfigFile(
+      path, *format, {.names_servers = true, .replaces_servers = true, .key_prefix = true});
 }
 
 // Returns the times of `run` and `acquire`. The default file's times apply whichever nodes are
@@ -93,19 +123,45 @@ std::string FileOf(const CommonOptions& options) {
 AcquireOptions TimesOf(const CommonOptions& options, const Config& config) {
   const std::string file = FileOf(options).empty() ? DefaultFile() : "";
   if (file.empty()) return config.program;
-  const auto defaults = ReadConfigFile(file);
-  if (defaults.ok()) return defaults->program;
+  const auto defaults = PeekAtFile(file, FormatNameOf(options));
+  if (defaults.ok()) return defaults->config.program;
   Say("warning: " + Printable(std::string(defaults.status().message())));
   return config.program;
 }
 
+// A file that names no server must not move the locks to localhost if a default file names servers.
+// The files cannot be merged, because each has its own key prefix and login.
+absl::Status CheckDefaultFiles(const CommonOptions& options) {
+  if (FlagsNameVoters(options) || VariablesNameVoters()) return absl::OkStatus();
+  const std::string path = FileOf(options);
+  for (const std::string& other : DefaultFiles()) {
+    if (other == path) continue;
+    const auto used = PeekAtFile(path, FormatNameOf(options));
+    if (!used.ok() || used->names_servers()) break;
+    const auto hidden = PeekAtFile(other, "");
+    if (!hidden.ok() || !hidden->names_servers()) continue;
+    return detail::ConfigError(
+        path, absl::StrCat("no nodes given: this file names no server, and hides ", other,
+                           ", which does. Name the servers in this file, or use --config ", other));
+  }
+  return absl::OkStatus();
+}
+
 // Reads the file and the variables.
 absl::StatusOr<Config> ReadConfigured(const CommonOptions& options) {
-  auto config = detail::ReadEnvironment([&options](const char* variable) -> std::string {
+  const auto format = detail::ReadFormatName("--config-format", options.config_format);
+  if (!format.ok()) return format.status();
+  const auto environment = [&options](const char* variable) -> std::string {
     if (std::string_view(variable) == kFileVariable) return FileOf(options);
+    if (std::string_view(variable) == kFormatVariable) return FormatNameOf(options);
     return IsOverruled(options, variable) ? "" : detail::GetVariable(variable);
-  });
-  if (!config.ok()) return WithExitCode(config.status(), kExitConfig);
+  };
+  auto config =
+      detail::ReadEnvironment(environment, {.names_servers = FlagsNameVoters(options),
+                                            .replaces_servers = FlagsNameVoters(options),
+                                            .key_prefix = options.key_prefix.has_value()});
+  const absl::Status status = config.ok() ? CheckDefaultFiles(options) : config.status();
+  if (!status.ok()) return WithExitCode(status, kExitConfig);
   for (const std::string& notice : config->notices) Say("warning: " + notice);
   return config;
 }
@@ -122,12 +178,12 @@ absl::Status TakeClusters(const CommonOptions& options, ClientOptions& made) {
 // Warns if an environment variable overrides the nodes of the --config file, because the user may
 // have forgotten the variable.
 void WarnOfVariable(const CommonOptions& options, const ClientOptions& made) {
+  if (options.config.empty() || FlagsNameVoters(options) || !VariablesNameVoters()) return;
+  const auto file = PeekAtFile(options.config, FormatNameOf(options));
+  if (!file.ok() || !file->names_servers()) return;
+  const ClientOptions& locks = file->config.locks;
+  if (locks.nodes == made.nodes && locks.clusters == made.clusters) return;
   const bool nodes = !detail::GetVariable(kNodesVariable).empty();
-  const bool cluster = !detail::GetVariable(kClusterVariable).empty();
-  if (options.config.empty() || FlagsNameVoters(options) || (!nodes && !cluster)) return;
-  const auto file = ReadConfigFile(options.config);
-  if (!file.ok() || (file->locks.nodes.empty() && file->locks.clusters.empty())) return;
-  if (file->locks.nodes == made.nodes && file->locks.clusters == made.clusters) return;
   Say(absl::StrCat("warning: ", nodes ? kNodesVariable : kClusterVariable,
                    " overrides the nodes of ", Printable(options.config)));
 }

@@ -8,18 +8,43 @@
 #include <cstdio>
 #include <memory>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "base/text.h"
+#include "config/file.h"
+#include "config/format.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
 
 namespace holdfast {
 
 namespace detail {
+namespace {
+
+// Returns, for messages, the path of a file that cannot be opened. Users also pass a URL or the
+// contents of a file in the place of a path, and both may hold a password.
+std::string ShownPath(const std::string& path) {
+  const auto has = [&](const char* text) { return path.find(text) != path.npos; };
+  if (has("://") && path.find_first_of(" \n\",;") == path.npos) {
+    return MaskUrl(path) + " (a URL, but the path of a file is needed)";
+  }
+  const bool like_path = path.find_first_of("/.") == 0 && !has("://");
+  if ((has(":") && !like_path) || has("\n") ||
+      absl::StrContains(absl::AsciiStrToLower(path), "password=")) {
+    return "the given file (its name is not shown, because it looks like settings, not a path)";
+  }
+  return path;
+}
+
+}  // namespace
 
 absl::StatusOr<std::string> ReadConfigText(const std::string& path) {
   // O_NONBLOCK: opening a pipe would wait for its other end.
   const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (descriptor < 0) return absl::ErrnoToStatus(errno, path);
+  if (descriptor < 0) {
+    const int error = errno;
+    return absl::ErrnoToStatus(error, ShownPath(path));
+  }
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(fdopen(descriptor, "r"), &std::fclose);
   struct stat info {};
   if (fstat(descriptor, &info) != 0) return absl::ErrnoToStatus(errno, path);
@@ -37,11 +62,12 @@ namespace {
 
 using detail::ConfigError;
 using detail::ConfigValue;
+using detail::FileConfig;
 
 // Returns the part of `file` that has the options: all of it, or a section that names a Redis
 // server, as a data source of LoopBack does. `choice` is the name of the section.
 absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const std::string& name,
-                                               const std::string& choice) {
+                                               const std::string& choice, ConfigFormat format) {
   const ConfigValue* found = nullptr;
   std::vector<std::string> names;
   bool has_connectors = false;
@@ -53,7 +79,9 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
     if (section.key == choice || (choice.empty() && has_connectors)) found = &section;
   }
   // Any other file belongs to an application, and may have a section for Redis.
-  const bool is_ours = file.Has("nodes") || file.Has("cluster") || detail::FindTool(file);
+  const bool is_ours = file.Has("nodes") || file.Has("cluster") ||
+                       format == ConfigFormat::kHoldfast ||
+                       detail::GuessFormat(file) != ConfigFormat::kHoldfast;
   if (choice.empty() && !has_connectors && (names.empty() || is_ours)) return &file;
   if (names.empty()) return ConfigError(name, "no data source with the connector redis", file.line);
   if (found != nullptr && (!choice.empty() || names.size() == 1)) return found;
@@ -62,42 +90,71 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
   return ConfigError(name, problem + "; " + name + "#NAME chooses one of " + core::Joined(names));
 }
 
-absl::StatusOr<Config> ParseText(std::string_view text, const std::string& name,
-                                 const std::string& choice) {
+absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& name,
+                                     const std::string& choice, ConfigFormat format,
+                                     const detail::Overrides& overrides) {
   const auto file = detail::ParseConfigTree(text, name);
   if (!file.ok()) return file.status();
   if (file->kind != ConfigValue::kMap) {
     return ConfigError(name, "must be a map of keys and values", file->line);
   }
-  const auto options = FindOptions(*file, name, choice);
+  const auto options = FindOptions(*file, name, choice, format);
   if (!options.ok()) return options.status();
-  detail::ReadFile* const tool = detail::FindTool(**options);
-  detail::ConfigReader reader(name, tool != nullptr);
+  const bool guessed = format == ConfigFormat::kAuto;
+  if (guessed) format = detail::GuessFormat(**options);
+  const bool of_tool = format != ConfigFormat::kHoldfast;
+  detail::ConfigReader reader(name, of_tool);
   Config config;
-  (tool == nullptr ? &detail::ReadOwn : tool)(**options, reader, config);
+  detail::ReaderOf(format)(**options, reader, config);
+  if (guessed) detail::CheckGuess(**options, overrides, reader);
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
   // A file without nodes is complete, because variables may name them.
-  if (config.locks.nodes.empty() && config.locks.clusters.empty()) return config;
-  const absl::Status checked = core::CheckClient(config.locks);
-  if (!checked.ok()) return ConfigError(name, detail::MessageOf(checked));
-  return config;
+  if (!config.locks.nodes.empty() || !config.locks.clusters.empty()) {
+    const absl::Status checked = core::CheckClient(config.locks);
+    if (!checked.ok()) return ConfigError(name, detail::MessageOf(checked));
+  }
+  const bool by_default = of_tool && config.locks.clusters.empty() && !reader.has_read_address();
+  return FileConfig{std::move(config), by_default};
+}
+
+absl::StatusOr<Config> ConfigOf(absl::StatusOr<FileConfig> file) {
+  if (!file.ok()) return file.status();
+  return std::move(file->config);
 }
 
 }  // namespace
 
-absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name) {
+absl::StatusOr<FileConfig> detail::LoadConfigFile(const std::string& path, ConfigFormat format,
+                                                  const Overrides& overrides) {
+  const auto whole = ReadConfigText(path);
+  if (whole.ok()) return ParseText(*whole, path, "", format, overrides);
+  const std::size_t end = path.rfind('#');
+  if (end == path.npos || !absl::IsNotFound(whole.status())) return whole.status();
+  const std::string name = path.substr(0, end);
+  const auto text = ReadConfigText(name);
+  if (text.ok()) return ParseText(*text, name, path.substr(end + 1), format, overrides);
+  // If the '#' is part of a password, only the whole text can be masked.
+  return ShownPath(path) == path ? text.status() : whole.status();
+}
+
+absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name,
+                                   ConfigFormat format) {
   const std::size_t end = std::min(name.rfind('#'), name.size());
-  return ParseText(text, name.substr(0, end), name.substr(std::min(end + 1, name.size())));
+  const std::string choice = name.substr(std::min(end + 1, name.size()));
+  return ConfigOf(ParseText(text, name.substr(0, end), choice, format, {}));
+}
+
+absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name) {
+  return ParseConfig(text, name, ConfigFormat::kAuto);
+}
+
+absl::StatusOr<Config> ReadConfigFile(const std::string& path, ConfigFormat format) {
+  return ConfigOf(detail::LoadConfigFile(path, format, {}));
 }
 
 absl::StatusOr<Config> ReadConfigFile(const std::string& path) {
-  auto text = detail::ReadConfigText(path);
-  if (text.ok()) return ParseText(*text, path, "");
-  const std::size_t end = path.rfind('#');
-  if (end == path.npos || !absl::IsNotFound(text.status())) return text.status();
-  text = detail::ReadConfigText(path.substr(0, end));
-  return text.ok() ? ParseConfig(*text, path) : text.status();
+  return ReadConfigFile(path, ConfigFormat::kAuto);
 }
 
 }  // namespace holdfast

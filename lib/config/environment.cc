@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/duration.h"
+#include "config/format.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
 
@@ -39,7 +40,7 @@ absl::Status ReadCluster(const std::string& list, ClientOptions& locks) {
 
 absl::Status ReadCache(const std::string& url, bool has_cluster, ClientOptions& locks) {
   const auto server = ParseUrl(url);
-  if (!server.ok()) return ConfigError("HOLDFAST_CACHE", MessageOf(server.status()));
+  if (!server.ok()) return ConfigError("HOLDFAST_CACHE", UrlProblem(url, server.status()));
   Elsewhere(locks).server = *server;
   if (!has_cluster || !locks.nodes.empty()) return absl::OkStatus();
   return ConfigError(
@@ -48,12 +49,25 @@ absl::Status ReadCache(const std::string& url, bool has_cluster, ClientOptions& 
       "on a cluster and data elsewhere take a file with `clusters` and `cache`");
 }
 
+// Takes the default server of a file's tool away from the locks, because `nodes` or a cluster are
+// named elsewhere. A single node also gets the data, as it does without a file.
+void YieldDefaultServer(const std::string& nodes, ClientOptions& locks) {
+  locks.nodes.clear();
+  const auto servers = ReadUrls("HOLDFAST_NODES", nodes);
+  if (servers.ok() && servers->size() == 1) Elsewhere(locks).server = servers->front();
+}
+
 }  // namespace
 
 absl::Status ReadMaxTtl(const char* source, const std::string& text, ClientOptions& locks) {
   if (text.empty()) return absl::OkStatus();
   const auto max_ttl = core::ParseDuration(text);
-  if (!max_ttl.ok()) return ConfigError(source, MessageOf(max_ttl.status()));
+  if (!max_ttl.ok()) {
+    // The parser's error quotes the text, which may be a misplaced URL.
+    const bool plain = text.find_first_of(":@=") == text.npos;
+    return ConfigError(source,
+                       plain ? MessageOf(max_ttl.status()) : "is not a duration, such as 30s");
+  }
   if (*max_ttl < core::kMinTtl || max_ttl->count() > kDay) {
     return ConfigError(source, "must be 10ms to 24h");
   }
@@ -98,15 +112,24 @@ ConfigValue WithVariables(ConfigValue value, ConfigReader& reader) {
   return value;
 }
 
-absl::StatusOr<Config> ReadEnvironment(const Environment& environment) {
+absl::StatusOr<Config> ReadEnvironment(const Environment& environment, Overrides flags) {
   const std::string path = environment("HOLDFAST_CONFIG"), nodes = environment("HOLDFAST_NODES"),
                     cluster = environment("HOLDFAST_CLUSTER"),
                     cache = environment("HOLDFAST_CACHE"),
                     max_ttl = environment("HOLDFAST_MAX_TTL"),
                     membership = environment("HOLDFAST_MEMBERSHIP");
-  absl::StatusOr<Config> config = path.empty() ? Config() : ReadConfigFile(path);
-  if (!config.ok()) return config;
-  ClientOptions& locks = config->locks;
+  const auto format =
+      ReadFormatName("HOLDFAST_CONFIG_FORMAT", environment("HOLDFAST_CONFIG_FORMAT"));
+  if (!format.ok()) return format.status();
+  const Overrides overrides = {
+      .names_servers = flags.names_servers || !nodes.empty() || !cluster.empty(),
+      .replaces_servers = flags.replaces_servers || !nodes.empty(),
+      .key_prefix = flags.key_prefix};
+  auto file = path.empty() ? FileConfig() : LoadConfigFile(path, *format, overrides);
+  if (!file.ok()) return file.status();
+  Config config = std::move(file->config);
+  ClientOptions& locks = config.locks;
+  if (file->has_default_server && overrides.names_servers) YieldDefaultServer(nodes, locks);
   absl::Status status;
   if (!nodes.empty()) status = TakeNodes(nodes, locks);
   if (status.ok() && !cluster.empty()) status = ReadCluster(cluster, locks);
@@ -114,8 +137,8 @@ absl::StatusOr<Config> ReadEnvironment(const Environment& environment) {
   if (status.ok()) status = ReadMaxTtl("HOLDFAST_MAX_TTL", max_ttl, locks);
   if (status.ok()) status = ReadMembership("HOLDFAST_MEMBERSHIP", membership, locks);
   if (!status.ok()) return status;
-  config->lock.ttl = std::min(config->lock.ttl, locks.max_ttl);
-  config->atomize.ttl = std::min(config->atomize.ttl, locks.max_ttl);
+  config.lock.ttl = std::min(config.lock.ttl, locks.max_ttl);
+  config.atomize.ttl = std::min(config.atomize.ttl, locks.max_ttl);
   return config;
 }
 

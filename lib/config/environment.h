@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_CONFIG_ENVIRONMENT_H_
 #define HOLDFAST_CONFIG_ENVIRONMENT_H_
 
+#include "config/file.h"
 #include "config/reader.h"
 #include "holdfast/config.h"
 
@@ -25,8 +26,8 @@ absl::Status ReadMembership(const char* source, const std::string& text, ClientO
 // Returns `value` with the variables of this process in the place of each ${NAME}.
 ConfigValue WithVariables(ConfigValue value, ConfigReader& reader);
 
-// See ConfigFromEnvironment.
-absl::StatusOr<Config> ReadEnvironment(const Environment& environment);
+// See ConfigFromEnvironment. `flags` says what the caller is going to override.
+absl::StatusOr<Config> ReadEnvironment(const Environment& environment, Overrides flags = {});
 
 }  // namespace holdfast::detail
 

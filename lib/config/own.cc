@@ -11,12 +11,20 @@
 namespace holdfast::detail {
 namespace {
 
+// Reads the path of a PEM file. Errors about a path show it, so it must not be the key itself.
+Reading ToPemPath(std::string& path) {
+  return [&path](const ConfigValue& value, ConfigReader& reader) {
+    if (value.text.find("-----BEGIN") == value.text.npos) return reader.Put(value, {"", &path});
+    reader.Report(value, "must be the path of a file; ca, cert and key take texts in PEM form");
+  };
+}
+
 Table OwnTlsRows(TlsOptions& tls) {
-  return {{"caFile", &tls.ca_file},
+  return {{"caFile", ToPemPath(tls.ca_file)},
           {"ca", ToPem(tls.ca)},
-          {"certFile", &tls.certificate_file},
+          {"certFile", ToPemPath(tls.certificate_file)},
           {"cert", ToPem(tls.certificate)},
-          {"keyFile", &tls.key_file},
+          {"keyFile", ToPemPath(tls.key_file)},
           {"key", ToPem(tls.key)},
           {"serverName", &tls.server_name},
           {"unsafeSkipVerification", &tls.unsafe_skip_verification}};

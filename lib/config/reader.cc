@@ -170,18 +170,21 @@ void ConfigReader::Read(const ConfigValue* map, const std::string& what, const T
     if (value == nullptr) continue;
     const bool blank = value->text.empty() && value->kind <= ConfigValue::kText;
     const bool unset = blank || (row.key == "port" && value->text == "0");
-    if (!blank_is_unset_ || !unset) Put(*value, row);
+    if (blank_is_unset_ && unset) continue;
+    Put(*value, row);
+    if (row.key == "host" || row.key == "port" || row.key == "path" || row.key == "url") {
+      has_read_address_ = true;
+    }
   }
   for (const ConfigValue& entry : map->children) {
     const auto row = std::find_if(table.begin(), table.end(),
                                   [&](const Row& known) { return known.key == entry.key; });
-    const std::string key = "'" + ShownKey(entry.key) + "'";
     if (row == table.end()) {
       const std::string meant = NearestKey(entry.key, table);
       const std::string hint = meant.empty() ? " in " + what : " (did you mean '" + meant + "'?)";
-      return Report({.line = entry.line}, absl::StrCat("unknown key ", key, hint));
+      return Report({.line = entry.line}, absl::StrCat("unknown key ", ShownEntry(entry), hint));
     }
-    if (row->to.index() == 0) Notice(entry, key + " has no effect");
+    if (row->to.index() == 0) Notice(entry, "'" + entry.key + "' has no effect");
   }
 }
 

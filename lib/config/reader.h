@@ -60,6 +60,9 @@ class ConfigReader {
   void Report(const ConfigValue& value, const std::string& why);
   void Notice(const ConfigValue& value, const std::string& text);  // Adds to `Config::notices`.
 
+  // Whether a host, port, path or url has been read.
+  bool has_read_address() const { return has_read_address_; }
+
   // The error that comes first in the file, and `Config::notices`.
   const absl::Status& status() const { return status_; }
   const std::vector<std::string>& notices() const { return notices_; }
@@ -67,6 +70,7 @@ class ConfigReader {
  private:
   const std::string name_;
   const bool blank_is_unset_;
+  bool has_read_address_ = false;
   int line_ = 0;  // Of the error.
   absl::Status status_;
   std::vector<std::string> notices_;

@@ -16,6 +16,22 @@ namespace {
 
 bool IsUrl(const ConfigValue& item) { return item.text.find("://") != item.text.npos; }
 
+// MaskUrl knows where URLs have a password, but not other forms, such as "host,password=secret".
+bool MayShowSecret(std::string_view url) {
+  const std::string masked = MaskUrl(core::ToStd(absl::StripAsciiWhitespace(core::ToAbsl(url))));
+  return masked.substr(0, masked.find('?')).find_first_of(" =;") != masked.npos;
+}
+
+// Returns the reason in an error of ParseUrl, without the URL and without quoted parts of it.
+std::string ReasonOf(const absl::Status& status) {
+  const std::string message = MessageOf(status);
+  const std::size_t end = message.rfind("\": ");
+  const std::string reason = end == message.npos ? "" : message.substr(end + 3);
+  const std::size_t quote = reason.find('\'');
+  const bool safe = quote == reason.npos || reason.find('\'', quote + 1) == quote + 2;
+  return safe && !reason.empty() ? reason : "not a valid address";
+}
+
 // Reports a URL that the comma in its password has cut in two, as in [redis://:a,b@host].
 void CheckUrlsAreWhole(const std::vector<ConfigValue>& items, ConfigReader& reader) {
   if (items.front().line != items.back().line) return;  // There are no commas.
@@ -27,9 +43,10 @@ void CheckUrlsAreWhole(const std::vector<ConfigValue>& items, ConfigReader& read
     end = std::find_if(begin + 1, items.end(), IsUrl);
     if (std::none_of(begin + 1, end, is_rest)) continue;
     // MaskUrl finds the end of the password only in the whole URL.
+    const std::string url = absl::StrJoin(begin, end, ",", add_text);
     reader.Report(
-        *begin, "node URL \"" + MaskUrl(absl::StrJoin(begin, end, ",", add_text)) +
-                    "\": what follows the comma does not start with redis://, rediss://, unix:// "
+        *begin, (MayShowSecret(url) ? "" : "node URL \"" + MaskUrl(url) + "\": ") +
+                    "what follows the comma does not start with redis://, rediss://, unix:// "
                     "or redis+unix://; a comma that belongs to a password must be written as %2C");
   }
 }
@@ -43,7 +60,7 @@ Reading ToPlace(Endpoint& server, std::string Endpoint::*place) {
     if (!parsed.ok()) {
       const char* const hint =
           place == &Endpoint::host ? "must be a host alone, without a port, and no URL: " : "";
-      return reader.Report(value, hint + MessageOf(parsed.status()));
+      return reader.Report(value, hint + ReasonOf(parsed.status()));
     }
     if (!parsed->unix_socket.empty() && server.name() != Endpoint().name()) {
       reader.Report(value, "not together with host or port");
@@ -57,7 +74,10 @@ void ReadUrl(const ConfigValue& value, ConfigReader& reader, Endpoint& server) {
   auto parsed = ParseUrl(value.text);
   if (!parsed.ok()) {
     const bool word = value.text.find_first_of(":/.") == value.text.npos;
-    return reader.Report(value, MessageOf(parsed.status()) + (word ? " (a placeholder?)" : ""));
+    // In a file, a single word may be a password in the wrong line.
+    const std::string problem = word && value.line != 0 ? ReasonOf(parsed.status())
+                                                        : UrlProblem(value.text, parsed.status());
+    return reader.Report(value, problem + (word ? " (a placeholder?)" : ""));
   }
   Complete(server, *parsed);
   const absl::string_view url = absl::StripAsciiWhitespace(value.text);
@@ -124,6 +144,10 @@ absl::StatusOr<std::vector<Endpoint>> ReadUrls(const char* source, std::string_v
   std::vector<Endpoint> servers = read(urls, reader);
   if (!reader.status().ok()) return reader.status();
   return servers;
+}
+
+std::string UrlProblem(std::string_view url, const absl::Status& status) {
+  return MayShowSecret(url) ? "a node URL: " + ReasonOf(status) : MessageOf(status);
 }
 
 std::vector<std::string> SplitUrls(std::string_view list) {

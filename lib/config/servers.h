@@ -11,11 +11,7 @@ namespace holdfast::detail {
 using ReadFile = void(const ConfigValue& file, ConfigReader& reader, Config& config);
 ReadFile ReadOwn;  // Holdfast's own options.
 
-// Returns the function for the tool that the keys of `file` belong to, or null.
-ReadFile* FindTool(const ConfigValue& file);
-
-// Whether a part of a file names a Redis server, as LoopBack's data sources do.
-bool NamesRedis(const ConfigValue& part);
+ReadFile* ReaderOf(ConfigFormat format);
 
 // Bounds of times, in milliseconds.
 inline constexpr std::int64_t kHour = 3'600'000;
@@ -31,6 +27,10 @@ std::vector<Endpoint> ReadRoots(const ConfigValue& list, ConfigReader& reader);
 // name of a flag or a variable.
 absl::StatusOr<std::vector<Endpoint>> ReadUrls(const char* source, std::string_view list,
                                                decltype(ReadNodes)* read = &ReadNodes);
+
+// Returns why ParseUrl refused `url`. The text has the masked URL, unless it may still hold a
+// secret.
+std::string UrlProblem(std::string_view url, const absl::Status& status);
 
 // Splits a list at its commas, and strips white space from the URLs.
 std::vector<std::string> SplitUrls(std::string_view list);

@@ -1,7 +1,5 @@
 // The files of other tools: LoopBack's data sources, deepstream's cache, the options of node-redis,
 // and alova's storage. docs/configuration.md has their keys.
-#include <algorithm>
-
 #include "config/environment.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
@@ -10,10 +8,6 @@ namespace holdfast::detail {
 namespace {
 
 constexpr char kCode[] = "code cannot come from a file";
-
-bool HasAny(const ConfigValue& file, std::initializer_list<std::string_view> keys) {
-  return std::any_of(keys.begin(), keys.end(), [&](std::string_view key) { return file.Has(key); });
-}
 
 Table NodeTlsRows(TlsOptions& tls) {
   return {{"ca", ToPem(tls.ca)},
@@ -108,9 +102,9 @@ Table IoClusterRows(RedisOptions& redis) {
 }
 
 void ReadLoopBack(const ConfigValue& file, ConfigReader& reader, Config& config) {
-  const ConfigValue& connector = *file.Find("connector");
-  if (!connector.text.ends_with("redis")) {
-    return reader.Report(connector, "must be redis or kv-redis; no other is read here");
+  const ConfigValue* const connector = file.Find("connector");
+  if (connector != nullptr && !connector->text.ends_with("redis")) {
+    return reader.Report(*connector, "must be redis or kv-redis; no other is read here");
   }
   const ConfigValue source = WithVariables(file, reader);
   const ConfigValue* const database = source.Has("db") ? source.Find("database") : nullptr;
@@ -125,12 +119,6 @@ void ReadLoopBack(const ConfigValue& file, ConfigReader& reader, Config& config)
                      {"name", &Skip},
                      {"connector", &Skip}}}));
   UseForAll(redis, source, reader, config.locks);
-}
-
-bool IsDeepstream(const ConfigValue& file) {
-  const ConfigValue* const cache = file.Find("cache");
-  return HasAny(file, {"plugins", "connectionEndpoints"}) ||
-         (cache != nullptr && HasAny(*cache, {"name", "options"}));
 }
 
 void ReadDeepstream(const ConfigValue& file, ConfigReader& reader, Config& config) {
@@ -150,14 +138,6 @@ void ReadDeepstream(const ConfigValue& file, ConfigReader& reader, Config& confi
                {"options", Join({IoServerRows(redis), IoClusterRows(redis), more})}});
   config.cache.ttl = std::chrono::seconds(ttl);
   UseForAll(redis, cache, reader, config.locks);
-}
-
-bool IsNodeRedis(const ConfigValue& file) {
-  // The guide has a file with only this number. In Holdfast's own files it would have a unit.
-  const ConfigValue* const timeout = file.Find("connectTimeout");
-  const bool alone = timeout != nullptr && file.children.size() == 1 &&
-                     timeout->text.find_first_not_of("0123456789") == std::string::npos;
-  return alone || HasAny(file, {"socket", "rootNodes", "url"});
 }
 
 Table NodeClientRows(RedisOptions& redis, std::string& prefix) {
@@ -188,23 +168,6 @@ void ReadNodeRedis(const ConfigValue& file, ConfigReader& reader, Config& config
                      {"maxCommandRedirections", &redis.max_redirections, 0, 1'000},
                      {"nodeAddressMap", ToAddressMap(redis.node_address)}}}));
   UseForAll(redis, file, reader, config.locks);
-}
-
-// Without other options, nodes that are nothing but addresses are a cluster, as in alova's guide.
-// In YAML they are Holdfast's own, and independent.
-bool AreAlovasNodes(const ConfigValue& file) {
-  const std::vector<ConfigValue>& nodes = file.Find("nodes")->children;
-  const bool alone = file.children.size() == (file.Has("keyPrefix") ? 2 : 1) && !nodes.empty();
-  return file.is_json && alone &&
-         std::all_of(nodes.begin(), nodes.end(), [](const ConfigValue& node) {
-           return node.Has("host") && node.children.size() == (node.Has("port") ? 2 : 1);
-         });
-}
-
-bool IsAlova(const ConfigValue& file) {
-  if (HasAny(file, {"redlockOptions", "redlockTTL"})) return true;
-  if (file.Has("nodes")) return file.Has("options") || AreAlovasNodes(file);
-  return HasAny(file, {"host", "port", "path", "db", "username", "password"});
 }
 
 void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
@@ -239,11 +202,6 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
                         {"timeout", &atomize.wait, 0, kWaitForever.count()},
                         {"interval", &atomize.retry_delay, 1, kHour}}}};
   reader.Read(&file, "alova's Redis storage", Join({IoServerRows(redis), storage}));
-  if (file.Has("nodes") && AreAlovasNodes(file)) {
-    reader.Notice(
-        *file.Find("nodes"),
-        "'nodes' are those of one cluster, as in alova; write independent servers as URLs");
-  }
   lock.max_attempts = retries + 1;  // alova's -1 and our 0 both mean an unlimited number.
   atomize.ttl = lock.ttl;
   UseForAll(redis, file, reader, config.locks);
@@ -257,17 +215,19 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
 
 }  // namespace
 
-ReadFile* FindTool(const ConfigValue& file) {
-  if (file.Has("connector")) return &ReadLoopBack;
-  if (IsDeepstream(file)) return &ReadDeepstream;
-  if (IsNodeRedis(file)) return &ReadNodeRedis;
-  return IsAlova(file) ? &ReadAlova : nullptr;
-}
-
-bool NamesRedis(const ConfigValue& part) {
-  const ConfigValue* const connector = part.Find("connector");
-  return connector == nullptr ? HasAny(part, {"host", "url", "socket"})
-                              : connector->text.ends_with("redis");
+ReadFile* ReaderOf(ConfigFormat format) {
+  switch (format) {
+    case ConfigFormat::kLoopBack:
+      return &ReadLoopBack;
+    case ConfigFormat::kDeepstream:
+      return &ReadDeepstream;
+    case ConfigFormat::kNodeRedis:
+      return &ReadNodeRedis;
+    case ConfigFormat::kAlova:
+      return &ReadAlova;
+    default:
+      return &ReadOwn;
+  }
 }
 
 }  // namespace holdfast::detail

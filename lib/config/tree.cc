@@ -113,14 +113,14 @@ std::vector<ConfigValue> JoinEntries(std::vector<ConfigValue> parts) {
   for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
     const ConfigValue& key = parts[i];
     CheckKey(key);
-    const auto [first, is_new] = lines.emplace(key.text, key.line);
-    if (!is_new) {
-      throw TreeError{key.line, "key '" + ShownKey(key.text) + "' is given twice (also in line " +
-                                    std::to_string(first->second) + ")"};
-    }
     ConfigValue& entry = entries.emplace_back(std::move(parts[i + 1]));
     entry.key = key.text;
     entry.line = key.line;
+    const auto [first, is_new] = lines.emplace(key.text, key.line);
+    if (!is_new) {
+      throw TreeError{key.line, "key " + ShownEntry(entry) + " is given twice (also in line " +
+                                    std::to_string(first->second) + ")"};
+    }
   }
   return entries;
 }
@@ -249,11 +249,17 @@ absl::Status CheckCharacters(std::string_view text, const std::string& name) {
 }
 
 std::string ShownKey(std::string_view key) {
+  // Without a scheme, what precedes an '@' may begin with the password.
+  if (key.find('@') != key.npos && key.find("://") > key.find('@')) return "...";
   const auto end = std::find_if_not(key.begin(), key.end(), [](char c) {
     return absl::ascii_isalnum(c) || c == '_' || c == '-' || c == '.' || c == '$';
   });
   const auto size = static_cast<std::size_t>(std::min<std::ptrdiff_t>(end - key.begin(), 40));
   return std::string(key.substr(0, size)) + (size < key.size() ? "..." : "");
+}
+
+std::string ShownEntry(const ConfigValue& entry) {
+  return entry.kind == ConfigValue::kNull ? "without a value" : "'" + ShownKey(entry.key) + "'";
 }
 
 absl::Status ConfigError(const std::string& name, const std::string& message, int line) {

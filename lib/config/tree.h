@@ -42,6 +42,10 @@ absl::Status CheckCharacters(std::string_view text, const std::string& name);
 // "password:secret" without the space.
 std::string ShownKey(std::string_view key);
 
+// Returns the ShownKey of a map's entry in quotes. A key without a value is not shown, because it
+// may be the rest of a secret, as in {password: se,cret}.
+std::string ShownEntry(const ConfigValue& entry);
+
 // "name:line: message" as kInvalidArgument. Without a line it is "name: message".
 absl::Status ConfigError(const std::string& name, const std::string& message, int line = 0);
 

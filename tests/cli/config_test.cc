@@ -145,7 +145,61 @@ TEST_F(ConfigFileTest, AFileWithoutNodesLeavesThemToOthers) {
   EXPECT_EQ(Acquire(Env(), {"--config", path}).exit_status, 0);
 }
 
+TEST_F(ConfigFileTest, AFileWithoutAServerDoesNotOutrankOtherSources) {
+  for (const char* const text : {"connectTimeout: 1000", "socket: {connectTimeout: 1000}"}) {
+    const Finished end = RunAlone({"run", "--config", WriteText(text), "a", "--", "true"}, Env());
+    EXPECT_EQ(end.exit_status, 0) << end;
+    EXPECT_THAT(end.err, Not(HasSubstr("warning")));
+  }
+  const std::string hidden = Write();
+  const std::string path = dir_.File("client.yaml");
+  std::ofstream(path) << "socket: {connectTimeout: 1000}";
+  const Finished end = Acquire({"XDG_CONFIG_HOME=" + dir_.path()}, {"--config", path});
+  EXPECT_EQ(end.exit_status, 78) << end;
+  EXPECT_THAT(end.err, HasSubstr("names no server, and hides " + hidden));
+}
+
+TEST_F(ConfigFileTest, AnAmbiguousFileNeedsItsFormat) {
+  const std::string path = WriteText(R"({"nodes": [{"host": "127.0.0.1", "port": 1}]})");
+  const auto with = [this](const std::vector<std::string>& more) {
+    std::vector<std::string> env = Env();
+    env.insert(env.end(), more.begin(), more.end());
+    return env;
+  };
+  ASSERT_EQ(Acquire(Env(), {"--ttl", "30s"}).exit_status, 0);
+  const Finished refused = Acquire(Env(), {"--config", path});
+  EXPECT_EQ(refused.exit_status, 78) << refused;
+  EXPECT_THAT(refused.err, AllOf(HasSubstr("two ways"), HasSubstr("--config-format")));
+  EXPECT_EQ(Acquire(with({"HOLDFAST_CONFIG_FORMAT=holdfast"}), {"--config", path}).exit_status, 75);
+  EXPECT_EQ(Acquire(with({"HOLDFAST_CONFIG_FORMAT=alova"}),
+                    {"--config", path, "--config-format", "holdfast"})
+                .exit_status,
+            75);
+  EXPECT_EQ(
+      Acquire(with({"HOLDFAST_CONFIG=/other", "HOLDFAST_CONFIG_FORMAT=alova"}), {"--config", path})
+          .exit_status,
+      78)
+      << "the variable describes another file";
+  EXPECT_EQ(Acquire(Env(), {"--config", path, "--config-format", "json"}).exit_status, 64);
+}
+
+TEST_F(ConfigFileTest, TheFormatReachesTheChildrenOfSchedule) {
+  const std::string path = WriteText(R"({"nodes": [{"host": "127.0.0.1", "port": 1}]})");
+  // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
+  ASSERT_EQ(Run({"doctor"}).exit_status, 0);
+  for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
+  const std::string jobs = dir_.File("jobs.yaml");
+  std::ofstream(jobs) << "jobs: {a: {cron: '@yearly', command: echo ran}}";
+  const Finished end =
+      Run({"jobs", "run", "a", "--file", jobs, "--config", path, "--config-format", "holdfast"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("ran"));
+}
+
 TEST_F(ConfigFileTest, NoSecretIsShown) {
+  const Finished url = Acquire({}, {"--config", "redis://:s3cr3t@h"});
+  EXPECT_EQ(url.exit_status, 78) << url;
+  EXPECT_THAT(url.err, Not(HasSubstr("s3cr3t")));
   for (const std::string text :
        {"nodes: ['redis://u:s3cr3t@h:0']", "nodes: [{password: s3cr3t, prot: 1}]",
         "nodes: [{password: *s3cr3t}]"}) {

@@ -178,6 +178,21 @@ TEST(ConfigErrorsTest, SecretsAreNotShown) {
            "connector: s3cr3t",
            "socket: {reconnectStrategy: s3cr3t}",
            "just s3cr3t",
+           "password s3cr3t: x",
+           "{host: a, password: x,s3cr3t}",
+           "{host: a, password: x,s3cr3t,s3cr3t}",
+           "{host: a, passwords3cr3t}",
+           "s3cr3t@h: x",
+           "s3cr3t@h: {host: a}",
+           "path: redis://:s3cr3t@h",
+           "host: u:s3cr3t",
+           "host: h,password=s3cr3t",
+           "host: h/s3cr3t",
+           "url: s3cr3t",
+           "url: redis://h,password=s3cr3t",
+           "url: redis://h/0 s3cr3t",
+           "nodes: [redis://h,password=s3cr3t]",
+           "tls: {keyFile: '-----BEGIN PRIVATE KEY----- s3cr3t'}",
        }) {
     EXPECT_THAT(ErrorOf(text), AllOf(StartsWith("test.yaml:"), Not(HasSubstr("s3cr3t")))) << text;
   }
@@ -210,6 +225,19 @@ TEST(ConfigFileTest, WhatIsNoFileIsTold) {
   ASSERT_EQ(mkfifo(pipe.c_str(), 0600), 0);
   EXPECT_THAT(ReadConfigFile(pipe),
               StatusIs(absl::StatusCode::kInvalidArgument, pipe + ": not a regular file"));
+}
+
+TEST(ConfigFileTest, ASecretInThePlaceOfThePathIsNotShown) {
+  for (const char* const path :
+       {"redis://:s3cr3t@a", "redis://:12345#s3cr3t@a", "u:s3cr3t@a", "a:1,password=s3cr3t",
+        "redis://a?password=s3cr3t", R"({"owner": "a@b", "password": "s3cr3t"})",
+        "host: a\npassword: s3cr3t"}) {
+    EXPECT_THAT(ReadConfigFile(path), StatusIs(absl::StatusCode::kNotFound,
+                                               AllOf(HasSubstr("path"), Not(HasSubstr("s3cr3t")),
+                                                     Not(HasSubstr("12345")))));
+  }
+  EXPECT_THAT(ReadConfigFile("/none/12:00/a@b.yaml"),
+              StatusIs(absl::StatusCode::kNotFound, HasSubstr("/none/12:00/a@b.yaml")));
 }
 
 TEST(ConfigFileTest, AHugeFileIsNotReadToItsEnd) {

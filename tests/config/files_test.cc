@@ -30,6 +30,7 @@ struct Sample {
   const char* gives = "";      // As TextOf returns it,
   const char* error = "";      // or words of the error, with `|` between them; none after `!`.
   const char* variables = "";  // Environment variables: "NAME=value NAME=value".
+  ConfigFormat format = ConfigFormat::kAuto;
 
   friend void PrintTo(const Sample& sample, std::ostream* out) { *out << sample.file; }
 };
@@ -39,14 +40,8 @@ constexpr Sample kSamples[] = {
     {.file = "alova-atomize.json",
      .gives = "redis://127.0.0.1:17379; alova's locks; atomize channel stock; atomize wait 2000ms; "
               "atomize pause 40ms; cache prefix alova:"},
-    {.file = "alova-cluster-own-prefix.json",
-     .gives = "cluster redis://127.0.0.1:17410 redis://127.0.0.1:17411 redis://127.0.0.1:17412; "
-              "alova's locks; cache prefix shop:; notice 2: 'nodes' are "
-              "those of one cluster, as in alova; write independent servers as URLs"},
-    {.file = "alova-cluster-without-options.json",
-     .gives = "cluster redis://127.0.0.1:17410 redis://127.0.0.1:17411 redis://127.0.0.1:17412; "
-              "alova's locks; cache prefix alova:; notice 2: 'nodes' are "
-              "those of one cluster, as in alova; write independent servers as URLs"},
+    {.file = "alova-cluster-own-prefix.json", .error = ":2:|independent|cluster|format"},
+    {.file = "alova-cluster-without-options.json", .error = ":2:|independent|cluster|format"},
     {.file = "alova-cluster.json",
      .gives = "cluster redis://127.0.0.1:17410 redis://127.0.0.1:17411 redis://127.0.0.1:17412; "
               "alova's locks; cache prefix alova:"},
@@ -162,7 +157,8 @@ constexpr Sample kSamples[] = {
     {.file = "node-redis-cluster.json",
      .gives = "cluster redis://127.0.0.1:17410 redis://127.0.0.1:17412"},
     {.file = "node-redis-connect-timeout-alone.json",
-     .gives = "redis://localhost:6379; connect timeout 8000ms"},
+     .gives = "redis://localhost:6379; connect timeout 8000ms",
+     .format = ConfigFormat::kNodeRedis},
     {.file = "node-redis-connect-timeout-at-top.json",
      .gives = "redis://127.0.0.1:17379; connect timeout 8000ms"},
     {.file = "node-redis-enable-offline-queue.json",
@@ -223,7 +219,7 @@ std::string FileOf(const Sample& sample) {
 std::string Read(const Sample& sample) {
   const Variables variables(sample.variables);
   const std::string folder = HOLDFAST_CONFIG_FILES "/";
-  const auto config = ReadConfigFile(folder + sample.file);
+  const auto config = ReadConfigFile(folder + sample.file, sample.format);
   if (config.ok()) return testing::TextOf(*config);
   return absl::StrReplaceAll(config.status().message(),
                              {{folder + sample.file, "error"}, {folder + FileOf(sample), "error"}});

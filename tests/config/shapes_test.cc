@@ -350,18 +350,6 @@ TEST(ConfigAlovaTest, AClusterIsRead) {
   EXPECT_THAT(config.locks.clusters, ElementsAre(redis.cluster));
 }
 
-TEST(ConfigAlovaTest, NodesAloneAreAClusterInJson) {
-  for (const std::string more : {"", ", \"keyPrefix\": \"x:\""}) {
-    const Config config =
-        MustParse(R"({"nodes": [{"host": "a", "port": 1}, {"host": "b"}])" + more + "}");
-    EXPECT_THAT(config.locks.clusters, ElementsAre(ElementsAre("redis://a:1", "redis://b:6379")));
-    EXPECT_THAT(config.locks.nodes, IsEmpty());
-    EXPECT_EQ(config.cache.prefix, more.empty() ? "alova:" : "x:");
-    EXPECT_EQ(config.locks.key_prefix, "");
-    EXPECT_THAT(config.notices, ElementsAre(HasSubstr("write independent servers as URLs")));
-  }
-}
-
 TEST(ConfigAlovaTest, LocksOnAClusterHaveNoOtherDatabase) {
   EXPECT_EQ(ErrorOf("nodes: [redis://a]\noptions: {}\nredlockOptions: {db: 2}\n"),
             "test.yaml:3: redlockOptions: db: a cluster has no database but 0");

@@ -124,7 +124,8 @@ struct JobStats {
 
 // Returns `stats` in Prometheus' text exposition format: holdfast_job_runs_total with the labels
 // `job` and `result`, and holdfast_job_late_total with `job`. `labels` is as for the other
-// PrometheusText (holdfast/stats.h).
+// PrometheusText (holdfast/stats.h). In the name of a job, invalid UTF-8 becomes \xNN, and a
+// literal \x becomes \x5cx.
 std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view labels = {});
 
 // Starts each function on a thread of its own when it is due, unless another machine runs it.

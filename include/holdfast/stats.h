@@ -90,7 +90,7 @@ struct Stats {
 //   seconds, holdfast_NAME_seconds, whose quantile 1 is the maximum.
 // Labels: `labels` comes before the other labels of each sample: `client="billing",zone="a"`. The
 //   text is copied unchanged, so the values must be quoted, with \, " and newlines escaped, and
-//   there must be no comma at the end.
+//   there must be no comma at the end. Only bytes that are not valid UTF-8 are replaced, by \xNN.
 std::string PrometheusText(const Stats& stats, std::string_view labels = {});
 
 }  // namespace holdfast

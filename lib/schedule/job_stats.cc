@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
+#include "base/unicode.h"
 #include "holdfast/scheduler.h"
 
 namespace holdfast {
@@ -22,9 +23,10 @@ constexpr std::array<JobCounter, 6> kJobCounters = {
      {JobEvent::Kind::kSkipped, &JobStats::skipped},
      {JobEvent::Kind::kNotRun, &JobStats::not_run}}};
 
+// Invalid UTF-8 becomes \xNN. A literal \x becomes \x5cx, so that two jobs never share a series.
 std::string JobLabel(std::string_view name, std::string_view value) {
-  const std::string escaped =
-      absl::StrReplaceAll(core::ToAbsl(value), {{"\\", "\\\\"}, {"\"", "\\\""}, {"\n", "\\n"}});
+  const std::string escaped = absl::StrReplaceAll(
+      core::ToAbsl(value), {{R"(\x)", R"(\\x5cx)"}, {"\\", "\\\\"}, {"\"", "\\\""}, {"\n", "\\n"}});
   return absl::StrCat(core::ToAbsl(name), "=\"", escaped, "\"");
 }
 
@@ -67,7 +69,7 @@ std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view 
     absl::StrAppend(&text, "holdfast_job_late_total{", before, JobLabel("job", job.job), "} ",
                     job.late, "\n");
   }
-  return text;
+  return core::ValidUtf8(text, R"(\\x)");
 }
 
 }  // namespace holdfast

@@ -3,6 +3,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "base/unicode.h"
 #include "holdfast/stats.h"
 
 namespace holdfast {
@@ -12,7 +13,7 @@ using std::chrono::nanoseconds;
 
 class MetricWriter {
  public:
-  explicit MetricWriter(std::string_view labels) : labels_(labels) {}
+  explicit MetricWriter(std::string_view labels) : labels_(core::ValidUtf8(labels, R"(\\x)")) {}
 
   // Starts a metric, whose samples must follow.
   void Metric(std::string_view name, std::string_view type, std::string_view help) {
@@ -53,7 +54,7 @@ class MetricWriter {
     for (const std::string_view piece : pieces) text_ += piece;
   }
 
-  std::string_view labels_;
+  std::string labels_;
   std::string name_;
   std::string text_;
 };

@@ -1,0 +1,34 @@
+// Labels of Prometheus.
+#include <gmock/gmock.h>
+
+#include <string>
+#include <vector>
+
+#include "holdfast/scheduler.h"
+#include "holdfast/stats.h"
+
+namespace holdfast::job_stats_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+TEST(PrometheusLabels, AreValidUtf8AndKeepJobsApart) {
+  const std::vector<JobStats> jobs = {
+      {.job = "a\xff"}, {.job = "a\xfe"}, {.job = R"(a\xff)"}, {.job = "größe\\\"\n"}};
+  EXPECT_THAT(PrometheusText(jobs),
+              AllOf(HasSubstr(R"({job="a\\xff"})"), HasSubstr(R"({job="a\\xfe"})"),
+                    HasSubstr(R"({job="a\\x5cxff"})"), HasSubstr(R"({job="größe\\\"\n"})")));
+}
+
+TEST(PrometheusLabels, OfTheCallerAreValidUtf8) {
+  const std::string labels = "zone=\"\xff\"";
+  for (const std::string& text :
+       {PrometheusText(Stats(), labels), PrometheusText(std::vector<JobStats>(1), labels)}) {
+    EXPECT_THAT(text, AllOf(HasSubstr(R"(zone="\\xff")"), Not(HasSubstr("\xff"))));
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::job_stats_test

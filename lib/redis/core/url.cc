@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "base/text.h"
 #include "redis/core/node_address.h"
 
@@ -59,6 +60,13 @@ bool HasSecondUrl(std::string_view url) {
                      [&](const Scheme& scheme) { return url.starts_with(scheme.prefix); });
 }
 
+// Whether the text before an '@' has the parameter by which other programs accept a password. Then
+// the text behind the '@' is the rest of that password, and no host.
+bool HasPasswordParameter(std::string_view text) {
+  const std::string lower = absl::AsciiStrToLower(core::ToAbsl(text));
+  return absl::StrContains(lower, "?password=") || absl::StrContains(lower, "&password=");
+}
+
 // Each of these functions removes its part from the front of `rest`, and returns a problem or "".
 
 std::string TakeScheme(std::string_view& rest, const Scheme*& scheme) {
@@ -76,6 +84,9 @@ std::string TakeScheme(std::string_view& rest, const Scheme*& scheme) {
 std::string TakeUserInfo(std::string_view& rest, Endpoint& endpoint) {
   const std::size_t at = rest.rfind('@');
   if (at == std::string_view::npos) return "";
+  if (HasPasswordParameter(rest.substr(0, at))) {
+    return "the password belongs before the host, as in redis://:PASSWORD@HOST, with %40 for '@'";
+  }
   if (rest.substr(0, at).find('/') != std::string_view::npos) {
     return "a '/' in the user name or the password must be written as %2F";
   }
@@ -269,6 +280,7 @@ std::string MaskUrl(std::string_view url) {
   const std::string_view rest = url.substr(front.size());
   const std::size_t at = rest.rfind('@');
   if (at != std::string_view::npos) {
+    if (HasPasswordParameter(rest.substr(0, at))) return Printable(front) + "***";
     return Printable(front) + "***" + MaskParameters(rest.substr(at));
   }
   if (front.ends_with("unix://") && rest.starts_with('/')) {

@@ -70,6 +70,11 @@ TEST(MaskUrlTest, HidesParameters) {
   EXPECT_EQ(MaskUrl("redis://:x@a/0?db=1&password=s3cret"), "redis://***@a/0?***");
 }
 
+TEST(MaskUrlTest, TheRestOfAPasswordParameterIsNoHost) {
+  EXPECT_EQ(MaskUrl("redis://a:1/0?password=s3@cret"), "redis://***");
+  EXPECT_FALSE(ParseUrl("redis://a:1?password=s3@cret").ok());
+}
+
 TEST(MaskUrlTest, ShowsWhatIsNoSecret) {
   EXPECT_EQ(MaskUrl("redis://a:1/2"), "redis://a:1/2");
   EXPECT_EQ(MaskUrl("redis://[::1]:1/2"), "redis://[::1]:1/2");

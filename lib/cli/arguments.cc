@@ -76,6 +76,11 @@ void ReadNames(CLI::App& parser) {
   }
 }
 
+bool AsksForJson(const Arguments& arguments) {
+  const auto mark = std::find(arguments.begin(), arguments.end(), "--");
+  return std::find(arguments.begin(), mark, "--json") != mark;
+}
+
 Arguments UnexpectedIn(const CLI::App& app) {
   Arguments words = app.remaining(true);
   std::transform(words.begin(), words.end(), words.begin(), Bare);

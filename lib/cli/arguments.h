@@ -23,6 +23,9 @@ Arguments TakeBehindMark(Arguments& arguments);
 // Makes the options of `parser` get the words that TakeBehindMark() left, as they were.
 void ReadNames(CLI::App& parser);
 
+// Whether --json is among the options, for errors that come without a parsed command.
+bool AsksForJson(const Arguments& arguments);
+
 // Returns the words that the parser had no use for.
 Arguments UnexpectedIn(const CLI::App& app);
 

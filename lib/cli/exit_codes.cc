@@ -2,14 +2,19 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdlib>
+#include <exception>
+#include <new>
 #include <optional>
 #include <string>
+#include <system_error>
 
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "holdfast/errors.h"
+#include "holdfast/redis_errors.h"
 
 namespace holdfast::cli {
 namespace {
@@ -74,8 +79,29 @@ int ExitCodeOf(const absl::Status& status) {
       return kExitNotObtained;
     case absl::StatusCode::kPermissionDenied:
       return kExitDenied;
+    case absl::StatusCode::kResourceExhausted:
+      return GetRedisError(status) ? kExitInternal : kExitSystem;
     default:
       return kExitInternal;
+  }
+}
+
+absl::Status StatusOfException() {
+  try {
+    throw;
+  } catch (const std::bad_alloc&) {
+    return absl::ResourceExhaustedError("out of memory; check the limit (ulimit -v)");
+  } catch (const std::system_error& error) {
+    const int code = error.code().value();
+    const bool refused = code == EAGAIN || code == ENOMEM || code == EMFILE || code == ENFILE;
+    if (!refused) return absl::InternalError(absl::StrCat("unexpected error: ", error.what()));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the system refuses a thread, a file or memory: ", error.what(),
+                     "; check the limits (ulimit -a)"));
+  } catch (const std::exception& error) {
+    return absl::InternalError(absl::StrCat("unexpected error: ", error.what()));
+  } catch (...) {
+    return absl::InternalError("unexpected error");
   }
 }
 

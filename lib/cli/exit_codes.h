@@ -42,6 +42,10 @@ absl::Status WithExitCode(absl::Status status, int code);
 
 int ExitCodeOf(const absl::Status& status);
 
+// Returns the exception that is being handled as an error. Its exit code is kExitSystem if the
+// operating system has refused memory, a thread or a descriptor.
+absl::Status StatusOfException();
+
 // Returns the exit code when fewer than `needed` of these nodes vote. An acquire that fails for the
 // same reason has the same code.
 int ExitCodeOf(std::span<const NodeStatus> nodes, std::size_t needed);

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <exception>
 #include <memory>
+#include <new>
 #include <string>
 #include <vector>
 
@@ -20,6 +22,7 @@
 #include "cli/exit_codes.h"
 #include "cli/help.h"
 #include "cli/report.h"
+#include "cli/secrets.h"
 #include "cli/standard_streams.h"
 #include "cli/usage.h"
 
@@ -90,18 +93,32 @@ int End(const Ending& ending) {
   return ending.exit_code;
 }
 
+// Lack of memory in a destructor or on another thread is no bug, and needs no core dump.
+[[noreturn]] void OnTerminate() {
+  try {
+    if (std::current_exception()) throw;
+    Say("unexpected error");
+  } catch (const std::bad_alloc&) {
+    std::fputs("holdfast: out of memory; check the limit (ulimit -v)\n", stderr);
+    std::_Exit(kExitSystem);
+  } catch (...) {
+    if (ReportError(StatusOfException(), false) == kExitSystem) std::_Exit(kExitSystem);
+  }
+  std::abort();
+}
+
 }  // namespace
 }  // namespace holdfast::cli
 
 int main(int argc, char** argv) {
   using namespace holdfast::cli;
   OccupyStandardStreams();
+  std::set_terminate(OnTerminate);
+  const Arguments arguments(argv + std::min(argc, 1), argv + argc);
   try {
-    return End(Main(Arguments(argv + std::min(argc, 1), argv + argc)));
-  } catch (const std::exception& error) {
-    std::fprintf(stderr, "holdfast: unexpected error: %s\n", error.what());
+    NoteSecrets(arguments);
+    return End(Main(arguments));
   } catch (...) {
-    std::fputs("holdfast: unexpected error\n", stderr);
+    return ReportError(StatusOfException(), AsksForJson(arguments));
   }
-  return kExitInternal;
 }

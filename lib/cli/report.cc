@@ -6,15 +6,20 @@
 #include <cstdio>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/duration.h"
+#include "base/text.h"
+#include "base/unicode.h"
 #include "cli/exit_codes.h"
 #include "cli/hints.h"
+#include "cli/secrets.h"
 #include "cli/system.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
@@ -57,11 +62,11 @@ Json VotesAsJson(const Failure& failure) {
   return votes;
 }
 
-Json ErrorAsJson(const absl::Status& status, int exit_code) {
+Json ErrorAsJson(const absl::Status& status, const std::string& message, int exit_code) {
   const Failure failure = GetFailure(status).value_or(Failure{});
   Json error = {{"code", exit_code},
                 {"kind", KindName(status, exit_code)},
-                {"message", std::string(status.message())},
+                {"message", message},
                 {"holder", nullptr},
                 {"remaining_ms", nullptr},
                 {"holders", failure.holders},
@@ -88,7 +93,7 @@ std::string WithHints(const Rows& rows, const std::string& indent) {
 std::string VotesAsText(const Failure& failure) {
   Rows rows;
   for (const NodeVote& vote : failure.votes) {
-    rows.push_back({vote.node, VoteName(vote.vote), Printable(vote.reason)});
+    rows.push_back({vote.node, VoteName(vote.vote), vote.reason});
   }
   return WithHints(rows, "    ");
 }
@@ -97,58 +102,64 @@ void Pad(std::string& line, std::size_t width) {
   if (line.size() < width) line.append(width - line.size(), ' ');
 }
 
-// Returns how many bytes the character in UTF-8 has that begins at `i`. 0 if there is none, or if
-// it controls the terminal: some obey U+0080 to U+009F as well.
-std::size_t CharacterAt(const std::string& text, std::size_t i) {
-  const auto byte = [&](std::size_t at) {
-    return at < text.size() ? static_cast<unsigned char>(text[at]) : 0U;
-  };
-  const unsigned first = byte(i);
-  if (first < 0x80) return absl::ascii_iscntrl(text[i]) ? 0 : 1;
-  const std::size_t bytes = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : 2;
-  if (first < 0xC2 || first > 0xF4 || (first == 0xC2 && byte(i + 1) < 0xA0)) return 0;
-  for (std::size_t next = 1; next < bytes; ++next) {
-    if ((byte(i + next) & 0xC0) != 0x80) return 0;
-  }
-  return bytes;
+std::string VisibleLines(const std::string& text) {
+  return absl::StrJoin(absl::StrSplit(text, '\n'), "\n", [](std::string* out, auto line) {
+    *out += core::Visible(core::ToStd(line));
+  });
+}
+
+void HideSecretsIn(Json& json) {
+  if (json.is_string()) json = HideSecrets(json.get<std::string>(), Secrecy::kData);
+  if (!json.is_structured()) return;
+  for (Json& member : json) HideSecretsIn(member);
+}
+
+std::string JsonEscape(char32_t code) {
+  if (code <= 0xFFFF) return absl::StrCat("\\u", absl::Hex(code, absl::kZeroPad4));
+  return JsonEscape(0xD800 + ((code - 0x10000) >> 10U)) + JsonEscape(0xDC00 + (code & 0x3FFU));
 }
 
 }  // namespace
 
 std::string Printable(const std::string& text) {
-  std::string safe;
-  for (std::size_t i = 0; i < text.size();) {
-    const std::size_t bytes = CharacterAt(text, i);
-    if (bytes > 0) {
-      safe.append(text, i, bytes);
-    } else {
-      absl::StrAppend(&safe, "\\x",
-                      absl::Hex(static_cast<unsigned char>(text[i]), absl::kZeroPad2));
-    }
-    i += std::max<std::size_t>(bytes, 1);
-  }
-  return safe;
+  return core::Visible(HideSecrets(text, Secrecy::kMessage));
 }
 
 void Say(const std::string& text) {
-  std::fputs(absl::StrCat("holdfast: ", text, "\n").c_str(), stderr);
+  const std::string safe = VisibleLines(HideSecrets(text, Secrecy::kMessage));
+  std::fputs(absl::StrCat("holdfast: ", safe, "\n").c_str(), stderr);
 }
 
-bool Print(const std::string& text) {
+bool PrintVerbatim(const std::string& text) {
   if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return true;
   Say(absl::StrCat("cannot write to stdout: ", ErrnoText(errno)));
   return false;
 }
 
-std::string JsonLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+bool Print(const std::string& text) { return PrintVerbatim(VisibleLines(text)); }
+
+std::string JsonLine(Json json) {
+  HideSecretsIn(json);
+  const std::string valid = json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string line;
+  for (std::string_view rest = valid; !rest.empty();) {
+    const auto [code, bytes] = core::FirstCharacter(rest);
+    if (core::IsInvisible(code)) {
+      line += JsonEscape(code);
+    } else {
+      line += rest.substr(0, bytes);
+    }
+    rest.remove_prefix(bytes);
+  }
+  return line + "\n";
 }
 
 bool PrintJson(const Json& json) { return Print(JsonLine(json)); }
 
-std::string Table(const Rows& rows, const std::string& indent) {
+std::string Table(Rows rows, const std::string& indent) {
   std::vector<std::size_t> widths;
-  for (const auto& row : rows) {
+  for (auto& row : rows) {
+    for (std::string& cell : row) cell = Printable(cell);
     widths.resize(std::max(widths.size(), row.size()));
     for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
   }
@@ -201,11 +212,16 @@ absl::Status About(const std::string& name, const absl::Status& status) {
 }
 
 int ReportError(const absl::Status& status, int exit_code, bool json) {
+  const bool mistake =
+      !GetFailure(status) &&
+      (exit_code == kExitUsage || exit_code == kExitConfig || exit_code == kExitSystem);
+  const std::string message =
+      HideSecrets(std::string(status.message()), mistake ? Secrecy::kMistake : Secrecy::kMessage);
   if (json) {
-    PrintJson(ErrorAsJson(status, exit_code));
+    PrintJson(ErrorAsJson(status, message, exit_code));
     return exit_code;
   }
-  Say(Printable(std::string(status.message())));
+  Say(Printable(message));
   if (const auto failure = GetFailure(status)) {
     std::fputs(VotesAsText(*failure).c_str(), stderr);
   }

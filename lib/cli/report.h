@@ -10,24 +10,26 @@
 
 namespace holdfast::cli {
 
-// Returns `text` with control characters, and bytes that are not UTF-8, as \xNN. Names and holders
-// come from other users, and must not control the terminal.
+// Returns `text` without passwords, and with \xNN for invisible characters and invalid UTF-8. Names
+// and holders come from other users, and must not control the terminal or hide text.
 std::string Printable(const std::string& text);
 
-// Prints "holdfast: text" on stderr.
+// Prints "holdfast: text" on stderr, each line as Printable() returns it.
 void Say(const std::string& text);
 
-// Returns one line, in which bytes that are not UTF-8 are replaced.
-std::string JsonLine(const nlohmann::ordered_json& json);
+// Returns one line. Invalid UTF-8 is replaced, and invisible characters are written as \uNNNN.
+std::string JsonLine(nlohmann::ordered_json json);
 
-// Print on stdout at once. If that fails, they say so on stderr and return false.
+// Print on stdout at once. If that fails, they say so on stderr and return false. Only
+// PrintVerbatim() lets invisible characters other than the newline pass.
 bool Print(const std::string& text);
 bool PrintJson(const nlohmann::ordered_json& json);
+bool PrintVerbatim(const std::string& text);
 
 using Rows = std::vector<std::vector<std::string>>;
 
-// Returns the rows with padded columns. Each line begins with `indent`.
-std::string Table(const Rows& rows, const std::string& indent);
+// Returns the rows with Printable() cells in padded columns. Each line begins with `indent`.
+std::string Table(Rows rows, const std::string& indent);
 
 // Returns a table of nodes, and what to do about those that do not vote. The first row is the
 // heading. The second column has the servers, and is only shown if a node is a seat of a cluster,

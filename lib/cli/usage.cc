@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/report.h"
@@ -52,12 +54,24 @@ std::string WithSuggestion(const std::string& text, const std::string& typed,
   return close ? absl::StrCat(text, " (did you mean ", *closest, "?)") : text;
 }
 
+// Hides the value of an option by which other programs accept a password.
+std::string OptionText(const std::string& word) {
+  if (word.size() > 2 && (word.starts_with("-a") || word.starts_with("-p"))) {
+    return word.substr(0, 2) + "***";
+  }
+  const std::string name = word.substr(0, word.find('='));
+  for (const char* const part : {"pass", "pw", "auth", "secret"}) {
+    if (name != word && absl::StrContains(absl::AsciiStrToLower(name), part)) return name + "=***";
+  }
+  return word;
+}
+
 std::string NoCommandText(const Arguments& unexpected, const Arguments& commands) {
   std::string text = "no command";
   if (!unexpected.empty()) {
     const std::string& first = unexpected[0];
     text = first.starts_with('-')
-               ? absl::StrCat("no command before '", first, "'")
+               ? absl::StrCat("no command before '", OptionText(first), "'")
                : WithSuggestion(absl::StrCat("unknown command '", first, "'"), first, commands);
   }
   return absl::StrCat(text, "; there are ", absl::StrJoin(commands, ", "));
@@ -84,12 +98,12 @@ std::string UnexpectedText(const std::string& word, const CLI::App& command) {
   for (const CLI::Option* const option : command.get_options()) {
     for (const std::string& name : option->get_lnames()) options.push_back("--" + name);
   }
-  return WithSuggestion(absl::StrCat("unknown option '", word, "'"), word.substr(0, word.find('=')),
-                        options);
+  return WithSuggestion(absl::StrCat("unknown option '", OptionText(word), "'"),
+                        word.substr(0, word.find('=')), options);
 }
 
 int ReportUsage(const CLI::ParseError& error, const CLI::App& app, const Arguments& arguments) {
-  const bool json = std::find(arguments.begin(), arguments.end(), "--json") != arguments.end();
+  const bool json = AsksForJson(arguments);
   const int code = ReportError(absl::InvalidArgumentError(TextOf(error, app)), json);
   if (json) return code;
   std::string command;

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "cli/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -41,7 +42,7 @@ svg.rate { width: 100%; height: 6rem; fill: var(--bar); opacity: .6 }
 )";
 
 std::string EscapedHtml(const std::string& text) {
-  return absl::StrReplaceAll(text,
+  return absl::StrReplaceAll(Printable(text),
                              {{"&", "&amp;"}, {"<", "&lt;"}, {">", "&gt;"}, {"\"", "&quot;"}});
 }
 

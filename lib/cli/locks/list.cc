@@ -7,6 +7,8 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "base/unicode.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
 #include "cli/locks/key_nodes.h"
@@ -21,12 +23,13 @@ namespace {
 struct ListCommand {
   CommonOptions common;
   std::string pattern = "*";
+  bool only_names = false;
 };
 
 // Prints many locks as they come. Up to a thousand are sorted.
 class ListPrinter {
  public:
-  explicit ListPrinter(bool json) : json_(json) {}
+  explicit ListPrinter(const ListCommand& command) : command_(command) {}
 
   bool Add(const std::vector<ListedLock>& locks) {
     waiting_.insert(waiting_.end(), locks.begin(), locks.end());
@@ -46,7 +49,9 @@ class ListPrinter {
 
  private:
   bool PrintWaiting() {
-    const std::string text = json_ ? Lines() : Rows();
+    const std::string text = command_.common.json  ? Lines()
+                             : command_.only_names ? NameLines()
+                                                   : Rows();
     any_ = true;
     waiting_.clear();
     return Print(text);
@@ -58,6 +63,15 @@ class ListPrinter {
     return text;
   }
 
+  // Each backslash begins an escape, so that the exact bytes of the name can be read back.
+  std::string NameLines() const {
+    std::string text;
+    for (const ListedLock& lock : waiting_) {
+      text += core::Visible(absl::StrReplaceAll(lock.name, {{"\\", "\\x5c"}})) + "\n";
+    }
+    return text;
+  }
+
   std::string Rows() {
     std::vector<std::vector<std::string>> rows;
     if (!any_) rows.push_back(LockHeadings());
@@ -65,7 +79,7 @@ class ListPrinter {
     return table_.Add(rows);
   }
 
-  const bool json_;
+  const ListCommand& command_;
   bool any_ = false;  // Whether something was printed.
   std::vector<ListedLock> waiting_;
   GrowingTable table_;
@@ -79,13 +93,13 @@ int List(const ListCommand& command) {
   const bool json = command.common.json;
   auto nodes = KeyNodes::Open(command.common);
   if (!nodes.ok()) return ReportError(nodes.status(), json);
-  ListPrinter printer(json);
+  ListPrinter printer(command);
   const auto print = [&](const std::vector<ListedLock>& locks) { return printer.Add(locks); };
   if (!SurveyLocks(*nodes, command.pattern, print) || !printer.Finish()) return kExitSystem;
   TellMissing(*nodes);
   const absl::Status quorum = CheckQuorum(*nodes);
   if (!quorum.ok()) return ReportError(quorum, json);
-  if (!printer.any() && !json) Say(NoneText(command.pattern));
+  if (!printer.any() && !json && !command.only_names) Say(NoneText(command.pattern));
   return kExitOk;
 }
 
@@ -96,7 +110,12 @@ Command AddList(CLI::App& app) {
       app.add_subcommand("list", "Show all locks, or those whose names match a pattern");
   const auto command = std::make_shared<ListCommand>();
   AddPattern(*sub, command->pattern);
+  CLI::Option* const names = sub->add_flag(
+      "--names", command->only_names,
+      "Print only the names, one per line. Backslashes, invisible characters and invalid "
+      "UTF-8 are written as \\xNN");
   AddCommonOptions(*sub, command->common);
+  names->excludes("--json");
   sub->footer(
       "Shows who holds each lock, since when, and when it ends if it is not extended:\n"
       "  holdfast list 'order:*'\n"

@@ -76,9 +76,10 @@ bool Screen::Draw(const std::vector<std::string>& lines) {
   std::string text = kHome;
   const std::size_t count = std::min<std::size_t>(lines.size(), size.ws_row);
   for (std::size_t i = 0; i < count; ++i) {
-    absl::StrAppend(&text, i == 0 ? "" : "\r\n", CutLine(lines[i], size.ws_col), kClearLine);
+    absl::StrAppend(&text, i == 0 ? "" : "\r\n", CutLine(Printable(lines[i]), size.ws_col),
+                    kClearLine);
   }
-  return Print(text + kClearBelow);
+  return PrintVerbatim(text + kClearBelow);
 }
 
 }  // namespace holdfast::cli

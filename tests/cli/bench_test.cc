@@ -1,10 +1,13 @@
 // `holdfast bench`.
 #include <signal.h>
+#include <sys/stat.h>
 
 #include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "cli/program.h"
 #include "support/eventually.h"
@@ -22,6 +25,14 @@ class BenchTest : public ProgramTest {
     Words words = {"bench", "--duration", "200ms", "--clients", "3"};
     words.insert(words.end(), more.begin(), more.end());
     return Run(words);
+  }
+
+  // Runs a line of bash in the test's folder, in which $0 is the program.
+  Finished Shell(const std::string& line) {
+    Words env = Env();
+    env.push_back("XDG_RUNTIME_DIR=" + dir_.path());
+    return Process({"bash", "-c", "cd \"$1\" && " + line, HOLDFAST_PROGRAM, dir_.path()}, env)
+        .Wait();
   }
 
   TempDir dir_;
@@ -109,7 +120,8 @@ TEST_F(BenchTest, BoundsDecideTheExitStatus) {
 TEST_F(BenchTest, WhatCannotWorkIsSaidAtOnce) {
   for (const Words& words :
        {Words{"--check", "p98=1s"}, Words{"--check", "p99"},
-        Words{"--compare", dir_.File("nothing")}, Words{"--clients", "0"}, Words{"--names", "0"}}) {
+        Words{"--compare", dir_.File("nothing")}, Words{"--clients", "0"}, Words{"--names", "0"},
+        Words{"--rate", "nan"}, Words{"--private", "--nodes", nodes_.urls()[0]}}) {
     Words all = {"bench", "--duration", "1h"};
     all.insert(all.end(), words.begin(), words.end());
     const Finished end = Run(all);
@@ -118,6 +130,69 @@ TEST_F(BenchTest, WhatCannotWorkIsSaidAtOnce) {
   }
   EXPECT_EQ(Run({"bench", "--report", dir_.File("no/page.html")}).exit_status, 71);
   EXPECT_EQ(RunAlone({"bench", "--nodes", "redis://127.0.0.1:1"}).exit_status, 69);
+}
+
+TEST_F(BenchTest, TheEarlierResultIsCheckedBeforeTheRuns) {
+  ASSERT_EQ(mkfifo(dir_.File("fifo").c_str(), 0600), 0);
+  std::ofstream(dir_.File("deep"))
+      << R"({"a":)" << std::string(100'000, '[') << std::string(100'000, ']') << R"(,"b":1,"c":2})";
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {".", "Is a directory"},
+      {"fifo", "a pipe without a writer"},
+      {"fifo 3<>fifo", "did not end within 5 s"},
+      {"/dev/zero", "larger than 4 MiB"},
+      {"deep", "it has no runs"},
+      {R"(<(echo '{"runs":['))", "not valid JSON"},
+      {R"(<(echo '{"runs":5}'))", "it has no runs"},
+      {R"(<(echo '{"runs":[5]}'))", "run 1 has no valid name"},
+      {R"(<(echo '{"runs":[{"name":"one_client","per_second":"1"}]}'))", "no valid per_second"},
+      {R"(<(echo '{"runs":[{"name":"one_client","per_second":1}]}'))", "no valid acquire_ms.p50"},
+      {"deep --report ./deep", "would overwrite"}};
+  for (const auto& [file, problem] : cases) {
+    const Finished end = Shell("exec \"$0\" bench --duration 1h --compare " + file);
+    EXPECT_EQ(end.exit_status, 64) << file << end;
+    EXPECT_THAT(end.err, AllOf(HasSubstr("--compare"), HasSubstr(problem))) << file;
+  }
+}
+
+TEST_F(BenchTest, OutputsAreCheckedBeforeTheRuns) {
+  ASSERT_EQ(mkfifo(dir_.File("fifo").c_str(), 0600), 0);
+  for (const std::string output : {"--report .", "--report fifo", ">&-"}) {
+    const Finished end = Shell("exec \"$0\" bench --duration 1h " + output);
+    EXPECT_EQ(end.exit_status, 71) << output << end;
+    EXPECT_THAT(end.err, HasSubstr("cannot write")) << output;
+  }
+  EXPECT_EQ(Shell("exec \"$0\" bench --ttl 1h --report page").exit_status, 64);
+  EXPECT_FALSE(std::filesystem::exists(dir_.File("page")));
+}
+
+TEST_F(BenchTest, AFullDiskDoesNotCostTheFigures) {
+  const Finished end = Bench({"--report", "/dev/full"});
+  EXPECT_EQ(end.exit_status, 71) << end;
+  EXPECT_THAT(end.out, HasSubstr("1 client: "));
+  EXPECT_THAT(end.err, HasSubstr("No space left on device"));
+}
+
+TEST_F(BenchTest, OnlyTheHardLimitOnFilesCounts) {
+  const Finished refused = Shell("ulimit -n 100; exec \"$0\" bench --duration 1h --clients 20");
+  EXPECT_EQ(refused.exit_status, 71) << refused;
+  EXPECT_THAT(refused.err, AllOf(HasSubstr("too many open files"), HasSubstr("--clients")));
+  const Finished raised = Shell("ulimit -Sn 64; exec \"$0\" bench --duration 200ms --clients 20");
+  EXPECT_EQ(raised.exit_status, 0) << raised;
+}
+
+// Sanitizers cannot start under a limit on the address space.
+TEST_F(BenchTest, RefusedThreadsAreAnErrorAndLeaveNothingBehind) {
+  const std::string limited = "ulimit -c 0 -v 1000000; ulimit -Ss 8192; exec \"$0\" ";
+  if (Shell(limited + "--version").exit_status != 0) GTEST_SKIP() << "built with a sanitizer";
+  const Finished end =
+      Shell(limited + "bench --private --duration 1h --clients 200 --threads 200 --report page");
+  EXPECT_EQ(end.exit_status, 71) << end;
+  EXPECT_THAT(end.err, HasSubstr("use fewer --"));
+  EXPECT_TRUE(std::filesystem::is_empty(dir_.path()));
+  // No thread gets a stack of this size.
+  const Finished other = Shell("ulimit -v 1000000 -s 2000000; exec \"$0\" doctor");
+  EXPECT_EQ(other.exit_status, 71) << other;
 }
 
 TEST_F(BenchTest, ASignalEndsItWithWhatWasMeasured) {

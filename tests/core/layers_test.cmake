@@ -23,7 +23,7 @@ set(folders
   "cli/run: base net cli"
   "cli/schedule: base lock/core schedule config cli cli/locks"
   "cli/nodes: net lock/core cli"
-  "cli/bench: base lock/core cli cli/locks cli/nodes")
+  "cli/bench: base net lock/core cli cli/locks cli/nodes")
 set(most_floors 7)
 
 # The parts without I/O, and what no line of them may match.

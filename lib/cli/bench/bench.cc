@@ -1,15 +1,19 @@
 // `holdfast bench`: how long locks take on one's own servers.
+#include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <cmath>
 #include <cstddef>
 #include <cstdio>
-#include <fstream>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -20,11 +24,14 @@
 #include "base/duration.h"
 #include "cli/app.h"
 #include "cli/bench/benchmark.h"
+#include "cli/bench/files.h"
 #include "cli/bench/page.h"
+#include "cli/bench/resources.h"
 #include "cli/bench/result.h"
 #include "cli/exit_codes.h"
 #include "cli/nodes/local_nodes.h"
 #include "cli/report.h"
+#include "cli/system.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -68,6 +75,7 @@ class PrivateServers {
     nodes_.emplace(*std::move(nodes));
     absl::Status status = nodes_->Start(kPrivateServers);
     for (const LocalServer& server : nodes_->servers()) options.nodes.push_back(server.url());
+    if (!status.ok()) nodes_.reset();  // Start() has cleaned up.
     return status;
   }
 
@@ -75,32 +83,26 @@ class PrivateServers {
   std::optional<LocalNodes> nodes_;
 };
 
-absl::StatusOr<Json> ReadResult(const std::string& file) {
-  std::ifstream in(file);
-  Json json = Json::parse(in, nullptr, false);
-  if (!json.is_object() || !json.contains("runs")) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("--compare: ", Printable(file), " is no result of holdfast bench --json"));
+absl::Status CheckFlags(const BenchCommand& command) {
+  if (command.plan.duration.count() == 0) {
+    return absl::InvalidArgumentError("--duration: must be longer than 0s");
   }
-  return json;
+  if (std::isnan(command.plan.rate)) return absl::InvalidArgumentError("--rate: must be a number");
+  if (command.private_servers &&
+      !(command.common.nodes.empty() && command.common.clusters.empty())) {
+    return absl::InvalidArgumentError(
+        "--private starts its own servers, and --nodes or --cluster names others: choose one");
+  }
+  std::error_code ignored;
+  if (std::filesystem::equivalent(command.page, command.before, ignored)) {
+    return absl::InvalidArgumentError("--report would overwrite the file of --compare");
+  }
+  return CheckSharing(command.plan.sharing, 1);
 }
 
-absl::Status PageError(const std::string& file) {
-  return WithExitCode(absl::UnknownError(absl::StrCat("--report: cannot write ", Printable(file))),
-                      kExitSystem);
-}
-
-// Finds out before the benchmark, and leaves an older page as it is.
-absl::Status CheckPage(const std::string& file) {
-  if (file.empty() || std::ofstream(file, std::ios::app)) return absl::OkStatus();
-  return PageError(file);
-}
-
-absl::Status WritePage(const std::string& file, const BenchResult& result) {
-  if (file.empty()) return absl::OkStatus();
-  std::ofstream out(file);
-  out << AsPage(result);
-  return out.flush() ? absl::OkStatus() : PageError(file);
+absl::Status CheckStdout() {
+  if ((fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) != O_RDONLY) return absl::OkStatus();
+  return SystemError("cannot write to stdout", EBADF);
 }
 
 // Says which bounds of --check are exceeded.
@@ -121,31 +123,33 @@ Ending Bench(BenchCommand& command) {
   // If nobody reads the result, the program must survive to end its servers and remove its keys.
   signal(SIGPIPE, SIG_IGN);
   const bool json = command.common.json;
-  if (command.plan.duration.count() == 0) {
-    return ReportError(absl::InvalidArgumentError("--duration: must be longer than 0s"), json);
-  }
-  std::optional<Json> before;
+  absl::Status status = CheckFlags(command);
+  if (!status.ok()) return ReportError(status, json);
+  std::vector<EarlierRun> before;
   if (!command.before.empty()) {
-    auto read = ReadResult(command.before);
+    auto read = ReadEarlierRuns(command.before);
     if (!read.ok()) return ReportError(read.status(), json);
     before = *std::move(read);
   }
+  status = CheckStdout();
+  if (!status.ok()) return ReportError(status, false);
+  PageFile page;
+  if (!command.page.empty()) status = page.Open(command.page);
+  ReserveMemory();
+  if (status.ok()) status = CheckMemory();
   PrivateServers servers;
-  absl::Status status = CheckSharing(command.plan.sharing, 1);
-  if (status.ok()) status = CheckPage(command.page);
   if (status.ok() && command.private_servers) status = servers.Start(command.common);
   command.plan.full |= command.private_servers;
   Benchmark benchmark(command.common, command.plan);
   if (status.ok()) status = benchmark.Run();
-  if (status.ok() && !benchmark.result().runs.empty()) {
-    status = WritePage(command.page, benchmark.result());
-  }
   if (!status.ok()) return ReportError(status, json);
   const BenchResult& result = benchmark.result();
   if (result.runs.empty()) return {kExitSignal + benchmark.signal(), benchmark.signal()};
+  if (!command.page.empty()) status = page.Write(AsPage(result));
+  // The figures are printed even if the page has failed. The output of --json stays one line.
   if (!Print(json ? JsonLine(BenchAsJson(result)) : BenchAsText(result))) return kExitSystem;
-  // The output of --json stays one line.
-  if (before) std::fputs(Changes(*before, result).c_str(), json ? stderr : stdout);
+  if (!before.empty()) std::fputs(Changes(before, result).c_str(), json ? stderr : stdout);
+  if (!status.ok()) return ReportError(status, false);
   if (benchmark.signal() != 0) return {kExitSignal + benchmark.signal(), benchmark.signal()};
   return result.is_sound() && KeepsBounds(command, result) ? kExitOk : kExitFlaws;
 }
@@ -165,22 +169,28 @@ Bound ParseBound(const std::string& text) {
 
 void AddLoadOptions(CLI::App& app, BenchCommand& command) {
   app.add_option("--clients", command.plan.clients,
-                 "Clients, each with its own connections (default: 8)")
+                 "Clients, each with its own connections, 1 to 10000 (default: 8)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
   app.add_option("--threads", command.plan.threads,
-                 "Threads that the clients share (default: one for each processor)")
+                 "Threads that the clients share, 1 to 1000; at most one for each client is "
+                 "started (default: one for each processor)")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000).description(""));
   app.add_option("--names", command.plan.names,
-                 "Locks in the second run, which the clients share (default: one for each client)")
+                 "Locks in the second run, which the clients share, 1 to 10000 (default: one for "
+                 "each client)")
       ->type_name("N")
       ->check(CLI::Range(1, 10'000).description(""));
-  AddDuration(app, "--duration", command.plan.duration, "Length of each run (default: 10s)");
-  AddDuration(app, "--hold", command.plan.hold, "How long a client holds each lock (default: 0s)");
-  AddDuration(app, "--ttl", command.plan.ttl, "Lease time of the locks (default: 10s)");
+  AddDuration(app, "--duration", command.plan.duration,
+              "Length of each run, 1ms to a year (default: 10s)");
+  AddDuration(app, "--hold", command.plan.hold,
+              "How long a client holds each lock, 0s to a year (default: 0s)");
+  AddDuration(app, "--ttl", command.plan.ttl,
+              "Lease time of the locks, 10ms to --max-ttl (default: 10s)");
   app.add_option("--rate", command.plan.rate,
-                 "Locks a second that all clients together ask for. Times count from the moment at "
+                 "Locks a second that all clients together ask for, 0.01 to 10000000. Times count "
+                 "from the moment at "
                  "which a call was due (default: as many as they can)")
       ->type_name("R")
       ->check(CLI::Range(0.01, 1e7).description(""));
@@ -191,7 +201,8 @@ void AddResultOptions(CLI::App& app, BenchCommand& command) {
   app.add_option("--report", command.page, "Also write the result as a page with charts")
       ->type_name("FILE.html");
   app.add_option("--compare", command.before,
-                 "Show what has changed since this earlier output of --json")
+                 "Show what has changed since this earlier output of --json (at most 4 MiB; a pipe "
+                 "must end within 5s)")
       ->type_name("FILE.json");
   app.add_option_function<std::vector<std::string>>(
          "--check",
@@ -223,6 +234,9 @@ Command AddBench(CLI::App& app) {
       "once, and that fences rise. The locks have names of their own, and nothing is left behind.\n"
       "With --shared the clients are readers, and in a fourth run one of them is a writer, which "
       "must be alone. With --max-holders no two clients may have the same slot.\n"
+      "Each client needs two open files, and two more for each node. bench raises its limit on "
+      "open "
+      "files if it can, and exits with 71 if the system refuses files, threads or memory.\n"
       "Example:\n"
       "  holdfast bench --duration 2s --check p99=5ms --report locks.html");
   return {sub, [command] { return Bench(*command); }};

@@ -13,8 +13,10 @@
 #include "asio/error_code.hpp"
 #include "base/duration.h"
 #include "cli/bench/load.h"
+#include "cli/bench/resources.h"
 #include "cli/bench/site.h"
 #include "cli/connect.h"
+#include "cli/exit_codes.h"
 #include "cli/locks/key_nodes.h"
 #include "cli/report.h"
 #include "lock/core/share.h"
@@ -70,6 +72,14 @@ std::vector<BenchRun> RunsOf(const BenchPlan& bench) {
   return runs;
 }
 
+// Finds out before the first run whether the system grants what the largest run needs.
+absl::Status CheckResources(const LoadPlan& plan, const KeyNodes& nodes) {
+  std::size_t count = 0;
+  for (const KeyNodeGroup& group : nodes.groups()) count += group.nodes.size();
+  const absl::Status status = ReserveDescriptors(plan.clients, plan.threads, count);
+  return status.ok() ? Load(plan).StartThreads() : status;
+}
+
 }  // namespace
 
 Stopwatch::Stopwatch() : signals_(io_), timer_(io_) {
@@ -94,14 +104,24 @@ absl::Status Benchmark::Run() {
   made->key_prefix += absl::StrCat("bench-", absl::Hex(std::random_device()()), ":");
   auto nodes = KeyNodes::Open(options_);
   if (!nodes.ok()) return nodes.status();
+  std::vector<BenchRun> runs = RunsOf(plan_);
+  absl::Status status = CheckResources(runs.back().plan, *nodes);
+  if (!status.ok()) return status;
   result_.nodes = AskFacts(*nodes);
   result_.quorum = nodes->groups().front().quorum;
   result_.cores = std::thread::hardware_concurrency();
-  absl::Status status;
-  for (BenchRun& run : RunsOf(plan_)) {
-    if (status.ok() && stopwatch_.signal() == 0) status = Measure(*made, run);
+  for (BenchRun& run : runs) {
+    if (!status.ok() || stopwatch_.signal() != 0) break;
+    try {
+      status = Measure(*made, run);
+    } catch (...) {  // The keys must be removed all the same.
+      status = StatusOfException();
+    }
     RemoveKeys(*nodes, made->key_prefix, run.plan.names);
     if (run.result.acquired > 0) result_.runs.push_back(std::move(run));
+  }
+  if (status.ok() && stopwatch_.signal() == 0 && result_.runs.empty()) {
+    return absl::DeadlineExceededError("no lock was acquired in time; use a longer --duration");
   }
   return status;
 }
@@ -113,7 +133,7 @@ absl::Status Benchmark::Measure(const ClientOptions& options, BenchRun& run) {
   if (!load.ok()) return load.status();
   const auto start = std::chrono::steady_clock::now(), end = start + plan_.duration;
   (*load)->Start();
-  for (auto next = start; next < end && stopwatch_.signal() == 0;) {
+  for (auto next = start; next < end && stopwatch_.signal() == 0 && (*load)->status().ok();) {
     next = std::min<std::chrono::steady_clock::time_point>(next + std::chrono::seconds(1), end);
     stopwatch_.Wait(next);
     if (plan_.progress) {
@@ -122,7 +142,7 @@ absl::Status Benchmark::Measure(const ClientOptions& options, BenchRun& run) {
     }
   }
   run.result = (*load)->Finish();
-  return absl::OkStatus();
+  return (*load)->status();
 }
 
 }  // namespace holdfast::cli

@@ -2,14 +2,18 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <new>
+#include <system_error>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
 #include "asio/executor_work_guard.hpp"
 #include "asio/io_context.hpp"
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
 #include "asio/use_future.hpp"
+#include "cli/bench/resources.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "holdfast/lock.h"
@@ -40,7 +44,7 @@ double PerSecond(std::uint64_t count, std::chrono::nanoseconds time) {
 
 class Load::Thread {
  public:
-  Thread() : thread_([this] { io_.run(); }) {}
+  explicit Thread(Load& load) : thread_([this, &load] { load.Run(io_); }) {}
 
   asio::io_context& io() { return io_; }
   // Returns when the clients of this thread are closed.
@@ -54,6 +58,30 @@ class Load::Thread {
   asio::executor_work_guard<asio::io_context::executor_type> busy_ = asio::make_work_guard(io_);
   std::thread thread_;  // Declared last, because it uses the others.
 };
+
+// After an exception the loop goes on, so that the clients can close.
+void Load::Run(asio::io_context& io) {
+  while (!io.stopped()) {
+    try {
+      io.run();
+    } catch (const std::bad_alloc&) {
+      NoteLackOfMemory();
+    } catch (...) {
+      const std::lock_guard lock(failure_mutex_);
+      if (!failure_) failure_ = std::current_exception();
+    }
+  }
+}
+
+// An operation that an exception has interrupted may never complete.
+template <class Result>
+Result Load::Await(std::future<Result> result) const {
+  for (;;) {
+    const bool ready = result.wait_for(std::chrono::seconds(1)) == std::future_status::ready;
+    if (absl::Status failure = status(); !failure.ok()) return failure;
+    if (ready) return result.get();
+  }
+}
 
 // Works on the thread of its client.
 class Load::Worker {
@@ -75,12 +103,12 @@ class Load::Worker {
   }
 
   absl::Status Connect() {
-    auto lock =
-        client_.Acquire(name_, sharing_.AppliedTo({.ttl = plan_.ttl}), asio::use_future).get();
+    auto lock = load_.Await(
+        client_.Acquire(name_, sharing_.AppliedTo({.ttl = plan_.ttl}), asio::use_future));
     if (!lock.ok()) return About(name_, lock.status());
     Enter(*lock, Clock::now());
     contest_.Leave(lease_, Clock::now());
-    return lock->Release(asio::use_future).get();
+    return load_.Await(lock->Release(asio::use_future));
   }
 
   void Start() {
@@ -197,7 +225,30 @@ Load::Load(const LoadPlan& plan) : plan_(plan) {
   for (std::size_t i = 0; i < plan_.names.size(); ++i) {
     contests_.push_back(std::make_unique<Contest>(plan_.sharing.max_holders));
   }
-  for (int i = 0; i < plan_.threads; ++i) threads_.push_back(std::make_unique<Thread>());
+}
+
+absl::Status Load::StartThreads() {
+  // Reserved first, because a failing push_back() would destroy a running thread.
+  threads_.reserve(static_cast<std::size_t>(plan_.threads));
+  try {
+    while (std::ssize(threads_) < plan_.threads)
+      threads_.push_back(std::make_unique<Thread>(*this));
+  } catch (const std::system_error& error) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("cannot start thread ", threads_.size() + 1, " of ", plan_.threads, ": ",
+                     error.what(), "; use fewer --threads, or raise the limits (ulimit -u, -v)"));
+  }
+  return status();
+}
+
+absl::Status Load::status() const {
+  const std::lock_guard lock(failure_mutex_);
+  try {
+    if (failure_) std::rethrow_exception(failure_);
+  } catch (...) {
+    return StatusOfException();
+  }
+  return CheckMemory();
 }
 
 Load::~Load() { End(); }
@@ -205,6 +256,8 @@ Load::~Load() { End(); }
 absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
                                                     const MakeClient& make_client) {
   auto load = std::make_unique<Load>(plan);
+  const absl::Status started = load->StartThreads();
+  if (!started.ok()) return started;
   for (std::size_t i = 0; i < static_cast<std::size_t>(plan.clients); ++i) {
     asio::io_context& io = load->threads_[i % load->threads_.size()]->io();
     auto client = make_client(io.get_executor());

@@ -5,9 +5,12 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <exception>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -15,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
+#include "asio/io_context.hpp"
 #include "cli/bench/contest.h"
 #include "cli/sharing.h"
 #include "holdfast/client.h"
@@ -65,11 +69,16 @@ class Load {
   static absl::StatusOr<std::unique_ptr<Load>> Connect(const LoadPlan& plan,
                                                        const MakeClient& make_client);
 
-  // Use Connect().
   explicit Load(const LoadPlan& plan);
   Load(const Load&) = delete;
   Load& operator=(const Load&) = delete;
   ~Load();
+
+  // Connect() calls it. Fails if the system refuses a thread.
+  absl::Status StartThreads();
+
+  // Fails after an exception on a thread, or when memory has run out.
+  absl::Status status() const;
 
   void Start();
   std::uint64_t acquired() const { return acquired_; }
@@ -81,9 +90,14 @@ class Load {
   class Worker;
 
   void End();
+  void Run(asio::io_context& io);
+  template <class Result>
+  Result Await(std::future<Result> result) const;
 
   const LoadPlan plan_;
   std::atomic<std::uint64_t> acquired_ = 0;
+  mutable std::mutex failure_mutex_;
+  std::exception_ptr failure_;                      // The first exception on a thread.
   std::vector<std::unique_ptr<Contest>> contests_;  // By name.
   std::vector<std::unique_ptr<Thread>> threads_;
   std::vector<std::unique_ptr<Worker>> workers_;

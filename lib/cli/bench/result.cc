@@ -85,7 +85,7 @@ std::string SoundnessText(const BenchResult& result) {
 std::string NodesText(const BenchResult& result) {
   Rows rows = {{"NODE", "SERVER", "PERSISTENCE", "PING", "VOTE", "GRANTED"}};
   for (const NodeFacts& node : result.nodes) {
-    rows.push_back({node.node, Printable(node.server), Printable(node.persistence), InMs(node.ping),
+    rows.push_back({node.node, node.server, node.persistence, InMs(node.ping),
                     node.votes == 0 ? "-" : InMs(node.vote),
                     absl::StrCat(node.votes, " of ", kVotes)});
   }
@@ -97,6 +97,23 @@ std::string ChangeText(double before, double now) {
   if (before <= 0) return "-";
   const auto percent = std::llround(100 * (now / before - 1));
   return absl::StrCat(percent > 0 ? "+" : "", percent, " %");
+}
+
+// The message of an error is the key that is missing or wrong.
+absl::StatusOr<EarlierRun> ParseEarlierRun(const nlohmann::json& json) {
+  const auto has_figure = [](const nlohmann::json& object, const char* key) {
+    return object.contains(key) && object.at(key).is_number() && object.at(key).get<double>() >= 0;
+  };
+  if (!json.contains("name") || !json.at("name").is_string()) return absl::UnknownError("name");
+  if (!has_figure(json, "per_second")) return absl::UnknownError("per_second");
+  EarlierRun run = {json.at("name").get<std::string>(), json.at("per_second").get<double>()};
+  for (const Share& share : kShares) {
+    if (!json.contains("acquire_ms") || !has_figure(json.at("acquire_ms"), share.name)) {
+      return absl::UnknownError(absl::StrCat("acquire_ms.", share.name));
+    }
+    run.acquire_ms.push_back(json.at("acquire_ms").at(share.name).get<double>());
+  }
+  return run;
 }
 
 }  // namespace
@@ -205,19 +222,40 @@ Json BenchAsJson(const BenchResult& result) {
           {"runs", runs}};
 }
 
-std::string Changes(const Json& before, const BenchResult& result) {
+absl::StatusOr<std::vector<EarlierRun>> ParseEarlierRuns(const std::string& text) {
+  if (text.empty()) return absl::InvalidArgumentError("it is empty, or a pipe without a writer");
+  // The ordered variant takes quadratic time for many keys, and copies deep values recursively.
+  const auto json = nlohmann::json::parse(text, nullptr, false);
+  if (json.is_discarded()) return absl::InvalidArgumentError("it is not valid JSON");
+  if (!json.contains("runs") || !json.at("runs").is_array() || json.at("runs").empty()) {
+    return absl::InvalidArgumentError("it has no runs");
+  }
+  std::vector<EarlierRun> runs;
+  for (const nlohmann::json& entry : json.at("runs")) {
+    auto run = ParseEarlierRun(entry);
+    if (!run.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("run ", runs.size() + 1, " has no valid ", run.status().message()));
+    }
+    runs.push_back(*std::move(run));
+  }
+  return runs;
+}
+
+std::string Changes(const std::vector<EarlierRun>& before, const BenchResult& result) {
   Rows rows = {{"SINCE THEN", "LOCKS/S", "50 %", "95 %", "99 %", "99.9 %", "SLOWEST"}};
   for (const BenchRun& run : result.runs) {
-    for (const Json& old : before.at("runs")) {
-      if (old.at("name") != run.name) continue;
+    for (const EarlierRun& old : before) {
+      if (old.name != run.name) continue;
       std::vector<std::string>& row = rows.emplace_back();
-      row = {run.title, ChangeText(old.at("per_second"), run.result.per_second)};
-      for (const auto& [name, share] : kShares) {
+      row = {run.title, ChangeText(old.per_second, run.result.per_second)};
+      for (std::size_t i = 0; i < kShares.size(); ++i) {
         row.push_back(
-            ChangeText(old.at("acquire_ms").at(name), Ms(run.result.acquire.Quantile(share))));
+            ChangeText(old.acquire_ms[i], Ms(run.result.acquire.Quantile(kShares[i].share))));
       }
     }
   }
+  if (rows.size() == 1) return "The earlier result has none of these runs.\n";
   return Table(rows, "  ");
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "cli/bench/load.h"
 #include "cli/bench/site.h"
 #include "nlohmann/json.hpp"
@@ -41,9 +42,18 @@ std::vector<std::string> Answers(const BenchResult& result);
 std::string BenchAsText(const BenchResult& result);
 nlohmann::ordered_json BenchAsJson(const BenchResult& result);
 
-// Returns how the rate and the times of each run have changed since `before`, an earlier
-// BenchAsJson().
-std::string Changes(const nlohmann::ordered_json& before, const BenchResult& result);
+// What --compare needs of a run in an earlier result.
+struct EarlierRun {
+  std::string name;
+  double per_second = 0;
+  std::vector<double> acquire_ms = {};  // From p50 to max.
+};
+
+// Reads the text of BenchAsJson(). An error says what is wrong with it.
+absl::StatusOr<std::vector<EarlierRun>> ParseEarlierRuns(const std::string& text);
+
+// Returns how the rate and the times of each run have changed since `before`.
+std::string Changes(const std::vector<EarlierRun>& before, const BenchResult& result);
 
 // Returns what a sound result has shown, as a sentence without its full stop.
 std::string CheckedText(const BenchResult& result);

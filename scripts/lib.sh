@@ -22,7 +22,7 @@ packages_for() {
   [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang libclang-rt-dev llvm
   [[ $1 != fuzz* ]] || echo clang libclang-rt-14-dev
   ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev spin pkgconf \
-    openssl python3 tzdata universal-ctags
+    openssl python3 tzdata universal-ctags zsh
   ! has_bench "$2" || echo libbenchmark-dev
   [[ $2 != package ]] || echo dpkg-dev file
   ! has_interop "$1" "$2" || echo ca-certificates python3-redis

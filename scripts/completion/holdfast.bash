@@ -16,7 +16,8 @@ _holdfast_options() {
     wait) echo "-w --wait -E --conflict-exit-code $servers" ;;
     inspect) echo "-q --quiet $servers" ;;
     break) echo "-y --yes $servers" ;;
-    release|resize|list|watch|doctor|reconfigure) echo "$servers" ;;
+    list) echo "--names $servers" ;;
+    release|resize|watch|doctor|reconfigure) echo "$servers" ;;
     bench)
       echo "--clients --threads --names --duration --hold --ttl --rate --full --private --progress --report
         --compare --check -s --shared --max-holders $servers" ;;
@@ -29,14 +30,103 @@ _holdfast_options() {
   echo '-h --help'
 }
 
-# _holdfast_names: completes the name of a lock that is held. Silent when the servers do not answer.
+# _holdfast_read TEXT: splits the beginning of a command line as bash would, but expands nothing.
+# Sets `words`, and for the last word:
+#   quote    ', " or $ (for $') while a quote is open
+#   tail     the end of TEXT that readline replaces: it begins behind a blank, an open quote, or a
+#            character such as : or =. (Behind sudo, bash-completion passes another text as $2.)
+#   kept     what the word says before `tail`
+#   expands  not empty if bash would expand a part of `kept`
+_holdfast_read() {
+  local LC_ALL=C rest=$1 text='' started='' active='' c
+  local -a at_break=("$1" '' '') at_quote
+  words=() quote=''
+  while [[ $rest ]]; do
+    c=${rest:0:1} rest=${rest:1}
+    case $quote$c in
+      [$' \t\n'])
+        [[ ! $started ]] || words+=("$text")
+        text='' started='' active='' at_break=("$rest" '' '')
+        continue ;;
+      \'|\") quote=$c at_quote=("$rest" "$text" "$active") ;;
+      \'\'|\"\"|\$\') quote='' ;;
+      \\) text+=${rest:0:1} rest=${rest:1} ;;
+      \"\\)
+        [[ $rest && $rest != [\"\\\$\`]* ]] || c=${rest:0:1} rest=${rest:1}
+        text+=$c ;;
+      \$\\)
+        # An escape that is not finished yet stands for nothing.
+        [[ ! $rest =~ ^(x[[:xdigit:]]?|[0-7]{0,2})$ ]] || break
+        [[ $rest =~ ^(x[[:xdigit:]]{1,2}|[0-7]{1,3}|.) ]]
+        rest=${rest:${#BASH_REMATCH}} c=\\${BASH_REMATCH[0]}
+        text+=${c@E} ;;
+      \$)
+        if [[ $rest == \'* ]]; then
+          quote=$c rest=${rest:1} at_quote=("$rest" "$text" "$active")
+        else
+          text+=$c active=1
+        fi ;;
+      [\`*?[!]|\"[\$\`!]) text+=$c active=1 ;;
+      @) [[ $COMP_WORDBREAKS != *@* ]] || at_break=("@$rest" "$text" "$active"); text+=$c ;;
+      ?) text+=$c; [[ $COMP_WORDBREAKS != *"$c"* ]] || at_break=("$rest" "$text" "$active") ;;
+      *) text+=$c ;;
+    esac
+    started=1
+  done
+  words+=("$text")
+  [[ ! $quote ]] || at_break=("${at_quote[@]}")
+  tail=${at_break[0]} kept=${at_break[1]} expands=${at_break[2]}
+}
+
+# _holdfast_quote TEXT ENCODING: sets `quoted` to what stands for TEXT where `quote` is open.
+# Invisible bytes come as \xNN and stay so. Other bytes above 127 are only safe in UTF-8: in Big5
+# or GBK they would swallow a backslash.
+_holdfast_quote() {
+  local LC_ALL=C rest=$1 plain='-A-Za-z0-9_./:=@%+,' c
+  [[ $2 != utf8 ]] || plain+=$'\x80-\xff'
+  local -r pattern="^([$plain]*)(\\\\x..|.)?"
+  quoted=''
+  while [[ $rest && $rest =~ $pattern ]]; do
+    quoted+=${BASH_REMATCH[1]} c=${BASH_REMATCH[2]} rest=${rest:${#BASH_REMATCH}}
+    [[ $c ]] || break
+    [[ $c != '\x5c' ]] || c=\\
+    [[ $c == [[:ascii:]]* ]] || printf -v c '\\x%02x' "'$c"
+    case $quote$c in
+      \$\'|\$\\) printf -v c '\\x%02x' "'$c" ;;
+      \$?*) ;;
+      *\\x??) c=$quote\$\'$c\'$quote ;;
+      \'\'|\"!) c=$quote\\$c$quote ;;
+      ?|\"[\"\\\$\`]) c=\\$c ;;
+    esac
+    quoted+=$c
+  done
+}
+
+# _holdfast_names: completes the name of a lock. Silent when the servers do not answer.
 _holdfast_names() {
-  local word=${COMP_LINE:0:COMP_POINT} name
-  word=${word##* }
-  while read -r name _; do
-    # Readline begins a new word behind a colon.
-    COMPREPLY+=("${name#"${word%"${word##*:}"}"}")
-  done < <(timeout 1 holdfast list "$word*" 2>/dev/null | sed -n '2,200p;200q')
+  [[ ! $expands ]] || return 0
+  local pattern=${words[-1]} close=${quote/\$/\'} mark='-- ' encoding='' euro=$'\xe2\x82\xac'
+  (( ${#euro} != 1 )) || encoding=utf8
+  local LC_ALL=C quoted name c
+  for c in "${words[@]:0:${#words[@]}-1}"; do [[ $c != -- ]] || mark=''; done
+  [[ ! $mark || ! $quote ]] || mark="--$close ${quote/\$/\$\'}"
+  for c in \\ '*' '?' '['; do pattern=${pattern//"$c"/\\"$c"}; done
+  while IFS= read -r name; do
+    [[ $name != *'\x00'* ]] || continue  # No argument can hold this byte.
+    [[ $name != -* || ! $mark || ! $kept ]] || continue
+    for (( c = ${#kept}; c > 0; --c )); do
+      if [[ $name == \\* ]]; then name=${name:4}; else name=${name:1}; fi
+    done
+    _holdfast_quote "$name" "$encoding"
+    # A name that begins with a dash goes behind --.
+    [[ $name != -* || $kept ]] || quoted=$mark$quoted
+    # Readline takes a quote at either end for the one that opens or closes the word.
+    [[ ! $close || $quoted != *"$close" ]] || quoted+=$close
+    [[ ! $close || $quoted != "$close"* ]] || quoted=$close$quoted
+    COMPREPLY+=("$quoted")
+  done < <(timeout 1 holdfast list --names -- "$pattern*" 2>/dev/null | head -n 500)
+  # The names that were left out may have less in common.
+  (( ${#COMPREPLY[@]} < 500 )) || COMPREPLY+=("$tail")
 }
 
 # _holdfast_command FIRST: completes the command that begins at this word.
@@ -46,12 +136,16 @@ _holdfast_command() {
     return
   fi
   compopt -o default
-  (( COMP_CWORD > $1 )) || mapfile -t COMPREPLY < <(compgen -c -- "${COMP_WORDS[COMP_CWORD]}")
+  (( COMP_CWORD == $1 )) || return 0
+  compopt -o filenames  # Readline quotes them.
+  mapfile -t COMPREPLY < <(compgen -c -- "${words[-1]}")
 }
 
 _holdfast() {
-  local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]}
-  local command='' choice='' i=2
+  local line=${COMP_LINE:0:COMP_POINT} command='' choice='' i=2
+  local words quote tail kept expands
+  _holdfast_read "$line"
+  local word=${words[-1]} previous=${words[-2]}
   COMPREPLY=()
   (( COMP_CWORD == 1 )) || command=${COMP_WORDS[1]}
   if [[ $command == run || $command == elect ]]; then
@@ -66,12 +160,15 @@ _holdfast() {
     command+=" ${COMP_WORDS[2]}"
   fi
 
-  # Readline makes three words of --on-lost=kill.
-  if [[ $word == = ]]; then
-    word=''
-  elif [[ $previous == = ]]; then
-    previous=${COMP_WORDS[COMP_CWORD - 2]}
+  local takes_name=''
+  if [[ $command =~ ^(extend|release|inspect|wait|break|resize)$ ]]; then
+    for (( i = 2; i < ${#words[@]} - 1; ++i )); do
+      [[ ${words[i]} != -- ]] || { _holdfast_names; return; }
+    done
+    [[ $previous =~ ^(-.|--[^=]*)$ && ! $previous =~ ^(--json|--yes|-y|--quiet|-q|--new-installation)$ ]] ||
+      takes_name=1
   fi
+  [[ $word != --*=* ]] || previous=${word%%=*} word=${word#*=} takes_name=''
   case $command in
     '') choice='run elect acquire extend release inspect list top watch wait break resize doctor reconfigure bench schedule jobs nodes' ;;
     nodes) choice='up status down' ;;
@@ -88,10 +185,11 @@ _holdfast() {
     compopt -o default
     return
   fi
-  if [[ $command =~ ^(extend|release|inspect|wait|break|resize)$ && $word != -* && $previous =~ ^([^-]|--json$|--yes$|-y$) ]]; then
-    _holdfast_names
-    return
-  fi
   mapfile -t COMPREPLY < <(compgen -W "$choice" -- "$word")
+  # A word with a dash is a name if it is quoted, or if no option begins so.
+  if [[ $takes_name ]] && [[ ${#COMPREPLY[@]} == 0 || ${line##* } != -* ]]; then
+    COMPREPLY=()
+    _holdfast_names
+  fi
 }
 complete -F _holdfast holdfast

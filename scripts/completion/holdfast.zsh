@@ -1,8 +1,7 @@
 #compdef holdfast
 # Completion of holdfast for zsh.
 
-# _holdfast_options COMMAND: its options in `specs`, for _arguments. Bash can run this function as well:
-# the tests do so where there is no zsh.
+# _holdfast_options COMMAND: its options in `specs`, for _arguments.
 _holdfast_options() {
   specs=('(- *)'{-h,--help}'[show the help]')
   case $1 in
@@ -17,6 +16,8 @@ _holdfast_options() {
         '(-q --quiet)'{-q,--quiet}'[say nothing if the lock is not obtained]'
         '--verbose[say what happens to the lock and to the nodes]'
       ) ;;
+    list)
+      specs+=('--names[print only the names]') ;;
     top)
       specs+=('--once[print them once]') ;;
     wait)
@@ -102,11 +103,34 @@ _holdfast_options() {
   esac
 }
 
-# Completes the name of a lock that is held. Silent when the servers do not answer.
+# _holdfast_names [no-option]: completes the name of a lock. Silent when the servers do not answer.
 _holdfast_names() {
-  local -a names
-  names=(${(f)"$(timeout 1 holdfast list "$PREFIX*" 2>/dev/null | sed -n '2,200s/ .*//p;200q')"})
-  compadd -- $names
+  setopt localoptions extendedglob
+  # $PREFIX still has its quoting, so the servers only get its letters. compadd does the rest.
+  local quote=$compstate[quote] pattern=${PREFIX%%\$\'*} name ret=1
+  [[ $quote != \$* ]] || pattern=${PREFIX%%\\*}
+  pattern=${pattern//[^[:alnum:]]##/*}
+  local -a shown names dashed
+  shown=(${(f)"$(timeout 1 holdfast list --names -- "$pattern*" 2>/dev/null | head -n 5000)"})
+  # The names that were left out may have less in common.
+  (( $#shown < 5000 )) || compstate[insert]=''
+  shown=(${shown:#*\\x00*})  # No argument can hold this byte.
+  if [[ $quote == [\'\"] ]]; then
+    # Inside of these quotes zsh writes an invalid byte as $'\NNN', which gives another name.
+    for name in $shown; do
+      [[ ${(g::)name} == *[[:INVALID:][:INCOMPLETE:]]* ]] || names+=($name)
+    done
+    shown=($names)
+  fi
+  if (( ${words[(i)--]} >= CURRENT )); then
+    # A name that begins with a dash goes behind --. Options come first.
+    [[ $words[CURRENT] == -* && $1 != no-option ]] || dashed=(${(M)shown:#-*})
+    shown=(${shown:#-*})
+    compadd -D dashed -- ${(g::)dashed}
+    (( $#dashed )) && compadd -U -P "--${quote#\$} $quote" -d dashed -- ${(g::)dashed} && ret=0
+  fi
+  compadd -d shown -- ${(g::)shown} && ret=0
+  return ret
 }
 
 _holdfast() {
@@ -168,7 +192,12 @@ _holdfast() {
     schedule) specs+=(':file of the jobs:_files') ;;
     list|top|watch) specs+=(':pattern, such as order\:*: ') ;;
   esac
-  _arguments -s -S "${specs[@]}"
+  if [[ $specs != *:_holdfast_names* || ${PREFIX#\\} != -* || $PREFIX == --*=* ]]; then
+    _arguments -s -S "${specs[@]}"
+  else
+    # A word with a dash is a name if it is quoted, or if no option begins so.
+    [[ $words[CURRENT] == -* ]] && _arguments -s -S "${specs[@]}" || _holdfast_names no-option
+  fi
 }
 
 # An autoloaded function runs its file at the first call.

@@ -1,9 +1,12 @@
 // The completions of the shells offer what --help shows.
+#include <filesystem>
+#include <fstream>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cli/manual.h"
+#include "cli/terminal_shell.h"
 
 namespace holdfast::testing::manual {
 namespace {
@@ -15,7 +18,7 @@ Set OfferedByBash(const std::string& line, const std::string& more = "", const W
   const std::string script = more + R"(
       compopt() { echo "readline: $2"; }
       source "$0"
-      COMP_LINE=$1 COMP_POINT=${#1}
+      COMP_LINE=$1 COMP_POINT=${#1} COMP_WORDBREAKS=' :='
       read -ra COMP_WORDS <<<"$1"
       [[ $1 != *' ' ]] || COMP_WORDS+=('')
       COMP_CWORD=$(( ${#COMP_WORDS[@]} - 1 ))
@@ -46,8 +49,8 @@ TEST(Completion, OfBashHasCommandsAndValues) {
       {"holdfast run ", {}},
       {"holdfast run --on-", {"--on-lost"}},
       {"holdfast run --on-lost ", {"term", "kill", "ignore"}},
-      {"holdfast run --on-lost =", {"term", "kill", "ignore"}},
-      {"holdfast run --on-lost = k", {"kill"}},
+      {"holdfast run --on-lost=", {"term", "kill", "ignore"}},
+      {"holdfast run --on-lost=k", {"kill"}},
       {"holdfast run --config ", {"readline: default"}},
       {"holdfast nodes up --dir ", {"readline: dirnames"}},
   };
@@ -73,21 +76,117 @@ TEST_F(CompletionOfNames, OffersLocksThatAreHeld) {
   EXPECT_EQ(OfferedByBash("holdfast inspect ", "", env), Set{});
 }
 
+class CompletionOnTerminal : public ::testing::TestWithParam<std::string> {
+ protected:
+  void TearDown() override { EXPECT_FALSE(std::filesystem::exists(folder_.File("ran"))); }
+
+  TerminalShell Start(const std::string& locale = "C.UTF-8") {
+    // The limit of one second for the servers is too short on a busy machine.
+    std::ofstream(tools_.File("timeout")) << "#!/bin/sh\nshift\nexec \"$@\"\n";
+    std::filesystem::permissions(tools_.File("timeout"), std::filesystem::perms::owner_all);
+    return {GetParam(),
+            folder_.path(),
+            {"HOLDFAST_NODES=" + nodes_.urls()[0], "LC_ALL=" + locale,
+             Replaced(PathWithProgram(), "PATH=", "PATH=" + tools_.path() + ":")}};
+  }
+
+  // Makes these the only locks.
+  void Hold(const Words& names) {
+    for (const std::string& name : std::exchange(held_, names)) {
+      nodes_[0].Command({"DEL", "lock:" + name});
+    }
+    for (const std::string& name : names) nodes_[0].Command({"SET", "lock:" + name, "held"});
+  }
+
+  static Words Inspect(const std::string& name) {
+    return name.starts_with('-') ? Words{"inspect", "--", name} : Words{"inspect", name};
+  }
+
+  Nodes nodes_{1};
+  TempDir folder_;
+  TempDir tools_;
+  Words held_;
+};
+
+TEST_P(CompletionOnTerminal, ANameStaysTextInEachKindOfQuotes) {
+  TerminalShell shell = Start();
+  for (const std::string name :
+       {"order$(date>ran)`date>ran`;a|b&", "nightly  report ", "'it's'", "\"a\"b\"", "*?[a]{a,b}",
+        "a:b=c@d", "!!a!", "~root", "=ls", "#a", "a\\x41\\n\\", "größe €", "-x y", "--json",
+        "\na\t\x1b[m\xe2\x80\xae"}) {
+    Hold({name});
+    for (const std::string quote : {"", "'", "\"", "$'"}) {
+      ASSERT_EQ(shell.Enter("holdfast inspect " + quote + "\t"), Inspect(name)) << shell.shown();
+      EXPECT_THAT(shell.shown(), ::testing::Not(HasSubstr("\xe2\x80\xae")));
+    }
+  }
+}
+
+TEST_P(CompletionOnTerminal, GoesOnFromWhatIsTyped) {
+  TerminalShell shell = Start();
+  const std::vector<std::pair<std::string, Words>> cases = {
+      {"a b:c d", {"a", "a\\ ", "'a ", "\"a b:", "a\\ b:", "a\\ b:c", "'a b':c", "\\a"}},
+      {"k=v$x", {"k=", "k=v\\$", "\"k=v\\$", "'k=v$"}},
+      {"-x y", {"-x", "\\-", "'-", "-- -", "\"-x "}},
+      {"g*x", {"g\\*", "'g*"}},
+      {"é:ü x", {"é", "é:ü"}},
+      {"b\\c d", {"b\\\\", "'b\\"}},
+      {"n\xff", {"n"}}};
+  for (const auto& [name, beginnings] : cases) {
+    Hold({name, "ggx"});
+    for (const std::string& typed : beginnings) {
+      ASSERT_EQ(shell.Enter("holdfast inspect " + typed + "\t"), Inspect(name)) << shell.shown();
+    }
+  }
+}
+
+TEST_P(CompletionOnTerminal, WhatNamesHaveInCommonStaysText) {
+  TerminalShell shell = Start();
+  Hold({"a $(date>ran) 1", "a $(date>ran) 2"});
+  for (const std::string typed : {"a", "'a", "\"a"}) {
+    ASSERT_EQ(shell.Enter("holdfast inspect " + typed + "\t2\t"), Inspect(held_[1]))
+        << shell.shown();
+  }
+}
+
+TEST_P(CompletionOnTerminal, LettersNeedNoLocale) {
+  TerminalShell shell = Start("C");
+  Hold({"größe $(date>ran)"});
+  EXPECT_EQ(shell.Enter("holdfast inspect g\t"), Inspect(held_[0])) << shell.shown();
+}
+
+TEST_P(CompletionOnTerminal, NamesOfFilesAndCommandsStayText) {
+  const std::string name = "odd $(date>ran)";
+  for (const TempDir* const dir : {&folder_, &tools_}) {
+    std::ofstream(dir->File(name)) << "#!/bin/sh\n";
+    std::filesystem::permissions(dir->File(name), std::filesystem::perms::owner_all);
+  }
+  TerminalShell shell = Start();
+  for (const std::string command : {"schedule", "doctor --config", "run a --", "run a -- cat"}) {
+    EXPECT_THAT(shell.Enter("holdfast " + command + " odd\t"), ::testing::Contains(name))
+        << shell.shown();
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Shells, CompletionOnTerminal, ::testing::Values("bash", "zsh"),
+                         [](const auto& info) { return info.param; });
+
 TEST(Completion, OfBashLeavesTheCommandToItsOwn) {
   const std::string package = "_command_offset() { echo \"word $1\"; }";
   EXPECT_EQ(OfferedByBash("holdfast run -n a -- ls --on", package), Set{"word 5"});
   EXPECT_EQ(OfferedByBash("holdfast run -- -x -- ls --on", package), Set{"word 5"});
-  EXPECT_EQ(OfferedByBash("holdfast run a -- mkfif"), (Set{"readline: default", "mkfifo"}));
+  EXPECT_EQ(OfferedByBash("holdfast run a -- mkfif"),
+            (Set{"readline: default", "readline: filenames", "mkfifo"}));
   EXPECT_EQ(OfferedByBash("holdfast run a -- mkfifo --on"), Set{"readline: default"});
 }
 
 TEST(Completion, OfZshHasTheOptionsOfHelp) {
   const std::string script =
       "compdef() { :; }; . \"$0\"; _holdfast_options \"$1\"; printf '\\n%s' \"${specs[@]}\"";
-  const std::string shell = IsInstalled("zsh") ? "zsh" : "bash";
   for (const auto& [command, text] : AllHelp()) {
     const Finished end =
-        Process({shell, "-c", script, PathOf("scripts/completion/holdfast.zsh"), command}).Wait();
+        Process({"zsh", "-f", "-c", script, PathOf("scripts/completion/holdfast.zsh"), command})
+            .Wait();
     EXPECT_EQ(end.err, "") << command;
     EXPECT_EQ(Matches(end.out, "\n(?:\\([^)]*\\))?\\*?(--?[A-Za-z-]+)"), OptionsIn(text))
         << command;
@@ -95,7 +194,6 @@ TEST(Completion, OfZshHasTheOptionsOfHelp) {
 }
 
 TEST(Completion, OfZshKnowsTheCommand) {
-  if (!IsInstalled("zsh")) GTEST_SKIP() << "zsh is not installed";
   const auto offered = [](const std::string& line) {
     const std::string script = R"(
         compdef() { :; }

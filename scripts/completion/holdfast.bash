@@ -5,7 +5,7 @@
 _holdfast_options() {
   local obtain='-n --nonblock -w --wait -E --conflict-exit-code -q --quiet --verbose --ttl -s --shared --max-holders'
   local servers='--config --nodes --cluster --seats --groups --max-ttl --membership --new-installation
-    --key-prefix --owner --json'
+    --config-format --key-prefix --owner --json'
   case $1 in
     '') echo '-V --version' ;;
     run) echo "$obtain --once-per --once-at --overlap --catch-up-to --on-lost --grace --max-hold $servers" ;;
@@ -177,6 +177,7 @@ _holdfast() {
   [[ $word != -* ]] || choice=$(_holdfast_options "$command")
   case $previous in
     --on-lost) choice='term kill ignore' ;;
+    --config-format) choice='auto holdfast loopback deepstream node-redis alova' ;;
     --overlap) choice='skip queue allow' ;;
     --config|--file|--report|--compare) compopt -o default; return ;;
     --dir) compopt -o dirnames; return ;;

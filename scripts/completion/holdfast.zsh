@@ -90,6 +90,7 @@ _holdfast_options() {
       specs+=(
         '--json[print results as JSON]'
         '--config=[file with the servers]:file:_files'
+        '--config-format=[the tool that the file belongs to]:format:(auto holdfast loopback deepstream node-redis alova)'
         '*--nodes=[the independent servers, all of them]:URL,URL: '
         '*--cluster=[some nodes of a Redis Cluster]:URL,URL: '
         '--seats=[votes of a single cluster]:number, 1 to 7: '

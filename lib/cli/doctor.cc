@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "cli/addresses.h"
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
@@ -31,8 +32,9 @@ struct Finding {
   std::vector<NodeStatus> nodes;
   // Whether each node took a test lock, extended and released it. Absent if that was not tried.
   std::vector<std::optional<bool>> took_lock;
-  std::vector<OptionalRights> rights;  // Empty if they were not tried.
-  int quorum = 0;                      // The quorum of each group.
+  std::vector<OptionalRights> rights;     // Empty if they were not tried.
+  std::vector<AddressFinding> addresses;  // For each independent server.
+  int quorum = 0;                         // The quorum of each group.
   int groups = 1;
   int short_groups = 0;  // Groups without a quorum, whose locks cannot be taken.
   int exit_code = kExitOk;
@@ -121,6 +123,17 @@ std::string MissingSharing(const Finding& finding) {
                       "are used with --shared or --max-holders\n");
 }
 
+// An address without a server leads no client astray, so this is no warning.
+std::string UncomparedAddresses(const Finding& finding) {
+  std::string text;
+  for (std::size_t i = 0; i < finding.addresses.size(); ++i) {
+    const std::string& note = finding.addresses[i].note;
+    if (note.empty()) continue;
+    absl::StrAppend(&text, "note: ", finding.nodes[i].node, ": ", Printable(note), "\n");
+  }
+  return text;
+}
+
 std::string FindingAsText(const Finding& finding) {
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::string warnings;
@@ -130,7 +143,8 @@ std::string FindingAsText(const Finding& finding) {
     absl::StrAppend(&warnings, "warning: ", node.node, ": ", Printable(node.warning), "\n");
   }
   return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n", NodeTable(rows),
-                      warnings, MissingQueues(finding), MissingSharing(finding), Untried(finding));
+                      warnings, UncomparedAddresses(finding), MissingQueues(finding),
+                      MissingSharing(finding), Untried(finding));
 }
 
 Json NodeAsJson(const Finding& finding, std::size_t i) {
@@ -174,7 +188,14 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
     if (WasTried(vote.vote)) took_lock[i] = vote.vote == Vote::kGranted;
     Merge(std::move(vote), (*nodes)[i]);
   }
+  std::vector<AddressFinding> addresses = CompareAddresses(*options);
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    if (addresses[i].warning.empty()) continue;
+    std::string& warning = (*nodes)[i].warning;
+    absl::StrAppend(&warning, warning.empty() ? "" : "; ", addresses[i].warning);
+  }
   Finding finding = Examine(*std::move(nodes), *options);
+  finding.addresses = std::move(addresses);
   finding.took_lock = std::move(took_lock);
   const bool one_cluster = options->nodes.empty() && options->clusters.size() == 1;
   if (!options->clusters.empty() && !one_cluster) return finding;

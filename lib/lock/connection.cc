@@ -71,7 +71,10 @@ void Connection::Connect(Endpoint endpoint) {
   endpoint_ = std::move(endpoint);
   given_up_ = false;
   moved_ = false;
-  link_ = std::make_shared<Link>(executor_, options_.link, static_cast<Link::Owner&>(*this));
+  handshake_ = {};
+  LinkOptions link = options_.link;
+  link.addresses.last = tried_;
+  link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
   link_->Start(endpoint_);
 }
 
@@ -96,7 +99,6 @@ void Connection::OnSecuring(core::NodeProblem missing) {
 
 void Connection::OnOpen() {
   opened_at_ = Now();
-  handshake_ = {};
   handshake_.Start(endpoint_, options_.client_name, is_seat(), link_->pipeline(), opened_at_,
                    link_->connect_deadline());
 }
@@ -114,9 +116,25 @@ void Connection::OnHandshake(core::Tag tag, core::ReplyView reply) {
                "it is a replica, and only masters can hold locks", true});
 }
 
+// Called when a try to connect has failed. After a replica or a silent server, the next try prefers
+// the other addresses of the host name. Returns true if that try has begun at once, because a
+// replica beside its master is no failure that the listener must hear of.
+bool Connection::TryNextAddress(const core::NodeProblem& problem) {
+  const bool replica = handshake_.greeting().info.replica || core::ShowsReplica(problem.reason);
+  const bool silent = problem.vote == Vote::kDown || problem.vote == Vote::kNoAnswer;
+  if (!link_->dialed().has_more || !(replica || silent)) {
+    tried_.clear();
+    return false;
+  }
+  tried_.push_back(link_->dialed().address);
+  if (replica) Connect(endpoint_);
+  return replica;
+}
+
 void Connection::OnReady() {
   state_ = State::kReady;
   served_ = true;
+  tried_.clear();
   core::Greeting greeting = handshake_.greeting();
   greeting.server = endpoint_.name();
   command_timeout_ = options_.link.command_timeout;
@@ -274,6 +292,7 @@ void Connection::OnNoReply(core::Tag tag) {
 }
 
 void Connection::OnEnd(core::NodeProblem problem) {
+  if (!is_seat() && state_ == State::kConnecting && TryNextAddress(problem)) return;
   if (!is_seat() && state_ == State::kReady && Now() >= opened_at_ + kProven) {
     failures_ = 0;
     moved_ = true;

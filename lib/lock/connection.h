@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
@@ -39,6 +40,8 @@ struct ConnectionOptions {
 // handshake and transports commands. After each failure it starts again, with backoff, until
 // Close(). Commands without an answer then fail, because nothing is ever sent twice. The connection
 // and its listener are for one strand, `executor`.
+//
+// If a host name has several addresses, the connection goes to the first one that is a master.
 //
 // The connection also ends when its server becomes a replica, because the address may lead to
 // another server by then; and when another server answers, because a proxy may have kept the
@@ -85,6 +88,12 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
     if (link_) link_->SetAwaited(awaited);
   }
 
+  // The IP address of the server, if the connection is ready and the node is not a seat. Else
+  // empty.
+  std::string address() const {
+    return state_ == State::kReady && !is_seat() ? link_->dialed().address : "";
+  }
+
   // Keeps the pauses between tries short until `until`, because a caller waits for the node.
   void Hurry(core::TimePoint until);
 
@@ -115,6 +124,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   // These are for nodes that are not seats.
   void IdentifyAgain();
   void ReadDemotion(std::string_view error);
+  bool TryNextAddress(const core::NodeProblem& problem);
 
   // These are for seats.
   bool is_seat() const { return !guard_key_.empty(); }
@@ -143,6 +153,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   bool served_ = false;  // The route has led to a master.
   core::TimePoint hurried_until_ = core::kLongAgo;
   Endpoint endpoint_;
+  std::vector<std::string> tried_;  // Addresses of the host name at which no master answered.
   core::TimePoint opened_at_;
   core::milliseconds command_timeout_{0};
   core::Handshake handshake_;

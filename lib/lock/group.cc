@@ -78,7 +78,7 @@ void LockGroup::Listen(const std::string& channel) {
   for (std::size_t node = 0; node < routes_.size(); ++node) {
     const std::vector<std::string>& tags = options_.admission.tags;
     const std::string tag = tags.empty() ? "" : tags[node];
-    nodes.push_back({routes_[node], tag + channel, !tag.empty()});
+    nodes.push_back({routes_[node], tag + channel, !tag.empty(), connections_[node]->address()});
   }
   notices_ = std::make_shared<net::Notices>(strand_, *this);
   notices_->Start(std::move(nodes), connection_options_.link, connection_options_.client_name);
@@ -98,7 +98,7 @@ void LockGroup::OnConnecting(int node, core::NodeProblem missing) {
 }
 
 void LockGroup::OnReady(int node, const core::Greeting& greeting) {
-  if (notices_ != nullptr) notices_->Renew(node);
+  if (notices_ != nullptr) notices_->Renew(node, connections_[node]->address());
   Enter(
       [&](core::Engine& engine, core::TimePoint now) { engine.OnNodeReady(node, greeting, now); });
 }

@@ -54,8 +54,9 @@ void Notices::Start(std::vector<Source> nodes, const LinkOptions& link,
   });
 }
 
-void Notices::Renew(int node) {
+void Notices::Renew(int node, std::string address) {
   if (owner_ == nullptr) return;
+  sources_[static_cast<std::size_t>(node)].address = std::move(address);
   Ear& ear = ears_[static_cast<std::size_t>(node)];
   if (ear.subscriber == nullptr) return;  // It is about to begin.
   ear.listener->closed = true;
@@ -83,9 +84,12 @@ void Notices::Listen(int node) {
         tell(true);
       },
       [tell](const absl::Status& /*why*/) { tell(false); });
+  SessionOptions options = options_;
+  options.link.addresses.only = source.address;
   // If the server refuses the subscription, the client waits without the queue.
   ear.subscriber = std::make_shared<Subscriber>(
-      executor_, options_, std::make_shared<RouteLocator>(executor_, source.route), source.sharded);
+      executor_, std::move(options), std::make_shared<RouteLocator>(executor_, source.route),
+      source.sharded);
   ear.listener = std::make_shared<Listener>(handler);
   ear.subscriber->Subscribe(ear.listener, source.channel, core::kNever,
                             [tell, listener = ear.listener](const absl::Status& status) {

@@ -35,13 +35,15 @@ class Notices final : public std::enable_shared_from_this<Notices> {
     std::shared_ptr<Route> route;
     std::string channel;
     bool sharded = false;  // The channel is in the slot of a cluster's seat.
+    // The IP address that the node's locks use, because a host name may lead to several servers.
+    std::string address = {};
   };
 
   // Subscribes to the channel of each node. The owner is not called inside this call.
   void Start(std::vector<Source> nodes, const LinkOptions& link, const std::string& client_name);
   // Subscribes to the node's channel on a new connection. The old one may lead to a server that is
   // not the master any more, and has not noticed.
-  void Renew(int node);
+  void Renew(int node, std::string address);
   void Close();
 
  private:

@@ -23,8 +23,10 @@ std::string Words(const asio::error_code& error) {
   return error.message();
 }
 
-Dialer::Dialer(const asio::any_io_executor& executor, core::milliseconds timeout)
+Dialer::Dialer(const asio::any_io_executor& executor, core::milliseconds timeout,
+               AddressChoice choice)
     : timeout_(timeout),
+      choice_(std::move(choice)),
       resolver_(executor),
       socket_(executor),
       timer_(executor),
@@ -39,7 +41,7 @@ void Dialer::Dial(const Endpoint& endpoint, Done done) {
     return TryAddress(0);
   }
   resolver_.Resolve(
-      endpoint.host, endpoint.port,
+      choice_.only.empty() ? endpoint.host : choice_.only, endpoint.port,
       [self = shared_from_this()](const std::string& error, const Resolver::Addresses& addresses) {
         if (self->done_) self->OnAddresses(error, addresses);
       });
@@ -56,8 +58,15 @@ void Dialer::Cancel() {
 
 void Dialer::OnAddresses(const std::string& error, const Resolver::Addresses& addresses) {
   if (!error.empty()) return Finish("cannot resolve its name: " + error);
-  addresses_.assign(addresses.begin(), addresses.end());
+  resolved_ = addresses;
+  std::stable_partition(resolved_.begin(), resolved_.end(),
+                        [this](const auto& each) { return IsPreferred(each); });
+  addresses_.assign(resolved_.begin(), resolved_.end());
   TryAddress(0);
+}
+
+bool Dialer::IsPreferred(const asio::ip::tcp::endpoint& address) const {
+  return std::ranges::count(choice_.last, address.address().to_string()) == 0;
 }
 
 void Dialer::TryAddress(std::size_t index) {
@@ -81,6 +90,10 @@ void Dialer::Connect(std::size_t index) {
 
 void Dialer::OnConnect(std::size_t index, asio::error_code error) {
   if (!error) socket_.non_blocking(true, error);
+  if (!error && !resolved_.empty()) {
+    dialed_ = {.address = resolved_[index].address().to_string(),
+               .has_more = index + 1 < resolved_.size() && IsPreferred(resolved_[index + 1])};
+  }
   if (!error) return Finish("");
   if (error == asio::error::no_buffer_space) return WaitForBacklog(index);
   last_error_ = error == asio::error::operation_aborted ? asio::error::timed_out : error;

@@ -19,6 +19,18 @@
 
 namespace holdfast::net {
 
+// Which of the IP addresses of a host name a connection may use.
+struct AddressChoice {
+  std::string only = {};               // If set, the name is not resolved.
+  std::vector<std::string> last = {};  // These are tried after all others.
+};
+
+// The IP address that a connection uses. Empty for a unix socket, or if there is no connection.
+struct Dialed {
+  std::string address = {};
+  bool has_more = false;  // The name has untried addresses besides those in `last`.
+};
+
 // Makes a single connection. Each try needs a new Dialer. All calls must be made on one strand,
 // `executor`.
 class Dialer final : public std::enable_shared_from_this<Dialer> {
@@ -27,17 +39,21 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   // there is no connection.
   using Done = absl::AnyInvocable<void(std::string problem, UniqueFd socket)>;
 
-  Dialer(const asio::any_io_executor& executor, core::milliseconds timeout);
+  Dialer(const asio::any_io_executor& executor, core::milliseconds timeout,
+         AddressChoice choice = {});
 
   // Calls `done` once, within the timeout, unless Cancel() is called before.
   void Dial(const Endpoint& endpoint, Done done);
 
   void Cancel();
 
+  const Dialed& dialed() const { return dialed_; }
+
  private:
   using Address = asio::generic::stream_protocol::endpoint;
 
   void OnAddresses(const std::string& error, const Resolver::Addresses& addresses);
+  bool IsPreferred(const asio::ip::tcp::endpoint& address) const;
   void TryAddress(std::size_t index);
   void Connect(std::size_t index);
   void OnConnect(std::size_t index, asio::error_code error);
@@ -49,6 +65,8 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   void Finish(std::string problem);
 
   const core::milliseconds timeout_;
+  const AddressChoice choice_;
+  Dialed dialed_;
   core::TimePoint deadline_;
   core::TimePoint watch_until_;
   Resolver resolver_;
@@ -56,6 +74,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   asio::steady_timer timer_;
   asio::steady_timer backlog_timer_;
   std::vector<Address> addresses_;
+  Resolver::Addresses resolved_;  // The same addresses, unless there is a unix socket.
   asio::error_code last_error_;
   Done done_;  // Empty after its call, and after Cancel().
 };

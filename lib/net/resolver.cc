@@ -5,6 +5,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <asio/ip/address.hpp>
 #include <atomic>
 #include <cerrno>
@@ -39,7 +40,7 @@ struct Resolver::Lookup {
       if (info->ai_addrlen > address.capacity()) continue;
       address.resize(info->ai_addrlen);
       __builtin_memcpy(address.data(), info->ai_addr, info->ai_addrlen);
-      addresses.push_back(address);
+      if (std::ranges::count(addresses, address) == 0) addresses.push_back(address);
     }
     if (found != nullptr) freeaddrinfo(found);
     finished.store(true);

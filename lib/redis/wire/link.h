@@ -33,6 +33,7 @@ struct LinkOptions {
   core::milliseconds keep_alive{0};     // Idle time before TCP probes the connection; 0: never.
   std::shared_ptr<const TlsContext> tls = {};  // For endpoints with `tls`.
   std::shared_ptr<PollSet> polls = {};  // The set of the strand; null: the link makes its own.
+  AddressChoice addresses = {};
 };
 
 // Connects, sets up TLS if the endpoint asks for it, logs in, and moves the bytes of a pipeline.
@@ -84,6 +85,9 @@ class Link final : public std::enable_shared_from_this<Link>,
   // Whether the loop wakes up for received bytes (PollSet::SetAwaited). Has no effect before the
   // link is ready.
   void SetAwaited(bool awaited);
+
+  // Valid from Start() on, also after the end of the link.
+  const Dialed& dialed() const { return dialer_->dialed(); }
 
   // The deadline of the handshake.
   core::TimePoint connect_deadline() const { return connect_deadline_; }

@@ -69,14 +69,22 @@ void Session::Start() { Connect(); }
 
 void Session::Connect() {
   state_ = State::kConnecting;
+  replicas_.clear();
   if (options_.connect_event_at_start) Tell(Kind::kConnect);
-  link_ = std::make_shared<Link>(executor_, options_.link, static_cast<Link::Owner&>(*this));
+  Dial();
+}
+
+// If no master can be reached, a replica still serves reads.
+void Session::Dial() {
+  LinkOptions link = options_.link;
+  link.addresses.last = replicas_;
+  link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
   link_->Start(options_.endpoint, options_.login);
 }
 
 void Session::OnOpen() {
   state_ = State::kLoggingIn;
-  if (!options_.connect_event_at_start) Tell(Kind::kConnect);
+  if (!options_.connect_event_at_start && replicas_.empty()) Tell(Kind::kConnect);
 }
 
 void Session::OnNotYet(const core::NodeProblem& problem) {
@@ -84,6 +92,21 @@ void Session::OnNotYet(const core::NodeProblem& problem) {
 }
 
 void Session::OnLoggedIn() {
+  if (!options_.follows_master || !link_->dialed().has_more) return SetReady();
+  core::PushCommand(link_->pipeline(), 0, Now() + options_.link.command_timeout,
+                    {"INFO", "replication"});
+  link_->ScheduleFlush();
+}
+
+// A server that does not report its role is taken for a master.
+void Session::OnRole(core::ReplyView reply) {
+  if (reply.text().find("\nrole:slave") == std::string_view::npos) return SetReady();
+  replicas_.push_back(link_->dialed().address);
+  link_->Detach();
+  Dial();
+}
+
+void Session::SetReady() {
   state_ = State::kReady;
   changing_server_ = false;
   retries_ = 0;
@@ -134,6 +157,7 @@ void Session::BeforeWrite() {
 }
 
 void Session::OnReply(core::Tag, core::ReplyView reply) {
+  if (state() == State::kLoggingIn) return OnRole(reply);
   if (options_.follows_master && reply.is_error()) OnReplica(reply.text());
   Sent& sent = sent_.front();
   sent.replies.push_back(detail::ReplyAccess::Copy(reply));

@@ -72,7 +72,7 @@ struct SessionOptions {
   core::milliseconds ping_interval{0};  // 0: never.
   bool connect_event_at_start = false;  // As RedisOptions::connect_event_at_start.
   // Connects anew when the server has become a replica, because its name may lead to the new master
-  // by then.
+  // by then. Of the addresses of a host name, prefers one that is not a replica.
   bool follows_master = false;
 };
 
@@ -111,6 +111,9 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
 
   State state() const { return state_.load(std::memory_order_relaxed); }
   void Connect();
+  void Dial();
+  void OnRole(core::ReplyView reply);
+  void SetReady();
 
   absl::Status Refusal() const;
   absl::Status NotSentInTime() const;
@@ -161,6 +164,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   bool quitting_ = false;
   int retries_ = 0;
   core::SearchForMaster search_;
+  std::vector<std::string> replicas_;  // The addresses at which this attempt has met replicas.
   std::optional<ReconnectDecision> leaving_;  // Set while the last replies are awaited.
   bool changing_server_ = false;  // From leaving the server to the end of the next attempt.
   absl::Status last_error_;       // Why the session is not ready, or has ended.

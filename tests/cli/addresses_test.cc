@@ -1,0 +1,126 @@
+// One host name with several addresses. The program runs in a mount namespace, where /etc/hosts is
+// a file of the test.
+#include <fstream>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cli/program.h"
+
+namespace holdfast::testing::addresses_test {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+// The servers have one port, on 127.0.0.2 and 127.0.0.3. Nothing listens on 127.0.0.4.
+class AddressesTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    NameLeadsTo({});
+    const Finished tried = Process(WithHosts({"true"})).Wait();
+    if (tried.exit_status != 0) GTEST_SKIP() << "no mount namespace: " << tried;
+    Move(first_, "127.0.0.2");
+    Move(second_, "127.0.0.3");
+  }
+
+  void Move(RedisServer& server, const std::string& addresses) {
+    ASSERT_EQ(server.Command({"CONFIG", "SET", "bind", addresses, "port", port_}), "OK");
+  }
+
+  void NameLeadsTo(const Words& addresses) const {
+    std::ofstream hosts(dir_.File("hosts"));
+    for (const std::string& address : addresses) hosts << address << " db\n";
+  }
+
+  void MakeFirstAReplica() {
+    second_.Command({"CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "60"});
+    first_.Command({"REPLICAOF", "127.0.0.3", port_});
+    ASSERT_TRUE(Eventually([this] {
+      return second_.Command({"INFO"}).find("min_slaves_good_slaves:1") != std::string::npos &&
+             first_.Command({"INFO"}).find("master_link_status:up") != std::string::npos;
+    }));
+  }
+
+  Words WithHosts(const Words& command) const {
+    Words argv = {"unshare",
+                  "--map-root-user",
+                  "--mount",
+                  "sh",
+                  "-c",
+                  R"(mount --bind "$0" /etc/hosts && exec "$@")",
+                  dir_.File("hosts")};
+    argv.insert(argv.end(), command.begin(), command.end());
+    return argv;
+  }
+
+  std::unique_ptr<Process> Start(const Words& arguments) const {
+    return std::make_unique<Process>(WithHosts(ProgramWith(arguments)),
+                                     Words{"HOLDFAST_NODES=redis://db:" + port_});
+  }
+  Finished Run(const Words& arguments) const { return Start(arguments)->Wait(); }
+
+  TempDir dir_;
+  RedisServer first_;
+  RedisServer second_;
+  const std::string port_ = std::to_string(first_.port());
+};
+
+TEST_F(AddressesTest, DoctorWarnsOfSeveralMasters) {
+  NameLeadsTo({"127.0.0.2", "127.0.0.3"});
+  const Finished end = Run({"doctor"});
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.out, AllOf(HasSubstr("2 different masters"), HasSubstr("127.0.0.2"),
+                             HasSubstr("127.0.0.3")));
+  EXPECT_EQ(Json::parse(Run({"doctor", "--json"}).out)["flawless"], false);
+}
+
+TEST_F(AddressesTest, OneServerWithSeveralAddressesIsNoFlaw) {
+  Move(first_, "127.0.0.2 127.0.0.5");
+  NameLeadsTo({"127.0.0.2", "127.0.0.5"});
+  const Finished end = Run({"doctor"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, Not(HasSubstr("host name")));
+}
+
+TEST_F(AddressesTest, DoctorNamesAnAddressThatItCouldNotCompare) {
+  NameLeadsTo({"127.0.0.2", "127.0.0.4"});
+  const Finished end = Run({"doctor"});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("could not be checked for another master: 127.0.0.4"));
+}
+
+TEST_F(AddressesTest, MasterIsFoundBehindAReplica) {
+  MakeFirstAReplica();
+  NameLeadsTo({"127.0.0.2", "127.0.0.4", "127.0.0.3"});
+  EXPECT_EQ(Run({"doctor"}).exit_status, 0);
+  const Finished acquired = Run({"acquire", "-n", "--ttl", "30s", "a"});
+  ASSERT_EQ(acquired.exit_status, 0) << acquired;
+  const Finished broken = Run({"break", "--yes", "a"});
+  EXPECT_EQ(broken.exit_status, 0) << broken;
+  EXPECT_EQ(second_.Command({"EXISTS", "lock:a"}), "0");
+}
+
+TEST_F(AddressesTest, WaiterSubscribesAtTheMaster) {
+  MakeFirstAReplica();
+  NameLeadsTo({"127.0.0.2", "127.0.0.3"});
+  ASSERT_EQ(second_.Command({"SET", "lock:a", "other"}), "OK");
+  const auto waiter = Start({"run", "a", "--", "true"});
+  EXPECT_TRUE(Eventually([this] {
+    return second_.Command({"PUBSUB", "CHANNELS"}).find("holdfast:to:") != std::string::npos;
+  }));
+  second_.Command({"DEL", "lock:a"});
+  EXPECT_EQ(waiter->Wait().exit_status, 0);
+}
+
+TEST_F(AddressesTest, ReplicaIsNamedIfNoMasterAnswers) {
+  MakeFirstAReplica();
+  NameLeadsTo({"127.0.0.2", "127.0.0.4"});
+  const Finished end = Run({"acquire", "-n", "a"});
+  EXPECT_EQ(end.exit_status, 78) << end;
+  EXPECT_THAT(end.err, HasSubstr("it is a replica"));
+}
+
+}  // namespace
+}  // namespace holdfast::testing::addresses_test

@@ -18,6 +18,9 @@ constexpr std::string_view kRights =
 constexpr Hint kHints[] = {
     {"only masters can hold locks",
      "leave the replica out of the list of nodes, and name its master"},
+    {"NOREPLICAS ",
+     "the master refuses writes because fewer replicas follow it than min-replicas-to-write "
+     "demands: bring the replicas back, or connect to the new master if there was a fail-over"},
     {"NOAUTH ",
      "the servers want a password: write it into the URLs, as in redis://:PASSWORD@HOST, or into "
      "the file of --config"},

@@ -1,11 +1,13 @@
 // `holdfast doctor` takes a test lock, and a waiting program prints why the servers refuse.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cli/program.h"
+#include "support/fake_node.h"
 
 namespace holdfast::testing::doctor_test {
 namespace {
@@ -53,6 +55,46 @@ TEST_F(DoctorTest, ServersThatRefuseWritesAreNamedWithTheirWords) {
     SetEverywhere(option[0], "0");
   }
   EXPECT_EQ(Run({"doctor"}).exit_status, 0);
+}
+
+TEST_F(DoctorTest, ExplainsNoReplicas) {
+  SetEverywhere("min-replicas-to-write", "1");
+  EXPECT_THAT(Run({"doctor"}).out,
+              HasSubstr("fewer replicas follow it than min-replicas-to-write"));
+}
+
+TEST_F(DoctorTest, WarnsOfAMasterThatWouldGoOnAfterAFailOver) {
+  RedisServer replica(Durability::kNone);
+  replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(nodes_[0].port())});
+  ASSERT_TRUE(Eventually([this] {
+    return nodes_[0].Command({"INFO", "replication"}).find("state=online") != std::string::npos;
+  }));
+  const auto warning = [this] { return Examine(1)["nodes"][0]["warning"].get<std::string>(); };
+  EXPECT_THAT(warning(), AllOf(HasSubstr("it has 1 replica "), HasSubstr("two holders"),
+                               HasSubstr("set min-replicas-to-write 1")));
+  nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1", "min-replicas-max-lag", "0"});
+  EXPECT_THAT(warning(), HasSubstr("min-replicas-max-lag above 0"));
+  nodes_[0].Command({"CONFIG", "SET", "min-replicas-max-lag", "60"});
+  EXPECT_EQ(Examine(0)["flawless"], true);
+  EXPECT_EQ(nodes_[0].Command({"HGET", "holdfast:guard", "overlap"}), "62000");
+}
+
+TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {
+  const auto bulk = [](const std::string& text) {
+    return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
+  };
+  const FakePeer peer([&bulk](const Received& received) -> std::optional<Answer> {
+    if (received.argv == Argv{"INFO"}) {
+      return Answer{.bytes = bulk("redis_version:8.8.0\r\nrun_id:" + std::string(40, 'a') +
+                                  "\r\nio_threads_active:1\r\naof_enabled:1\r\n")};
+    }
+    if (received.argv.back() != "*appendfsync*") return std::nullopt;
+    return Answer{.bytes = "*4\r\n" + bulk("appendfsync") + bulk("always") +
+                           bulk("no-appendfsync-on-rewrite") + bulk("no")};
+  });
+  const Finished end = RunAlone({"doctor", "--nodes", peer.url()});
+  EXPECT_EQ(end.exit_status, 1) << end;
+  EXPECT_THAT(end.out, AllOf(HasSubstr("it is not durable"), HasSubstr("set io-threads 1")));
 }
 
 TEST_F(DoctorTest, OneThatRefusesWritesIsAFlaw) {

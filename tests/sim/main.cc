@@ -1,10 +1,11 @@
 // The simulator: the lock protocol itself (lib/lock/core) and its scripts, by
 // many clients on many nodes, in virtual time, with all that can go wrong; each run from a seed.
 //
-//   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] [--only shares|line]
+//   sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] [--only shares|line|masters]
 //     explores: runs from the first seed on (default: HOLDFAST_TEST_SEED, or one that differs each
 //     time). The first that shows something wrong is made smaller, and printed as a command.
-//     --only skips the seeds without readers or permits, or without a waiting line.
+//     --only skips the seeds without readers or permits, without a waiting line, or without masters
+//     that fail over.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
 //     repeats one run, and tells what happens in it.
 //
@@ -28,10 +29,10 @@ namespace holdfast::core {
 namespace {
 
 int Usage() {
-  fprintf(
-      stderr,
-      "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] [--only shares|line]\n"
-      "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n");
+  fprintf(stderr,
+          "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] "
+          "[--only shares|line|masters]\n"
+          "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n");
   return 2;
 }
 
@@ -53,6 +54,10 @@ bool Read(const char* text, Integer least, Integer most, Integer& into) {
 bool ReadOnly(std::string_view kind, Goal& goal) {
   if (kind == "shares") {
     goal.wants = [](const Shape& shape) { return shape.shares(); };
+    return true;
+  }
+  if (kind == "masters") {
+    goal.wants = [](const Shape& shape) { return shape.scene == Scene::kMastersFailOver; };
     return true;
   }
   goal.wants = [](const Shape& shape) { return shape.scene == Scene::kWaitingLine; };

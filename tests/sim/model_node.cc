@@ -71,6 +71,9 @@ Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
   if (&server == &node_) greeting.info.promoted = promoted_;
   greeting.info.replica = replica_;
   greeting.durable = durable_;
+  greeting.min_replicas = 1;
+  const bool shorter = life > 0 && stage_.shape.successor == Successor::kShorterLag;
+  greeting.overlap = stage_.shape.overlap() / (shorter ? 100 : 1);
   return greeting;
 }
 
@@ -133,7 +136,8 @@ void ModelNode::Install(std::string_view fingerprint, milliseconds max_ttl) {
       .keys = {GuardKeyOf(tag_)},
       .arguments = {Identity(), std::string(fingerprint), std::to_string(max_ttl.count()),
                     std::to_string(UptimeS()), "0", "1", "0", "0", durable_ ? "1" : "0", "0",
-                    std::to_string(UnixUs() / 1000), "", "0"}};
+                    std::to_string(UnixUs() / 1000), "", "0",
+                    std::to_string(stage_.shape.overlap().count()), "1", ""}};
   Execute(admit, true, life_);
 }
 

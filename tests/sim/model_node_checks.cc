@@ -12,7 +12,7 @@ void ModelNode::FailOver() {
   old_.emplace(Old{.node = node_, .life = life_});
   NextLife();
   ForgetSinceSave();
-  promoted_ = std::to_string(life_);
+  if (stage_.shape.successor != Successor::kRestarted) promoted_ = std::to_string(life_);
   for (const Lock& lock : locks()) revived_.emplace(lock.nonce);
 }
 

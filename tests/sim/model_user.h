@@ -37,7 +37,8 @@ class ModelUser final : public LeaseObserver {
   // Whether locks are held for long.
   bool Persists() const {
     const Scene scene = stage_.shape.scene;
-    return scene == Scene::kQuorumFailsOver || scene == Scene::kReconfigured;
+    return scene == Scene::kQuorumFailsOver || scene == Scene::kMastersFailOver ||
+           scene == Scene::kReconfigured;
   }
 
   // An extended key expires at once if the node's clock is then set forward.

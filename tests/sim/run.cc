@@ -171,10 +171,12 @@ void Schedule::AddNodes(LuaRunner& lua) {
     const bool durable = random_.Chance(shape_.durable_percent);
     stage_.nodes.push_back(
         std::make_unique<ModelNode>(stage_, lua, i, durable, shape_.seats ? tags_[i] : ""));
-    if (shape_.scene == Scene::kLateCopy) stage_.nodes.back()->BeFollowed();
+    const bool guard_knows_replicas =
+        shape_.successor == Successor::kRestarted || shape_.successor == Successor::kShorterLag;
+    if (shape_.scene == Scene::kLateCopy || guard_knows_replicas) stage_.nodes.back()->BeFollowed();
     if (!shape_.installed) continue;
     stage_.nodes.back()->Install(fingerprint_, shape_.max_ttl);
-    if (shape_.scene == Scene::kReconfigured) stage_.nodes.back()->Save();
+    if (shape_.scene == Scene::kReconfigured || guard_knows_replicas) stage_.nodes.back()->Save();
   }
 }
 

@@ -25,6 +25,17 @@ void SetSeats(Random& random, Shape& shape) {
   shape.trouble = shape.node_timeout + milliseconds(600);
 }
 
+// The same for independent nodes, with a shorter overlap than any real server has.
+void SetMasters(Random& random, Shape& shape) {
+  SetSeats(random, shape);
+  shape.seats = false;
+  shape.nodes = random.Chance(60) ? 1 : 3;
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.durable_percent = 50;
+  shape.successor = static_cast<Successor>(random.Below(kSuccessors));
+  shape.trouble += shape.max_ttl;
+}
+
 void SetReconfigured(Random& random, Shape& shape) {
   SetPlainNodes(shape);
   shape.next_max_ttl = shape.max_ttl;
@@ -83,6 +94,8 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       return;
     case Scene::kQuorumFailsOver:
       return SetSeats(random, shape);
+    case Scene::kMastersFailOver:
+      return SetMasters(random, shape);
     case Scene::kPowerCut:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(1'000);

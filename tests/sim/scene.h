@@ -23,7 +23,17 @@ enum class Scene {
   kClockSetLate,     // Nodes start with their clocks an hour behind, which are set right soon.
   kOwnMajorities,    // Each client is cut off from another node, and all want permits.
   kWaitingLine,      // Many callers wait for one lock, with few faults (waiting_line.h).
+  kMastersFailOver,  // Replicas replace the masters of most nodes, and the old masters go on.
 };
+
+// The variants of Scene::kMastersFailOver: what shows that the new server has replaced a master.
+enum class Successor {
+  kPromoted,    // Only its INFO: the replicas came after the guard was written.
+  kRestarted,   // Only its guard: the server was restarted after its promotion.
+  kShorterLag,  // Both, but only the guard knows how long the old master goes on.
+  kEmpty,       // Only its INFO: not even the guard has reached the replica.
+};
+inline constexpr int kSuccessors = 4;
 
 // The variants of Scene::kWaitingLine.
 enum class Line {

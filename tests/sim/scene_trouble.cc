@@ -15,6 +15,7 @@ constexpr std::chrono::hours kBehind{1};
 bool Trouble::PlayScene() {
   switch (stage_.shape.scene) {
     case Scene::kQuorumFailsOver:
+    case Scene::kMastersFailOver:
       world_.After(UpTo(milliseconds(500)), [this] { FailOverAQuorum(); });
       return true;
     case Scene::kPowerCut:
@@ -68,11 +69,11 @@ void Trouble::FailOverAQuorum() {
   const int first = AnyNode();
   std::vector<bool> saved;
   for (int i = 0; i < stage_.shape.quorum; ++i) saved.push_back(random_.Chance(80));
-  if (!Strikes(Fault::kFailOver, "most seats")) return;
+  if (!Strikes(Fault::kFailOver, stage_.shape.seats ? "most seats" : "most masters")) return;
   const nanoseconds goes_on = stage_.shape.node_timeout * 98 / 100;
   for (int i = 0; i < stage_.shape.quorum; ++i) {
     const int index = (first + i) % static_cast<int>(stage_.nodes.size());
-    if (saved[i]) NodeAt(index).Save();
+    if (saved[i] && stage_.shape.successor != Successor::kEmpty) NodeAt(index).Save();
     NodeAt(index).FailOver();
     world_.After(goes_on, [this, index] { EndOldServer(index); });
   }

@@ -108,7 +108,7 @@ const std::vector<Shape> kScripts = {
     {&kAdmitScript,
      {kGuard},
      {kRunIds, kFingerprints, kTtls, kUptimes, kFlag, kFlag, kFlag, kFlag, kFlag, kNumbers, kTimes,
-      kTimes, kTtls}},
+      kTimes, kTtls, kTtls, kFlag, kFlag}},
     {&kOpenScript, {kGuard}, {kRunIds, kFingerprints, kTimes, kNumbers, kTtls}},
     {&kFencedSetScript, {{"data"}, {"fence:a"}}, {kLockValues, kNumbers}},
     {&kFencedSetScript, {{"data"}, {"fence:a"}}, {kLockValues, kNumbers, kTtls}}};

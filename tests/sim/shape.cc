@@ -36,6 +36,13 @@ Shape DrawGround(Random& random) {
   return shape;
 }
 
+// In some runs, masters fail over. A separate random stream leaves the other runs unchanged.
+void DrawMasters(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 13);
+  if (shape.scene != Scene::kNone || shape.stranger || !random.Chance(2)) return;
+  SetScene(Scene::kMastersFailOver, random, shape);
+}
+
 // Some runs join requests. A separate random stream leaves the seed's other draws unchanged.
 void DrawStep(std::uint64_t seed, Shape& shape) {
   if (shape.scene != Scene::kNone || !Random(~seed).Chance(15)) return;
@@ -84,6 +91,7 @@ void DrawShares(std::uint64_t seed, Shape& shape) {
 
 Shape DrawShape(std::uint64_t seed, Random& random) {
   Shape shape = DrawGround(random);
+  DrawMasters(seed, shape);
   DrawStep(seed, shape);
   DrawJobs(seed, shape);
   DrawQueues(seed, shape);

@@ -18,7 +18,7 @@ struct Shape {
   int nodes = 0;
   int quorum = 0;
   milliseconds max_ttl{0};
-  // With seats, how long an old server may keep serving after a failover.
+  // With seats or masters that fail over, how long an old server may keep serving after a failover.
   milliseconds node_timeout{0};
   // The clocks of nodes and holders may step. A lock can then be held twice, but tokens still order
   // the holders.
@@ -47,6 +47,7 @@ struct Shape {
   bool overlaps = false;    // Runs of a job may overlap, as Overlap::kAllow has it.
   milliseconds trouble{0};  // How long things go wrong, before there is time to come to rest.
   Line line = Line::kPlain;
+  Successor successor = Successor::kPromoted;
   int reader_percent = 0;  // The share of calls that are readers.
   int permit_percent = 0;  // The share of calls for permits. The rest are writers.
   int permits = 0;         // The initial number of permits.
@@ -54,8 +55,12 @@ struct Shape {
   bool other_limits = false;  // Some callers are wrong about the number of permits.
 
   bool shares() const { return reader_percent + permit_percent > 0; }
+  // Whether a node may have two servers at once.
+  bool fails_over() const { return seats || scene == Scene::kMastersFailOver; }
+  // As Greeting::overlap.
+  milliseconds overlap() const { return seats ? milliseconds(0) : node_timeout; }
   // Whether locks are excluded by time alone, with clocks that can be relied on.
-  bool steady() const { return !seats && !clocks_step; }
+  bool steady() const { return !fails_over() && !clocks_step; }
   // Whether every client gets what it is entitled to, once nothing goes wrong any more.
   bool fair() const { return !stranger && scene != Scene::kReconfigured; }
 };

@@ -47,8 +47,8 @@ void Stage::LookAtTokens() {
 }
 
 void Stage::CheckHeldOnQuorum(std::string_view name, std::string_view nonce, Role role) {
-  // A seat may have two servers, and runs with stepping clocks delete locks.
-  if (shape.seats || shape.clocks_step) return;
+  // A node may have two servers, and runs with stepping clocks delete locks.
+  if (!shape.steady()) return;
   ++happenings.judged_on_nodes;
   const auto keeps = std::count_if(nodes.begin(), nodes.end(), [&](const auto& node) {
     return node->is_shut() || node->Holds(name, nonce, role);

@@ -15,7 +15,8 @@ Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& witho
       random_(world_.NewStream()) {
   const Scene scene = stage_.shape.scene;
   if (scene == Scene::kWaitingLine) return;
-  const bool calm = scene == Scene::kQuorumFailsOver || scene == Scene::kTokenForgotten;
+  const bool calm = scene == Scene::kQuorumFailsOver || scene == Scene::kMastersFailOver ||
+                    scene == Scene::kTokenForgotten;
   Repeat(milliseconds(calm ? 800 : 150), [this] { TroubleAClient(); });
   const bool has_scene = PlayScene();
   const int pause = 1 + random_.Below(4);

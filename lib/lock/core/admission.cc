@@ -202,9 +202,11 @@ void Admission::Write(int index, Question question, std::int64_t unix_ms, TimePo
   call.Argument(EnoughGrown(index) ? 0 : QuarantineOf(index).count());
 }
 
-// Returns how long a node must be quarantined. On a cluster, a master that is cut off may grant
-// locks for the cluster-node-timeout, and these must have expired, too. If the server and the
-// options have different timeouts, the longer one is used, which can only cost time.
+// Returns how long a node must be quarantined. The admit script adds the overlap of a master with
+// replicas (F2), because only the guard shows whether the server has replaced one. On a cluster, a
+// master that is cut off may grant locks for the cluster-node-timeout, and these must have expired,
+// too. If the server and the options have different timeouts, the longer one is used, which can
+// only cost time.
 milliseconds Admission::QuarantineOf(int index) const {
   if (!IsSeat(index)) return options_.max_ttl;
   const milliseconds timeout =
@@ -238,6 +240,10 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
   call.Argument(unix_ms);
   call.Argument(node.till <= now ? std::string_view(node.till_text) : std::string_view());
   call.Argument(install ? replaced_ttl_.count() : 0);
+  call.Argument(node.greeting.overlap.count());
+  call.Argument(node.greeting.min_replicas && !node.read ? 1 : 0);
+  const ServerInfo& info = node.greeting.info;
+  call.Argument(!info.is_redis_8_or_later() ? "" : info.io_threads ? "1" : "0");
 }
 
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
@@ -363,11 +369,12 @@ NodeSet Admission::keepers(TimePoint now) const {
 }
 
 // A quarantined node may extend the locks that it still has, because only its new grants could be
-// wrong. But while the old server of a seat may still be running, it may grant locks that have
-// expired there, even if they were extended on the new server.
+// wrong. But while the previous master may still be writing, it may grant locks that have expired
+// there, even if they were extended on the new server (F3). That is the time by which a quarantine
+// exceeds max_ttl.
 bool Admission::KeepsLeases(int index, TimePoint now) const {
   if (standing(index) != Standing::kQuarantined) return false;
-  return !IsSeat(index) || now >= nodes_[index].till - options_.max_ttl;
+  return now + options_.max_ttl >= nodes_[index].till;
 }
 
 bool Admission::settled(int index) const {

@@ -129,13 +129,13 @@ class Admission {
   std::string_view pass(int node) const { return nodes_[node].pass; }
   std::string_view config(int node) const { return nodes_[node].config; }
   // The nodes whose extensions count. These are the voters, and quarantined nodes unless another
-  // server may still grant locks for the same seat.
+  // server may still grant locks in their place.
   NodeSet keepers(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the time until the node votes, if it only has to wait.
   std::optional<milliseconds> VotesIn(int node, TimePoint now) const;
-  // Returns a problem that does not keep the node from voting, or an empty text.
+  // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node) const;
 
  private:

@@ -9,6 +9,38 @@
 #include "lock/core/seats.h"
 
 namespace holdfast::core {
+namespace {
+
+std::string EvictionWarning(const std::string& policy) {
+  if (policy.empty() || policy == "noeviction") return "";
+  return "its maxmemory-policy is " + Printable(policy) +
+         ", under which it may evict locks: set it to noeviction";
+}
+
+// F1. Only connected replicas can be counted.
+std::string FailOverWarning(const Greeting& greeting) {
+  const int replicas = greeting.info.replicas;
+  const int needed = (replicas + 1) / 2;
+  const int known = greeting.info.needs_replicas ? greeting.min_replicas.value_or(1) : 0;
+  if (known >= needed) return "";
+  const std::string has =
+      "it has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
+  const std::string setting = "min-replicas-to-write " + std::to_string(needed);
+  if (greeting.info.needs_replicas && !greeting.min_replicas) {
+    return has + ", so a safe fail-over needs " + setting +
+           " or more, which cannot be checked without CONFIG GET: allow +config|get";
+  }
+  return has +
+         " and would go on writing after a fail-over, so a lock could have two holders: set " +
+         setting + " and a min-replicas-max-lag above 0 on the master and all replicas";
+}
+
+constexpr char kThreadsWarning[] =
+    "it is not durable, and is quarantined after each restart, because Redis 8 or later with "
+    "io-threads above 1 may acknowledge a write before its fsync in spite of appendfsync always: "
+    "set io-threads 1";
+
+}  // namespace
 
 // Returns why the handshake bars the node from voting, or an empty text.
 std::string Admission::BarOf(int index) const {
@@ -118,12 +150,16 @@ std::string Admission::server(int index) const {
 }
 
 std::string Admission::Warning(int index) const {
-  const std::string& policy = nodes_[index].greeting.info.maxmemory_policy;
-  const std::string shared = SharedServer(index);
-  if (policy.empty() || policy == "noeviction") return shared;
-  return "its maxmemory-policy is " + Printable(policy) +
-         ", under which it may evict locks: set it to noeviction" +
-         (shared.empty() ? "" : "; " + shared);
+  const Greeting& greeting = nodes_[index].greeting;
+  std::string all;
+  const auto add = [&all](const std::string& warning) {
+    if (!warning.empty()) all += (all.empty() ? "" : "; ") + warning;
+  };
+  add(EvictionWarning(greeting.info.maxmemory_policy));
+  if (!greeting.info.cluster) add(FailOverWarning(greeting));
+  if (greeting.answers_early && options_.trust_persistence) add(kThreadsWarning);
+  add(SharedServer(index));
+  return all;
 }
 
 std::string Admission::SharedServer(int index) const {

@@ -17,6 +17,11 @@ constexpr std::int64_t kMaxUnixSeconds = 100'000'000'000;
 // 11 days. Longer times could cause overflows.
 constexpr std::int64_t kLongestNodeTimeoutMs = 1'000'000'000;
 
+// The default min-replicas-max-lag of Redis, for servers that do not report theirs.
+constexpr std::chrono::seconds kDefaultLag{10};
+// A master counts the lag of its replicas in whole seconds, and checks it once per second.
+constexpr std::chrono::seconds kLagSlack{2};
+
 struct HandshakeStep {
   enum : Tag {
     kAuth,
@@ -25,6 +30,8 @@ struct HandshakeStep {
     kInfo,
     kCommandStats,
     kFsync,
+    kMinReplicas,
+    kThreads,
     kNodeTimeout,
     kSlots,
     kName,
@@ -49,6 +56,17 @@ bool MayBeSentinel(Tag tag, std::string_view error) {
          error.starts_with("ERR unknown command");
 }
 
+// If the user may not read the server's configuration, the client assumes the worst and goes on.
+bool IsOptional(Tag tag) { return tag >= HandshakeStep::kFsync && tag <= HandshakeStep::kSlots; }
+
+// Returns the value of `name` in a reply to CONFIG GET, or an empty text.
+std::string_view SettingOf(ReplyView reply, std::string_view name) {
+  for (std::size_t i = 0; i + 1 < reply.size(); i += 2) {
+    if (reply.at(i).text() == name) return reply.at(i + 1).text();
+  }
+  return {};
+}
+
 }  // namespace
 
 void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool seat,
@@ -65,6 +83,9 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
     PushCommand(pipeline, HandshakeStep::kNodeTimeout, deadline,
                 {"CONFIG", "GET", "cluster-node-timeout"});
   } else {
+    PushCommand(pipeline, HandshakeStep::kMinReplicas, deadline,
+                {"CONFIG", "GET", "min-replicas-*"});
+    PushCommand(pipeline, HandshakeStep::kThreads, deadline, {"CONFIG", "GET", "io-threads"});
     AskForOneSlot(pipeline, HandshakeStep::kSlots, deadline);
   }
   last_ = HandshakeStep::kLoad;
@@ -80,9 +101,7 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply) {
     if (doubt_.reason.empty()) doubt_ = ProblemAt(tag, reply.text());
     return state_;
   }
-  // If the user may not read the server's configuration, the client assumes the worst and goes on.
-  if (reply.is_error() && tag != HandshakeStep::kFsync && tag != HandshakeStep::kNodeTimeout &&
-      tag != HandshakeStep::kSlots) {
+  if (reply.is_error() && !IsOptional(tag)) {
     // The first error is the cause.
     if (doubt_.reason.empty()) doubt_ = ProblemAt(tag, reply.text());
     Fail(doubt_);
@@ -101,6 +120,10 @@ void Handshake::Read(Tag tag, ReplyView reply) {
   }
   if (tag == HandshakeStep::kFsync) {
     ReadFsync(reply);
+  } else if (tag == HandshakeStep::kMinReplicas) {
+    ReadMinReplicas(reply);
+  } else if (tag == HandshakeStep::kThreads) {
+    ReadThreads(reply);
   } else if (tag == HandshakeStep::kNodeTimeout) {
     ReadNodeTimeout(reply);
   } else if (tag == HandshakeStep::kSlots) {
@@ -114,14 +137,24 @@ void Handshake::Read(Tag tag, ReplyView reply) {
 // A server that does not call fsync while a child process rewrites its files may forget writes that
 // it has acknowledged.
 void Handshake::ReadFsync(ReplyView reply) {
-  bool always = false;
-  bool on_rewrite = false;
-  for (std::size_t i = 0; i + 1 < reply.size(); i += 2) {
-    const std::string_view value = reply.at(i + 1).text();
-    if (reply.at(i).text() == "appendfsync") always = value == "always";
-    if (reply.at(i).text() == "no-appendfsync-on-rewrite") on_rewrite = value == "no";
-  }
-  greeting_.durable = greeting_.info.aof && always && on_rewrite;
+  greeting_.durable = greeting_.info.aof && SettingOf(reply, "appendfsync") == "always" &&
+                      SettingOf(reply, "no-appendfsync-on-rewrite") == "no";
+}
+
+// A lag of 0 turns the limit off, so the default is as good a guess as any.
+void Handshake::ReadMinReplicas(ReplyView reply) {
+  greeting_.min_replicas = ParseNumber<int>(SettingOf(reply, "min-replicas-to-write"));
+  const int lag_s = ParseNumber<int>(SettingOf(reply, "min-replicas-max-lag")).value_or(0);
+  const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultLag;
+  greeting_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagSlack;
+}
+
+// INFO shows the threads too, in case CONFIG does not.
+void Handshake::ReadThreads(ReplyView reply) {
+  ServerInfo& info = greeting_.info;
+  if (ParseNumber<int>(SettingOf(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
+  greeting_.answers_early = greeting_.durable && info.is_redis_8_or_later() && info.io_threads;
+  if (greeting_.answers_early) greeting_.durable = false;
 }
 
 void Handshake::ReadNodeTimeout(ReplyView reply) {

@@ -3,6 +3,7 @@
 #define HOLDFAST_LOCK_CORE_HANDSHAKE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -27,6 +28,13 @@ struct Greeting {
   // The time after which a cluster takes a silent node for dead; 0 if the server does not report
   // it.
   milliseconds cluster_node_timeout{0};
+  // The server would be durable, but its I/O threads acknowledge writes before their fsync.
+  bool answers_early = false;
+  // min-replicas-to-write; nullopt if the server does not show its configuration.
+  std::optional<int> min_replicas = {};
+  // How long the server goes on writing after its replicas have left it (docs/protocol.md, F2).
+  // 0 for a seat.
+  milliseconds overlap{0};
 };
 
 // Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO, CONFIG GET, and SCRIPT LOAD for each script, all
@@ -46,7 +54,7 @@ class Handshake {
   State state() const { return state_; }
   const NodeProblem& problem() const { return problem_; }
 
-  // Valid after kDone.
+  // Valid after kDone. After kFailed it has the facts that were read until then.
   const Greeting& greeting() const { return greeting_; }
 
  private:
@@ -54,6 +62,8 @@ class Handshake {
   void ReadTime(ReplyView reply);
   void ReadInfo(ReplyView reply);
   void ReadFsync(ReplyView reply);
+  void ReadMinReplicas(ReplyView reply);
+  void ReadThreads(ReplyView reply);
   void ReadNodeTimeout(ReplyView reply);
   void CheckKind();
   void Fail(NodeProblem problem);

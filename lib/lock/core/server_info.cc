@@ -87,6 +87,16 @@ void Apply(const Line& line, ServerInfo& into) {
     into.sentinel = line.value == "sentinel";
   } else if (line.key == "maxmemory_policy") {
     into.maxmemory_policy = Printable(line.value, kMaxPolicyBytes);
+  } else if (line.key == "connected_slaves") {
+    into.replicas = ParseNumber<std::uint16_t>(line.value).value_or(0);
+  } else if (line.key == "min_slaves_good_slaves") {
+    into.needs_replicas = true;
+  } else if (line.key == "redis_version") {
+    into.major_version = ParseNumber<int>(line.value.substr(0, line.value.find('.'))).value_or(0);
+  } else if (line.key == "valkey_version") {
+    into.valkey = true;
+  } else if (line.key == "io_threads_active") {
+    into.io_threads = line.value == "1";
   } else if (Forgets(line.key) && WasCalled(line.value)) {
     into.flushed = true;
   }

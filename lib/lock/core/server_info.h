@@ -21,7 +21,15 @@ struct ServerInfo {
   std::string maxmemory_policy = {};  // What the server does when memory runs out.
   bool cluster = false;               // The server is a node of a Redis Cluster.
   bool sentinel = false;              // The server is a Sentinel, which has no keys.
-  bool flushed = false;               // Data was deleted or swapped since the start.
+  int replicas = 0;                   // The replicas that are connected.
+  bool needs_replicas = false;        // min-replicas-to-write and min-replicas-max-lag are above 0.
+  int major_version = 0;              // Of `redis_version`, which Valkey reports too.
+  bool valkey = false;
+  bool io_threads = false;  // `io-threads` is above 1. Reliable only from Redis 8 on.
+  bool flushed = false;     // Data was deleted or swapped since the start.
+
+  // With I/O threads, these servers may acknowledge a write before its fsync.
+  bool is_redis_8_or_later() const { return major_version >= 8 && !valkey; }
 };
 
 // Adds the facts from an answer to INFO or to `INFO commandstats`. Unknown lines are skipped, and

@@ -37,9 +37,9 @@ TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   Greeting durable = SeatGreeting(1);
   durable.durable = true;
   h.Connect(1, durable);
-  EXPECT_THAT(
-      h.ArgumentsOf(1, Question::kAdmit),
-      ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "", "0"));
+  EXPECT_THAT(h.ArgumentsOf(1, Question::kAdmit),
+              ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "",
+                          "0", "0", "0", ""));
 }
 
 TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
@@ -72,9 +72,9 @@ TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
   durable.durable = true;
   durable.cluster_node_timeout = 5s;
   h.Connect(0, durable);
-  EXPECT_THAT(
-      h.ArgumentsOf(0, Question::kAdmit),
-      ElementsAre("run0", "ours", "30000", "99", "1", "0", "0", "0", "1", "0", "5000", "", "0"));
+  EXPECT_THAT(h.ArgumentsOf(0, Question::kAdmit),
+              ElementsAre("run0", "ours", "30000", "99", "1", "0", "0", "0", "1", "0", "5000", "",
+                          "0", "0", "0", ""));
 }
 
 TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {

@@ -31,9 +31,9 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   h.Connect(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
   ASSERT_EQ(h.Next(0), Question::kAdmit);
-  EXPECT_THAT(
-      h.ArgumentsOf(0, Question::kAdmit),
-      ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "", "0"));
+  EXPECT_THAT(h.ArgumentsOf(0, Question::kAdmit),
+              ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
+                          "0", "0", "0", ""));
   EXPECT_EQ(h.Next(0), Question::kNone) << "one question at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);

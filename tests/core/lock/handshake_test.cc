@@ -59,6 +59,12 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
                                      : "['EVAL' 'return 0' '3' 'holdfast:{54h}' 'holdfast:{fjl}' "
                                        "'holdfast:{1x3}']");
     commands.pop_back();
+    if (!seat_) {
+      for (const std::string setting : {"io-threads", "min-replicas-*"}) {
+        EXPECT_EQ(commands.back(), "['CONFIG' 'GET' '" + setting + "']");
+        commands.pop_back();
+      }
+    }
     for (const char* question :
          {"['CONFIG' 'GET' '*appendfsync*']", "['INFO' 'commandstats']", "['INFO']"}) {
       EXPECT_EQ(commands.back(), question);
@@ -77,7 +83,7 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     Receive(Bulk(info));
     Receive(Bulk(stats));
     Receive(fsync);
-    if (!seat_) Receive(slots_);
+    if (!seat_) Receive(min_replicas_ + threads_ + slots_);
   }
   State ReceiveHashes() {
     for (const Script* script :
@@ -93,6 +99,8 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   void OnNoReply(Tag) override {}
 
   bool seat_ = false;
+  std::string min_replicas_ = "*0\r\n";
+  std::string threads_ = "*0\r\n";
   std::string slots_ = ":0\r\n";
   Pipeline pipeline_;
   Handshake handshake_;
@@ -300,6 +308,54 @@ TEST_F(HandshakeTest, ServerIsDurableOnlyIfItShowsIt) {
     ReceiveInfo(info, kStats, fsync);
     EXPECT_EQ(ReceiveHashes(), State::kDone) << fsync;
     EXPECT_FALSE(handshake_.greeting().durable) << info << fsync;
+  }
+}
+
+constexpr char kNoConfig[] = "-NOPERM this user has no permissions to run 'config|get'\r\n";
+
+TEST_F(HandshakeTest, Redis8WithThreadsIsNotDurable) {
+  const auto threads = [](const char* count) {
+    return "*2\r\n" + Bulk("io-threads") + Bulk(count);
+  };
+  const struct {
+    std::string info, config;
+    bool durable;
+  } cases[] = {{"redis_version:8.8.0", threads("2"), false},
+               {"redis_version:10.0.1", threads("16"), false},
+               {"redis_version:8.0.0\r\nio_threads_active:1", kNoConfig, false},
+               {"redis_version:8.8.0\r\nio_threads_active:0", threads("1"), true},
+               {"redis_version:7.4.2\r\nio_threads_active:1", threads("4"), true},
+               {"redis_version:7.2.4\r\nvalkey_version:9.1.0", threads("4"), true},
+               {"redis_version:8.0.0\r\nvalkey_version:9.1.0", threads("4"), true}};
+  for (const auto& [info, config, durable] : cases) {
+    handshake_ = Handshake();
+    threads_ = config;
+    Start();
+    Receive(kTime);
+    ReceiveInfo(std::string(kInfo) + info);
+    EXPECT_EQ(ReceiveHashes(), State::kDone) << info;
+    EXPECT_EQ(handshake_.greeting().durable, durable) << info;
+    EXPECT_EQ(handshake_.greeting().answers_early, !durable) << info;
+  }
+}
+
+TEST_F(HandshakeTest, OverlapIsTheLagAndTwoSeconds) {
+  const auto lag = [](const char* seconds) {
+    return "*4\r\n" + Bulk("min-replicas-max-lag") + Bulk(seconds) + Bulk("min-replicas-to-write") +
+           Bulk("2");
+  };
+  const std::pair<std::string, milliseconds> cases[] = {
+      {lag("3"), 5s},  {lag("0"), 12s},  {lag("-4"), 12s},
+      {lag("x"), 12s}, {kNoConfig, 12s}, {lag("2147483647"), 1'000'002s}};
+  for (const auto& [config, overlap] : cases) {
+    handshake_ = Handshake();
+    min_replicas_ = config;
+    Start();
+    Receive(kTime);
+    ReceiveInfo();
+    EXPECT_EQ(ReceiveHashes(), State::kDone) << config;
+    EXPECT_EQ(handshake_.greeting().overlap, overlap) << config;
+    EXPECT_EQ(handshake_.greeting().min_replicas.value_or(-1), config == kNoConfig ? -1 : 2);
   }
 }
 

@@ -12,6 +12,10 @@
 --            waited (the end of a quarantine, as this script named it, that has passed by the
 --            client's own clock; or '')
 --            others (with force: how long leases may last (ms) that only other nodes know of)
+--            overlap (how long this server writes after its replicas have left it, in ms; 0 for a
+--            seat of a cluster, whose max_ttl includes that time)
+--            exact ('1': overlap was just read from the server's configuration)
+--            threads (for Redis 8 or later '1' with I/O threads and '0' without; else '')
 -- Returns {'STATE', pass, left, hwm, young, now, config, till, cause}:
 --   - pass: the value that a request for a grant must carry; '' while the node is shut
 --   - left: the time until the node can be opened (ms)
@@ -28,6 +32,7 @@ local uptime, trust, new = tonumber(ARGV[4]), ARGV[5] == '1', ARGV[6] == '1'
 local wiped, force, durable = ARGV[7] == '1', ARGV[8] == '1', ARGV[9]
 local seen, clock, waited = tonumber(ARGV[10]), tonumber(ARGV[11]), ARGV[12]
 local others = tonumber(ARGV[13])
+local overlap, exact, threads = tonumber(ARGV[14]) or 0, ARGV[15] == '1', ARGV[16] or ''
 
 local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
@@ -35,19 +40,22 @@ local now = math.floor(now_us / 1000)
 
 local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'max_ttl', 'pass', 'till',
                          'young', 'hwm', 'floor', 'config', 'durable', 'copied', 'wall', 'cause',
-                         'new')
+                         'new', 'checked', 'overlap', 'threads')
 local known, installed, old_max_ttl = guard[1], guard[2], tonumber(guard[3]) or 0
 local pass, till, young = guard[4] or '', tonumber(guard[5]) or 0, tonumber(guard[6]) or 0
 local hwm, floor = tonumber(guard[7]) or 0, tonumber(guard[8]) or 0
 -- A guard without the field `durable` counts as durable, for clients that do not write the field.
 local config, was_durable, was_copied = guard[9] or '', guard[10] ~= '0', guard[11] == '1'
 local wall, cause, mark = tonumber(guard[12]) or 0, guard[13] or '', guard[14] or ''
+-- Older clients leave these fields alone. They describe the server `checked`.
+local checked, old_overlap, had_threads = guard[15], tonumber(guard[16]), guard[17] == '1'
 
 -- A master without replicas drops the suffix of run_id:offset after a while, but is the same
 -- server.
-if known and string.sub(known, 1, #run_id + 1) == run_id .. ':' then
-  known = run_id
+local function without_dropped_suffix(id)
+  return id and string.sub(id, 1, #run_id + 1) == run_id .. ':' and run_id or id
 end
+known, checked = without_dropped_suffix(known), without_dropped_suffix(checked)
 
 -- `force` cannot change seats or groups: the keys would be in other slots, so old and new clients
 -- would not exclude each other.
@@ -75,13 +83,35 @@ local function is_first_use()
   return (new or mark == run_id) and not wiped and not flushed()
 end
 
--- Whether another server may have a copy of the data: a replica follows this one, or did lately.
-local function copied()
-  local replication = redis.pcall('INFO', 'replication')
-  return type(replication) ~= 'string' or
-         not string.find(replication, 'connected_slaves:0', 1, true) or
-         not string.find(replication, 'repl_backlog_active:0', 1, true)
+local replication = redis.pcall('INFO', 'replication')
+local function replication_has(text)
+  return type(replication) == 'string' and string.find(replication, text, 1, true)
 end
+-- Whether another server may have a copy of the data: a replica follows this one, or did lately.
+local is_copied = not (replication_has('connected_slaves:0') and
+                       replication_has('repl_backlog_active:0'))
+local promoted = string.find(run_id, ':', 1, true)
+
+-- F4: how long the previous master may still write, if this server has replaced one.
+local master_writes = 0
+if old_overlap or promoted or replication_has('min_slaves_good_slaves:') then
+  master_writes = math.max(old_overlap or 0, overlap)
+end
+
+-- Redis 8 with I/O threads may have lost acknowledged writes. An older client calls such a server
+-- durable, and does not note whether it has threads.
+if had_threads or (threads ~= '' and checked ~= known) then
+  trust = false
+end
+
+-- F5: an older client has admitted this server by rules that are too weak for it. Start again.
+local waits_too_short = pass == '' and master_writes > 0 and (promoted or cause == 'copy')
+if known == run_id and checked ~= run_id and (had_threads or waits_too_short) then
+  known, was_copied = cause ~= 'empty' and '', was_copied or cause == 'copy'
+end
+
+-- A guard that is present after a flush comes from a restored backup.
+local is_copy = known and known ~= run_id and (was_copied or flushed())
 
 -- The longest lease that a quarantine must outlast. While the node is shut, that lease may belong
 -- to the previous configuration.
@@ -109,8 +139,6 @@ elseif not known then
     pass, till, cause = '', now + max_ttl, (wiped or flushed()) and 'lost' or 'empty'
   end
 elseif known ~= run_id then
-  -- A guard that is present after a flush comes from a restored backup.
-  local is_copy = was_copied or flushed()
   -- The uptime does not count for a copy, because it does not show when the locks moved to this
   -- server. Nor does the uptime count if a loaded counter is newer than the server's start, because
   -- then the server's clock has been set.
@@ -134,6 +162,14 @@ elseif pass == '' and cause == 'empty' and is_first_use() then
   pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
 end
 
+-- F2: the last lease of the previous master begins when that master stops writing. Older clients
+-- cut a quarantine to the guard's max_ttl, so that field gets the whole time.
+if pass == '' and known ~= run_id and master_writes > 0 and (promoted or is_copy) then
+  local quarantine = max_ttl + master_writes
+  till = math.max(till, now + quarantine)
+  longest, lease_ttl = math.max(longest, quarantine), math.max(lease_ttl, quarantine)
+end
+
 -- The node's clock may be set during a quarantine. So the end is also stored by a client's clock,
 -- and the later end counts. No quarantine lasts longer than the longest lease.
 local was_wall = wall
@@ -144,7 +180,7 @@ if pass == '' then
   till, wall = math.min(till, now + longest), math.min(wall, clock + longest)
 end
 
-local is_durable, is_copied = durable == '1', copied()
+local is_durable = durable == '1'
 if durable == '' then
   is_durable = known == run_id and was_durable
 end
@@ -157,6 +193,18 @@ if known ~= run_id or installed ~= fingerprint or till ~= was_till or wall ~= wa
              'config', config, 'durable', is_durable and '1' or '0',
              'copied', is_copied and '1' or '0', 'wall', string.format('%.0f', wall),
              'cause', cause, 'new', '')
+end
+
+-- F4: only the configuration of an open server lowers the overlap. During a quarantine the previous
+-- master may still write, and the next server must know for how long.
+if overlap > 0 then
+  if not exact or pass == '' then
+    overlap = math.max(overlap, old_overlap or 0)
+  end
+  if checked ~= run_id or overlap ~= old_overlap then
+    redis.call('HSET', KEYS[1], 'checked', run_id, 'overlap', string.format('%.0f', overlap),
+               'threads', threads)
+  end
 end
 
 local till_text = string.format('%.0f', till)

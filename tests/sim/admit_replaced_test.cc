@@ -1,0 +1,152 @@
+// Tests the quarantine of a server that has replaced a master (docs/protocol.md, F2, F4 and F5),
+// and of a restarted Redis 8.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lua_node.h"
+#include "lua_runner.h"
+
+namespace holdfast::core::admit_replaced_test {
+namespace {
+
+// The defaults are those of an older client, which sends no overlap.
+struct Client {
+  int overlap = 0;
+  bool exact = true;
+  std::string_view threads = "";
+  bool trust = false;
+  bool first_use = false;
+};
+
+class AdmitReplacedTest : public ::testing::Test {
+ protected:
+  // Returns how long the node stays shut, in ms. The max_ttl is 30 s.
+  std::int64_t Admit(std::string_view run_id, const Client& client) {
+    const auto flag = [](bool set) { return set ? "1" : "0"; };
+    const std::string clock = std::to_string(now_ms_);
+    const std::string overlap = std::to_string(client.overlap);
+    const std::vector<std::string_view> keys = {"holdfast:guard"};
+    const std::vector<std::string_view> arguments = {run_id,
+                                                     "f",
+                                                     "30000",
+                                                     "0",
+                                                     flag(client.trust),
+                                                     flag(client.first_use),
+                                                     "0",
+                                                     "0",
+                                                     "1",
+                                                     "0",
+                                                     clock,
+                                                     "",
+                                                     "0",
+                                                     overlap,
+                                                     flag(client.exact),
+                                                     client.threads};
+    Reply reply;
+    node_.Eval(kAdmitScript, keys, arguments, now_ms_ * 1000, reply);
+    EXPECT_EQ(reply.root().at(0).text(), "STATE") << reply.root().text();
+    return reply.root().at(2).integer();
+  }
+
+  void Set(std::string_view field, std::string_view value) {
+    const std::vector<std::string_view> command = {"HSET", "holdfast:guard", field, value};
+    Reply reply;
+    node_.redis().Execute(command, now_ms_ * 1000, reply);
+  }
+
+  LuaRunner lua_;
+  LuaNode node_{lua_, 1};
+  std::int64_t now_ms_ = 1'700'000'000'000;
+};
+
+TEST_F(AdmitReplacedTest, PromotedServerWaitsForTheOverlapToo) {
+  Admit("a", {.overlap = 4'000, .first_use = true});
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
+  now_ms_ += 1'000;
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 33'000);
+  EXPECT_EQ(Admit("b:7", {}), 33'000) << "an older client does not cut it short";
+  EXPECT_EQ(Admit("b", {.overlap = 4'000}), 33'000) << "the same server, without its backlog";
+}
+
+TEST_F(AdmitReplacedTest, CopyWaitsForTheOverlapToo) {
+  node_.redis().SetFollowed(true);
+  Admit("a", {.overlap = 4'000, .first_use = true});
+  EXPECT_EQ(Admit("b", {.overlap = 4'000, .trust = true}), 34'000);
+}
+
+TEST_F(AdmitReplacedTest, PromotedServerWithoutAGuardWaitsForTheOverlapToo) {
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000, .first_use = true}), 0);
+}
+
+TEST_F(AdmitReplacedTest, ServerWithoutReplicasWaitsForMaxTtlAlone) {
+  EXPECT_EQ(Admit("a", {.overlap = 12'000}), 30'000);
+  now_ms_ += 60'000;
+  EXPECT_EQ(Admit("b", {.overlap = 12'000}), 30'000);
+}
+
+TEST_F(AdmitReplacedTest, LargerOverlapCountsAlsoInASecondFailOver) {
+  Admit("a", {.overlap = 22'000, .first_use = true});
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 52'000);
+  now_ms_ += 1'000;
+  EXPECT_EQ(Admit("c:9", {.overlap = 4'000}), 52'000);
+  EXPECT_EQ(Admit("d:9", {.overlap = 25'000}), 55'000);
+}
+
+TEST_F(AdmitReplacedTest, ConfigurationLowersTheOverlap) {
+  Admit("a", {.overlap = 22'000, .first_use = true});
+  Admit("a", {.overlap = 4'000});
+  EXPECT_EQ(Admit("b:7", {.overlap = 3'000}), 34'000);
+}
+
+TEST_F(AdmitReplacedTest, GuessDoesNotLowerTheOverlap) {
+  Admit("a", {.overlap = 22'000, .first_use = true});
+  Admit("a", {.overlap = 12'000, .exact = false});
+  EXPECT_EQ(Admit("b:7", {.overlap = 3'000}), 52'000);
+}
+
+TEST_F(AdmitReplacedTest, QuarantineThatAnOlderClientBeganStartsAgainOnce) {
+  Admit("a", {.first_use = true});
+  EXPECT_EQ(Admit("b:7", {}), 30'000);
+  now_ms_ += 1'000;
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
+  now_ms_ += 1'000;
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 33'000);
+}
+
+TEST_F(AdmitReplacedTest, ServerThatAnOlderClientOpenedStaysOpen) {
+  Admit("b:7", {.first_use = true});
+  EXPECT_EQ(Admit("b:7", {.overlap = 4'000, .threads = "1"}), 0);
+}
+
+TEST_F(AdmitReplacedTest, Redis8IsTrustedOnlyIfItsLastRunIsKnownToHaveHadNoThreads) {
+  const Client plain = {.overlap = 12'000, .threads = "0", .trust = true};
+  Admit("a", {.overlap = 12'000, .threads = "0", .first_use = true});
+  EXPECT_EQ(Admit("b", plain), 0);
+  Set("run_id", "c");  // Only an older client saw this run.
+  EXPECT_EQ(Admit("d", plain), 30'000);
+}
+
+TEST_F(AdmitReplacedTest, OlderClientCannotMakeAServerWithThreadsDurable) {
+  Admit("a", {.overlap = 12'000, .threads = "1", .first_use = true});
+  Set("durable", "1");
+  EXPECT_EQ(Admit("b", {.overlap = 12'000, .threads = "0", .trust = true}), 30'000);
+}
+
+TEST_F(AdmitReplacedTest, ServerWithThreadsThatAnOlderClientTrustedIsShut) {
+  Admit("a", {.overlap = 12'000, .threads = "1", .first_use = true});
+  Set("run_id", "b");
+  EXPECT_EQ(Admit("b", {.overlap = 12'000, .threads = "1"}), 30'000);
+}
+
+TEST_F(AdmitReplacedTest, GuardOfAnOlderClientIsTrustedOnOtherServers) {
+  Admit("a", {.first_use = true});
+  EXPECT_EQ(Admit("b", {.overlap = 12'000, .trust = true}), 0);
+}
+
+}  // namespace
+}  // namespace holdfast::core::admit_replaced_test

@@ -86,7 +86,7 @@ class MovedMaster : public ::testing::Test {
   TempDir dir_;
   const ServerSetup setup_{.durability = Durability::kNone,
                            .unix_socket = true,
-                           .more = {"--repl-diskless-sync-delay", "0"}};
+                           .more = {"--min-replicas-max-lag", "1"}};
   RedisServer old_{setup_};
   RedisServer new_{setup_};
 };

@@ -135,7 +135,8 @@ struct ClientOptions {
   // Whether a node that forgets nothing may vote right after a restart. The node must report
   // `appendonly yes`, `appendfsync always` and `no-appendfsync-on-rewrite no` before and after the
   // restart, must have had no replicas, and must still have its data. All other nodes wait for
-  // `max_ttl` after a restart. Seats of a cluster always wait.
+  // `max_ttl` after a restart. Seats of a cluster always wait, and so does Redis 8 or later with
+  // `io-threads` above 1.
   bool trust_persistence = true;
 
   // Declares that no client ever held a lock on the nodes that are empty. These nodes then vote at

@@ -70,6 +70,8 @@ if(NOT HOLDFAST_SANITIZE)
   set_tests_properties(package PROPERTIES LABELS cli TIMEOUT 600 COST 30)  # The longest begin first.
   add_test(NAME docs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py ${PROJECT_BINARY_DIR})
   set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT 300 COST 20 SKIP_RETURN_CODE 77)
+  add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
+  set_tests_properties(lint PROPERTIES LABELS scripts TIMEOUT 120 SKIP_RETURN_CODE 77)
 endif()
 
 # The rest has one thread, of which ThreadSanitizer has nothing to say.

@@ -1,0 +1,52 @@
+#!/usr/bin/env bash
+# Which files scripts/lint takes as due, in a small repository of the test's own.
+set -euo pipefail
+command -v git >/dev/null || exit 77
+scripts=$(cd "$(dirname "${BASH_SOURCE[0]}")/../scripts" && pwd)
+folder=$(mktemp -d)
+trap 'rm -rf "$folder"' EXIT
+cd "$folder"
+unset "${!GIT_@}"
+export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_SYSTEM=/dev/null
+
+commit() { git add --all && git -c user.name=test -c user.email=test@localhost commit -qm change; }
+record() { git rev-parse HEAD >.ci/linted && commit; }
+
+# expect WHEN FILES: these C++ files are due.
+expect() {
+  local due
+  due=$(scripts/lint --list --due | sed -n 's,^lib/,,p' | LC_ALL=C sort | xargs)
+  [[ $due == "$2" ]] || { echo "$1: due are '$due', not '$2'"; exit 1; }
+}
+
+git init -q
+mkdir .ci lib scripts
+cp "$scripts"/{lint,lib.sh,tidy.py} scripts
+touch .clang-tidy lib/{a.cc,a.h,b.cc,c.cc}
+commit
+expect 'without a record' 'a.cc a.h b.cc c.cc'
+record
+expect 'after a record' ''
+
+for file in a.h b.cc; do echo >>"lib/$file" && commit; done
+expect 'after two commits' 'a.h b.cc'
+git mv lib/c.cc lib/d.cc
+touch lib/e.cc
+expect 'with a renamed and a new file' 'a.h b.cc d.cc e.cc'
+if scripts/lint --list --record; then echo 'uncommitted changes can be recorded'; exit 1; fi
+commit
+
+all='a.cc a.h b.cc d.cc e.cc'
+for file in .clang-tidy scripts/tidy.py; do
+  record
+  echo >>"$file"
+  expect "after a change of $file" "$all"
+  commit
+done
+for text in 0123456789012345678901234567890123456789 HEAD ''; do
+  echo "$text" >.ci/linted
+  expect "with the record '$text'" "$all"
+done
+record
+rm -rf .git
+expect 'without a repository' "$all"

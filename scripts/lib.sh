@@ -18,7 +18,7 @@ usage_error() { say "$script: $*"; say "$usage"; exit 64; }
 packages_for() {
   echo cmake ninja-build g++ libasio-dev libhiredis-dev libabsl-dev libssl-dev \
     libyaml-cpp-dev libcli11-dev nlohmann-json3-dev redis-server
-  [[ ! $1 =~ ^(clang|lint.*)$ ]] || echo clang
+  [[ ! $1 =~ ^(clang|lint)$ ]] || echo clang
   [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang libclang-rt-dev llvm
   [[ $1 != fuzz* ]] || echo clang libclang-rt-14-dev
   ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev spin pkgconf \
@@ -133,7 +133,6 @@ options_for() {
     clang) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON" \
       "-DHOLDFAST_UNITS=OFF" ;;
     lint) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON" ;;
-    lint-files) options_for clang ;;
     fuzz) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer" \
       "-DHOLDFAST_BUILD_PROGRAM=OFF" ;;
     fuzz-asan) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer-address" \

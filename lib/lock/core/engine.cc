@@ -219,7 +219,7 @@ void Engine::SettleNode(int node, TimePoint now) {
 }
 
 void Engine::TendGate(TimePoint now) {
-  if (gate_.opens_at() <= now) OpenGate(now);
+  if (!gate_.open() && gate_.opens_at() <= now) OpenGate(now);
   if (gate_.all_settled_at() <= now) return SettleAll(now);
   SetTimer(TimerKind::kGate, 0, gate_.open() ? gate_.all_settled_at() : gate_.opens_at());
 }
@@ -236,6 +236,7 @@ void Engine::SettleAll(TimePoint now) {
   if (gate_.all_settled()) return;
   ClearTimer(TimerKind::kGate, 0);
   gate_.SettleAll();
+  OpenGate(now);  // For the extensions that waited for the last nodes.
   for (StatusesDone& done : std::exchange(settle_waiters_, {})) done(Statuses(now));
   if (!reconfigurers_.empty()) Install(now);
 }

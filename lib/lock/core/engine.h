@@ -247,6 +247,7 @@ class Engine {
   LeaseNo NewLease(std::span<const std::string> names, milliseconds ttl);
   RoundNo NewRound(Round::Kind kind, LeaseNo lease, TimePoint deadline);
   void Begin(RoundNo r, TimePoint now);
+  void AwaitGate(RoundNo r);
   void Launch(RoundNo r, TimePoint now);
   void AddQuestion(RoundNo r, NodeSet nodes, bool with_text, TimePoint now);
   void Note(const Round& round, NodeSet asked);
@@ -374,6 +375,7 @@ class Engine {
   absl::Status LostStatus(const LeaseSlot& lease, const Round* round = nullptr) const;
   static absl::Status ClosedStatus();
   void JudgeExtend(RoundNo r, TimePoint now);
+  void ExtendAgain(RoundNo r, TimePoint now);
   void EndExtensions(LeaseNo lease, TimePoint now);
   bool IsExtensionOf(RoundNo r, LeaseNo lease) const;
   void EndExtension(RoundNo r, TimePoint now);

@@ -99,8 +99,26 @@ void Engine::JudgeExtend(RoundNo r, TimePoint now) {
       }
       return Complete(r, absl::OkStatus(), now);
     case Verdict::kLost:
+      if (lease.attached && round.hasty && round.done && !round.overdue &&
+          KindOf(round.votes) != Failure::Kind::kLost) {
+        return ExtendAgain(r, now);
+      }
       return Complete(r, FailureOf(round), now);
   }
+}
+
+// A lock that was taken over by its token may be on nodes that had not connected yet. They are
+// asked in a new round, because servers only count together if all were known when each was asked.
+void Engine::ExtendAgain(RoundNo r, TimePoint now) {
+  Round& round = rounds_[r];
+  const RoundNo next = NewExtension(round.lease, round.ttl, now);
+  rounds_[next].deadline = round.deadline;
+  rounds_[next].done = std::move(round.done);
+  round.active = false;
+  --leases_[round.lease].extending;
+  FreeIfDone(r, now);
+  if (gate_.awaits_nodes(now)) return AwaitGate(next);
+  Launch(next, now);
 }
 
 // Called after each answer about a held lease. A confirmation can only prolong the lease. A denial

@@ -65,6 +65,10 @@ RoundNo Engine::NewRound(Round::Kind kind, LeaseNo lease, TimePoint deadline) {
 
 void Engine::Begin(RoundNo r, TimePoint now) {
   if (gate_.open()) return Launch(r, now);
+  AwaitGate(r);
+}
+
+void Engine::AwaitGate(RoundNo r) {
   rounds_[r].gated = true;
   gated_.push_back(r);
   SetTimer(TimerKind::kRound, r, rounds_[r].deadline);
@@ -76,6 +80,7 @@ void Engine::Launch(RoundNo r, TimePoint now) {
   round.gated = false;
   round.sent = now;
   round.runs_seen = admission_.runs_seen();
+  round.hasty = gate_.awaits_nodes(now);
   round.deadline = std::min(round.deadline, now + options_.command_timeout);
   const bool acquires = Acquires(round.kind);
   if (acquires) {

@@ -49,6 +49,8 @@ class Gate {
 
   TimePoint all_settled_at() const { return all_settled_at_; }
   bool all_settled() const { return all_settled_; }
+  // Whether the first try of some node is still awaited.
+  bool awaits_nodes(TimePoint now) const { return !all_settled_ && now < all_settled_at_; }
   void SettleAll() { all_settled_ = true; }
 
  private:

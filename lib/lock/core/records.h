@@ -141,6 +141,7 @@ struct RoundFacts {
   bool active = false;       // The decision is still needed.
   bool gated = false;        // Waits for the first connections; nothing was sent.
   bool automatic = false;    // kExtend: made by the keeper.
+  bool hasty = false;        // Began while some nodes were connecting for the first time.
   bool probe = false;        // Made by Engine::Probe().
   bool overdue = false;      // The deadline passed before the decision.
   NodeSet spared;            // Nodes that need not be asked.

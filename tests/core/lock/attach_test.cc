@@ -40,6 +40,76 @@ TEST(AttachTest, ReleaseDuringAnExtensionBeforeTheFirstConnectionIsSentAll) {
   EXPECT_EQ(h.engine()->leases_in_use(), 2U);
 }
 
+// Starts an extension while node 2 is still connecting. Node 0 confirms it.
+void ExtendBeforeTheLastConnection(EngineHarness& h) {
+  h.Extend(h.Attach(std::string(32, 'a')), 10s);
+  h.Up(0);
+  h.Up(1);
+  h.Advance(20ms);
+  h.Extended(0);
+}
+
+TEST(AttachTest, NodeThatConnectsLateCompletesTheQuorum) {
+  EngineHarness h(3);
+  ExtendBeforeTheLastConnection(h);
+  h.Absent(1);
+  h.Advance(1s);
+  ASSERT_FALSE(h.extended()) << *h.extended();
+  h.Up(2);
+  h.Extended(0);
+  h.Absent(1);
+  h.Extended(2);
+  ASSERT_TRUE(h.extended());
+  EXPECT_TRUE(h.extended()->ok()) << *h.extended();
+}
+
+TEST(AttachTest, NodeThatConnectsDuringTheExtensionCompletesTheQuorum) {
+  EngineHarness h(3);
+  ExtendBeforeTheLastConnection(h);
+  h.Up(2);
+  h.Absent(1);
+  ASSERT_FALSE(h.extended()) << *h.extended();
+  h.Extended(0);
+  h.Extended(2);
+  ASSERT_TRUE(h.extended());
+  EXPECT_TRUE(h.extended()->ok()) << *h.extended();
+}
+
+TEST(AttachTest, NodeThatConnectsLateShowsThatTheLockIsLost) {
+  EngineHarness h(3);
+  ExtendBeforeTheLastConnection(h);
+  h.Absent(1);
+  ASSERT_FALSE(h.extended()) << *h.extended();
+  h.Up(2);
+  h.Absent(1);
+  h.Absent(2);
+  ASSERT_TRUE(h.extended());
+  EXPECT_TRUE(IsLost(*h.extended())) << *h.extended();
+}
+
+TEST(AttachTest, NodeThatConnectsLateDoesNotDelayAQuorum) {
+  EngineHarness h(3);
+  ExtendBeforeTheLastConnection(h);
+  h.Extended(1);
+  ASSERT_TRUE(h.extended());
+  EXPECT_TRUE(h.extended()->ok()) << *h.extended();
+  h.Up(2);
+  EXPECT_EQ(h.engine()->rounds_in_use(), 0U);
+}
+
+TEST(AttachTest, NodeIsAwaitedOnlyUntilItsFirstTryEnds) {
+  for (const bool refuses : {true, false}) {
+    EngineHarness h(3);
+    ExtendBeforeTheLastConnection(h);
+    h.Absent(1);
+    refuses ? h.Down(2) : h.Advance(1480ms);
+    h.Extended(0);
+    h.Absent(1);
+    ASSERT_TRUE(h.extended()) << refuses;
+    EXPECT_TRUE(IsUndecided(*h.extended())) << *h.extended();
+  }
+}
+
 TEST(AttachTest, ConfirmationOfAnOlderExtensionDoesNotEndTheLock) {
   Connected h(3);
   const LeaseId id = h.Attach(std::string(32, 'a'));

@@ -115,6 +115,8 @@ std::string InspectionAsText(const std::string& name, const Verdict& verdict,
 int Inspect(const InspectCommand& command) {
   auto client = OpenBlockingClient(command.common);
   if (!client.ok()) return ReportError(client.status(), command.common.json);
+  // Waits for the first connections, or else a node that connects late would be shown as down.
+  client->Nodes().IgnoreError();
   const auto inspection = client->Inspect(command.name);
   if (!inspection.ok()) {
     return ReportError(About(command.name, inspection.status()), command.common.json);

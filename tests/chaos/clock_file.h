@@ -21,6 +21,7 @@ class ClockFile {
   // The variables that give a process this clock. The variables are valid while this process runs.
   std::vector<std::string> environment() const;
 
+  void Set(std::int64_t nanoseconds_ahead) { *offset_ = nanoseconds_ahead; }
   void Step(std::int64_t nanoseconds) { *offset_ += nanoseconds; }
 
  private:

@@ -3,14 +3,17 @@
 #include <signal.h>
 
 #include <chrono>
+#include <cstdint>
 #include <fstream>
 #include <memory>
 #include <set>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "chaos/clock_file.h"
+#include "support/clients.h"
 #include "support/eventually.h"
 #include "support/process.h"
 #include "support/redis_server.h"
@@ -21,9 +24,12 @@ namespace {
 
 using std::chrono::minutes;
 using std::chrono::nanoseconds;
+using std::chrono::system_clock;
 using namespace std::chrono_literals;
+using Hosts = std::vector<std::unique_ptr<Process>>;
 
 constexpr int kHosts = 4, kJobs = 5;
+constexpr nanoseconds kSkew = 130ms;  // Between the clocks of two hosts.
 
 class ScheduleTest : public ::testing::Test {
  protected:
@@ -40,24 +46,28 @@ class ScheduleTest : public ::testing::Test {
     return {"HOLDFAST_NODES=" + urls};
   }
 
-  // Writes a file with `count` jobs for each minute.
+  // Writes a file with `count` jobs for each minute. Unless `options` say otherwise, a host does
+  // not catch up the minute before its start.
   std::string WriteJobs(int count, const std::string& command,
-                        const std::string& overlap = "skip") const {
+                        const std::string& options = "missed: none") const {
     std::ofstream file(folder_.File("jobs.yaml"));
     file << "jobs:\n";
     for (int i = 0; i < count; ++i) {
-      file << "  job" << i << ": {cron: '* * * * *', overlap: " << overlap << ", command: '"
-           << command << "'}\n";
+      file << "  job" << i << ": {cron: '* * * * *', " << options << ", command: '" << command
+           << "'}\n";
     }
     return folder_.File("jobs.yaml");
   }
 
-  // Returns the environment of a host whose clock shows a minute, `ago` before now, and `skew`
+  // Returns the offset of a clock that now shows a full minute, `ago` before the test, and `skew`
   // more. A past time, since nodes refuse jobs that are planned for later than their clocks show.
+  std::int64_t OffsetFor(minutes ago, nanoseconds skew) const {
+    return nanoseconds(start_ - ago + skew - system_clock::now()).count();
+  }
+
+  // Returns the environment of a host with such a clock, which is the last of `clocks_`.
   std::vector<std::string> Host(minutes ago, nanoseconds skew) {
-    const auto now = std::chrono::system_clock::now();
-    const auto shown = std::chrono::floor<minutes>(now) - ago + skew;
-    clocks_.emplace_back(nanoseconds(shown - now).count());
+    clocks_.emplace_back(OffsetFor(ago, skew));
     std::vector<std::string> environment = Environment();
     for (const std::string& variable : clocks_.back().environment()) {
       environment.push_back(variable);
@@ -65,11 +75,38 @@ class ScheduleTest : public ::testing::Test {
     return environment;
   }
 
-  std::unique_ptr<Process> StartHost(const std::string& jobs, minutes ago, nanoseconds skew) {
-    const std::vector<std::string> environment = Host(ago, skew - 1s);
-    const std::string command = "exec " HOLDFAST_PROGRAM " schedule " + jobs + " 2>&1";
-    return std::make_unique<Process>(std::vector<std::string>{"sh", "-c", command}, environment);
+  // Starts hosts whose clocks are shortly after the minute `ago`, and far from the next minute.
+  Hosts StartAfter(const std::string& jobs, minutes ago, int count) {
+    const std::vector<std::string> words = {"sh", "-c",
+                                            "exec " HOLDFAST_PROGRAM " schedule " + jobs + " 2>&1"};
+    Hosts hosts;
+    for (int i = 0; i < count; ++i) {
+      hosts.push_back(std::make_unique<Process>(words, Host(ago, 5s + i * kSkew)));
+    }
+    for (const auto& host : hosts) EXPECT_TRUE(host->WaitForOutput("jobs: ")) << host->out();
+    return hosts;
   }
+
+  // Starts hosts that are about to reach the minute `ago`, however long their start has taken.
+  Hosts StartBefore(const std::string& jobs, minutes ago, int count) {
+    const std::size_t first = clocks_.size();
+    Hosts hosts = StartAfter(jobs, ago + 1min, count);
+    for (int i = 0; i < count; ++i) {
+      clocks_[first + i].Set(OffsetFor(ago, i * kSkew - 500ms));
+      hosts[i]->Signal(SIGCHLD);  // Makes the scheduler check the clock.
+    }
+    return hosts;
+  }
+
+  std::unique_ptr<Process> StartHost(const std::string& jobs) {
+    return std::move(StartBefore(jobs, 10min, 1).front());
+  }
+
+  // Returns a line for the shell that waits until the test calls Go().
+  std::string AwaitGo() const {
+    return "until [ -e " + folder_.File("go") + " ]; do sleep 0.1; done";
+  }
+  void Go() const { std::ofstream(folder_.File("go")).flush(); }
 
   std::vector<std::string> Runs() const {
     std::vector<std::string> lines;
@@ -81,26 +118,25 @@ class ScheduleTest : public ::testing::Test {
   Nodes nodes_{3};
   TempDir folder_;
   std::vector<ClockFile> clocks_;
+  // Read once, because the minute may change during the test.
+  const std::chrono::sys_time<minutes> start_ = std::chrono::floor<minutes>(system_clock::now());
 };
 
 TEST_F(ScheduleTest, OfAllHostsOneRunsEachJobEachTime) {
-  const std::string jobs =
-      WriteJobs(kJobs, "echo $HOLDFAST_NAME $HOLDFAST_INSTANT >>" + folder_.File("runs"));
+  const std::string command = "echo $HOLDFAST_NAME $HOLDFAST_INSTANT >>" + folder_.File("runs");
   std::size_t expected = 0;
-  for (const minutes ago : {30min, 20min, 10min}) {
-    std::vector<std::unique_ptr<Process>> hosts;
-    for (int i = 0; i < kHosts; ++i) hosts.push_back(StartHost(jobs, ago, i * 130ms));
+  const auto await_runs = [&](const Hosts& hosts) {
     expected += kJobs;
     EXPECT_TRUE(Eventually([&] { return Runs().size() >= expected; })) << Runs().size();
-    for (const auto& host : hosts) {
-      EXPECT_TRUE(host->WaitForOutput("jobs: ")) << "it has started to catch signals";
-      host->Signal(SIGTERM);
-    }
+    for (const auto& host : hosts) host->Signal(SIGTERM);
     for (const auto& host : hosts) {
       const Finished end = host->Wait();
       EXPECT_EQ(end.exit_status, 0) << end;
     }
-  }
+  };
+  await_runs(StartBefore(WriteJobs(kJobs, command), 30min, kHosts));
+  await_runs(StartBefore(WriteJobs(kJobs, command), 20min, kHosts));
+  await_runs(StartAfter(WriteJobs(kJobs, command, "missed: latest"), 10min, kHosts));
   const std::vector<std::string> runs = Runs();
   EXPECT_EQ(runs.size(), expected);
   EXPECT_EQ(std::set<std::string>(runs.begin(), runs.end()).size(), expected) << "one ran twice";
@@ -140,27 +176,30 @@ TEST_F(ScheduleTest, EachJobInTwoCrontabsRunsOnceEachMinute) {
 }
 
 TEST_F(ScheduleTest, AJobWaitsWhileItsLockIsHeld) {
-  const Process holder({HOLDFAST_PROGRAM, "run", "job0", "--", "sleep", "4"}, Environment());
-  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("lock:job0") >= 2; }));
-  const auto host = StartHost(WriteJobs(1, "echo ran >" + folder_.File("runs")), 10min, 0ns);
-  EXPECT_TRUE(Eventually([&] { return !Runs().empty(); }));
-  EXPECT_FALSE(Running(holder.pid()));
+  const std::string file = folder_.File("runs");
+  Process holder({HOLDFAST_PROGRAM, "run", "--ttl=30s", "job0", "--", "sh", "-c",
+                  "echo up; " + AwaitGo() + "; echo holder >>" + file},
+                 Environment());
+  ASSERT_TRUE(holder.WaitForOutput("up"));
+  const int calls = ScriptCalls(nodes_[0]);
+  const auto host = StartHost(WriteJobs(1, "echo job >>" + file));
+  // The job has made several attempts.
+  EXPECT_TRUE(Eventually([&] { return ScriptCalls(nodes_[0]) >= calls + 8; }));
+  Go();
+  EXPECT_TRUE(Eventually([&] { return Runs().size() == 2; }));
+  EXPECT_THAT(Runs(), ::testing::ElementsAre("holder", "job"));
 }
 
 // Else other hosts, which know only the planned times, would run the job once more.
 TEST_F(ScheduleTest, AJobThatIsDueKeepsItsTimeWhenTheClockIsSetBack) {
-  const std::string go = folder_.File("go");
-  const auto host = StartHost(WriteJobs(1,
-                                        "echo $HOLDFAST_INSTANT >>" + folder_.File("runs") +
-                                            "; until [ -e " + go + " ]; do sleep 0.1; done",
-                                        "queue"),
-                              10min, 0ns);
+  const std::string command = "echo $HOLDFAST_INSTANT >>" + folder_.File("runs") + "; " + AwaitGo();
+  const auto host = StartHost(WriteJobs(1, command, "missed: none, overlap: queue"));
   ASSERT_TRUE(Eventually([&] { return Runs().size() == 1; }));
   clocks_.back().Step(nanoseconds(2min).count());
   host->Signal(SIGCHLD);  // Makes the scheduler check the clock.
   ASSERT_TRUE(host->WaitForOutput("1 earlier"));
   clocks_.back().Step(nanoseconds(-10s).count());
-  std::ofstream(go).flush();
+  Go();
   ASSERT_TRUE(Eventually([&] { return Runs().size() == 2; }));
   EXPECT_THAT(Runs(), ::testing::Each(::testing::EndsWith(":00+00:00")));
 }
@@ -168,18 +207,18 @@ TEST_F(ScheduleTest, AJobThatIsDueKeepsItsTimeWhenTheClockIsSetBack) {
 TEST_F(ScheduleTest, AJobMayEndWhenTheHostStops) {
   const std::string file = folder_.File("runs");
   const auto host =
-      StartHost(WriteJobs(1, "echo begin >" + file + "; sleep 1; echo end >>" + file), 10min, 0ns);
+      StartHost(WriteJobs(1, "echo begin >" + file + "; " + AwaitGo() + "; echo end >>" + file));
   ASSERT_TRUE(Eventually([&] { return !Runs().empty(); }));
   host->Signal(SIGTERM);
+  EXPECT_TRUE(host->WaitForOutput("waiting up to 25 s for 1 job"));
+  Go();
   const Finished end = host->Wait();
   EXPECT_EQ(end.exit_status, 0) << end;
-  EXPECT_THAT(end.out, ::testing::HasSubstr("waiting up to 25 s for 1 job"));
   EXPECT_THAT(Runs(), ::testing::ElementsAre("begin", "end"));
 }
 
 TEST_F(ScheduleTest, ASecondSignalEndsTheJobsAtOnce) {
-  const auto host =
-      StartHost(WriteJobs(1, "echo begin >" + folder_.File("runs") + "; sleep 60"), 10min, 0ns);
+  const auto host = StartHost(WriteJobs(1, "echo begin >" + folder_.File("runs") + "; sleep 60"));
   ASSERT_TRUE(Eventually([&] { return !Runs().empty(); }));
   host->Signal(SIGTERM);
   ASSERT_TRUE(host->WaitForOutput("waiting up to 25 s"));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/redis/harness.h"
+#include "support/proxy.h"
 #include "support/redis_server.h"
 #include "support/server_states.h"
 #include "support/status_matchers.h"
@@ -143,12 +144,26 @@ TEST_F(RedisStatesTest, LoadingServerIsNotReadyAndCommandsWait) {
   EXPECT_THAT(events_.names(), ElementsAre("connect", "ready"));
 }
 
+TEST_F(RedisStatesTest, CommandThatWaitedTooLongSaysThatTheServerLoads) {
+  RedisServer server;
+  Loading loading(server);
+  Proxy proxy(server.port());
+  RedisOptions options = Options(proxy.url());
+  options.connect_timeout = kPatience;
+  DrivenRedis& redis = Start(options);
+  ASSERT_TRUE(redis.RunUntil([&] { return proxy.bytes(Direction::kToClient) > 0; }));
+  const auto reply = redis.Execute({"INCR", "n"});
+  EXPECT_THAT(reply, StatusIs(absl::StatusCode::kUnavailable, HasSubstr("LOADING")));
+  EXPECT_TRUE(WasNotSent(reply.status()));
+}
+
+// A loading server answers only now and then, so an attempt may end with its LOADING or in silence.
 TEST_F(RedisStatesTest, ServerThatLoadsForTooLongIsTriedAgain) {
   RedisServer server;
   Loading loading(server);
   DrivenRedis& redis = Start(Options(server.url()));
   const auto reply = redis.Execute({"INCR", "n"});
-  EXPECT_THAT(reply, StatusIs(absl::StatusCode::kUnavailable, HasSubstr("LOADING")));
+  EXPECT_THAT(reply, StatusIs(absl::StatusCode::kUnavailable));
   EXPECT_TRUE(WasNotSent(reply.status()));
   ASSERT_TRUE(AwaitEvent(Kind::kConnect, 2));
   EXPECT_THAT(std::vector<std::string>(states_.begin(), states_.begin() + 4),

@@ -19,6 +19,7 @@ class BreakTest : public ProgramTest {
   Json Acquire(const std::string& name) {
     const Finished end = Run({"acquire", "-n", name, "--owner", "alice", "--ttl", "30s", "--json"});
     EXPECT_EQ(end.exit_status, 0) << end;
+    nodes_.CopyToAll("lock:" + name);
     return Json::parse(end.out);
   }
 

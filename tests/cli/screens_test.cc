@@ -51,6 +51,8 @@ class ScreensTest : public ProgramTest {
   // One lock, a key of another program, and one that is left of an attempt.
   void SetUp() override {
     ASSERT_EQ(Run({"acquire", "order:42", "--owner", "alice", "--ttl", "30s"}).exit_status, 0);
+    nodes_.CopyToAll("lock:order:42");
+    nodes_.CopyToAll("holdfast:fence:lock:order:42");
     for (const auto& node : nodes_) node->Command({"RPUSH", "lock:queue", "v"});
     nodes_[0].Command({"SET", "lock:rest", std::string(32, 'a') + ":0:bob", "PX", "20000"});
   }

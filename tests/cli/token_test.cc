@@ -1,8 +1,11 @@
 // `holdfast acquire`, `extend`, `release` and `inspect`.
+#include <chrono>
 #include <cstdint>
 #include <string>
+#include <thread>
 
 #include "cli/program.h"
+#include "support/clients.h"
 
 namespace holdfast::testing::token_test {
 namespace {
@@ -33,6 +36,24 @@ TEST_F(TokenTest, AcquiredLockIsExtendedAndReleasedByOtherProcesses) {
   EXPECT_GT(RunJson({"inspect", "a"}, 0)["remaining_ms"].get<int>(), 20'000);
   EXPECT_EQ(Run({"release", "a", token}).exit_status, 0);
   EXPECT_TRUE(Freed("a"));
+}
+
+TEST_F(TokenTest, NodeThatConnectsLateCountsForTheQuorumOfALock) {
+  const std::string token = Acquire("a");
+  nodes_.CopyToAll("lock:a");
+  nodes_[1].Command({"DEL", "lock:a"});
+  const auto run_with_slow_node = [this](const Words& arguments) {
+    const int calls = ScriptCalls(nodes_[0]);
+    nodes_[2].Stop();
+    const auto process = Start(arguments);
+    EXPECT_TRUE(Eventually([&] { return ScriptCalls(nodes_[0]) > calls; }));
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));  // The node is that slow.
+    nodes_[2].Continue();
+    return process->Wait();
+  };
+  const Finished extended = run_with_slow_node({"extend", "a", token});
+  EXPECT_EQ(extended.exit_status, 0) << extended;
+  EXPECT_THAT(run_with_slow_node({"inspect", "a"}).out, HasSubstr("held by alice on 2 of 3"));
 }
 
 TEST_F(TokenTest, LostLockIs74) {

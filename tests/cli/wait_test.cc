@@ -16,6 +16,7 @@ class WaitTest : public ProgramTest {
   std::string Acquire(const std::string& name) {
     const Finished end = Run({"acquire", "-n", name, "--owner", "alice", "--ttl", "30s"});
     EXPECT_EQ(end.exit_status, 0) << end;
+    nodes_.CopyToAll("lock:" + name);
     return end.out.substr(0, 32);
   }
 

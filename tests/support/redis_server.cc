@@ -159,4 +159,13 @@ int Nodes::CountWith(const std::string& key) {
   return count;
 }
 
+void Nodes::CopyToAll(const std::string& key) {
+  for (const auto& from : servers_) {
+    if (from->Command({"EXISTS", key}) != "1") continue;
+    const std::string ttl = from->Command({"PTTL", key}), value = from->Command({"DUMP", key});
+    for (const auto& to : servers_) to->Command({"RESTORE", key, ttl, value});  // Never replaces.
+    return;
+  }
+}
+
 }  // namespace holdfast::testing

@@ -109,6 +109,10 @@ class Nodes {
   // How many of the running nodes have `key`.
   int CountWith(const std::string& key);
 
+  // Copies `key`, which must have an expiry, to the nodes that lack it. A new client, such as the
+  // program, takes its first lock without the nodes that connect late.
+  void CopyToAll(const std::string& key);
+
  private:
   std::vector<std::unique_ptr<RedisServer>> servers_;
 };

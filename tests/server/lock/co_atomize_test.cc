@@ -242,6 +242,9 @@ TEST_F(CoAtomizeTest, FailedReleaseReplacesNothing) {
 }
 
 TEST_F(CoAtomizeTest, LossReplacesSuccessOnly) {
+  bool connected = false;  // The first lock of a client may leave out a node that connects late.
+  client_->Nodes([&](const auto&) { connected = true; });
+  ASSERT_TRUE(RunUntil([&] { return connected; }));
   absl::StatusOr<int> outcome = 42;
   const auto work =
       CoAtomize(*client_, {.ttl = kLong}, [&]() -> asio::awaitable<absl::StatusOr<int>> {

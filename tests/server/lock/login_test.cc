@@ -143,6 +143,7 @@ TEST_F(LoginTest, LeastRightsAreEnough) {
     node->Command({"SCRIPT", "FLUSH"});
   }
   const BlockingClient client = ClientAs("bob:pw@");
+  AwaitNodes(client, 3);
   auto lock = client.Acquire("a");
   ASSERT_THAT(lock, IsOk());
   EXPECT_THAT(client.Acquire("a"), FailsAs(IsHeld));

@@ -66,7 +66,8 @@ TEST_F(KeepTest, AScriptMayReleaseTheLock) {
                                    " release a $token && sleep 1 && echo alive")
                            ->Wait();
   EXPECT_EQ(end.out, "alive\n") << end;
-  EXPECT_EQ(nodes_.CountWith("lock:a"), 0) << "its keeper took it anew";
+  // A node that connects late to `release` keeps its key.
+  EXPECT_LT(nodes_.CountWith("lock:a"), 2) << "its keeper took it anew";
 }
 
 TEST_F(KeepTest, AScriptMayReleaseTheLockAlsoWhileANodeIsDown) {

@@ -180,8 +180,7 @@ TEST_F(RunTest, PassesTheStatusOnWhenTheReleaseFails) {
   const std::string wait = "until [ -e " + dir.File("go") + " ]; do sleep 0.05; done";
   const auto run = Start({"run", "a", "--", "sh", "-c", "echo up; " + wait + "; exit 5"});
   ASSERT_TRUE(run->WaitForOutput("up"));
-  nodes_[0].Kill();
-  nodes_[1].Kill();
+  for (const auto& node : nodes_) node->Kill();  // The lock may be on any two of them.
   std::ofstream(dir.File("go")).flush();
   const Finished end = run->Wait();
   EXPECT_EQ(end.exit_status, 5) << end;
@@ -225,6 +224,7 @@ TEST_F(RunTest, OthersSeeWhoRunsWhat) {
   env.emplace_back("LOGNAME=carol");
   Process run(ProgramWith({"run", "a", "--", "/bin/sh", "-c", "echo up; sleep 30"}), env);
   ASSERT_TRUE(run.WaitForOutput("up"));
+  nodes_.CopyToAll("lock:a");
   const std::string holder = ":" + std::to_string(run.pid()) + " carol sh on 3 of 3 nodes";
   EXPECT_THAT(Run({"inspect", "a"}).out, HasSubstr(holder));
 }

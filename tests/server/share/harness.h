@@ -76,10 +76,13 @@ class ShareTest : public ::testing::Test {
   }
   bool BecomesFree() { return OnAllNodes({"EXISTS", "lock:a"}, "0"); }
 
-  // A slow node that lacks the script would not get its text once the others have decided.
+  // A slow node that lacks the script to acquire would not get its text once the others have
+  // decided. Without the script to release, a second attempt would overtake the release of the
+  // first.
   void SetUp() override {
     for (const auto& node : nodes_) {
       node->Command({"SCRIPT", "LOAD", std::string(core::kShareAcquireScript.text)});
+      node->Command({"SCRIPT", "LOAD", std::string(core::kShareReleaseScript.text)});
     }
   }
 

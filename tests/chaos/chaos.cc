@@ -85,7 +85,7 @@ class Run {
     const std::int64_t start = BootTime();
     StartClients();
     StartMischief();
-    const bool progress = MakeTrouble(start + options_.seconds * std::int64_t{1'000'000'000});
+    const bool progress = MakeTrouble(start);
     const double seconds = static_cast<double>(BootTime() - start) / 1e9;
     EndAll();
     PrintAll(seconds);
@@ -129,10 +129,10 @@ class Run {
   }
 
   // Returns false if the clients stop making progress.
-  bool MakeTrouble(std::int64_t end) {
+  bool MakeTrouble(std::int64_t start) {
     int seen = 0;
     std::int64_t last_progress = BootTime();
-    while (!ledger_.over() && BootTime() < end) {
+    while (!ledger_.over() && GoesOn(start, ledger_.size(), kAcquisitionsPerMinute, options_)) {
       crew_.Step();
       for (const auto& mischief : mischiefs_) mischief->Step();
       Yield();

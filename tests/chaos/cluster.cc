@@ -112,8 +112,9 @@ void PrintTroubles(const ClusterTrouble& trouble, const Ledger& ledger,
 }
 
 // False when the seats do not all vote again.
-bool MakeTrouble(ClusterTrouble& trouble, std::int64_t end) {
-  while (BootTime() < end) {
+bool MakeTrouble(ClusterTrouble& trouble, const Ledger& ledger, std::int64_t start,
+                 const RunOptions& run) {
+  while (GoesOn(start, ledger.size(), kAcquisitionsPerMinute, run)) {
     if (!trouble.Strike()) return false;
     trouble.Rest();
   }
@@ -139,7 +140,7 @@ int Run(const RunOptions& run) {
   ClusterTrouble trouble(
       cluster, kNodeTimeoutMs, workers,
       [&](std::int64_t since) { return watch.AllVoteSince(since); }, run.seed);
-  const bool calm = MakeTrouble(trouble, start + run.seconds * 1'000'000'000LL);
+  const bool calm = MakeTrouble(trouble, ledger, start, run);
   const std::int64_t end = BootTime();
   ledger.Close();
   const bool joined = Join(workers);
@@ -149,8 +150,8 @@ int Run(const RunOptions& run) {
   if (!calm) printf("FAILED: a seat does not vote again:\n%s", watch.Reasons().c_str());
   if (!joined) printf("FAILED: a worker did not end well\n");
   const auto troubles = static_cast<int>(trouble.troubles().size());
-  const bool enough = DidEnough("troubles", troubles, kTroublesPerMinute, run) &
-                      DidEnough("acquisitions", ledger.size(), kAcquisitionsPerMinute, run);
+  bool enough = DidEnough("troubles", troubles, kTroublesPerMinute, run);
+  enough &= DidEnough("acquisitions", ledger.size(), kAcquisitionsPerMinute, run);
   const std::vector<std::string> violations = Violations(ledger);
   PrintViolations(violations);
   return calm && joined && enough && violations.empty() ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -5,7 +5,14 @@
 #include <random>
 #include <string_view>
 
+#include "chaos/ledger.h"
+
 namespace holdfast::testing {
+namespace {
+
+int LeastOf(int per_minute, const RunOptions& options) { return per_minute * options.seconds / 60; }
+
+}  // namespace
 
 std::optional<RunOptions> ParseRunOptions(int argc, char** argv) {
   if (argc < 3) return std::nullopt;
@@ -26,8 +33,13 @@ std::optional<RunOptions> ParseRunOptions(int argc, char** argv) {
   return options;
 }
 
+bool GoesOn(std::int64_t start, int done, int per_minute, const RunOptions& options) {
+  const int overtime = done < LeastOf(per_minute, options) ? 120 : 0;
+  return BootTime() - start < (options.seconds + overtime) * std::int64_t{1'000'000'000};
+}
+
 bool DidEnough(const char* what, int done, int per_minute, const RunOptions& options) {
-  const int least = per_minute * options.seconds / 60;
+  const int least = LeastOf(per_minute, options);
   if (done >= least) return true;
   printf("FAILED: only %d %s, which proves nothing: at least %d were to be\n", done, what, least);
   return false;

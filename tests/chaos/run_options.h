@@ -17,6 +17,10 @@ struct RunOptions {
 // Parses SERVERS SECONDS [--seed S] [--clock-steps]. Returns nullopt for anything else.
 std::optional<RunOptions> ParseRunOptions(int argc, char** argv);
 
+// Whether a run that began at `start` (BootTime) must go on. On a busy machine it goes on after its
+// time, for up to two minutes, until `done` is enough for DidEnough().
+bool GoesOn(std::int64_t start, int done, int per_minute, const RunOptions& options);
+
 // Whether a run did enough to be meaningful. `done`, the count of `what`, must reach `per_minute`
 // per minute even on a slow machine. Prints a message if the count is too low.
 bool DidEnough(const char* what, int done, int per_minute, const RunOptions& options);

@@ -15,11 +15,8 @@ if(support_sources)
     PRIVATE holdfast_flags)
 endif()
 
-# In seconds, for a machine that is busy with other tests.
-set(test_timeout 300)
-if(HOLDFAST_SANITIZE)
-  set(test_timeout 600)
-endif()
+# In seconds. It only ends a test that hangs, so it is far more than a busy machine needs.
+set(test_timeout 1200)
 
 # One program and one ctest label for each folder; one ctest entry for each test, so that those that
 # wait for servers run side by side. Tests that only compute are one entry.
@@ -67,11 +64,11 @@ if(NOT HOLDFAST_SANITIZE)
   add_subdirectory(interop)
   add_subdirectory(chaos)
   add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package/run ${PROJECT_BINARY_DIR})
-  set_tests_properties(package PROPERTIES LABELS cli TIMEOUT 600 COST 30)  # The longest begin first.
+  set_tests_properties(package PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 30)  # The longest begin first.
   add_test(NAME docs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py ${PROJECT_BINARY_DIR})
-  set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT 300 COST 20 SKIP_RETURN_CODE 77)
+  set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 20 SKIP_RETURN_CODE 77)
   add_test(NAME lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint_test.sh)
-  set_tests_properties(lint PROPERTIES LABELS scripts TIMEOUT 120 SKIP_RETURN_CODE 77)
+  set_tests_properties(lint PROPERTIES LABELS scripts TIMEOUT ${test_timeout} SKIP_RETURN_CODE 77)
 endif()
 
 # The rest has one thread, of which ThreadSanitizer has nothing to say.
@@ -87,7 +84,7 @@ endif()
 add_test(NAME core_layers COMMAND ${CMAKE_COMMAND} -DLIB=${PROJECT_SOURCE_DIR}/lib
   -P ${CMAKE_CURRENT_SOURCE_DIR}/core/layers_test.cmake)
 add_test(NAME core_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/core/names_test.py ${PROJECT_SOURCE_DIR})
-set_tests_properties(core_layers core_names PROPERTIES LABELS core TIMEOUT 30)
+set_tests_properties(core_layers core_names PROPERTIES LABELS core TIMEOUT ${test_timeout})
 
 add_subdirectory(sim)
 holdfast_tests(sim holdfast holdfast_test_support holdfast_sim)

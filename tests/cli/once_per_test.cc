@@ -23,8 +23,8 @@ class OncePerTest : public ProgramTest {
     for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
   }
 
-  static Words Job(const std::string& name) {
-    return {"run", "--once-per", "6s", name, "--", "sh", "-c", "sleep 0.05; echo ran"};
+  static Words Job(const std::string& name, const std::string& period = "10m") {
+    return {"run", "--once-per", period, name, "--", "sh", "-c", "sleep 0.05; echo ran"};
   }
 };
 
@@ -33,7 +33,7 @@ TEST_F(OncePerTest, OfAllHostsOneRunsTheJobEachTime) {
   for (int time = 0; time < 2; ++time, due += std::chrono::seconds(6)) {
     std::this_thread::sleep_until(due);
     std::vector<std::unique_ptr<Process>> hosts;
-    for (int host = 0; host < 5; ++host) hosts.push_back(Start(Job("job")));
+    for (int host = 0; host < 5; ++host) hosts.push_back(Start(Job("job", "6s")));
     int ran = 0;
     for (const auto& host : hosts) {
       const Finished end = host->Wait();
@@ -47,7 +47,7 @@ TEST_F(OncePerTest, OfAllHostsOneRunsTheJobEachTime) {
 
 // The other hosts stand by for this case.
 TEST_F(OncePerTest, AHostThatCannotStartTheCommandLeavesItToAnother) {
-  EXPECT_EQ(Run({"run", "--once-per", "6s", "job", "--", "/nothing"}).exit_status, 127);
+  EXPECT_EQ(Run({"run", "--once-per", "10m", "job", "--", "/nothing"}).exit_status, 127);
   EXPECT_EQ(Run(Job("job")).out, "ran\n");
 }
 

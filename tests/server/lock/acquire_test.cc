@@ -119,7 +119,7 @@ TEST_P(AcquireTest, RefusesTheSameClientToo) {
 }
 
 TEST_P(AcquireTest, ExpiryLetsTheNextOneIn) {
-  auto lock = client_.Acquire("order:42", {.ttl = 300ms});
+  auto lock = client_.Acquire("order:42", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   auto next =
       NewClient(nodes_, "bob")

@@ -80,7 +80,7 @@ TEST_F(AsyncTest, WhatRanOutWhileItsReleaseWaitedForItsTurnIsLost) {
   std::optional<Lock> slow, brief;
   client_->Acquire("a", {.ttl = 20s}, [&](absl::StatusOr<Lock> lock) {
     slow.emplace(*std::move(lock));
-    client_->Acquire("b", {.ttl = 500ms},
+    client_->Acquire("b", {.ttl = 2s},
                      [&](absl::StatusOr<Lock> next) { brief.emplace(*std::move(next)); });
   });
   ASSERT_TRUE(RunUntil([&] { return brief.has_value(); }));

@@ -145,7 +145,7 @@ TEST_F(FencingTest, WithoutItThereIsNoTokenAndNoSecondKey) {
 
 // The token belongs to the acquisition and does not change with later holders.
 TEST_F(FencingTest, TokenOfALostLockStaysWhatItWas) {
-  auto lock = alice_.Acquire("a", {.ttl = 300ms});
+  auto lock = alice_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   const std::uint64_t token = lock->fence();
   const auto next = bob_.Acquire("a", kContend);

@@ -38,7 +38,7 @@ class FiringTest : public ::testing::Test {
 
   static absl::Status Run(const BlockingClient& client, Instant instant, milliseconds apart = 0ms) {
     const Firing firing = {.instant = instant, .apart = apart};
-    auto lock = client.Acquire("job", {.wait = 100ms, .firing = firing});
+    auto lock = client.Acquire("job", {.wait = 1s, .firing = firing});
     return lock.ok() ? lock->Release() : lock.status();
   }
 

@@ -45,7 +45,7 @@ TEST_F(LeaderTest, OneLeadsAndTheNextFollowsWhenItStops) {
 }
 
 TEST_F(LeaderTest, AfterALossItStandsAgain) {
-  Leader leader(client_, "office", {.ttl = 400ms});
+  Leader leader(client_, "office", {.ttl = 3s});
   std::atomic<int> terms = 0;
   std::stop_source stop;
   std::thread thread([&] {

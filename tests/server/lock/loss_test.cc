@@ -67,7 +67,7 @@ TEST_F(LossTest, IsToldInTimeWithEveryNodeStopped) {
 
 // Other libraries retry for two seconds and then report a confusing quorum error.
 TEST_F(LossTest, ReleaseOfAnExpiredLockAsksNobody) {
-  auto lock = client_.Acquire("a", {.ttl = 100ms});
+  auto lock = client_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Freed());
   ASSERT_THAT(client_.Inspect("a"), IsOk());
@@ -78,7 +78,7 @@ TEST_F(LossTest, ReleaseOfAnExpiredLockAsksNobody) {
 }
 
 TEST_F(LossTest, ReleaseOfAnExpiredLockSparesTheNextHolder) {
-  auto lock = client_.Acquire("a", {.ttl = 100ms});
+  auto lock = client_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   auto next = other_.Acquire("a", {.wait = kPatience, .retry_delay = 20ms, .retry_jitter = 5ms});
   ASSERT_THAT(next, IsOk());
@@ -90,7 +90,7 @@ TEST_F(LossTest, ReleaseOfAnExpiredLockSparesTheNextHolder) {
 
 // A token is not taken for that of the present holder, and no missing key is made anew.
 TEST_F(LossTest, OldTokenNeitherExtendsNorReleases) {
-  auto lock = client_.Acquire("a", {.ttl = 100ms});
+  auto lock = client_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(Expired(*lock));
   ASSERT_TRUE(Freed());

@@ -73,7 +73,7 @@ TEST_F(RunOnceTest, WithoutAnInstantNothingRuns) {
 
 TEST_F(RunOnceTest, ARunThatGoesOnIsNotStartedAgain) {
   const auto next = [&] {
-    const RunOnceOptions options{.instant = now_ + 500ms, .wait = 50ms};
+    const RunOnceOptions options{.instant = now_ + 500ms, .wait = 1s};
     return RunOnce(other_, "job", options, [] { FAIL(); });
   };
   absl::Status during;

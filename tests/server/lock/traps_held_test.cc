@@ -86,7 +86,7 @@ TEST_F(Trap09, LockOfAnotherIsNotExtended) {
 // The process was aborted when a lock was destroyed during its renewal.
 TEST_F(Trap10, LockMayBeDestroyedDuringItsRenewal) {
   for (std::uint64_t i = 1; i <= 5; ++i) {
-    auto lock = alice_.Acquire("a", {.ttl = 500ms, .wait = kPatience, .auto_extend = true});
+    auto lock = alice_.Acquire("a", {.ttl = 1s, .wait = kPatience, .auto_extend = true});
     ASSERT_THAT(lock, IsOk());
     ASSERT_TRUE(Eventually([&] { return alice_.GetStats()->auto_extended >= i; }));
   }
@@ -103,7 +103,7 @@ TEST_F(Trap10, LockMayBeDestroyedDuringItsRenewal) {
 
 // A callback that used the lock waited for the mutex under which it was called.
 TEST_F(Trap11, CallbackMayUseTheLock) {
-  auto lock = alice_.Acquire("a", {.ttl = 300ms});
+  auto lock = alice_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   std::atomic<bool> done = false;
   const std::stop_callback on_loss(lock->lost(), [&] {
@@ -142,7 +142,7 @@ TEST_F(Trap13, FailedReleaseDoesNotReplaceTheResult) {
 
 // Releasing an expired lock took two seconds of retries and ended in a quorum error.
 TEST_F(Trap14, ReleasingAnExpiredLockAnswersAtOnce) {
-  auto lock = alice_.Acquire("a", {.ttl = 300ms});
+  auto lock = alice_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   ASSERT_TRUE(AwaitLoss(*lock));
   for (const auto& node : nodes_) node->Stop();
@@ -161,7 +161,7 @@ TEST_F(Trap15, LockOnTwoNamesIsReleased) {
 
 // The release of an expired lock freed the next holder's.
 TEST_F(Trap16, ReleaseSparesTheLockOfAnother) {
-  auto lock = alice_.Acquire("a", {.ttl = 300ms});
+  auto lock = alice_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   auto next = bob_.Acquire("a", kContend);
   ASSERT_THAT(next, IsOk());
@@ -182,7 +182,7 @@ TEST_F(Trap21, ExtensionCreatesNoKey) {
 
 // Counters of names nobody uses stayed for ever, and a token was read that was the next holder's.
 TEST_F(Trap22, CountersExpireAndATokenIsThatOfItsHolder) {
-  auto lock = alice_.Acquire("a", {.ttl = 300ms});
+  auto lock = alice_.Acquire("a", {.ttl = 1s});
   ASSERT_THAT(lock, IsOk());
   const std::uint64_t token = lock->fence();
   const auto next = bob_.Acquire("a", kContend);

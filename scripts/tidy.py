@@ -112,6 +112,9 @@ def check(unit: Unit, build: Path) -> bool:
     (folder / "compile_commands.json").write_text(json.dumps([entry]))
     words = ["clang-tidy", "--quiet", "--warnings-as-errors=*", "-p", str(folder), str(file)]
     words += sorted({f"--extra-arg=-iquote{source.parent}" for source in unit.sources})
+    if "co_await" in unit.text():
+        # The analyzer of clang 14 takes the promise of a coroutine for uninitialized.
+        words.append("--checks=-clang-analyzer-core.CallAndMessage")
     result = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if result.returncode == 0:
         (folder / "passed").touch()

@@ -180,5 +180,16 @@ TEST(Doctor, ClaimsNothingOfWhatItCouldNotTry) {
   EXPECT_EQ(seen["nodes"][0]["took_lock"], nullptr);
 }
 
+// It may be a promoted server that was restarted while the old master still writes.
+TEST(DoctorOfAnEmptyMasterTest, ItWaitsForTheOverlapIfItIsSetUpForReplicas) {
+  RedisServer master, replica;
+  master.Command({"DEL", "holdfast:guard"});
+  replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(master.port())});
+  master.Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+  ASSERT_TRUE(Eventually([&] { return master.Command({"SET", "written", "1"}) == "OK"; }));
+  const Finished end = RunAlone({"doctor", "--nodes", master.url()});
+  EXPECT_EQ(master.Command({"HGET", "holdfast:guard", "max_ttl"}), "42000") << end;
+}
+
 }  // namespace
 }  // namespace holdfast::testing::doctor_test

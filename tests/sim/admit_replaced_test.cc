@@ -20,6 +20,7 @@ struct Client {
   std::string_view threads = "";
   bool trust = false;
   bool first_use = false;
+  bool lowers_max_ttl = false;  // Reconfigures the node for a max_ttl of 10 s.
 };
 
 class AdmitReplacedTest : public ::testing::Test {
@@ -31,13 +32,13 @@ class AdmitReplacedTest : public ::testing::Test {
     const std::string overlap = std::to_string(client.overlap);
     const std::vector<std::string_view> keys = {"holdfast:guard"};
     const std::vector<std::string_view> arguments = {run_id,
-                                                     "f",
-                                                     "30000",
+                                                     client.lowers_max_ttl ? "g" : "f",
+                                                     client.lowers_max_ttl ? "10000" : "30000",
                                                      "0",
                                                      flag(client.trust),
                                                      flag(client.first_use),
                                                      "0",
-                                                     "0",
+                                                     flag(client.lowers_max_ttl),
                                                      "1",
                                                      "0",
                                                      clock,
@@ -81,6 +82,19 @@ TEST_F(AdmitReplacedTest, CopyWaitsForTheOverlapToo) {
 TEST_F(AdmitReplacedTest, PromotedServerWithoutAGuardWaitsForTheOverlapToo) {
   EXPECT_EQ(Admit("b:7", {.overlap = 4'000}), 34'000);
   EXPECT_EQ(Admit("b:7", {.overlap = 4'000, .first_use = true}), 0);
+}
+
+TEST_F(AdmitReplacedTest, OverlapIsAddedToTheMaxTtlOfThePreviousMaster) {
+  Admit("a", {.overlap = 12'000, .first_use = true});
+  EXPECT_EQ(Admit("b:7", {.overlap = 12'000, .lowers_max_ttl = true}), 42'000);
+}
+
+TEST_F(AdmitReplacedTest, ClientThatStillSendsADroppedSuffixStartsNoQuarantine) {
+  node_.redis().SetFollowed(true);
+  Admit("b:7", {.overlap = 4'000, .first_use = true});
+  node_.redis().SetFollowed(false);
+  EXPECT_EQ(Admit("b", {.overlap = 5'000}), 0);
+  EXPECT_EQ(Admit("b:7", {.overlap = 5'000}), 0);
 }
 
 TEST_F(AdmitReplacedTest, ServerWithoutReplicasWaitsForMaxTtlAlone) {

@@ -99,7 +99,7 @@ void Engine::JudgeExtend(RoundNo r, TimePoint now) {
       }
       return Complete(r, absl::OkStatus(), now);
     case Verdict::kLost:
-      if (lease.attached && round.hasty && round.done && !round.overdue &&
+      if (lease.attached && round.hasty && round.done && !round.overdue && now < round.deadline &&
           KindOf(round.votes) != Failure::Kind::kLost) {
         return ExtendAgain(r, now);
       }

@@ -56,6 +56,8 @@ local function without_dropped_suffix(id)
   return id and string.sub(id, 1, #run_id + 1) == run_id .. ':' and run_id or id
 end
 known, checked = without_dropped_suffix(known), without_dropped_suffix(checked)
+-- The guard keeps the suffix, because clients that connected earlier still send it.
+local stored_id = known == run_id and guard[1] or run_id
 
 -- `force` cannot change seats or groups: the keys would be in other slots, so old and new clients
 -- would not exclude each other.
@@ -93,8 +95,8 @@ local is_copied = not (replication_has('connected_slaves:0') and
 local promoted = string.find(run_id, ':', 1, true)
 
 -- F4: how long the previous master may still write, if this server has replaced one.
-local master_writes = 0
-if old_overlap or promoted or replication_has('min_slaves_good_slaves:') then
+local master_writes, needs_replicas = 0, replication_has('min_slaves_good_slaves:')
+if old_overlap or promoted or needs_replicas then
   master_writes = math.max(old_overlap or 0, overlap)
 end
 
@@ -112,6 +114,10 @@ end
 
 -- A guard that is present after a flush comes from a restored backup.
 local is_copy = known and known ~= run_id and (was_copied or flushed())
+-- An empty server that is set up for replicas may be a promoted one that has lost its data since.
+if not known and needs_replicas then
+  is_copy = true
+end
 
 -- The longest lease that a quarantine must outlast. While the node is shut, that lease may belong
 -- to the previous configuration.
@@ -166,6 +172,9 @@ end
 -- cut a quarantine to the guard's max_ttl, so that field gets the whole time.
 if pass == '' and known ~= run_id and master_writes > 0 and (promoted or is_copy) then
   local quarantine = max_ttl + master_writes
+  if cause == 'setup' and (installed ~= fingerprint or others > 0) then
+    quarantine = longest + master_writes  -- That master grants by the previous configuration.
+  end
   till = math.max(till, now + quarantine)
   longest, lease_ttl = math.max(longest, quarantine), math.max(lease_ttl, quarantine)
 end
@@ -186,7 +195,7 @@ if durable == '' then
 end
 if known ~= run_id or installed ~= fingerprint or till ~= was_till or wall ~= was_wall or
    is_durable ~= was_durable or is_copied ~= was_copied or not guard[10] then
-  redis.call('HSET', KEYS[1], 'run_id', run_id, 'fingerprint', fingerprint,
+  redis.call('HSET', KEYS[1], 'run_id', stored_id, 'fingerprint', fingerprint,
              'max_ttl', string.format('%.0f', lease_ttl), 'pass', pass,
              'till', string.format('%.0f', till), 'young', string.format('%.0f', young),
              'hwm', string.format('%.0f', hwm), 'floor', string.format('%.0f', floor),
@@ -202,7 +211,7 @@ if overlap > 0 then
     overlap = math.max(overlap, old_overlap or 0)
   end
   if checked ~= run_id or overlap ~= old_overlap then
-    redis.call('HSET', KEYS[1], 'checked', run_id, 'overlap', string.format('%.0f', overlap),
+    redis.call('HSET', KEYS[1], 'checked', stored_id, 'overlap', string.format('%.0f', overlap),
                'threads', threads)
   end
 end

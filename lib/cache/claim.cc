@@ -66,7 +66,7 @@ const Script& EndClaimScript() {
         redis.pcall('SET', KEYS[1], unpack(ARGV, 4))
       end
     end
-    if #ours > 0 then redis.call('DEL', unpack(ours)) end)");
+    if #ours > 0 then redis.pcall('DEL', unpack(ours)) end)");
   return script;
 }
 
@@ -88,9 +88,13 @@ void Claim::Take(Done done) {
   for (const std::string& claim : claims_) batch.Add({"SET", claim, token_, "PX", ttl_.count()});
   redis_.Pipeline(std::move(batch), [self = shared_from_this(), done = std::move(done)](
                                         const std::vector<absl::StatusOr<Reply>>& replies) {
-    // If the ACL allows only the key itself, Store relies on the comparison of values. After any
-    // other error Store finds no claim, and stores nothing.
-    if (absl::IsPermissionDenied(replies.front().status())) self->claims_.clear();
+    // If the ACL allows only the key itself, Store relies on the comparison of values.
+    if (absl::IsPermissionDenied(replies.front().status())) {
+      self->claims_.clear();
+    } else {
+      self->unconfirmed_ =
+          std::ranges::any_of(replies, [](const auto& each) { return !each.ok(); });
+    }
     done();
   });
 }
@@ -102,6 +106,7 @@ void Claim::Renew() const {
 }
 
 void Claim::Store(std::string value, CacheExpiry expiry, Done done) {
+  if (unconfirmed_) return Drop(std::move(done));
   Arguments arguments(token_, stale_ ? 1 : 0, stale_.value_or(""), value);
   expiry.AddTo(arguments);
   redis_.Run(EndClaimScript(), Arguments(key_).AddAll(claims_), arguments,

@@ -47,6 +47,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   const std::chrono::milliseconds ttl_;
   const std::string token_;
   std::vector<std::string> claims_;
+  bool unconfirmed_ = false;  // The claim may arrive after a write that should have revoked it.
 };
 
 // Whether `key` is a claim, and a pattern for SCAN that matches the end of every claim.

@@ -243,6 +243,13 @@ TEST_F(CacheLaterWriteTest, UsersWithFewPermissionsStillStoreAndWin) {
   }
 }
 
+TEST_F(CacheLaterWriteTest, ASetWinsOverARefreshIfTheUserMayNotUseDel) {
+  const BlockingCache cache = CacheOfUser({"~p:*", "+@all", "-del"});
+  Must(cache.Set("a", "stale", {.ttl = kLong / 2}));
+  ComputeOld(cache, "a", [&] { Must(cache.Set("a", "new")); });
+  EXPECT_EQ(Stored("p:a"), "new");
+}
+
 TEST_F(CacheLaterWriteTest, AUserWhoMayUseOnlyTheKeyItselfStillStores) {
   const BlockingCache cache = CacheOfUser({"~p:a", "+@all"});
   ComputeOld(cache, "a", [&] { Must(cache.Set("a", "new")); });

@@ -23,7 +23,9 @@ std::vector<std::string> PassToChildren(const CommonOptions& options, bool is_sc
   for (const std::string& url : options.nodes) lines += "\nnode=" + absl::CEscape(url);
   for (const std::string& urls : options.clusters) lines += "\ncluster=" + absl::CEscape(urls);
   setenv(kParentVariable, lines.c_str(), 1);
-  return ToWords(options);
+  CommonOptions passed = options;
+  if (is_scheduler) passed.new_installation = false;  // The scheduler applies it at its start.
+  return ToWords(passed);
 }
 
 bool InheritFromParent(CommonOptions& options) {

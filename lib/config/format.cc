@@ -105,11 +105,12 @@ void CheckGuess(const ConfigValue& file, const Overrides& overrides, ConfigReade
   const bool generic = GuessFormat(file) == ConfigFormat::kAlova && !HasRedlockKeys(file) &&
                        !file.Has("nodes") && !reader.has_read_address();
   if (generic && overrides.names_servers && !overrides.key_prefix) {
-    reader.Report(whole,
-                  "this file names no server, and can be read in two ways. In alova's format locks "
-                  "have no key prefix. In the formats of node-redis and LoopBack they have the "
-                  "key prefix 'lock:'. " +
-                      HowToChoose("alova, node-redis or loopback"));
+    reader.Report(
+        whole,
+        "this file names no server, and can be read in two ways. In alova's format locks "
+        "have no key prefix. In the formats of node-redis and LoopBack they have the "
+        "key prefix 'lock:'. " +
+            HowToChoose(file.Has("db") ? "alova or loopback" : "alova, node-redis or loopback"));
   }
 }
 

@@ -179,6 +179,21 @@ TEST_F(DescendantsTest, EachGetsOneSigtermAndTimeToCleanUp) {
   EXPECT_EQ(Log(), (Words{"up", "term", "clean"}));
 }
 
+TEST_F(DescendantsTest, OfANestedSchedulerAreLeftToItsOwnShutdown) {
+  const std::string job =
+      Job("echo up >>log; until [ -e done ] || [ ! -e log ]; do sleep 0.02; done\n"
+          "echo finished >>log");
+  const auto leader =
+      Start({"elect", "scheduler", "--", HOLDFAST_PROGRAM, "schedule",
+             folder_.Write("jobs.yaml", "jobs: {job: {every: 1s, command: sh " + job + "}}")});
+  ASSERT_TRUE(Eventually([&] { return !Log().empty(); }));
+  leader->Signal(SIGTERM);
+  ASSERT_TRUE(leader->WaitForOutput("stopping"));
+  folder_.Write("done", "");
+  EXPECT_EQ(leader->Wait().exit_status, 0);
+  EXPECT_EQ(Log(), (Words{"up", "finished"}));
+}
+
 TEST_F(DescendantsTest, AreStoppedIfTheCommandHandlesTheSignalAndExits) {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
     Process({"rm", "-rf", folder_.File("once"), folder_.File("log")}).Wait();

@@ -76,8 +76,10 @@ TEST_F(EndingTest, KeyboardsSignalThatCameToTheCommandAloneEndsBoth) {
 
 // The parent of the command is the watchdog.
 TEST_F(EndingTest, SignalOfTheCommandToItsParentReachesTheWrapper) {
-  const Finished end = Run({"run", "a", "--", "sh", "-c", "kill $PPID; exec sleep 60"});
-  EXPECT_EQ(end.signal, SIGTERM) << end;
+  for (const std::string kill : {"kill $PPID", "(kill $PPID)"}) {
+    const Finished end = Run({"run", "a", "--", "sh", "-c", kill + "; exec sleep 60"});
+    EXPECT_EQ(end.signal, SIGTERM) << end;
+  }
 }
 
 TEST_F(EndingTest, ShellSeesTheSignalsNumberInAnyCase) {

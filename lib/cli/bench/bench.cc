@@ -188,10 +188,11 @@ void AddLoadOptions(CLI::App& app, BenchCommand& command) {
               "How long a client holds each lock, 0s to a year (default: 0s)");
   AddDuration(app, "--ttl", command.plan.ttl,
               "Lease time of the locks, 10ms to --max-ttl (default: 10s)");
-  app.add_option("--rate", command.plan.rate,
-                 "Locks a second that all clients together ask for, 0.01 to 10000000. Times count "
-                 "from the moment at "
-                 "which a call was due (default: as many as they can)")
+  app.add_option(
+         "--rate", command.plan.rate,
+         "Locks per second that all clients together ask for, 0.01 to 10000000. Times count "
+         "from the moment at "
+         "which a call was due (default: as many as they can)")
       ->type_name("R")
       ->check(CLI::Range(0.01, 1e7).description(""));
 }

@@ -231,8 +231,9 @@ absl::Status Load::StartThreads() {
   // Reserved first, because a failing push_back() would destroy a running thread.
   threads_.reserve(static_cast<std::size_t>(plan_.threads));
   try {
-    while (std::ssize(threads_) < plan_.threads)
+    while (std::ssize(threads_) < plan_.threads) {
       threads_.push_back(std::make_unique<Thread>(*this));
+    }
   } catch (const std::system_error& error) {
     return absl::ResourceExhaustedError(
         absl::StrCat("cannot start thread ", threads_.size() + 1, " of ", plan_.threads, ": ",

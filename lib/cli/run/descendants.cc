@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -138,10 +139,14 @@ bool Descendants::Send(pid_t pid, int signal) const {
 
 std::vector<Descendant> Descendants::List() const {
   std::vector<Descendant> found;
+  std::set<pid_t> supervisors;
   ForEach([&](pid_t pid) {
     Stat stat = ReadStat(pid);
     const bool zombie = stat.state == 'Z' || stat.state == 'X';
-    found.push_back({pid, stat.group, std::move(stat.program), zombie, !zombie && !Send(pid, 0)});
+    const bool supervised = supervisors.contains(stat.parent);
+    if (supervised || stat.program == "holdfast") supervisors.insert(pid);
+    found.push_back(
+        {pid, stat.group, std::move(stat.program), zombie, !zombie && !Send(pid, 0), supervised});
   });
   return found;
 }
@@ -153,6 +158,7 @@ void Descendants::Terminate(int signal, pid_t group) const {
   for (const int each : {signal, SIGCONT}) {
     if (by_group) kill(-group, each);
     for (const Descendant& process : all) {
+      if (process.supervised) continue;
       if (!by_group || process.group != group) Send(process.pid, each);
     }
   }

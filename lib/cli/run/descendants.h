@@ -17,6 +17,7 @@ struct Descendant {
   std::string program;        // Empty if /proc hides the process.
   bool zombie = false;        // Its main thread has exited. Other threads may still run.
   bool out_of_reach = false;  // It runs, and may not be signalled, such as a command of sudo.
+  bool supervised = false;    // It is below another holdfast, which passes signals on by itself.
 };
 
 class Descendants {
@@ -31,8 +32,9 @@ class Descendants {
 
   std::vector<Descendant> List() const;
 
-  // Sends `signal` once to each descendant, and then SIGCONT, because a stopped process handles no
-  // signal. `group` is a process group of descendants, or 0; the kernel signals it atomically.
+  // Sends `signal` once to each descendant that is not `supervised`, and then SIGCONT, because a
+  // stopped process handles no signal. `group` is a process group of descendants, or 0; the kernel
+  // signals it atomically.
   void Terminate(int signal, pid_t group) const;
 
   // Sends SIGKILL. The caller must repeat this while descendants Remain().

@@ -39,6 +39,8 @@ constexpr std::chrono::milliseconds kLongestBeat{500};
 // A process that still lives so long after SIGKILL is reported. It may wait for a disk.
 constexpr std::chrono::seconds kTimeToDie{1};
 
+constexpr std::chrono::seconds kEchoWindow{1};
+
 Ending EndingOf(int wait_status) {
   if (WIFEXITED(wait_status)) return WEXITSTATUS(wait_status);
   return {kExitSignal + WTERMSIG(wait_status), WTERMSIG(wait_status)};
@@ -62,7 +64,8 @@ Supervisor::Supervisor(Session& session, Lock lock, const LossPolicy& policy)
 
 RunResult Supervisor::Run(const ChildPlan& plan, Leftovers leftovers) {
   leftovers_ = leftovers;
-  session_.signals().OnSignal([self = shared_from_this()](int signal) { self->OnSignal(signal); });
+  session_.signals().OnSignal(
+      [self = shared_from_this()](int signal) { self->OnSignal(signal, false); });
   session_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
   const absl::Status started = Start(plan);
   if (started.ok()) {
@@ -135,7 +138,7 @@ RunResult Supervisor::Finish() {
   }
   session_.events().OnExtension(nullptr);
   Release();
-  result.asked_to_exit = asked_to_exit_;
+  result.is_final = is_final_;
   return result;
 }
 
@@ -150,11 +153,20 @@ void Supervisor::Release() {
   Say(absl::StrCat("warning: could not release ", name, ": ", Brief(**released)));
 }
 
-void Supervisor::OnSignal(int signal) {
+// A service manager may signal both the wrapper and the watchdog. That counts as one signal.
+bool Supervisor::IsEcho(int signal, bool by_watchdog) {
+  const auto other = signalled_at_.extract({signal, !by_watchdog});
+  if (other && net::Now() < other.mapped() + kEchoWindow) return true;
+  signalled_at_[{signal, by_watchdog}] = net::Now();
+  return false;
+}
+
+void Supervisor::OnSignal(int signal, bool by_watchdog) {
+  if (IsEcho(signal, by_watchdog)) return;
   const bool interrupts = signal == SIGTERM || signal == SIGINT;
   // A command that still runs may take these as a request to reload, or to dump its state.
   const bool may_interrupt = signal == SIGHUP || signal == SIGQUIT;
-  if (interrupts || (may_interrupt && (ending_ || stopping_))) asked_to_exit_ = true;
+  if (interrupts || (may_interrupt && (ending_ || stopping_))) is_final_ = true;
   if (interrupts || may_interrupt) leftovers_ = Leftovers::kStop;
   if (ended_) return;
   if (watchdog_gone_) return KillWithoutWatchdog();
@@ -178,9 +190,12 @@ void Supervisor::PassOn(int signal) {
 // In all other cases they must end before the lock is released.
 void Supervisor::OnCommandEnded(const Ending& ending) {
   ending_ = ending;
-  if (EndsUsToo(ending.signal)) {
-    asked_to_exit_ = true;
-  } else if (!stopping_ && leftovers_ == Leftovers::kKeep) {
+  const bool by_itself = !stopping_ && refusal_told_ != Refusal::kLostTheLock;
+  // Ctrl-C goes to the command alone if it has the terminal. Many commands then exit with 130.
+  const bool interrupted = EndsUsToo(ending.signal) ||
+                           (terminal_.was_lent() && ending.exit_code == kExitSignal + SIGINT);
+  if (by_itself || interrupted) is_final_ = true;
+  if (!interrupted && !stopping_ && leftovers_ == Leftovers::kKeep) {
     ended_ = true;
     return;
   }
@@ -199,7 +214,8 @@ void Supervisor::SayWhatRemains() {
     why = rest.empty() ? "its processes cannot be found; is /proc mounted?"
                        : "SIGKILL has not yet ended " + ProcessesText(rest);
   }
-  Say("the lock is kept until all of the command has ended: " + why);
+  Say(absl::StrCat(Printable(lock_->name()),
+                   ": the lock is kept until all of the command has ended: ", why));
 }
 
 // Returns whether the program ends by the signal that ended the command, so that a shell's loop
@@ -321,6 +337,7 @@ void Supervisor::ReadWatchdog() {
 void Supervisor::OnReport(const WatchdogReport& report) {
   using Kind = WatchdogReport::Kind;
   if (report.kind == Kind::kEnded) OnCommandEnded(EndingOf(report.value));
+  if (report.kind == Kind::kSignalled) OnSignal(report.value, true);
   if (report.kind == Kind::kEmpty) ended_ = true;
   if (report.kind == Kind::kTerm || report.kind == Kind::kKill) {
     OnDeadline(report.kind == Kind::kKill);
@@ -333,7 +350,7 @@ void Supervisor::OnDeadline(bool kills) {
   if (ending_) {
     if (kills) {
       Say(absl::StrCat(Printable(lock_->name()), ": killing the processes that the command left ",
-                       "behind; --grace sets how long they have after SIGTERM"));
+                       "behind; to give them more time, raise --grace and --ttl"));
     }
     return;
   }

@@ -3,11 +3,13 @@
 #define HOLDFAST_CLI_RUN_SUPERVISOR_H_
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "asio/posix/stream_descriptor.hpp"
@@ -29,8 +31,8 @@ struct RunResult {
   Ending ending = 0;         // How the program must end.
   // How the command ended, if `ending` is the command's and not one of Holdfast's own.
   std::optional<Ending> command = {};
-  bool lost = false;           // The lock was lost, or its --max-hold was over.
-  bool asked_to_exit = false;  // The program got a signal that asks it to exit.
+  bool lost = false;      // The lock was lost, or its --max-hold was over.
+  bool is_final = false;  // The command ended by itself, or a signal asked the program to exit.
 };
 
 // What happens to the processes that a command leaves behind when it ends by itself.
@@ -55,7 +57,8 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   RunResult Finish();
   void Release();
 
-  void OnSignal(int signal);
+  void OnSignal(int signal, bool by_watchdog);
+  bool IsEcho(int signal, bool by_watchdog);
   void PassOn(int signal);
   void OnContinued();
   void OnExtension(const absl::Status& status);
@@ -97,12 +100,14 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   Leftovers leftovers_ = Leftovers::kKeep;
   std::optional<Ending> ending_;  // How the command's first process has ended.
   std::set<int> passed_on_;       // Signals to the program that were sent to the command.
-  std::string refusal_;           // Which processes could not be signalled; may be empty.
+  // When each signal last came, directly (false) or by the watchdog (true).
+  std::map<std::pair<int, bool>, core::TimePoint> signalled_at_;
+  std::string refusal_;  // Which processes could not be signalled; may be empty.
   Refusal refusal_told_ = Refusal::kNone;
   bool remains_told_ = false;
   bool votes_missing_ = false;  // The running extension will say why the lock is lost.
   bool stopping_ = false;       // The command was signalled because of a loss.
-  bool asked_to_exit_ = false;
+  bool is_final_ = false;
   bool watchdog_gone_ = false;
   bool lost_ = false;
   bool ended_ = false;  // No process is left that the lock has to cover.

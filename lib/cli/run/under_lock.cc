@@ -231,7 +231,7 @@ Ending RunUnderLock(RunCommand& run, const std::string& name) {
     if (!opened.ok()) return ReportError(opened, run.common.json);
     const RunResult result = HoldOnce(session, run, default_sigpipe);
     if (run.is_scheduled && result.command) return EndScheduledRun(run, *result.command);
-    if (!run.is_leader || !result.lost || result.asked_to_exit) return result.ending;
+    if (!run.is_leader || !result.lost || result.is_final) return result.ending;
   }
 }
 

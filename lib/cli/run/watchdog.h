@@ -35,6 +35,7 @@ struct WatchdogReport {
   enum class Kind {
     kStarted,    // `value` is the pid of the command, or a negative errno.
     kSuspended,  // The command was suspended by the signal `value`, or continued if that is 0.
+    kSignalled,  // The watchdog has received the signal `value`.
     kTerm,       // A deadline has passed, and the signal follows.
     kKill,
     kRefused,  // A deadline has passed, but no process may be signalled. The watchdog retries.

@@ -63,6 +63,12 @@ class WatchdogProcess {
 
   static void Report(Kind kind, int value = 0) { SendReport(kWrapperSocket, {kind, value}); }
 
+  // For reports that can repeat. While the wrapper does not read, they leave room for the others.
+  static void ReportIfRoom(Kind kind, int value) {
+    pollfd room{kWrapperSocket, POLLOUT, 0};
+    if (poll(&room, 1, 0) > 0) Report(kind, value);
+  }
+
   void TakeOrder() {
     WatchdogOrder order;
     const ssize_t size = recv(kWrapperSocket, &order, sizeof order, MSG_DONTWAIT);
@@ -93,14 +99,12 @@ class WatchdogProcess {
         termed_ ? std::min(deadlines_.kill_at, deadlines.kill_at) : deadlines.kill_at;
   }
 
-  // `kill $PPID` in the command means the wrapper. Signals of others are dropped, because pkill and
-  // service managers send them to the wrapper, too.
-  void TakeSignal() const {
+  // `kill $PPID` in the command means the wrapper.
+  static void TakeSignal() {
     signalfd_siginfo signal{};
-    if (read(kSignalQueue, &signal, sizeof signal) != sizeof signal || orphaned_) return;
-    if (signal.ssi_signo != SIGCHLD && static_cast<pid_t>(signal.ssi_pid) == command_) {
-      kill(getppid(), static_cast<int>(signal.ssi_signo));
-    }
+    if (read(kSignalQueue, &signal, sizeof signal) != sizeof signal) return;
+    if (signal.ssi_signo != SIGCHLD)
+      ReportIfRoom(Kind::kSignalled, static_cast<int>(signal.ssi_signo));
   }
 
   void Reap() {
@@ -123,9 +127,7 @@ class WatchdogProcess {
       command_ended_ = true;
       return Report(Kind::kEnded, status);
     }
-    // While the wrapper does not read, these reports must leave room for the others.
-    pollfd room{kWrapperSocket, POLLOUT, 0};
-    if (poll(&room, 1, 0) > 0) Report(Kind::kSuspended, WIFSTOPPED(status) ? WSTOPSIG(status) : 0);
+    ReportIfRoom(Kind::kSuspended, WIFSTOPPED(status) ? WSTOPSIG(status) : 0);
   }
 
   void ActOnDeadlines() {

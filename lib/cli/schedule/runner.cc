@@ -62,6 +62,10 @@ pid_t StartSelf(const std::vector<std::string>& words, const std::vector<int>& c
 
 // The status is Holdfast's own: the process itself logs how the job's command ended.
 std::string HowItEnded(int status) {
+  const int code = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
+  if (code == kExitCannotExecute || code == kExitNotFound) {
+    return " failed: its command could not be started";
+  }
   return absl::StrCat(" ended with an error of holdfast, not of its command (",
                       WIFSIGNALED(status) ? absl::StrCat("signal ", WTERMSIG(status))
                                           : absl::StrCat("exit status ", WEXITSTATUS(status)),

@@ -169,7 +169,7 @@ TEST_P(CompletionOnTerminal, NamesOfFilesAndCommandsStayText) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Shells, CompletionOnTerminal, ::testing::Values("bash", "zsh"),
-                         [](const auto& info) { return info.param; });
+                         [](const auto& shell) { return shell.param; });
 
 TEST(Completion, OfBashLeavesTheCommandToItsOwn) {
   const std::string package = "_command_offset() { echo \"word $1\"; }";

@@ -103,8 +103,8 @@ class WatchdogProcess {
   static void TakeSignal() {
     signalfd_siginfo signal{};
     if (read(kSignalQueue, &signal, sizeof signal) != sizeof signal) return;
-    if (signal.ssi_signo != SIGCHLD)
-      ReportIfRoom(Kind::kSignalled, static_cast<int>(signal.ssi_signo));
+    if (signal.ssi_signo == SIGCHLD) return;
+    ReportIfRoom(Kind::kSignalled, static_cast<int>(signal.ssi_signo));
   }
 
   void Reap() {

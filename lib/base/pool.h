@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/prefetch.h"
 
 namespace holdfast::core {
@@ -24,8 +25,8 @@ class Pool {
     }
     const Number number = free_.back();
     free_.pop_back();
-    if (!free_.empty()) Prefetch((*this)[free_.back()]);
-    (*this)[number].used = true;
+    if (!free_.empty()) Prefetch(Slot(free_.back()));
+    Slot(number).used = true;
     return number;
   }
 
@@ -34,21 +35,19 @@ class Pool {
     free_.push_back(number);
   }
 
-  T& operator[](Number number) { return *slots_[static_cast<std::size_t>(number)]; }
-  const T& operator[](Number number) const { return *slots_[static_cast<std::size_t>(number)]; }
+  // The address sanitizer cannot see the use of a slot that was given back.
+  T& operator[](Number number) const {
+    Assert(InUse(number), "a slot that is read is in use");
+    return Slot(number);
+  }
 
-  // Whether `number` is one of these slots, in use or not.
-  bool Has(Number number) const { return static_cast<std::size_t>(number) < slots_.size(); }
+  bool InUse(Number number) const {
+    return static_cast<std::size_t>(number) < slots_.size() && Slot(number).used;
+  }
   std::size_t in_use() const { return slots_.size() - free_.size(); }
 
   // Calls `function(number, slot)` for all slots in use, including those that `function` itself
   // takes.
-  template <class Function>
-  void ForEach(const Function& function) {
-    for (std::size_t i = 0; i < slots_.size(); ++i) {
-      if (slots_[i]->used) function(static_cast<Number>(i), *slots_[i]);
-    }
-  }
   template <class Function>
   void ForEach(const Function& function) const {
     for (std::size_t i = 0; i < slots_.size(); ++i) {
@@ -57,6 +56,8 @@ class Pool {
   }
 
  private:
+  T& Slot(Number number) const { return *slots_[static_cast<std::size_t>(number)]; }
+
   std::vector<std::unique_ptr<T>> slots_;
   std::vector<Number> free_;
 };

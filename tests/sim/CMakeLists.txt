@@ -10,9 +10,18 @@ target_include_directories(holdfast_sim PUBLIC ${LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_sim PUBLIC holdfast_core ${LUA_LIBRARIES} ${HIREDIS_LIBRARY}
   PRIVATE holdfast_flags)
 
+# The core with its assertions (lib/base/assert.h), which a release build of the library lacks.
+add_library(holdfast_core_asserting OBJECT ${core_sources} ${PROJECT_BINARY_DIR}/scripts.cc)
+compile_in_units(holdfast_core_asserting FOLDERS)
+target_compile_definitions(holdfast_core_asserting PRIVATE HOLDFAST_ASSERTIONS)
+target_include_directories(holdfast_core_asserting PRIVATE ${HIREDIS_INCLUDE_DIR})
+target_link_libraries(holdfast_core_asserting PRIVATE holdfast_core holdfast_flags)
+
 add_executable(sim main.cc)
 target_include_directories(sim PRIVATE ..)
-target_link_libraries(sim PRIVATE holdfast_sim holdfast_core holdfast_flags)
+target_link_libraries(sim PRIVATE holdfast_sim holdfast_core_asserting holdfast_flags)
+add_test(NAME sim_assertions COMMAND sim --schedules 300 --first-seed 1 --jobs 1)
+set_tests_properties(sim_assertions PROPERTIES LABELS sim TIMEOUT ${test_timeout})
 
 # A fifth more schedules in the same time. Sanitizers bring an allocator of their own.
 find_library(JEMALLOC_LIBRARY jemalloc)

@@ -8,10 +8,14 @@
 //     that fail over.
 //   sim --seed S [--length MS] [--without N,...] [--quick-network]
 //     repeats one run, and tells what happens in it.
+//   sim --digest N [--first-seed S]
+//     prints a hash of all requests and results for each of N runs (default: from seed 1), and last
+//     one of all runs. Compare the output before and after a refactoring.
 //
 // The exit status is 0 for no finding, 1 for a finding, and 2 for a usage error.
 #include <getopt.h>
 
+#include <cinttypes>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -20,6 +24,7 @@
 
 #include "base/text.h"
 #include "core/seed.h"
+#include "digest.h"
 #include "explore.h"
 #include "report.h"
 #include "run.h"
@@ -32,15 +37,18 @@ int Usage() {
   fprintf(stderr,
           "usage: sim [--schedules N] [--minutes T] [--jobs J] [--first-seed S] "
           "[--only shares|line|masters]\n"
-          "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n");
+          "       sim --seed S [--length MS] [--without N,...] [--quick-network]\n"
+          "       sim --digest N [--first-seed S]\n");
   return 2;
 }
 
 struct CommandLine {
   Plan plan;
   Goal goal;
-  bool one = false;      // Repeat a single run.
-  bool bounded = false;  // By a number, or a time.
+  bool one = false;            // Repeat a single run.
+  bool bounded = false;        // By a number, or a time.
+  std::uint64_t digested = 0;  // The number of runs of --digest.
+  std::uint64_t first_digested = 1;
 };
 
 template <class Integer>
@@ -92,7 +100,10 @@ bool ReadOption(int option, CommandLine& words) {
     case 'o':
       return ReadOnly(optarg, words.goal);
     case 'f':
-      return Read<std::uint64_t>(optarg, 0, UINT64_MAX, words.goal.first_seed);
+      return Read<std::uint64_t>(optarg, 0, UINT64_MAX, words.goal.first_seed) &&
+             Read<std::uint64_t>(optarg, 0, UINT64_MAX, words.first_digested);
+    case 'd':
+      return Read<std::uint64_t>(optarg, 1, UINT64_MAX, words.digested);
     default:
       return false;
   }
@@ -108,6 +119,7 @@ bool ReadWords(int argc, char** argv, CommandLine& words) {
                                     {"jobs", required_argument, nullptr, 'j'},
                                     {"first-seed", required_argument, nullptr, 'f'},
                                     {"only", required_argument, nullptr, 'o'},
+                                    {"digest", required_argument, nullptr, 'd'},
                                     {nullptr, 0, nullptr, 0}};
   words.goal.first_seed = static_cast<std::uint64_t>(TestSeed()) << 24;
   words.goal.jobs = std::max(1, std::min<int>(std::thread::hardware_concurrency(), kMostJobs));
@@ -129,6 +141,23 @@ int Repeat(const Plan& plan) {
   const Outcome outcome = Simulate(plan, lua, happenings, stdout);
   Print(outcome);
   return outcome.good() ? 0 : 1;
+}
+
+int PrintDigests(std::uint64_t first_seed, std::uint64_t runs) {
+  LuaRunner lua;
+  Happenings happenings;
+  Digest all;
+  bool good = true;
+  for (std::uint64_t seed = first_seed; seed - first_seed < runs; ++seed) {
+    Digest digest;
+    const Outcome outcome = Simulate({.seed = seed, .digest = &digest}, lua, happenings);
+    printf("seed %" PRIu64 " %016" PRIx64 "\n", seed, digest.value());
+    if (!outcome.good()) Print(outcome);
+    good = good && outcome.good();
+    all.Add(digest.value());
+  }
+  printf("digest %016" PRIx64 "\n", all.value());
+  return good ? 0 : 1;
 }
 
 void PrintSmallest(std::uint64_t seed) {
@@ -160,5 +189,6 @@ int ExploreAll(const Goal& goal) {
 int main(int argc, char** argv) {
   holdfast::core::CommandLine words;
   if (!holdfast::core::ReadWords(argc, argv, words)) return holdfast::core::Usage();
+  if (words.digested > 0) return holdfast::core::PrintDigests(words.first_digested, words.digested);
   return words.one ? holdfast::core::Repeat(words.plan) : holdfast::core::ExploreAll(words.goal);
 }

@@ -34,7 +34,8 @@ std::vector<AskedAlone> SeparateShares(const ScriptCall& call, std::size_t calls
 }  // namespace
 
 ModelClient::ModelClient(Stage& stage, const EngineOptions& options, std::int64_t unix_us)
-    : stage_(stage),
+    : DigestingObserver(stage.digest, stage.world),
+      stage_(stage),
       world_(stage.world),
       name_(options.owner),
       fencing_(options.fencing),
@@ -110,6 +111,7 @@ std::uint64_t ModelClient::BeginCall(nanoseconds limit, bool once) {
 }
 
 void ModelClient::EndCall(std::uint64_t call) {
+  Record("ended", name_, call);
   const auto found = calls_.find(call);
   if (found == calls_.end()) {
     return stage_.findings.Add(Checker::kLiveness, "a call ended twice");
@@ -149,11 +151,13 @@ void ModelClient::OnAnswered(int node, const ModelLink::Unanswered& command, con
   votes.granted += again || IsNewGrant(reply->root()) ? 1 : 0;
 }
 
-void ModelClient::OnExtended(const LockEvent& lock, nanoseconds, bool automatic) {
+void ModelClient::OnExtended(const LockEvent& lock, nanoseconds valid_for, bool automatic) {
+  Record("extended", lock, valid_for, automatic);
   if (automatic) keeper_failed_.erase({FirstOf(lock.name), lock.fence});
 }
 
-void ModelClient::OnExtendFailed(const LockEvent& lock, const absl::Status&, bool automatic) {
+void ModelClient::OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool automatic) {
+  Record("not extended", lock, why, automatic);
   if (!automatic) return;
   const std::string name = FirstOf(lock.name);
   // Whether it was of the lock that was forgotten is not known. If not, it was the other try.
@@ -262,6 +266,11 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
 
 bool ModelClient::Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
                        TimePoint) {
+  if (digests()) {
+    std::string bytes;
+    call.AppendTo(bytes);
+    Record("sent", name_, node, urgent, bytes);
+  }
   const std::vector<Request> requests = RequestsOf(tags, call);
   const bool acquire = IsAcquire(&call.script());
   for (const Request& request : requests) {
@@ -288,6 +297,7 @@ void ModelClient::NoteAsked(Tag tag, const std::string& nonce) {
 }
 
 void ModelClient::Listen(const std::string& channel) {
+  Record("listens", channel);
   const int count = engine_.node_count();
   for (int i = 0; i < count; ++i) {
     ModelNode& node = *stage_.nodes[(doubled_ == i ? i + 1 : i) % count];

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "digest.h"
 #include "key_watch.h"
 #include "lock/core/engine.h"
 #include "model_ear.h"
@@ -28,7 +29,7 @@ class ModelClient final : public Transport,
                           public Randomness,
                           public WallClock,
                           public ModelLink::Host,
-                          private Observer {
+                          private DigestingObserver {
  public:
   // `unix_us` is the current time on the client's wall clock.
   ModelClient(Stage& stage, const EngineOptions& options, std::int64_t unix_us);
@@ -117,8 +118,8 @@ class ModelClient final : public Transport,
     options.observer = &observer;
     return options;
   }
-  void OnExtended(const LockEvent& lock, nanoseconds, bool automatic) override;
-  void OnExtendFailed(const LockEvent& lock, const absl::Status&, bool automatic) override;
+  void OnExtended(const LockEvent& lock, nanoseconds valid_for, bool automatic) override;
+  void OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool automatic) override;
   void Connect();
   // Whether the node's server also has another name.
   bool IsDoubled(int node) const;
@@ -141,6 +142,9 @@ class ModelClient final : public Transport,
 
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
             TimePoint now) override;
+  void Hurry(int node, TimePoint until) override {
+    Record("hurry", node, until.time_since_epoch());
+  }
   void Listen(const std::string& channel) override;
   void Fill(std::span<std::byte> bytes) override { world_.random().Fill(bytes); }
   std::int64_t UnixMicros() override { return BootMicros() + wall_offset_us_; }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/assert.h"
 #include "lock/core/fingerprint.h"
 #include "lock/core/quorum.h"
 #include "lock/core/seats.h"
@@ -72,7 +73,8 @@ Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std
              .store = FencedStore(lua),
              .beliefs = Beliefs(!shape_.clocks_step),
              .quick_network = plan.quick_network || shape_.scene == Scene::kWaitingLine,
-             .mistake = plan.mistake},
+             .mistake = plan.mistake,
+             .digest = plan.digest},
       random_(world_.NewStream()) {
   ++happenings.runs;
   AddNodes(lua);
@@ -87,8 +89,12 @@ Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std
 Outcome Schedule::Run() {
   const TimePoint start = world_.now();
   const milliseconds trouble = plan_.length.value_or(shape_.trouble);
-  world_.RunUntil(start + trouble);
-  if (stage_.findings.empty()) ComeToRest();
+  try {
+    world_.RunUntil(start + trouble);
+    if (stage_.findings.empty()) ComeToRest();
+  } catch (const BrokenInvariant& broken) {
+    stage_.findings.Add(Checker::kAssertions, std::string("not true: ") + broken.what());
+  }
   CountStats();
   Outcome outcome = {.trouble = trouble, .faults = trouble_->faults()};
   if (stage_.findings.empty()) return outcome;

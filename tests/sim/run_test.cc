@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "digest.h"
 #include "shrink.h"
 
 namespace holdfast::core::run_test {
@@ -36,6 +37,21 @@ TEST(RunTest, TheSameSeedGivesTheSameRun) {
 }
 
 TEST(RunTest, AnotherSeedGivesAnother) { EXPECT_NE(TraceOf({.seed = 1}), TraceOf({.seed = 2})); }
+
+std::uint64_t DigestOf(Plan plan) {
+  LuaRunner lua;
+  Happenings happenings;
+  Digest digest;
+  plan.digest = &digest;
+  Simulate(plan, lua, happenings);
+  return digest.value();
+}
+
+TEST(RunTest, TheDigestChangesOnlyWithTheRun) {
+  EXPECT_EQ(DigestOf({.seed = 1}), DigestOf({.seed = 1}));
+  EXPECT_NE(DigestOf({.seed = 1}), DigestOf({.seed = 2}));
+  EXPECT_NE(DigestOf({.seed = 1}), DigestOf({.seed = 1, .quick_network = true}));
+}
 
 // A seed that exposes a known bug. Changing the simulator changes each seed's run, so remove seeds
 // that no longer expose their bugs. Each bug also has a core test.

@@ -13,6 +13,8 @@
 
 namespace holdfast::core {
 
+class Digest;
+
 struct Shape {
   bool seats = false;  // The nodes are the seats of one cluster, whichever server has them.
   int nodes = 0;
@@ -75,6 +77,7 @@ struct Plan {
   std::optional<milliseconds> length = {};  // Overrides the drawn length of the fault phase.
   Mistake mistake = Mistake::kNone;
   bool quick_network = false;  // No message is slow, and no connection attempt fails.
+  Digest* digest = nullptr;    // Gets all requests and results of the run.
 };
 
 }  // namespace holdfast::core

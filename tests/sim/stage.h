@@ -12,6 +12,7 @@
 
 #include "base/time.h"
 #include "beliefs.h"
+#include "digest.h"
 #include "fenced_store.h"
 #include "findings.h"
 #include "happenings.h"
@@ -51,6 +52,7 @@ struct Stage {
   std::optional<int> held_up_node = {};  // The node whose open request is delayed.
   bool quick_network = false;
   Mistake mistake = Mistake::kNone;
+  Digest* digest = nullptr;
 
   // Draws a message delay: usually short, sometimes longer than the timeout.
   nanoseconds Delay();

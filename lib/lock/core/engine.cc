@@ -228,7 +228,7 @@ void Engine::OpenGate(TimePoint now) {
   gate_.Open();
   const auto waiting = std::exchange(gated_, {});
   for (const RoundNo r : waiting) {
-    if (rounds_[r].used && rounds_[r].gated) Launch(r, now);
+    if (rounds_.InUse(r) && rounds_[r].gated) Launch(r, now);
   }
 }
 

@@ -39,9 +39,9 @@ LeaseId Engine::Attach(std::span<const std::string> names, std::string_view toke
 }
 
 bool Engine::IsOpen(LeaseId id) const {
-  if (!leases_.Has(id.slot)) return false;
+  if (!leases_.InUse(id.slot)) return false;
   const LeaseSlot& lease = leases_[id.slot];
-  return lease.used && lease.open && lease.generation == id.generation;
+  return lease.open && lease.generation == id.generation;
 }
 
 void Engine::Observe(LeaseId id, LeaseObserver* observer) {
@@ -221,8 +221,9 @@ void Engine::EndExtensions(LeaseNo index, TimePoint now) {
 }
 
 bool Engine::IsExtensionOf(RoundNo r, LeaseNo lease) const {
+  if (!rounds_.InUse(r)) return false;
   const Round& round = rounds_[r];
-  return round.used && round.active && round.lease == lease && round.kind == Round::Kind::kExtend;
+  return round.active && round.lease == lease && round.kind == Round::Kind::kExtend;
 }
 
 void Engine::EndExtension(RoundNo r, TimePoint now) {

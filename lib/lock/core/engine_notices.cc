@@ -86,14 +86,15 @@ void Engine::ShowPresence(TimePoint now) {
     OnListening(node, true, now);
   }
   queue_.shown = kLongAgo;
-  const auto waiting = std::find_if(
-      queue_.leases.begin(), queue_.leases.end(),
-      [this](const auto& each) { return leases_[each.second].wait != RoundNo::kNone; });
-  if (waiting == queue_.leases.end()) return;
+  // The smallest number, because the order of the map differs from process to process.
+  LeaseNo waiting = LeaseNo::kNone;
+  for (const auto& [nonce, lease] : queue_.leases) {
+    if (leases_[lease].wait != RoundNo::kNone) waiting = std::min(waiting, lease);
+  }
+  if (waiting == LeaseNo::kNone) return;
   queue_.shown = now;
   SetTimer(TimerKind::kPresence, 0, now + kShowPresence);
-  const RoundNo r =
-      NewRound(Round::Kind::kPresent, waiting->second, now + options_.command_timeout);
+  const RoundNo r = NewRound(Round::Kind::kPresent, waiting, now + options_.command_timeout);
   rounds_[r].active = false;
   rounds_[r].spared = NodeSet::First(nodes()) - queue_.listening;
   Launch(r, now);

@@ -61,7 +61,7 @@ void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
   admission_.OnDisconnected(node);
   SettleNode(node, now);
   AfterAdmission(node, now);
-  LoseQueue(node, now);
+  LoseQueue(node);
 }
 
 void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
@@ -113,6 +113,7 @@ void Engine::OnTimer(TimePoint now) {
     switch (static_cast<TimerKind>(id % kTimerKinds)) {
       case TimerKind::kGate:
         TendGate(now);
+        LaunchGated(now);
         break;
       case TimerKind::kAdmission:
         AskGuards(now);
@@ -154,12 +155,14 @@ void Engine::Stop(TimePoint now) {
   rounds_.ForEach([&](RoundNo r, const Round& round) {
     if (round.active) OnRoundTimer(r, now);
   });
+  JudgeListed(now);
 }
 
 void Engine::CancelAll(TimePoint now) {
   CancelAcquisitions(now);
-  OpenGate(now);
+  OpenGate();
   SettleAll(now);
+  LaunchGated(now);
   for (StatusesDone& done : std::exchange(reconfigurers_, {})) done(Statuses(now));
 }
 
@@ -219,13 +222,18 @@ void Engine::SettleNode(int node, TimePoint now) {
 }
 
 void Engine::TendGate(TimePoint now) {
-  if (!gate_.open() && gate_.opens_at() <= now) OpenGate(now);
+  if (!gate_.open() && gate_.opens_at() <= now) OpenGate();
   if (gate_.all_settled_at() <= now) return SettleAll(now);
   SetTimer(TimerKind::kGate, 0, gate_.open() ? gate_.all_settled_at() : gate_.opens_at());
 }
 
-void Engine::OpenGate(TimePoint now) {
+void Engine::OpenGate() {
   gate_.Open();
+  gate_moved_ = true;
+}
+
+void Engine::LaunchGated(TimePoint now) {
+  if (!std::exchange(gate_moved_, false)) return;
   const auto waiting = std::exchange(gated_, {});
   for (const RoundNo r : waiting) {
     if (rounds_.InUse(r) && rounds_[r].gated) Launch(r, now);
@@ -236,7 +244,7 @@ void Engine::SettleAll(TimePoint now) {
   if (gate_.all_settled()) return;
   ClearTimer(TimerKind::kGate, 0);
   gate_.SettleAll();
-  OpenGate(now);  // For the extensions that waited for the last nodes.
+  OpenGate();  // For the extensions that waited for the last nodes.
   for (StatusesDone& done : std::exchange(settle_waiters_, {})) done(Statuses(now));
   if (!reconfigurers_.empty()) Install(now);
 }

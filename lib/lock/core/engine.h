@@ -74,7 +74,7 @@ class Engine {
 
   // Whether there are questions to send. Ask() should follow soon, but the questions of other calls
   // before it can be sent together with these (docs/protocol.md, Joined calls).
-  bool has_questions() const { return !outbox_.empty(); }
+  bool has_questions() const { return !outbox_.empty() || !unjudged_.empty(); }
   void Ask(TimePoint now);
 
   // See Backlogs::DecidingNode().
@@ -226,7 +226,8 @@ class Engine {
   // engine.cc: the gate
   void SettleNode(int node, TimePoint now);
   void TendGate(TimePoint now);
-  void OpenGate(TimePoint now);
+  void OpenGate();
+  void LaunchGated(TimePoint now);
   void SettleAll(TimePoint now);
 
   // engine_admission.cc: the questions about guards
@@ -257,6 +258,8 @@ class Engine {
   void AskOwed(RoundNo r, TimePoint now);
   bool AwaitsReturn(const Round& round, int node) const;
   void AwaitReturn(RoundNo r, TimePoint now);
+  void JudgeLater(RoundNo r);
+  void JudgeListed(TimePoint now);
   void Judge(RoundNo r, TimePoint now);
   TimePoint NextReleaseTry(const Round& round, TimePoint now) const;
   void FreeIfDone(RoundNo r, TimePoint now);
@@ -333,7 +336,7 @@ class Engine {
   void StartListening();
   void KeepPresence(TimePoint now);
   void ShowPresence(TimePoint now);
-  void LoseQueue(int node, TimePoint now);
+  void LoseQueue(int node);
   void OnStrayNotice(int node, std::string_view nonce, std::string_view word, std::string_view key,
                      TimePoint now);
 
@@ -422,6 +425,8 @@ class Engine {
   Outbox outbox_;
   TimerHeap timers_;
   std::vector<RoundNo> gated_;
+  bool gate_moved_ = false;
+  std::vector<RoundNo> unjudged_;
   std::vector<StatusesDone> settle_waiters_;
   std::vector<StatusesDone> reconfigurers_;
   std::vector<RunningProbe> probes_;

@@ -68,6 +68,7 @@ void Engine::AfterAdmission(int node, TimePoint now) {
   }
   SettleConnected(now);
   FinishReconfigure(now);
+  LaunchGated(now);
 }
 
 // Nodes that only waited for the witnesses, or for the counters of other nodes, may be settled now.
@@ -86,6 +87,7 @@ void Engine::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
   }
   SettleConnected(now);
   FinishReconfigure(now);
+  LaunchGated(now);
 }
 
 void Engine::Reconfigure(StatusesDone done, TimePoint now) {

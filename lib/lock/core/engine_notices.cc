@@ -44,7 +44,7 @@ void Engine::StartListening() {
 void Engine::OnListening(int node, bool listening, TimePoint now) {
   if (!listening) {
     queue_.listening.reset(node);
-    return LoseQueue(node, now);
+    return LoseQueue(node);
   }
   queue_.listening.set(node);
   if (!IsListening()) return;
@@ -59,12 +59,12 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
 }
 
 // The client no longer knows whether it has places in the node's queues.
-void Engine::LoseQueue(int node, TimePoint now) {
+void Engine::LoseQueue(int node) {
   if (queue_.leases.empty()) return;
   rounds_.ForEach([&](RoundNo r, Round& round) {
     if (!round.active || round.kind != Round::Kind::kWait || !round.queued.test(node)) return;
     round.queued.reset(node);
-    Judge(r, now);
+    JudgeLater(r);
   });
 }
 

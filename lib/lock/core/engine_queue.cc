@@ -346,13 +346,9 @@ void Engine::Renew(AcquisitionNo a, TimePoint now) {
   KeepResult(old, KindOf(rounds_[old].votes), nullptr);
   ClearTimer(TimerKind::kAcquisition, a);  // It would cut short an attempt that cannot queue.
   StartAttempt(a, now);
-  // The new attempt may have failed already.
-  if (acquisitions_.InUse(a) && acquisitions_[a].round != RoundNo::kNone) {
-    const RoundNo r = acquisitions_[a].round;
-    rounds_[r].renewed = rounds_[old].queued;
-    rounds_[r].behind_last =
-        leases_[rounds_[old].lease].token() < leases_[rounds_[r].lease].token();
-  }
+  const RoundNo r = acquisitions_[a].round;
+  rounds_[r].renewed = rounds_[old].queued;
+  rounds_[r].behind_last = leases_[rounds_[old].lease].token() < leases_[rounds_[r].lease].token();
   UndoLease(old, now);
   FreeIfDone(old, now);
 }

@@ -99,7 +99,7 @@ void Engine::Launch(RoundNo r, TimePoint now) {
   // release it again.
   const bool in_vain = acquires && !round.probe && round.votes.verdict() == Verdict::kLost;
   if (asked.any() && !in_vain) AddQuestion(r, asked, false, now);
-  Judge(r, now);
+  JudgeLater(r);
 }
 
 // Rule 5: a node that is not connected, or not admitted, votes at once, so that no caller waits for
@@ -198,6 +198,20 @@ void Engine::AwaitReturn(RoundNo r, TimePoint now) {
   }
 }
 
+// The round counts as outstanding, so that it is not freed while it is on the list.
+void Engine::JudgeLater(RoundNo r) {
+  ++rounds_[r].outstanding;
+  unjudged_.push_back(r);
+}
+
+void Engine::JudgeListed(TimePoint now) {
+  for (std::size_t i = 0; i < unjudged_.size(); ++i) {  // The list may grow.
+    --rounds_[unjudged_[i]].outstanding;
+    Judge(unjudged_[i], now);
+  }
+  unjudged_.clear();
+}
+
 void Engine::Judge(RoundNo r, TimePoint now) {
   Round& round = rounds_[r];
   if (round.active && round.probe) return JudgeProbe(r, now);
@@ -267,7 +281,7 @@ void Engine::FreeIfUnused(LeaseNo index) {
 
 void Engine::Ask(TimePoint now) {
   // A question that cannot be sent may cause further questions.
-  while (outbox_.Next()) {
+  for (JudgeListed(now); outbox_.Next(); JudgeListed(now)) {
     NodeSet not_sent;
     for (int node = 0; node < nodes(); ++node) {
       if (outbox_.nodes().test(node) && !Tell(node, now)) not_sent.set(node);
@@ -325,7 +339,7 @@ void Engine::OnNotSent(NodeSet nodes, TimePoint now) {
     for (int node = 0; node < this->nodes(); ++node) {
       if (nodes.test(node)) CastNotSent(rounds_[RoundOf(tag)], node, now);
     }
-    Judge(RoundOf(tag), now);
+    JudgeLater(RoundOf(tag));
   }
 }
 

@@ -69,7 +69,6 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   const RoundNo r = RoundOf(tag);
   Round& round = rounds_[r];
   backlogs_.OnAnswer(node, now);
-  --round.outstanding;
   round.asked.reset(node);
   round.votes.took[node] = now - round.sent;
   ReadReply(r, node, reply, now);
@@ -92,7 +91,6 @@ void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
   const RoundNo r = RoundOf(tag);
   Round& round = rounds_[r];
   backlogs_.OnNoAnswer(node, now);
-  --round.outstanding;
   round.asked.reset(node);
   leases_[round.lease].adrift.set(node);
   if (round.kind == Round::Kind::kRelease) round.unheard.set(node);
@@ -235,8 +233,10 @@ void Engine::OpenGate() {
 void Engine::LaunchGated(TimePoint now) {
   if (!std::exchange(gate_moved_, false)) return;
   const auto waiting = std::exchange(gated_, {});
-  for (const RoundNo r : waiting) {
-    if (rounds_.InUse(r) && rounds_[r].gated) Launch(r, now);
+  for (std::size_t i = 0; i < waiting.size(); ++i) {
+    const RoundNo r = waiting[i];
+    // A later round may have the slot of one that has ended, and must not overtake others.
+    if (rounds_.InUse(r) && rounds_[r].gated && rounds_[r].gate_index == i) Launch(r, now);
   }
 }
 

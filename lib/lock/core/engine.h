@@ -262,7 +262,9 @@ class Engine {
   void JudgeListed(TimePoint now);
   void Judge(RoundNo r, TimePoint now);
   TimePoint NextReleaseTry(const Round& round, TimePoint now) const;
-  void FreeIfDone(RoundNo r, TimePoint now);
+  void EndRound(RoundNo r);
+  void Decide(RoundNo r, TimePoint now);
+  void Unpin(RoundNo r, TimePoint now);
   void FreeIfUnused(LeaseNo lease);
 
   bool Tell(int node, TimePoint now);

@@ -120,10 +120,9 @@ void Engine::StartFinalise(RoundNo won, TimePoint now) {
                        !std::equal(lease.fences.begin(), lease.fences.end(), counters);
     if (!below) round.spared.set(node);
   }
-  rounds_[won].active = false;
-  ClearTimer(TimerKind::kRound, won);
+  EndRound(won);
+  lease.wait = RoundNo::kNone;
   acquisitions_[round.acquisition].round = r;
-  FreeIfDone(won, now);
   Begin(r, now);
 }
 
@@ -168,8 +167,7 @@ void Engine::Win(RoundNo r, TimePoint now) {
   SetTimer(TimerKind::kLease, id.slot, lease.valid_until - lease.margin);
   // A late grant has used up much of the ttl already.
   if (lease.kept) KeepSince(id.slot, std::min(now, lease.valid_until - lease.ttl * 3 / 4));
-  ClearTimer(TimerKind::kRound, r);
-  round.active = false;
+  EndRound(r);
   lease.phase = LeaseSlot::Phase::kHeld;
   lease.open = true;
   ++open_leases_;
@@ -177,7 +175,6 @@ void Engine::Win(RoundNo r, TimePoint now) {
   report_.Acquired(lease, acquisition, now);
   if (acquisition.wants) Want(a, milliseconds(0), now);
   if (!keeps_lock) LetOthersRun(id.slot, options, now);
-  FreeIfDone(r, now);
   EndFired(a, now);
   Finish(a, id);
 }
@@ -193,7 +190,6 @@ void Engine::FailAttempt(RoundNo r, Failure::Kind kind, const char* summary, Tim
   // The subscriptions came while this attempt was under way, so OnListening() has passed it over.
   const bool missed_queue = rounds_[r].kind == Round::Kind::kAcquire && acquisition.busy >= 0 &&
                             IsListening() && MayQueue(acquisition);
-  FreeIfDone(r, now);
   if (cut_short || !Retries(a, now)) {
     EndFired(a, now);
     return Refuse(a, acquisition.failed_as, LastFailureOf(acquisition));
@@ -221,9 +217,7 @@ void Engine::Undo(RoundNo r, TimePoint now) {
 void Engine::UndoLease(RoundNo r, TimePoint now) {
   Round& round = rounds_[r];
   const LeaseNo lease = round.lease;
-  round.active = false;
-  round.gated = false;
-  ClearTimer(TimerKind::kRound, r);
+  EndRound(r);
   leases_[lease].phase = LeaseSlot::Phase::kEnded;
   leases_[lease].wait = RoundNo::kNone;
   if (leases_[lease].told.any()) StartRelease(lease, nullptr, now);
@@ -312,7 +306,6 @@ void Engine::CancelAcquisition(AcquisitionNo a, const char* summary, TimePoint n
     ClearTimer(TimerKind::kAcquisition, a);
   } else {
     Undo(r, now);
-    FreeIfDone(r, now);
   }
   EndFired(a, now);
   const Failure failure = {.kind = Failure::Kind::kCancelled, .summary = summary};

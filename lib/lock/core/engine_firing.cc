@@ -57,13 +57,10 @@ void Engine::JudgeFired(RoundNo r, TimePoint now) {
   if (round.votes.count(Vote::kPending) == 0) EndFired(a, now);
 }
 
-void Engine::EndFired(AcquisitionNo a, TimePoint now) {
+void Engine::EndFired(AcquisitionNo a, TimePoint /*now*/) {
   const RoundNo r = std::exchange(acquisitions_[a].fired, RoundNo::kNone);
   if (r == RoundNo::kNone) return;
-  rounds_[r].active = false;
-  rounds_[r].gated = false;
-  ClearTimer(TimerKind::kRound, r);
-  FreeIfDone(r, now);
+  EndRound(r);
 }
 
 void Engine::ReadFireReply(Round& round, int node, ReplyView reply, TimePoint now) {
@@ -107,10 +104,8 @@ void Engine::StartFire(RoundNo won, TimePoint now) {
     rounds_[r].spared.set(node);
     rounds_[r].votes.Cast(node, Vote::kAbsent);
   }
-  rounds_[won].active = false;
-  ClearTimer(TimerKind::kRound, won);
+  EndRound(won);
   acquisitions_[a].round = r;
-  FreeIfDone(won, now);
   Begin(r, now);
 }
 
@@ -156,7 +151,6 @@ void Engine::RefuseJob(AcquisitionNo a, const Round& round, TimePoint now) {
     ClearTimer(TimerKind::kAcquisition, a);
   } else {
     Undo(attempt, now);
-    FreeIfDone(attempt, now);
   }
   EndFired(a, now);
   Refuse(a, failure.kind, std::move(status));

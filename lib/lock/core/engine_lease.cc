@@ -114,9 +114,8 @@ void Engine::ExtendAgain(RoundNo r, TimePoint now) {
   const RoundNo next = NewExtension(round.lease, round.ttl, now);
   rounds_[next].deadline = round.deadline;
   rounds_[next].done = std::move(round.done);
-  round.active = false;
+  EndRound(r);
   --leases_[round.lease].extending;
-  FreeIfDone(r, now);
   if (gate_.awaits_nodes(now)) return AwaitGate(next);
   Launch(next, now);
 }
@@ -285,16 +284,14 @@ void Engine::JudgeInspect(RoundNo r, TimePoint now) {
     if (ready_.test(node) && !votes) view.admission = ProblemOfNode(node, now).reason;
   }
   InspectDone done = std::move(round.inspected);
-  round.active = false;
-  FreeIfDone(r, now);
+  EndRound(r);
   done(std::move(inspection));
 }
 
 void Engine::Complete(RoundNo r, absl::Status status, TimePoint now) {
   Round& round = rounds_[r];
   StatusDone done = std::move(round.done);
-  round.active = false;
-  ClearTimer(TimerKind::kRound, r);
+  EndRound(r);
   if (round.kind == Round::Kind::kExtend) {
     --leases_[round.lease].extending;
     if (round.ttl.count() > 0) AfterExtension(round, status, now);  // A downgrade has ttl 0.
@@ -302,7 +299,6 @@ void Engine::Complete(RoundNo r, absl::Status status, TimePoint now) {
     if (status.ok()) report_.ReleaseTook(now - round.sent);
     report_.Released(leases_[round.lease], status);
   }
-  FreeIfDone(r, now);
   if (!done) return;
   ++callbacks_;
   done(std::move(status));

@@ -140,6 +140,7 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
   if (word == kOut) return Renew(round.acquisition, now);
   if (!grant || (grant->counter > 0) != options_.fencing) return;
   CountGrant(round, node, *grant);
+  ++round.outstanding;
   Judge(r, now);
 }
 

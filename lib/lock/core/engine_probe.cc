@@ -54,10 +54,8 @@ void Engine::JudgeProbe(RoundNo r, TimePoint now) {
   RunningProbe probe = std::move(*running);
   probes_.erase(running);
   NoteProbe(round, probe.votes);
-  round.active = false;
-  ClearTimer(TimerKind::kRound, r);
+  EndRound(r);
   GoOnProbing(std::move(probe), round, now);
-  FreeIfDone(r, now);
 }
 
 void Engine::GoOnProbing(RunningProbe probe, const Round& last, TimePoint now) {

@@ -167,7 +167,6 @@ void Engine::TakeAll(AcquisitionNo a, TimePoint now) {
   leases_[rounds_[won].lease].retaken = true;
   UndoLease(won, now);
   StartAttempt(a, now);
-  FreeIfDone(won, now);
 }
 
 // All nodes get the same hint and period, so they agree on the next counter, and leave the lock to
@@ -350,7 +349,6 @@ void Engine::Renew(AcquisitionNo a, TimePoint now) {
   rounds_[r].renewed = rounds_[old].queued;
   rounds_[r].behind_last = leases_[rounds_[old].lease].token() < leases_[rounds_[r].lease].token();
   UndoLease(old, now);
-  FreeIfDone(old, now);
 }
 
 }  // namespace holdfast::core

@@ -70,6 +70,7 @@ void Engine::Begin(RoundNo r, TimePoint now) {
 
 void Engine::AwaitGate(RoundNo r) {
   rounds_[r].gated = true;
+  rounds_[r].gate_index = gated_.size();
   gated_.push_back(r);
   SetTimer(TimerKind::kRound, r, rounds_[r].deadline);
 }
@@ -170,6 +171,7 @@ void Engine::OnRoundTimer(RoundNo r, TimePoint now) {
   round.overdue = round.overdue || round.active;
   if (round.active) CastUnanswered(round, now);
   AskOwed(r, now);
+  ++round.outstanding;
   Judge(r, now);
 }
 
@@ -206,13 +208,25 @@ void Engine::JudgeLater(RoundNo r) {
 
 void Engine::JudgeListed(TimePoint now) {
   for (std::size_t i = 0; i < unjudged_.size(); ++i) {  // The list may grow.
-    --rounds_[unjudged_[i]].outstanding;
     Judge(unjudged_[i], now);
   }
   unjudged_.clear();
 }
 
+// The caller has counted the round as outstanding.
 void Engine::Judge(RoundNo r, TimePoint now) {
+  Decide(r, now);
+  Unpin(r, now);
+}
+
+void Engine::EndRound(RoundNo r) {
+  rounds_[r].active = false;
+  rounds_[r].gated = false;
+  ClearTimer(TimerKind::kRound, r);
+  if (rounds_[r].outstanding == 0) JudgeLater(r);
+}
+
+void Engine::Decide(RoundNo r, TimePoint now) {
   Round& round = rounds_[r];
   if (round.active && round.probe) return JudgeProbe(r, now);
   if (round.active) {
@@ -243,7 +257,6 @@ void Engine::Judge(RoundNo r, TimePoint now) {
         return JudgeInspect(r, now);
     }
   }
-  FreeIfDone(r, now);
 }
 
 // Nodes that are not connected need no timer, because they are asked when they are connected again.
@@ -252,9 +265,9 @@ TimePoint Engine::NextReleaseTry(const Round& round, TimePoint now) const {
   return (round.owed & ready_).any() ? std::min(end, now + kReleaseRetry) : end;
 }
 
-void Engine::FreeIfDone(RoundNo r, TimePoint now) {
+void Engine::Unpin(RoundNo r, TimePoint now) {
   Round& round = rounds_[r];
-  if (round.outstanding > 0) return;
+  if (--round.outstanding > 0 || round.active) return;
   LeaseSlot& lease = leases_[round.lease];
   if (round.owed.any() && now < lease.owed_until()) {
     return SetTimer(TimerKind::kRound, r, NextReleaseTry(round, now));
@@ -263,7 +276,6 @@ void Engine::FreeIfDone(RoundNo r, TimePoint now) {
   // The lease's last notices may still be on their way.
   const bool settled = round.kind == Round::Kind::kRelease && round.owed.none();
   if (settled && lease.queued && !lease.attached) queue_.settled.Add(lease.token());
-  if (lease.wait == r) lease.wait = RoundNo::kNone;
   const LeaseNo index = round.lease;
   --lease.rounds;
   rounds_.GiveBack(r);

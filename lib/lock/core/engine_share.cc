@@ -114,7 +114,6 @@ void Engine::JudgeDisagreement(RoundNo r, TimePoint now) {
   // A permit is probably free, so even a caller that wants a single attempt gets another one.
   Undo(r, now);
   --acquisition.attempts;
-  FreeIfDone(r, now);
   SetTimer(TimerKind::kAcquisition, a, next);
 }
 

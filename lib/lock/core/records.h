@@ -159,7 +159,8 @@ struct RoundFacts {
   NodeSet asked_in;          // kWait: nodes that were asked for a place in the queue.
   NodeSet renewed;           // kWait: nodes that still have the place of the attempt before.
   bool behind_last = false;  // kWait: there it is behind that place.
-  int outstanding = 0;       // Commands without an answer.
+  std::size_t gate_index = 0;
+  int outstanding = 0;  // Commands without an answer.
   LeaseNo lease = LeaseNo::kNone;
   AcquisitionNo acquisition = AcquisitionNo::kNone;  // kAcquire, kFinalise, kFire, kFired
   std::uint32_t runs_seen = 0;                       // Runs that had been seen at `sent`.

@@ -57,12 +57,12 @@ function Percent(missed, all) {
 }
 
 function Row(name, f, fm, l, lm, b, bm) {
-  printf "%-30s %9d %5d %9s %6d %5d %9s %8d %5d %9s\n", name, f, fm, Percent(fm, f),
+  printf "%-38s %9d %5d %9s %6d %5d %9s %8d %5d %9s\n", name, f, fm, Percent(fm, f),
     l, lm, Percent(lm, l), b, bm, Percent(bm, b)
 }
 
 function Table(    i, n) {
-  printf "%-30s %9s %5s %9s %6s %5s %9s %8s %5s %9s\n", "lib", "functions", "never", "",
+  printf "%-38s %9s %5s %9s %6s %5s %9s %8s %5s %9s\n", "lib", "functions", "never", "",
     "lines", "never", "", "branches", "never", ""
   for (i = 1; i <= files; ++i) {
     n = names[i]
@@ -101,7 +101,7 @@ FNR == 1 { ++input }
 
 # FILE FUNCTIONS MISSED ...
 input == 1 {
-  if ($1 !~ /(^|\/)lib\/(base|redis\/core|lock\/core)\/[^\/]*$/) next
+  if ($1 !~ /(^|\/)lib\/(base|redis\/core|lock\/core|lock\/core\/(nodes|scripts))\/[^\/]*$/) next
   sub(/.*lib\//, "", $1)
   functions[$1] = $2
   functions_missed[$1] = $3
@@ -112,7 +112,7 @@ input == 1 {
 /^[^ |].*:$/ {
   EndFile()
   file = ""
-  if ($0 !~ /\/lib\/(base|redis\/core|lock\/core)\/[^\/]*:$/) next
+  if ($0 !~ /\/lib\/(base|redis\/core|lock\/core|lock\/core\/(nodes|scripts))\/[^\/]*:$/) next
   file = $0
   gsub(/.*\/lib\/|:$/, "", file)
   names[++files] = file

@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "load/die.h"
 #include "load/setup.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::bench {

@@ -13,7 +13,7 @@
 #include "holdfast/command.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/redis.h"
-#include "lock/core/server_info.h"
+#include "lock/core/nodes/server_info.h"
 #include "net/resolver.h"
 
 namespace holdfast::cli {

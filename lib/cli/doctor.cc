@@ -20,7 +20,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {

@@ -5,8 +5,8 @@
 #include "absl/strings/ascii.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
-#include "lock/core/quorum.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/seats.h"
 
 namespace holdfast::detail {
 namespace {

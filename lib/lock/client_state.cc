@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "lock/core/histogram.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/seats.h"
 #include "lock/node_locator.h"
 #include "net/host_name.h"
 #include "net/strand.h"

@@ -7,7 +7,7 @@
 
 #include "base/backoff.h"
 #include "base/text.h"
-#include "lock/core/one_slot.h"
+#include "lock/core/nodes/one_slot.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/redirect.h"
 #include "redis/core/resp.h"

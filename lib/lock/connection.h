@@ -15,8 +15,8 @@
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
-#include "lock/core/handshake.h"
-#include "lock/core/heartbeat.h"
+#include "lock/core/nodes/handshake.h"
+#include "lock/core/nodes/heartbeat.h"
 #include "lock/node_locator.h"
 #include "net/clock.h"
 #include "redis/core/pipeline.h"

@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/time.h"
 #include "holdfast/endpoint.h"
-#include "lock/core/handshake.h"
+#include "lock/core/nodes/handshake.h"
 
 namespace holdfast::net {
 

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/text.h"
-#include "lock/core/fingerprint.h"
 #include "lock/core/limits.h"
-#include "lock/core/quorum.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/seats.h"
 
 namespace holdfast::detail {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "holdfast/options.h"
-#include "lock/core/admission.h"
+#include "lock/core/nodes/admission.h"
 #include "redis/core/url.h"
 
 namespace holdfast::detail {

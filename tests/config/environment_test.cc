@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "config/expect.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 #include "support/status_matchers.h"
 #include "support/temp_dir.h"
 

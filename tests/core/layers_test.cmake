@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 3.25)
 
 # Each folder and what it may include, from the ground up: only folders that stand above it in this
-# list, so there is no circle.
+# list, so there is no circle. lock/core stands for its subfolders, too.
 set(folders
   "base:"
   "net: base"
@@ -13,7 +13,9 @@ set(folders
   "redis/wire: base net redis/core"
   "redis/cluster: base net redis/core redis/wire"
   "redis: base net redis/core redis/wire redis/cluster"
-  "lock/core: base redis/core"
+  "lock/core/scripts: redis/core"
+  "lock/core/nodes: base redis/core lock/core/scripts"
+  "lock/core: base redis/core lock/core/scripts lock/core/nodes"
   "lock: base net redis/core redis/wire redis/cluster redis lock/core"
   "cache: base net redis/core"
   "schedule: base lock/core"
@@ -24,10 +26,10 @@ set(folders
   "cli/schedule: base lock/core schedule config cli cli/locks"
   "cli/nodes: net lock/core cli"
   "cli/bench: base net lock/core cli cli/locks cli/nodes")
-set(most_floors 7)
+set(most_floors 9)
 
 # The parts without I/O, and what no line of them may match.
-set(pure base redis/core lock/core)
+set(pure base redis/core lock/core/scripts lock/core/nodes lock/core)
 set(forbidden
   "#include *[<\"]asio"
   "#include *<(thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|stop_token)>"
@@ -44,6 +46,9 @@ foreach(entry IN LISTS folders)
   string(REGEX MATCH "^([^:]+):(.*)$" entry "${entry}")
   set(folder ${CMAKE_MATCH_1})
   separate_arguments(allowed UNIX_COMMAND "${CMAKE_MATCH_2}")
+  if(lock/core IN_LIST allowed)
+    list(APPEND allowed lock/core/scripts lock/core/nodes)
+  endif()
   set(floor 1)
   foreach(below IN LISTS allowed)
     if(NOT below IN_LIST known)

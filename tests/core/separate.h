@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
 #include "redis/core/script_call.h"
 

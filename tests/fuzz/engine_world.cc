@@ -7,7 +7,7 @@
 
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::fuzz {
 namespace {

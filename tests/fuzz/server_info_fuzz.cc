@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "fuzz/check.h"
-#include "lock/core/server_info.h"
+#include "lock/core/nodes/server_info.h"
 
 namespace holdfast::fuzz {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "lock/connection.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "lock/node_locator.h"
 #include "net/clock.h"
 #include "redis/core/script_call.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/core/fingerprint.h"
+#include "lock/core/nodes/fingerprint.h"
 #include "lua_node.h"
 #include "lua_runner.h"
 

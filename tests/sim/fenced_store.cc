@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -14,7 +14,7 @@
 #include "core/replies.h"
 #include "core/seed.h"
 #include "core/separate.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "lua_node.h"
 #include "lua_runner.h"
 #include "random_words.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/text.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "model_link.h"
 #include "model_node.h"
 #include "stage.h"

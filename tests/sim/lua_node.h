@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "lua_runner.h"
 #include "redis/core/reply.h"
 #include "redis_model.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "core/replies.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "lua_node.h"
 #include "twins.h"
 

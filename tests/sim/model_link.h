@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "lock/core/engine.h"
-#include "lock/core/handshake.h"
+#include "lock/core/nodes/handshake.h"
 #include "model_node.h"
 #include "stage.h"
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "lock/core/engine.h"
-#include "lock/core/handshake.h"
 #include "lock/core/key_set.h"
+#include "lock/core/nodes/handshake.h"
 #include "lua_node.h"
 #include "lua_runner.h"
 #include "request.h"

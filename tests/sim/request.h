@@ -10,7 +10,7 @@
 
 #include "base/text.h"
 #include "base/time.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "lock/core/fingerprint.h"
-#include "lock/core/quorum.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/seats.h"
 #include "model_client.h"
 #include "model_node.h"
 #include "model_user.h"

@@ -1,6 +1,6 @@
 #include "scene.h"
 
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 #include "shape.h"
 
 namespace holdfast::core {

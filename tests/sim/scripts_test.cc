@@ -1,6 +1,6 @@
 // Runs our scripts with random arguments. The model must give the same answers and end with the
 // same data as a real server, which validates the simulated nodes.
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 #include "shape.h"
 
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 namespace {

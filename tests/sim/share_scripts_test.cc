@@ -6,7 +6,7 @@
 #include <string>
 
 #include "core/seed.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "random_words.h"
 #include "twins.h"
 

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "lock/core/fingerprint.h"
+#include "lock/core/nodes/fingerprint.h"
 #include "model_node.h"
 
 namespace holdfast::core::stage_test {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "lua_node.h"
 #include "lua_runner.h"
 #include "redis/core/reply.h"

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::testing {
 namespace {

@@ -14,9 +14,9 @@
 #include "holdfast/endpoint.h"
 #include "holdfast/redis_errors.h"
 #include "holdfast/redis_options.h"
-#include "lock/core/one_slot.h"
-#include "lock/core/quorum.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/one_slot.h"
+#include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/seats.h"
 
 namespace holdfast::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "holdfast/lock.h"
 #include "holdfast/reply.h"
 #include "holdfast/script.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 #include "lock/core/share.h"
 
 namespace holdfast::cli {

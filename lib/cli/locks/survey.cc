@@ -15,7 +15,7 @@
 #include "holdfast/reply.h"
 #include "holdfast/script.h"
 #include "lock/core/key_set.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::cli {
 namespace {

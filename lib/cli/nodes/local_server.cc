@@ -25,7 +25,7 @@
 #include "cli/system.h"
 #include "holdfast/blocking_redis.h"
 #include "lock/core/key_set.h"
-#include "lock/core/server_info.h"
+#include "lock/core/nodes/server_info.h"
 #include "net/unique_fd.h"
 
 namespace holdfast::cli {

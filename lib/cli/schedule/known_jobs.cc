@@ -15,7 +15,7 @@
 #include "holdfast/script.h"
 #include "lock/core/key_set.h"
 #include "lock/core/limits.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::cli {
 namespace {

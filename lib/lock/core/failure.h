@@ -10,9 +10,6 @@
 
 namespace holdfast::core {
 
-// The reason of a node's kError vote if the protocol does not know its answer.
-inline constexpr char kUnknownAnswer[] = "an answer of unknown form";
-
 // Returns the caller's place in the queue, to be put behind the summary: ", number 3 of 5 in the
 // queue". Empty without one.
 std::string QueueText(const Failure& failure);

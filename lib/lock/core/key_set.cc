@@ -2,8 +2,6 @@
 
 namespace holdfast::core {
 
-std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
-
 std::string RunsKeyOf(std::string_view counter) {
   std::string key(counter);
   return key.replace(key.find(kCounterPrefix), kCounterPrefix.size(), kRunsPrefix);

@@ -9,19 +9,13 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::core {
 
-// The key of a node's guard, which is about the node itself (docs/protocol.md, Admission).
-inline constexpr std::string_view kGuardKey = "holdfast:guard";
-
 // The key of a lock's fencing counter is this, and then the key of the lock.
 inline constexpr std::string_view kCounterPrefix = "holdfast:fence:";
-
-// Returns the key of the guard on a node whose keys start with `tag`. The tag is empty for a node
-// that is not a seat.
-std::string GuardKeyOf(std::string_view tag);
 
 inline constexpr std::string_view kRunsPrefix = "holdfast:fired:";
 
@@ -41,10 +35,6 @@ inline constexpr std::string_view kWantedPrefix = "holdfast:wanted:";
 // Returns the key with the runs of a job. `counter` is the key of the fencing counter of the job's
 // lock.
 std::string RunsKeyOf(std::string_view counter);
-
-// Fencing counters stay below this bound, because Lua's numbers are exact there.
-inline constexpr std::int64_t kCounterBound = std::int64_t{1} << 53;
-inline bool IsCounter(std::int64_t value) { return value >= 0 && value < kCounterBound; }
 
 // A KeySet keeps its memory from one Assign() to the next.
 class KeySet {

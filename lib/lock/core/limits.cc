@@ -5,8 +5,8 @@
 
 #include "base/checks.h"
 #include "base/text.h"
-#include "lock/core/quorum.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/seats.h"
 #include "lock/core/share.h"
 #include "redis/core/limits.h"
 

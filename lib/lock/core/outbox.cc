@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "lock/core/one_slot.h"
+#include "lock/core/nodes/one_slot.h"
 
 namespace holdfast::core {
 namespace {

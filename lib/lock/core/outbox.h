@@ -11,7 +11,7 @@
 
 #include "base/pool.h"
 #include "lock/core/records.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
 

@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 

@@ -15,7 +15,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "base/text.h"
 #include "base/time.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 #include "lock/core/records.h"
 
 namespace holdfast::core {

@@ -19,8 +19,8 @@
 #include "holdfast/options.h"
 #include "lock/core/key_set.h"
 #include "lock/core/limits.h"
+#include "lock/core/nodes/quorum.h"
 #include "lock/core/outcome.h"
-#include "lock/core/quorum.h"
 #include "lock/core/share.h"
 #include "lock/core/validity.h"
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <limits>
 
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 

@@ -13,7 +13,7 @@
 
 #include "core/replies.h"
 #include "core/separate.h"
-#include "lock/core/admission.h"
+#include "lock/core/nodes/admission.h"
 
 namespace holdfast::core {
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/lock/admission_harness.h"
-#include "lock/core/fingerprint.h"
+#include "lock/core/nodes/fingerprint.h"
 
 namespace holdfast::core::admission_refusal_test {
 namespace {

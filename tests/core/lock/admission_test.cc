@@ -1,6 +1,6 @@
 // What a node is asked on each connection, and where it stands by its answer (docs/protocol.md,
 // Admission).
-#include "lock/core/admission.h"
+#include "lock/core/nodes/admission.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

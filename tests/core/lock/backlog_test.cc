@@ -1,6 +1,6 @@
 // A node that answers nothing gets no further locks to carry out, as long as the others are enough
 // (docs/protocol.md, rule 5).
-#include "lock/core/backlog.h"
+#include "lock/core/nodes/backlog.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What clients of the same nodes must agree on, and how a difference is told.
-#include "lock/core/fingerprint.h"
+#include "lock/core/nodes/fingerprint.h"
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
 // What is said on a new connection.
-#include "lock/core/handshake.h"
+#include "lock/core/nodes/handshake.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "core/replies.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core::handshake_test {
 namespace {

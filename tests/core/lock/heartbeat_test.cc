@@ -1,5 +1,5 @@
 // Whether the server of a cluster's seat was heard of lately.
-#include "lock/core/heartbeat.h"
+#include "lock/core/nodes/heartbeat.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Counting votes (docs/protocol.md, rules 2 and 8).
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 #include <gtest/gtest.h>
 

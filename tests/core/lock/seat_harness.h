@@ -7,7 +7,7 @@
 #include <string>
 
 #include "core/lock/admission_harness.h"
-#include "lock/core/fingerprint.h"
+#include "lock/core/nodes/fingerprint.h"
 
 namespace holdfast::core {
 

@@ -1,5 +1,5 @@
 // Where a cluster's seats are: for ever the same, all apart, and spread over the key space.
-#include "lock/core/seats.h"
+#include "lock/core/nodes/seats.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

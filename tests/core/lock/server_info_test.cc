@@ -1,5 +1,5 @@
 // Reading a server's INFO, also when it is none.
-#include "lock/core/server_info.h"
+#include "lock/core/nodes/server_info.h"
 
 #include <gtest/gtest.h>
 

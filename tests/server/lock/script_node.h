@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "support/redis_server.h"
 
 namespace holdfast::testing {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "holdfast/blocking.h"
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_server.h"

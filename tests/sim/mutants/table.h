@@ -4,7 +4,7 @@
 
 #include <span>
 
-#include "lock/core/scripts.h"
+#include "lock/core/scripts/scripts.h"
 #include "sim/mutants.h"
 
 namespace holdfast::mutants {

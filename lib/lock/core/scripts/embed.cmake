@@ -2,7 +2,7 @@
 # some_name.lua is kSomeNameScript. A line `-- include part` stands for parts/part.lua:
 #   cmake -DOUTPUT=scripts.cc -DSCRIPTS=a.lua,b.lua -P embed.cmake
 string(REPLACE "," ";" SCRIPTS "${SCRIPTS}")
-set(code "// Made from lib/lock/core/scripts/*.lua by lib/lock/core/scripts/embed.cmake.\n#include \"lock/core/scripts.h\"\n\n")
+set(code "// Made from lib/lock/core/scripts/*.lua by lib/lock/core/scripts/embed.cmake.\n#include \"lock/core/scripts/scripts.h\"\n\n")
 string(APPEND code "namespace holdfast::core {\n")
 foreach(path IN LISTS SCRIPTS)
   get_filename_component(name ${path} NAME_WE)

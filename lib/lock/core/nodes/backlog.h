@@ -1,13 +1,13 @@
 // The unanswered questions of the nodes.
-#ifndef HOLDFAST_LOCK_CORE_BACKLOG_H_
-#define HOLDFAST_LOCK_CORE_BACKLOG_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
+#define HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 
 #include <cstddef>
 #include <optional>
 #include <vector>
 
 #include "base/time.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 
@@ -73,4 +73,4 @@ class Backlogs {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_BACKLOG_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_

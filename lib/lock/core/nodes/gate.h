@@ -1,12 +1,12 @@
 // Decides how long the first operations of a new client wait for its connections.
-#ifndef HOLDFAST_LOCK_CORE_GATE_H_
-#define HOLDFAST_LOCK_CORE_GATE_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_GATE_H_
+#define HOLDFAST_LOCK_CORE_NODES_GATE_H_
 
 #include <algorithm>
 #include <bitset>
 
 #include "base/time.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 
@@ -67,4 +67,4 @@ class Gate {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_GATE_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_GATE_H_

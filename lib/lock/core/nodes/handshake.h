@@ -1,6 +1,6 @@
 // The commands on a new connection before it is used for locks.
-#ifndef HOLDFAST_LOCK_CORE_HANDSHAKE_H_
-#define HOLDFAST_LOCK_CORE_HANDSHAKE_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_
+#define HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_
 
 #include <cstdint>
 #include <optional>
@@ -9,7 +9,7 @@
 
 #include "base/time.h"
 #include "holdfast/endpoint.h"
-#include "lock/core/server_info.h"
+#include "lock/core/nodes/server_info.h"
 #include "redis/core/auth.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
@@ -78,4 +78,4 @@ class Handshake {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_HANDSHAKE_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_

@@ -1,8 +1,8 @@
-#include "lock/core/one_slot.h"
+#include "lock/core/nodes/one_slot.h"
 
 #include <string>
 
-#include "lock/core/seats.h"
+#include "lock/core/nodes/seats.h"
 #include "redis/core/auth.h"
 
 namespace holdfast::core {

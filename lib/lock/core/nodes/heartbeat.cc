@@ -1,4 +1,4 @@
-#include "lock/core/heartbeat.h"
+#include "lock/core/nodes/heartbeat.h"
 
 #include <algorithm>
 

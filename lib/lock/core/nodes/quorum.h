@@ -1,6 +1,6 @@
 // Counts votes (docs/protocol.md, rules 2 and 8).
-#ifndef HOLDFAST_LOCK_CORE_QUORUM_H_
-#define HOLDFAST_LOCK_CORE_QUORUM_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_QUORUM_H_
+#define HOLDFAST_LOCK_CORE_NODES_QUORUM_H_
 
 #include <array>
 #include <bit>
@@ -117,4 +117,4 @@ class NodeSet {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_QUORUM_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_QUORUM_H_

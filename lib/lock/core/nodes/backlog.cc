@@ -1,4 +1,4 @@
-#include "lock/core/backlog.h"
+#include "lock/core/nodes/backlog.h"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 // Decides which nodes may vote (docs/protocol.md, Admission).
-#ifndef HOLDFAST_LOCK_CORE_ADMISSION_H_
-#define HOLDFAST_LOCK_CORE_ADMISSION_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
+#define HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "lock/core/handshake.h"
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/handshake.h"
+#include "lock/core/nodes/quorum.h"
 #include "redis/core/reply.h"
 #include "redis/core/script_call.h"
 
@@ -248,4 +248,4 @@ class Admission {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_ADMISSION_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_

@@ -1,4 +1,4 @@
-#include "lock/core/server_info.h"
+#include "lock/core/nodes/server_info.h"
 
 #include <algorithm>
 #include <cstddef>

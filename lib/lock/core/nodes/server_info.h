@@ -1,6 +1,6 @@
 // The parts of a server's INFO that show whether its votes can be trusted.
-#ifndef HOLDFAST_LOCK_CORE_SERVER_INFO_H_
-#define HOLDFAST_LOCK_CORE_SERVER_INFO_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
+#define HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
 
 #include <cstdint>
 #include <string>
@@ -39,4 +39,4 @@ bool ParseInfo(std::string_view text, ServerInfo& into);
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_SERVER_INFO_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_

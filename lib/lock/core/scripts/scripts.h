@@ -1,9 +1,12 @@
 // The Lua scripts that run on the nodes: the text of lib/lock/core/scripts/*.lua, embedded at build
 // time.
-#ifndef HOLDFAST_LOCK_CORE_SCRIPTS_H_
-#define HOLDFAST_LOCK_CORE_SCRIPTS_H_
+#ifndef HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_
+#define HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_
 
 #include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "redis/core/script_call.h"
 
@@ -31,6 +34,20 @@ extern const Script kShareResizeScript;
 extern const Script kWantScript;
 extern const Script kFencedSetScript;
 
+// The key of a node's guard, which is about the node itself (docs/protocol.md, Admission).
+inline constexpr std::string_view kGuardKey = "holdfast:guard";
+
+// Returns the key of the guard on a node whose keys start with `tag`. The tag is empty for a node
+// that is not a seat.
+inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
+
+// Fencing counters stay below this bound, because Lua's numbers are exact there.
+inline constexpr std::int64_t kCounterBound = std::int64_t{1} << 53;
+inline bool IsCounter(std::int64_t value) { return value >= 0 && value < kCounterBound; }
+
+// The reason of a node's kError vote if the protocol does not know its answer.
+inline constexpr char kUnknownAnswer[] = "an answer of unknown form";
+
 // Returns the script that takes an exclusive lock on so many names.
 inline const Script& AcquireScriptFor(std::size_t names) {
   return names == 1 ? kAcquireScript : kAcquireAllScript;
@@ -38,4 +55,4 @@ inline const Script& AcquireScriptFor(std::size_t names) {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_SCRIPTS_H_
+#endif  // HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_

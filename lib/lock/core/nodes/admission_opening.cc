@@ -1,7 +1,7 @@
 // Decides when a node may be opened after its quarantine, and with which floor.
 #include <algorithm>
 
-#include "lock/core/admission.h"
+#include "lock/core/nodes/admission.h"
 
 namespace holdfast::core {
 

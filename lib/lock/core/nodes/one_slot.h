@@ -1,7 +1,7 @@
 // Support for services that spread their keys over several servers behind one address, and want all
 // keys of a script in one hash slot (docs/protocol.md, One slot).
-#ifndef HOLDFAST_LOCK_CORE_ONE_SLOT_H_
-#define HOLDFAST_LOCK_CORE_ONE_SLOT_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_ONE_SLOT_H_
+#define HOLDFAST_LOCK_CORE_NODES_ONE_SLOT_H_
 
 #include <string_view>
 
@@ -23,4 +23,4 @@ void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline);
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_ONE_SLOT_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_ONE_SLOT_H_

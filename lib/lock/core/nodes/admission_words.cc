@@ -3,10 +3,10 @@
 #include <string>
 
 #include "base/text.h"
-#include "lock/core/admission.h"
-#include "lock/core/fingerprint.h"
-#include "lock/core/key_set.h"
-#include "lock/core/seats.h"
+#include "lock/core/nodes/admission.h"
+#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/nodes/seats.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,13 +1,13 @@
 // What the engine needs of its surroundings: connections, and its options.
-#ifndef HOLDFAST_LOCK_CORE_TRANSPORT_H_
-#define HOLDFAST_LOCK_CORE_TRANSPORT_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_TRANSPORT_H_
+#define HOLDFAST_LOCK_CORE_NODES_TRANSPORT_H_
 
 #include <span>
 #include <string>
 
 #include "base/time.h"
 #include "holdfast/observer.h"
-#include "lock/core/admission.h"
+#include "lock/core/nodes/admission.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
 
@@ -47,4 +47,4 @@ struct EngineOptions {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_TRANSPORT_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_TRANSPORT_H_

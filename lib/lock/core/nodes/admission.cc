@@ -1,15 +1,14 @@
-#include "lock/core/admission.h"
+#include "lock/core/nodes/admission.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
 #include "base/text.h"
-#include "lock/core/failure.h"
-#include "lock/core/fingerprint.h"
-#include "lock/core/heartbeat.h"
-#include "lock/core/key_set.h"
-#include "lock/core/one_slot.h"
+#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/nodes/heartbeat.h"
+#include "lock/core/nodes/one_slot.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,4 +1,4 @@
-#include "lock/core/fingerprint.h"
+#include "lock/core/nodes/fingerprint.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "lock/core/seats.h"
+#include "lock/core/nodes/seats.h"
 
 #include <array>
 #include <cstddef>

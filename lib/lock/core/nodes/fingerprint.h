@@ -1,6 +1,6 @@
 // The configuration that all clients of the same nodes must share, as a text that each node stores.
-#ifndef HOLDFAST_LOCK_CORE_FINGERPRINT_H_
-#define HOLDFAST_LOCK_CORE_FINGERPRINT_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_FINGERPRINT_H_
+#define HOLDFAST_LOCK_CORE_NODES_FINGERPRINT_H_
 
 #include <string>
 #include <string_view>
@@ -38,4 +38,4 @@ std::string FingerprintDifference(std::string_view stored, std::string_view ours
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_FINGERPRINT_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_FINGERPRINT_H_

@@ -1,4 +1,4 @@
-#include "lock/core/quorum.h"
+#include "lock/core/nodes/quorum.h"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 // The seats of a Redis Cluster: fixed slots that vote, whichever server owns them
 // (docs/protocol.md, Clusters).
-#ifndef HOLDFAST_LOCK_CORE_SEATS_H_
-#define HOLDFAST_LOCK_CORE_SEATS_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_SEATS_H_
+#define HOLDFAST_LOCK_CORE_NODES_SEATS_H_
 
 #include <string>
 #include <string_view>
@@ -28,4 +28,4 @@ int SeatGroupOf(std::string_view name, int groups);
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_SEATS_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_SEATS_H_

@@ -1,11 +1,11 @@
-#include "lock/core/handshake.h"
+#include "lock/core/nodes/handshake.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/text.h"
-#include "lock/core/one_slot.h"
-#include "lock/core/scripts.h"
+#include "lock/core/nodes/one_slot.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/auth.h"
 
 namespace holdfast::core {

@@ -1,6 +1,6 @@
 // Detects that the server of a cluster's seat is silent (docs/protocol.md, Clusters).
-#ifndef HOLDFAST_LOCK_CORE_HEARTBEAT_H_
-#define HOLDFAST_LOCK_CORE_HEARTBEAT_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_HEARTBEAT_H_
+#define HOLDFAST_LOCK_CORE_NODES_HEARTBEAT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -50,4 +50,4 @@ class Heartbeat {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_HEARTBEAT_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_HEARTBEAT_H_

@@ -56,7 +56,7 @@ void GrantingNodes::Advance(core::nanoseconds by) {
 }
 
 int GrantingNodes::AnswerAll() {
-  engine_.Ask(now_);
+  engine_.SendPending(now_);
   const int answered = unanswered_;
   while (unanswered_ > 0) {
     for (Link& link : links_) {
@@ -66,7 +66,7 @@ int GrantingNodes::AnswerAll() {
       std::swap(link.answering, link.answers);
       if (!link.pipeline.Receive(link.answering, link)) Die(link.pipeline.error());
     }
-    engine_.Ask(now_);
+    engine_.SendPending(now_);
   }
   return answered;
 }

@@ -62,6 +62,23 @@ class Pool {
   std::vector<Number> free_;
 };
 
+// Points to a slot of a pool, and checks that the slot is in use whenever it is read.
+template <class T>
+class SlotPtr {
+ public:
+  SlotPtr(T* slot = nullptr) : slot_(slot) {}  // NOLINT(google-explicit-constructor)
+
+  explicit operator bool() const { return slot_ != nullptr; }
+  T* operator->() const { return &**this; }
+  T& operator*() const {
+    Assert(slot_ != nullptr && slot_->used, "a slot that is read is in use");
+    return *slot_;
+  }
+
+ private:
+  T* slot_;
+};
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_BASE_POOL_H_

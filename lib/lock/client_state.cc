@@ -200,7 +200,7 @@ void ClientState::Shutdown() {
     // A call of its own, which is also made if an observer throws in CancelAll().
     self->polls_->Call([self] {
       const core::TimePoint now = net::Now();
-      if (self->Leftover() != core::Engine::Leftover::kNothing) {
+      if (self->Leftover() != core::Leftover::kNothing) {
         for (const auto& group : self->groups_) group->Hurry(now + kLocksTime);
       }
       self->Drain(now);
@@ -209,16 +209,16 @@ void ClientState::Shutdown() {
   });
 }
 
-core::Engine::Leftover ClientState::Leftover() const {
-  core::Engine::Leftover most = core::Engine::Leftover::kNothing;
+core::Leftover ClientState::Leftover() const {
+  core::Leftover most = core::Leftover::kNothing;
   for (const auto& group : groups_) most = std::max(most, group->engine().leftover());
   return most;
 }
 
 void ClientState::Drain(core::TimePoint since) {
-  const core::Engine::Leftover left = Leftover();
-  const core::milliseconds time = left == core::Engine::Leftover::kLocks ? kLocksTime : kKeysTime;
-  if (left == core::Engine::Leftover::kNothing || net::Now() >= since + time) return CloseAll();
+  const core::Leftover left = Leftover();
+  const core::milliseconds time = left == core::Leftover::kLocks ? kLocksTime : kKeysTime;
+  if (left == core::Leftover::kNothing || net::Now() >= since + time) return CloseAll();
   drain_timer_.expires_after(kDrainStep);
   drain_timer_.async_wait(
       [self = shared_from_this(), since](asio::error_code) { self->Drain(since); });

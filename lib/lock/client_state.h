@@ -75,7 +75,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   }
 
   // Any thread.
-  using StatusesDone = core::Engine::StatusesDone;
+  using StatusesDone = core::StatusesDone;
   void WhenSettled(StatusesDone done);
   void Reconfigure(StatusesDone done);
   void Probe(core::VotesDone done);
@@ -123,7 +123,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   std::vector<std::shared_ptr<net::Route>> RoutesOf(const Voters& voters,
                                                     const std::vector<std::string>& tags) const;
   void ShareWitnesses();
-  core::Engine::Leftover Leftover() const;
+  core::Leftover Leftover() const;
   void Drain(core::TimePoint since);
   void CloseAll();
 

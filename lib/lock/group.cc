@@ -51,7 +51,7 @@ void LockGroup::Abandon() {
 }
 
 void LockGroup::Ask() {
-  Enter([](core::Engine& engine, core::TimePoint now) { engine.Ask(now); });
+  Enter([](core::Engine& engine, core::TimePoint now) { engine.SendPending(now); });
   ChooseAwaited();
   asks_ = false;
 }

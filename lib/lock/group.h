@@ -75,7 +75,7 @@ class LockGroup final : public core::Transport,
 
   // Returns true if Ask() must be called and the caller has to schedule it, which is told once.
   bool TakeAskRequest() {
-    return (engine_->has_questions() || awaits_one_) && !std::exchange(asks_, true);
+    return (engine_->has_pending() || awaits_one_) && !std::exchange(asks_, true);
   }
 
  private:

@@ -28,6 +28,11 @@ set(folders
   "cli/bench: base net lock/core cli cli/locks cli/nodes")
 set(most_floors 9)
 
+# The parts of the engine in lock/core, from the bottom up. Each may include only those before it, and no
+# other file may include any of them but the engine itself.
+set(parts answers requests outbox rounds leases extensions releases queries job_marks permits wait_queue
+  acquirer engine)
+
 # The parts without I/O, and what no line of them may match.
 set(pure base redis/core lock/core/scripts lock/core/nodes lock/core)
 set(forbidden
@@ -78,7 +83,18 @@ foreach(file IN LISTS files)
     continue()
   endif()
   file(STRINGS ${LIB}/${file} lines REGEX "^#include \"")
+  set(rank -1)
+  if(file MATCHES "^lock/core/([a-z_]+)\\.")
+    list(FIND parts ${CMAKE_MATCH_1} rank)
+  endif()
   foreach(line IN LISTS lines)
+    if(line MATCHES "\"lock/core/([a-z_]+)\\.h\"")
+      set(part ${CMAKE_MATCH_1})
+      list(FIND parts ${part} included_rank)
+      if(included_rank GREATER rank AND (folder STREQUAL lock/core OR NOT part STREQUAL engine))
+        message(SEND_ERROR "${file} may not include the part ${part} of the engine")
+      endif()
+    endif()
     string(REGEX MATCH "\"(.+)/[^/]*\"" line "${line}")
     set(other ${CMAKE_MATCH_1})
     # Public headers may be included everywhere.

@@ -158,7 +158,7 @@ void World::EndTurn() {
 }
 
 void World::Ask() {
-  engine_.Ask(now_);
+  engine_.SendPending(now_);
   ++turn_;
   for (const Attempt* attempt : std::exchange(to_release_, {})) CheckReleased(*attempt);
 }
@@ -278,8 +278,7 @@ void World::Finish() {
   Check(engine_.leases_in_use() == 0 && engine_.rounds_in_use() == 0, "nothing is left in use");
   const Stats stats = engine_.GetStats();
   Check(stats.held == 0 && stats.waiting == 0, "nothing is counted on");
-  Check(engine_.leftover() == core::Engine::Leftover::kNothing &&
-            engine_.next_timer() == core::kNever,
+  Check(engine_.leftover() == core::Leftover::kNothing && engine_.next_timer() == core::kNever,
         "nothing is to be done");
 }
 

@@ -105,7 +105,7 @@ void ModelClient::Die() {
 std::uint64_t ModelClient::BeginCall(nanoseconds limit, bool once) {
   calls_[++last_call_] = {now() + limit, once};
   asked_ = false;
-  others_ = others_ || engine_.has_questions();
+  others_ = others_ || engine_.has_pending();
   attempt_.reset();
   return last_call_;
 }
@@ -119,12 +119,12 @@ void ModelClient::EndCall(std::uint64_t call) {
   stage_.findings.Expect(now() <= std::max(found->second.deadline, woke_ - behind_),
                          Checker::kLiveness, "a call ended late");
   calls_.erase(found);
-  others_ = others_ || engine_.has_questions();
+  others_ = others_ || engine_.has_pending();
 }
 
 void ModelClient::OnConnected(int node, const Greeting& greeting) {
   engine_.OnNodeReady(node, greeting, now());
-  engine_.Ask(now());
+  engine_.SendPending(now());
   // The client may owe this server a release under the server's other name.
   if (!IsDoubled(node)) keys_.CheckNewConnection(*stage_.nodes[node], *links_[node]);
 }
@@ -172,7 +172,7 @@ void ModelClient::ExpectRest() {
   };
   expect(engine_.rounds_in_use() == 0, "a round never ended");
   expect(engine_.leases_in_use() == 0, "a lease was never freed");
-  expect(engine_.leftover() == Engine::Leftover::kNothing, "a release never ended");
+  expect(engine_.leftover() == Leftover::kNothing, "a release never ended");
   expect(calls_.empty(), "a call never ended");
   expect(engine_.GetStats().held == 0, "the statistics say that a lock is held");
   expect(engine_.GetStats().waiting == 0, "the statistics say that somebody waits");
@@ -199,7 +199,7 @@ void ModelClient::Work(bool woken) {
   }
   engine_.OnTimer(now());
   busy_ = false;
-  if (engine_.has_questions()) AskSoon();
+  if (engine_.has_pending()) AskSoon();
   CheckIdle();
   CheckDecided();
   ScheduleWake();
@@ -210,7 +210,7 @@ void ModelClient::AskSoon() {
   world_.At(world_.now(), [this] {
     Do([this] {
       asking_ = false;
-      engine_.Ask(now());
+      engine_.SendPending(now());
       others_ = false;
     });
   });
@@ -225,7 +225,7 @@ void ModelClient::CheckIdle() {
 // Rule 2: a single attempt ends with its last answer at the latest. Other calls' requests may hide
 // a violation, but not forever.
 void ModelClient::CheckDecided() {
-  if (calls_.size() != 1 || !calls_.begin()->second.once || engine_.has_questions()) return;
+  if (calls_.size() != 1 || !calls_.begin()->second.once || engine_.has_pending()) return;
   if (attempt_) {
     const Votes& votes = votes_[*attempt_];
     stage_.findings.Expect(votes.granted + votes.pending >= quorum_, Checker::kLiveness,

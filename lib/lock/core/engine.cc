@@ -1,11 +1,9 @@
 #include "lock/core/engine.h"
 
-#include <algorithm>
-#include <cstring>
-#include <utility>
+#include <variant>
 
 #include "base/prefetch.h"
-#include "base/text.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::core {
 namespace {
@@ -14,175 +12,166 @@ namespace {
 // up for each of them, nor remove all of them at once.
 constexpr milliseconds kSettleAhead{10};
 
-// Returns how many nodes must be ready before the first operations start without the others. At a
-// first start these are all nodes, because a node that is not set up then would be quarantined
-// later.
-int ReadyNodes(const AdmissionOptions& options) {
-  return options.new_installation ? static_cast<int>(options.nodes.size()) : options.quorum;
-}
+template <class... Functions>
+struct Overloaded : Functions... {
+  using Functions::operator()...;
+};
+template <class... Functions>
+Overloaded(Functions...) -> Overloaded<Functions...>;
 
 }  // namespace
 
 Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomness,
                WallClock& wall_clock, TimePoint now)
-    : options_(std::move(options)),
-      transport_(transport),
-      randomness_(randomness),
-      wall_clock_(wall_clock),
-      admission_(options_.admission),
-      gate_(static_cast<int>(options_.admission.nodes.size()), ReadyNodes(options_.admission), now,
-            std::min(options_.connect_timeout, options_.command_timeout * 3 / 4)),
-      nodes_(options_.admission.nodes.size()),
-      node_count_(static_cast<int>(nodes_.size())),
-      backlogs_(nodes_.size()),
-      outbox_(options_.owner, has_seats(), leases_, rounds_),
-      report_(options_.observer) {
-  SetTimer(TimerKind::kGate, 0, gate_.opens_at());
-}
+    : context_{std::move(options), randomness}, nodes_(context_, transport, wall_clock, now) {}
 
 void Engine::OnNodeReady(int node, const Greeting& greeting, TimePoint now) {
-  ready_.set(node);
-  met_.set(node);
-  greeting.one_slot ? one_slot_.set(node) : one_slot_.reset(node);
-  nodes_[node].clock_offset_ms = greeting.clock_offset_ms;
-  nodes_[node].fine_offset_us.reset();
-  backlogs_.OnConnected(node);
-  admission_.OnConnected(node, greeting, now);
-  // Rule 4: what the last connection may have left behind is released before anything new is asked.
-  rounds_.ForEach([&](RoundNo r, const Round& round) {
-    if (!round.gated && round.owed.test(node)) AskOwed(r, now);
-  });
-  AfterAdmission(node, now);
+  nodes_.OnReady(node, greeting, now);
+  rounds_.OnNodeReady(node, now);
+  nodes_.Update(node, now);
+  rounds_.StartGated(now);
 }
 
 void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
-  ready_.reset(node);
-  nodes_[node].problem = std::move(problem);
-  admission_.OnDisconnected(node);
-  SettleNode(node, now);
-  AfterAdmission(node, now);
-  LoseQueue(node);
+  nodes_.OnDown(node, std::move(problem), now);
+  rounds_.StartGated(now);
+  queue_.ForgetPlaces(node);
 }
 
 void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
-  if (tag >= kGuardTag) return OnGuardReply(node, tag, reply, now);
-  const RoundNo r = RoundOf(tag);
-  Round& round = rounds_[r];
-  backlogs_.OnAnswer(node, now);
-  round.asked.reset(node);
-  round.votes.took[node] = now - round.sent;
-  ReadReply(r, node, reply, now);
-  Judge(r, now);
+  if (tag >= kGuardTag) {
+    nodes_.OnGuardReply(node, tag, reply, now);
+    return rounds_.StartGated(now);
+  }
+  Round& round = rounds_.OnReply(node, tag, now);
+  if (reply.is_error()) {
+    rounds_.OnError(round, node, reply.text(), now);
+  } else {
+    Count(round, node, RowOf(round).parse(round, reply), now);
+  }
+  Judge(round, now);
+}
+
+// Passes an answer to the part that turns it into a vote.
+void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) {
+  const Overloaded count = {
+      [&](answer::Ballot ballot) {
+        if (ballot.reason == nullptr) return round.votes.Cast(node, ballot.vote);
+        round.votes.Cast(node, ballot.vote, ballot.reason);
+      },
+      [&](answer::Shut) { rounds_.OnShut(round, node, now); },
+      [&](answer::Late late) { rounds_.OnLate(round, node, late.node_ms, now); },
+      [&](const answer::Granted& granted) {
+        leases_.CountGrant(round, node, granted.counters);
+        round.votes.Cast(node, Vote::kGranted);
+      },
+      [&](const Grant& grant) {
+        if (!permits_.Align(round.lease(), node, grant, now)) {
+          permits_.CountGrant(round, node, grant);
+        }
+      },
+      [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
+      [&](const answer::Busy& busy) { acquirer_.Count(round, node, busy, now); },
+      [&](answer::Extended extended) {
+        leases_.CountExtension(round, node, extended.has_lock, now);
+      },
+      [&](answer::Released released) { releases_.Count(round, node, released, now); },
+      [&](answer::Forgot forgot) { JobMarks::Count(round, node, forgot); },
+      [&](const answer::EarlierRun& run) { JobMarks::Count(round, node, run); },
+      [&](ReplyView reply) { Queries::Count(round, node, reply); }};
+  std::visit(count, answer);
+}
+
+// Passes a round to the part that decides it, and takes one pin off the round.
+void Engine::Judge(Round& round, TimePoint now) {
+  if (round.active()) {
+    switch (round.probe ? KindRow::kQueries : RowOf(round).judge) {
+      case KindRow::kAcquirer:
+        acquirer_.Judge(round, now);
+        break;
+      case KindRow::kExtensions:
+        extensions_.Judge(round, now);
+        break;
+      case KindRow::kReleases:
+        releases_.Judge(round, now);
+        break;
+      case KindRow::kQueries:
+        queries_.Judge(round, now);
+        break;
+      case KindRow::kNobody:
+        Assert(false, "a round without a judge runs in the background");
+    }
+  }
+  const Rounds::Freed freed = rounds_.Unpin(round, now);
+  if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.released);
 }
 
 // A round must be in the cache before it can name its lease and its acquisition.
 void Engine::ExpectReplies(Tag soon, Tag later) const {
-  Prefetch(rounds_[RoundOf(later)]);
-  const Round& round = rounds_[RoundOf(soon)];
-  Prefetch(leases_[round.lease]);
-  if (round.active && round.acquisition != AcquisitionNo::kNone) {
-    Prefetch<AcquisitionFacts>(acquisitions_[round.acquisition]);
-  }
+  Prefetch(rounds_.at(later));
+  const Round& round = rounds_.at(soon);
+  Prefetch(round.lease());
+  if (round.acquisition) Prefetch<Progress>(*round.acquisition);
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
-  // Questions about guards are asked again on the next connection.
-  if (tag >= kGuardTag) return;
-  const RoundNo r = RoundOf(tag);
-  Round& round = rounds_[r];
-  backlogs_.OnNoAnswer(node, now);
-  round.asked.reset(node);
-  leases_[round.lease].adrift.set(node);
-  if (round.kind == Round::Kind::kRelease) round.unheard.set(node);
-  if (AwaitsReturn(round, node)) {
-    AwaitReturn(r, now);
-  } else {
-    round.votes.Cast(node, nodes_[node].problem.vote, nodes_[node].problem.reason);
-  }
-  Judge(r, now);
+  // Admission requests are sent again on the next connection.
+  if (tag < kGuardTag) Judge(rounds_.OnNoReply(node, tag, now), now);
+}
+
+void Engine::OnListening(int node, bool listening, TimePoint now) {
+  nodes_.SetListening(node, listening);
+  listening ? acquirer_.WakeWaiters(now) : queue_.ForgetPlaces(node);
+}
+
+void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
+  const WaitQueue::Notified notified = queue_.OnNotification(node, text, now);
+  if (notified.dropped) return acquirer_.Requeue(*notified.round->acquisition, now);
+  if (notified.round != nullptr) Judge(Rounds::Pin(*notified.round), now);
+}
+
+// A request that cannot be sent must be judged, and a judgement may cause further requests.
+void Engine::SendPending(TimePoint now) {
+  do {
+    while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+  } while (rounds_.SendNext(now));
 }
 
 void Engine::OnTimer(TimePoint now) {
   while (true) {
-    timers_.Settle(now + kSettleAhead);
-    if (timers_.none_before() > now) return;
-    const std::uint32_t id = timers_.Pop();
-    const std::uint32_t slot = id / kTimerKinds;
-    switch (static_cast<TimerKind>(id % kTimerKinds)) {
-      case TimerKind::kGate:
-        TendGate(now);
-        LaunchGated(now);
-        break;
-      case TimerKind::kAdmission:
-        AskGuards(now);
-        break;
-      case TimerKind::kRound:
-        OnRoundTimer(RoundNo{slot}, now);
-        break;
-      case TimerKind::kLease:
-        Lose(LeaseNo{slot}, "it was not extended in time");
-        EndExtensions(LeaseNo{slot}, now);
-        break;
-      case TimerKind::kKeeper:
-        Keep(LeaseNo{slot}, now);
-        break;
-      case TimerKind::kPresence:
-        ShowPresence(now);
-        break;
-      case TimerKind::kAcquisition:
-        OnWaitTimer(AcquisitionNo{slot}, now);
-        break;
-    }
+    context_.timers.Settle(now + kSettleAhead);
+    if (context_.timers.none_before() > now) return;
+    const std::uint32_t id = context_.timers.Pop();
+    Fire(static_cast<Timer>(id % kTimerKinds), id / kTimerKinds, now);
   }
 }
 
-void Engine::CancelAcquisitions(TimePoint now) {
-  cancels_all_ = true;
-  acquisitions_.ForEach(
-      [&](AcquisitionNo a, const Acquisition&) { CancelAcquisition(a, kClosed, now); });
+void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
+  switch (timer) {
+    case Timer::kGate:
+      nodes_.OnGateTimer(now);
+      return rounds_.StartGated(now);
+    case Timer::kAdmission:
+      return nodes_.SendGuardRequests(now);
+    case Timer::kRound:
+      if (Round* const round = rounds_.OnTimer(number, now)) Judge(*round, now);
+      return;
+    case Timer::kLoss:
+      leases_.Expire(leases_.at(LeaseNo{number}));
+      return extensions_.Cancel(leases_.at(LeaseNo{number}), now);
+    case Timer::kAutoExtend:
+      return extensions_.OnAutoExtendTimer(leases_.at(LeaseNo{number}), now);
+    case Timer::kPresence:
+      if (queue_.ForgetStalePlaces(now)) acquirer_.WakeWaiters(now);
+      return queue_.OnPresenceTimer(now);
+    case Timer::kAcquisition:
+      return acquirer_.OnTimer(AcquisitionNo{number}, now);
+  }
 }
 
-bool Engine::in_use() const {
-  bool used = open_leases_ > 0;
-  if (!used) rounds_.ForEach([&](RoundNo, const Round& round) { used = used || round.active; });
-  return used;
-}
-
-void Engine::Stop(TimePoint now) {
-  met_.reset();  // No release waits for the return of a node.
-  rounds_.ForEach([&](RoundNo r, const Round& round) {
-    if (round.active) OnRoundTimer(r, now);
-  });
-  JudgeListed(now);
-}
-
-void Engine::CancelAll(TimePoint now) {
-  CancelAcquisitions(now);
-  OpenGate();
-  SettleAll(now);
-  LaunchGated(now);
-  for (StatusesDone& done : std::exchange(reconfigurers_, {})) done(Statuses(now));
-}
-
-void Engine::Abandon() {
-  leases_.ForEach([](LeaseNo, LeaseSlot& lease) {
-    if (LeaseObserver* const observer = std::exchange(lease.observer, nullptr)) observer->OnLost();
-  });
-  const absl::Status closed = MakeFailure(
-      "lock",
-      {.kind = Failure::Kind::kCancelled, .summary = "the client was closed by an exception"});
-  acquisitions_.ForEach([&](AcquisitionNo, Acquisition& acquisition) {
-    if (AcquireDone done = std::exchange(acquisition.done, nullptr)) done(*this, closed);
-  });
-  rounds_.ForEach([&](RoundNo, Round& round) {
-    if (StatusDone done = std::exchange(round.done, nullptr)) done(closed);
-    if (InspectDone done = std::exchange(round.inspected, nullptr)) {
-      done({.quorum = quorum(), .nodes = {}});
-    }
-  });
-  for (StatusesDone& done : std::exchange(settle_waiters_, {})) done({});
-  for (StatusesDone& done : std::exchange(reconfigurers_, {})) done({});
-  for (RunningProbe& probe : std::exchange(probes_, {})) probe.done({});
+void Engine::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
+  nodes_.SetWitnesses(witnesses, now);
+  rounds_.StartGated(now);
 }
 
 Stats Engine::GetStats() const {
@@ -191,70 +180,41 @@ Stats Engine::GetStats() const {
   return sum.Total();
 }
 
-void Engine::AddTo(StatsSum& sum) const { report_.AddTo(sum, acquisitions_); }
+void Engine::AddTo(StatsSum& sum) const {
+  Stats stats = context_.counters;
+  acquirer_.CountWaiting(stats);
+  report_.AddTo(sum, stats);
+}
 
-Engine::Leftover Engine::leftover() const {
-  Leftover most = Leftover::kNothing;
-  rounds_.ForEach([&](RoundNo, const Round& round) {
-    const NodeSet left = (round.owed & met_) - round.undone;
-    if (round.overdue || left.none()) return;
-    const bool keeps_others_out = nodes() - left.count() < quorum();
-    most = std::max(most, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
+void Engine::CancelAll(TimePoint now) {
+  acquirer_.CancelAll(now);
+  nodes_.CancelAll(now);
+  rounds_.StartGated(now);
+}
+
+bool Engine::in_use() const {
+  bool used = leases_.any_open();
+  if (!used) rounds_.ForEachActive([&](const Round&) { used = true; });
+  return used;
+}
+
+void Engine::Stop(TimePoint now) {
+  nodes_.Stop();  // No release waits for the return of a node.
+  rounds_.ForEachActive([&](const Round& round) { Fire(Timer::kRound, round.tag, now); });
+  while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+}
+
+void Engine::Abandon() {
+  leases_.Abandon();
+  const absl::Status closed = MakeFailure(
+      "lock",
+      {.kind = Failure::Kind::kCancelled, .summary = "the client was closed by an exception"});
+  acquirer_.Abandon(closed);
+  rounds_.ForEachActive([&](Round& round) {
+    if (round.done) round.done(closed);
   });
-  return most;
-}
-
-void Engine::WhenSettled(StatusesDone done, TimePoint now) {
-  if (gate_.all_settled()) return done(Statuses(now));
-  settle_waiters_.push_back(std::move(done));
-}
-
-void Engine::SettleNode(int node, TimePoint now) {
-  if (gate_.all_settled()) return;
-  int voting = 0;
-  for (int i = 0; i < nodes(); ++i) {
-    voting += admission_.standing(i) == Admission::Standing::kVoting ? 1 : 0;
-  }
-  gate_.Settle(node, voting, now);
-  TendGate(now);
-}
-
-void Engine::TendGate(TimePoint now) {
-  if (!gate_.open() && gate_.opens_at() <= now) OpenGate();
-  if (gate_.all_settled_at() <= now) return SettleAll(now);
-  SetTimer(TimerKind::kGate, 0, gate_.open() ? gate_.all_settled_at() : gate_.opens_at());
-}
-
-void Engine::OpenGate() {
-  gate_.Open();
-  gate_moved_ = true;
-}
-
-void Engine::LaunchGated(TimePoint now) {
-  if (!std::exchange(gate_moved_, false)) return;
-  const auto waiting = std::exchange(gated_, {});
-  for (std::size_t i = 0; i < waiting.size(); ++i) {
-    const RoundNo r = waiting[i];
-    // A later round may have the slot of one that has ended, and must not overtake others.
-    if (rounds_.InUse(r) && rounds_[r].gated && rounds_[r].gate_index == i) Launch(r, now);
-  }
-}
-
-void Engine::SettleAll(TimePoint now) {
-  if (gate_.all_settled()) return;
-  ClearTimer(TimerKind::kGate, 0);
-  gate_.SettleAll();
-  OpenGate();  // For the extensions that waited for the last nodes.
-  for (StatusesDone& done : std::exchange(settle_waiters_, {})) done(Statuses(now));
-  if (!reconfigurers_.empty()) Install(now);
-}
-
-std::uint64_t Engine::Random64() {
-  std::byte bytes[8];
-  randomness_.Fill(bytes);
-  std::uint64_t value = 0;
-  std::memcpy(&value, bytes, sizeof value);
-  return value;
+  queries_.Abandon();
+  nodes_.Abandon();
 }
 
 }  // namespace holdfast::core

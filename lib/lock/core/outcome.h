@@ -33,7 +33,11 @@ struct Votes : Tally {
   NodeSet other_limit;
   int asked_holders = 0;
 
-  bool RefusesLimit() const { return nodes() - other_limit.count() < quorum(); }
+  bool RefusesLimit() const { return Blocks(other_limit.count()); }
+  NodeView& ViewOf(int node) {
+    views.resize(nodes());
+    return views[node];
+  }
 };
 
 // Returns the time until a quorum of nodes is free, unless the holder extends the lock: the

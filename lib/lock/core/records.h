@@ -1,4 +1,5 @@
-// The records of the engine: leases, rounds and acquisitions. This header is private to the engine.
+// The records of the engine: leases, rounds and acquisitions. Each group of members names the part
+// that writes it. The records stay in pools, so that a lock allocates nothing.
 #ifndef HOLDFAST_LOCK_CORE_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_RECORDS_H_
 
@@ -13,25 +14,27 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/pool.h"
 #include "base/time.h"
 #include "holdfast/detail/completion.h"
-#include "holdfast/nodes.h"
 #include "holdfast/options.h"
 #include "lock/core/key_set.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/quorum.h"
 #include "lock/core/outcome.h"
+#include "lock/core/query.h"
 #include "lock/core/share.h"
 #include "lock/core/validity.h"
+#include "redis/core/pipeline.h"
 
 namespace holdfast::core {
 
 class Engine;
+class Round;
+struct Acquisition;
+enum class RequestKind : std::uint8_t;  // See requests.h.
 
-// The numbers of the engine's slots. Each kind of slot has its own type.
 enum class LeaseNo : std::uint32_t { kNone = 0xFFFF'FFFF };
-enum class RoundNo : std::uint32_t { kNone = 0xFFFF'FFFF };
-enum class AcquisitionNo : std::uint32_t { kNone = 0xFFFF'FFFF };
+enum class AcquisitionNo : std::uint32_t {};
 
 // Identifies a lease while it is open. A request with the id of a closed lease fails as lost.
 struct LeaseId {
@@ -56,8 +59,44 @@ using StatusDone = detail::Completion<absl::Status>;
 using InspectDone = absl::AnyInvocable<void(Inspection)>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
-// The members that have their defaults in each new lease.
-struct LeaseFacts {
+// Where a lease may have left keys, and for how long. Rounds updates this with each request.
+struct Footprint {
+  NodeSet may_have_keys;
+  NodeSet unanswered;                     // Nodes that lost a connection during a request.
+  bool extended = false;                  // An extension was sent.
+  int rounds = 0;                         // Rounds that refer to the lease.
+  TimePoint unanswered_until = kLongAgo;  // An unanswered request may be executed until then.
+  TimePoint gone_by = kLongAgo;           // By then all keys have expired.
+};
+
+// Written by Extensions.
+struct Renewal {
+  int pending = 0;                // The number of extensions under way.
+  SlotPtr<Round> latest;          // Null once the latest extension has ended.
+  TimePoint hold_until = kNever;  // The end of max_hold.
+};
+
+// A lease in the queue of its lock. Written by WaitQueue, and read for the release.
+struct QueueEntry {
+  bool gives_way = false;   // See AcquireOptions::gives_way.
+  bool retaken = false;     // The caller retakes the lock at once, so no node hands it over.
+  NodeSet places;           // Nodes that may still queue the lease after its grant.
+  std::int64_t ticket = 0;  // The smallest ticket is served first.
+  TimePoint wanted_since = kNever;  // When the caller began to wait; kNever if attached.
+  SlotPtr<Round> wait;              // The round that waits in the queue, while it is active.
+};
+
+// The scheduled run under a lease. Written by JobMarks.
+struct LeaseJob {
+  Firing firing;
+  std::vector<std::string> earlier;  // The nonces of earlier attempts that may have left marks.
+  std::string how_ended = {};        // May be empty.
+  bool mark_to_undo = false;         // The run may be marked, although the job does not run.
+};
+
+// A nonce and its keys, from the first request until no key can be left.
+class Lease {
+ public:
   enum class Phase : std::uint8_t {
     kAcquiring,
     kHeld,
@@ -65,184 +104,220 @@ struct LeaseFacts {
     kEnded,  // Released, undone or forgotten: the holder has no claim any more.
   };
 
-  Phase phase = Phase::kAcquiring;
-  bool open = false;                   // A caller has its LeaseId.
-  bool stretched = false;              // An extension was sent.
-  bool attached = false;               // Taken over by its token, and not extended yet.
-  bool kept = false;                   // Extended automatically.
-  NodeSet told;                        // Nodes that may have its keys.
-  NodeSet adrift;                      // Nodes that lost a connection with a request unanswered.
-  TimePoint adrift_until = kLongAgo;   // Such a request may be executed until then.
-  int rounds = 0;                      // Rounds that refer to the lease.
-  int extending = 0;                   // The number of extensions under way.
-  RoundNo extension = RoundNo::kNone;  // The latest extension.
-  TimePoint gone_by = kLongAgo;        // By then all its keys have expired.
-  TimePoint valid_until = kLongAgo;
-  TimePoint kept_until = kNever;  // The end of max_hold.
-  milliseconds ttl{0};
-  nanoseconds margin{0};  // The holder is notified this long before the end.
-  LeaseObserver* observer = nullptr;
-  bool fires = false;       // The instant of its job may be marked, although the job does not run.
-  bool unlocked = false;    // The job continues without the lock. See Overlap::kAllow.
-  bool queued = false;      // Nodes may have the lease in the lock's queue.
-  bool gives_way = false;   // See AcquireOptions::gives_way.
-  bool retaken = false;     // The caller retakes the lock at once, so there is no hand-over.
-  std::int64_t ticket = 0;  // The place in the queue: the smallest ticket is served first.
-  TimePoint wanted_since = kNever;  // When the caller began to wait; kNever if attached.
-  RoundNo wait = RoundNo::kNone;    // The kWait round, while its grants count.
-  NodeSet places;                   // Nodes that may still queue the lease after its grant.
-  Share share;
+  Phase phase() const { return state_.phase; }
+  bool held() const { return state_.phase == Phase::kHeld; }
+  bool attached() const { return state_.attached; }
+  bool unlocked() const { return state_.unlocked; }
+  bool queued() const { return state_.queued; }
+  TimePoint valid_until() const { return state_.valid_until; }
+  milliseconds ttl() const { return state_.ttl; }
+  std::string_view token() const { return {nonce_.data(), nonce_.size()}; }
+  bool has_mark_to_undo() const { return job != nullptr && job->mark_to_undo; }
 
-  // Returns until when the release is retried on unreached nodes. A lease with a job's mark is
-  // retried for longer, because the mark outlives the lock.
-  TimePoint owed_until() const { return fires ? gone_by + std::chrono::hours(1) : gone_by; }
-};
-
-// The job that runs under a lease.
-struct LeaseJob {
-  Firing firing;
-  std::vector<std::string> earlier;  // The nonces of earlier attempts that may have left marks.
-  std::string how_ended;             // May be empty.
-};
-
-// A nonce and its keys, from the first request until no key can be left.
-struct LeaseSlot : LeaseFacts {
   bool used = false;
-  std::uint32_t generation = 0;  // See LeaseId.
-  std::array<char, kNonceDigits> nonce;
+  LeaseNo number = LeaseNo::kNone;
   KeySet keys;
-  absl::InlinedVector<std::int64_t, 1> fences;  // One for each name; 0 while there are none.
-  Validity validity;
+  absl::InlinedVector<std::int64_t, 1> fences;  // Written by Acquirer: one for each name, or 0.
+  Footprint footprint;
+  Renewal renewal;
+  QueueEntry queue;
+  Share share;                    // Written by Permits.
   std::unique_ptr<LeaseJob> job;  // Null for most locks.
 
-  std::string_view token() const { return {nonce.data(), nonce.size()}; }
-};
-
-// The members that have their defaults in each new round.
-struct RoundFacts {
-  enum class Kind : std::uint8_t {
-    kAcquire,
-    kWait,  // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
-    kFinalise,
-    kFire,     // Marks the instant of a job.
-    kFired,    // Asks whether the instant is marked.
-    kEnded,    // Notes how the job ended.
-    kDrop,     // Takes a detached lock out of the queues.
-    kPresent,  // Tells the nodes that a waiting client is still alive.
-    kAlign,    // Moves a permit to the slot that its quorum agreed on.
-    kResize,   // Sets the number of permits.
-    kWant,     // Keeps new readers and permits out, for a writer without a place.
-    kExtend,
-    kRelease,
-    kInspect
+ private:
+  friend class Leases;
+  struct State {
+    Phase phase = Phase::kAcquiring;
+    bool open = false;      // A caller has its LeaseId.
+    bool attached = false;  // Taken over by its token, and not extended yet.
+    bool unlocked = false;  // The job continues without the lock. See Overlap::kAllow.
+    bool queued = false;    // Nodes may have the lease in the lock's queue.
+    TimePoint valid_until = kLongAgo;
+    milliseconds ttl{0};
+    nanoseconds margin{0};  // The holder is notified this long before `valid_until`.
+    LeaseObserver* observer = nullptr;
   };
 
-  Kind kind = Kind::kAcquire;
-  bool active = false;       // The decision is still needed.
-  bool gated = false;        // Waits for the first connections; nothing was sent.
-  bool automatic = false;    // kExtend: made by the keeper.
-  bool hasty = false;        // Began while some nodes were connecting for the first time.
-  bool probe = false;        // Made by Engine::Probe().
-  bool overdue = false;      // The deadline passed before the decision.
-  NodeSet spared;            // Nodes that need not be asked.
-  NodeSet owed;              // kRelease: nodes that must still confirm.
-  NodeSet undone;            // kRelease: nodes that have confirmed at least once.
-  NodeSet unheard;           // kRelease: nodes whose answer was lost.
-  NodeSet asked;             // kRelease: nodes that have not answered yet.
-  NodeSet settles;           // kRelease: nodes whose confirmation will be final.
-  NodeSet early;             // kRelease: nodes that were asked too early to hand the lock over.
-  NodeSet given_text;        // Nodes that were sent the text of the script.
-  NodeSet alone;             // Nodes whose call must not be joined.
-  NodeSet runs;              // kFired: nodes on which the last run of the job goes on.
-  NodeSet forgot;            // kFire: nodes that may have forgotten whether the job has run.
-  NodeSet queued;            // kWait: nodes that have the attempt in the queue.
-  NodeSet asked_in;          // kWait: nodes that were asked for a place in the queue.
-  NodeSet renewed;           // kWait: nodes that still have the place of the attempt before.
-  bool behind_last = false;  // kWait: there it is behind that place.
-  std::size_t gate_index = 0;
-  int outstanding = 0;  // Commands without an answer.
-  LeaseNo lease = LeaseNo::kNone;
-  AcquisitionNo acquisition = AcquisitionNo::kNone;  // kAcquire, kFinalise, kFire, kFired
-  std::uint32_t runs_seen = 0;                       // Runs that had been seen at `sent`.
-  TimePoint sent;                                    // Read before the first byte was sent.
-  milliseconds ttl{0};                               // kAcquire, kExtend
-  std::int64_t hint = 0;                             // kAcquire, kWait, kRelease
-  std::int64_t way_us = 0;                           // kRelease: see Engine::PlanHandOver().
+  State state_;
+  std::uint32_t generation_ = 0;  // See LeaseId.
+  std::array<char, kNonceDigits> nonce_;
+  Validity validity_;
+};
+
+// What a round requests. The part that creates the round sets this before it starts the round.
+struct RoundRequest {
+  bool automatic = false;  // An extension that no caller has asked for.
+  bool probe = false;      // Made by Engine::Probe().
+  NodeSet skipped;         // Nodes that get no request.
+  NodeSet alone;           // Nodes whose request must not be joined with others.
+  milliseconds ttl{0};
+  std::int64_t hint = 0;    // See NodeTable::NextHint().
+  std::int64_t way_us = 0;  // See Releases::PlanHandOver().
   TimePoint deadline;
+  SlotPtr<Acquisition> acquisition;  // Null once the round has ended.
 };
 
-// Whether such a round takes a lock.
-inline bool Acquires(RoundFacts::Kind kind) {
-  return kind == RoundFacts::Kind::kAcquire || kind == RoundFacts::Kind::kWait;
-}
+// The places of a waiting attempt. Written by WaitQueue; Rounds writes `requested`.
+struct QueueVotes {
+  NodeSet requested;         // Nodes that were sent a request for a place.
+  NodeSet queued;            // Nodes that have the attempt in the queue.
+  NodeSet renewed;           // Nodes that still have the place of the previous attempt.
+  bool behind_last = false;  // On those nodes, this attempt is behind the previous one.
+};
 
-// Whether such a round goes on until all nodes that it is about have confirmed it.
-inline bool IsOwed(RoundFacts::Kind kind) {
-  return kind == RoundFacts::Kind::kRelease || kind == RoundFacts::Kind::kDrop;
-}
+// Written by JobMarks.
+struct JobVotes {
+  NodeSet running;  // Nodes on which the previous run continues.
+  NodeSet forgot;   // Nodes that may have forgotten whether the job has run.
+};
 
-// A question to all nodes, and their votes. A round exists until the last answer, even after its
+// A call of Engine::Run(). Written by Queries.
+struct RunningQuery {
+  Query query;
+  QueryResult result;
+  QueryDone done;
+};
+
+// A request to the nodes, and their votes. A round exists until the last answer, even after its
 // decision, because late answers count, too: a late grant makes a held lock safer.
-struct Round : RoundFacts {
+class Round : public RoundRequest {
+ public:
+  RequestKind kind() const { return state_.kind; }
+  Lease& lease() const { return *state_.lease; }
+  bool active() const { return state_.active; }
+  TimePoint sent() const { return state_.sent; }
+  std::uint32_t incarnations_seen() const { return state_.incarnations_seen; }
+  // Whether nodes that were still connecting may have missed the round, and there is time left.
+  bool missed_nodes(TimePoint now) const {
+    return state_.hasty && !state_.overdue && now < deadline;
+  }
+  // Whether a connected node has yet to answer a release.
+  bool awaits_confirmation() const { return debt_.in_flight.any(); }
+
   bool used = false;
+  Tag tag = 0;  // The number of its slot, by which the transport knows its requests.
   Votes votes;
-  absl::InlinedVector<std::int64_t, 5> counters;  // kAcquire: for each node and name.
-  std::vector<Slots> slots;                       // An attempt at a permit: for each node.
-  StatusDone done;                                // kExtend, kRelease, kResize
-  InspectDone inspected;                          // kInspect
+  QueueVotes queue;
+  JobVotes job;
+  absl::InlinedVector<std::int64_t, 5> counters;  // Of grants: for each node and name.
+  std::vector<Slots> slots;                       // Of granted permits: for each node.
+  StatusDone done;                                // See Rounds::Complete().
+  InspectDone inspected;
+  std::unique_ptr<RunningQuery> query;
+
+ private:
+  friend class Rounds;
+  struct State {
+    RequestKind kind = {};
+    bool active = false;   // The decision is still needed.
+    bool hasty = false;    // Began while some nodes were connecting for the first time.
+    bool overdue = false;  // The deadline passed before the decision.
+    NodeSet given_text;    // Nodes that were sent the text of the script.
+    int gate_index = -1;   // The round's place among those that wait for the gate, or -1.
+    int pins = 0;          // See Rounds.
+    std::uint32_t incarnations_seen = 0;  // At `sent`. See Validity.
+    TimePoint sent;                       // Read before the first byte was sent.
+    SlotPtr<Lease> lease;
+  };
+  // Rule 4: a release is repeated until each node has confirmed it.
+  struct ReleaseDebt {
+    NodeSet owed;       // Nodes that must still confirm.
+    NodeSet confirmed;  // Nodes that have confirmed at least once.
+    NodeSet had_lock;   // Nodes that may have deleted the lock at an earlier request.
+    NodeSet in_flight;  // Nodes that have a request without an answer.
+    NodeSet final;      // Nodes whose next confirmation will be final.
+    NodeSet early;      // Nodes that got the release too early to hand the lock over.
+  };
+
+  State state_;
+  ReleaseDebt debt_;
 };
 
-// A call of Engine::Probe().
-struct RunningProbe {
-  std::vector<NodeVote> votes;
-  VotesDone done;
-  RoundNo round = RoundNo::kNone;
+// Where a call waits. Written by WaitQueue.
+struct QueuePlace {
+  int name = 0;            // The index of the name that the call waits for; -1 if unknown.
+  int last_name = -1;      // The index of the name whose turn the call had last; -1 if none.
+  int minorities = 0;      // Attempts in a row in which no single name prevented a quorum.
+  int splits = 0;          // Attempts in a row that too few nodes granted.
+  bool splitting = false;  // Too few nodes have granted the current attempt.
+  bool refreshed = false;  // The last attempt was granted late, and was repeated.
+  bool in_line = false;    // The call is among this client's waiters for the name.
+  bool parked = false;     // See WaitQueue::Park().
+  bool overtaken = false;  // The holder has changed, and the call has not moved up.
+  int position = 0;        // As the nodes last reported it; 0 if the call never had a place.
+  int length = 0;
+  std::uint64_t holder_counter = 0;  // The holder's counter at that time.
+  std::int64_t ticket = 0;           // 0 before the first attempt that queues.
+  TimePoint poll_at = kNever;        // When the attempt is repeated if no grant comes.
 };
 
-// The members that have their defaults in each new acquisition.
-struct AcquisitionFacts {
+// Written by Permits.
+struct SlotChoice {
+  bool bars_readers = false;  // A writer has told the nodes to keep new holders out.
+  int likeliest = 0;          // The slot for the next attempt, if the nodes granted different ones.
+  int disagreements = 0;      // How often the nodes granted different slots.
+};
+
+// Written by JobMarks.
+struct JobCheck {
+  SlotPtr<Round> round;             // Checks whether the job has run; null if none is active.
+  std::vector<std::string> marked;  // The nonces of attempts that may have left marks.
+};
+
+// The progress of an acquisition. Written by Acquirer.
+struct Progress {
+  enum class Stage : std::uint8_t {
+    kPaused,      // Between two attempts, or parked. There is no round.
+    kAsking,      // The nodes grant or refuse at once.
+    kQueued,      // The nodes that refuse may grant later.
+    kFinalising,  // A quorum has granted, and must agree on the fence.
+    kMarking,     // The lock of a job is granted, and a quorum must mark the run.
+  };
+
+  Stage stage = Stage::kPaused;
   int attempts = 0;
-  RoundNo round = RoundNo::kNone;  // kNone: between two attempts.
-  RoundNo fired = RoundNo::kNone;  // The kFired round of the latest attempt, if it is under way.
-  std::uint64_t call_id = 0;       // See Engine::Cancel(); 0: it cannot be cancelled.
+  SlotPtr<Round> round;
+  std::uint64_t call_id = 0;  // See Engine::Cancel(); 0: the call cannot be cancelled.
   TimePoint started;
   TimePoint deadline;
   std::span<const std::string> names;       // Owned by the caller.
   const AcquireOptions* options = nullptr;  // Owned by the caller.
-
   // Why the latest attempt failed. The text is only created if it is needed.
   Failure::Kind failed_as = Failure::Kind::kOther;
   const char* summary = nullptr;  // A literal, or null if the votes give the reason.
-  bool final = false;             // Further attempts would fail as well.
-
-  // These fields are for the queue (engine_queue.cc).
-  int busy = 0;             // The index of the name that the call waits for; -1 if unknown.
-  int had_turn = -1;        // The index of the name that the call waited for last; -1 if none.
-  int minorities = 0;       // Attempts in a row in which no single name prevented a quorum.
-  bool in_line = false;     // The call is in QueueState::waits.
-  std::int64_t ticket = 0;  // 0 before the first attempt that queues.
-  int splits = 0;           // Attempts in a row that too few nodes granted.
-  bool splitting = false;   // Too few nodes have granted the current attempt.
-  bool refreshed = false;   // The last attempt was granted late, and was made anew.
-  int position = 0;         // As the nodes last told it; 0 if the call never had a place.
-  int queue_length = 0;
-  std::uint64_t holder_counter = 0;  // The holder's counter at that time.
-  bool overtaken = false;            // The holder has changed, and the call has not moved up.
-  TimePoint look_at = kNever;        // When the current attempt is made anew if no grant comes.
-
-  // These fields are for readers and permits (engine_share.cc).
-  bool parked = false;     // The call is in QueueState::parked.
-  bool wants = false;      // A writer has told the nodes to keep new holders out.
-  int likeliest_slot = 0;  // For the next attempt, if the nodes granted different slots.
-  int disagreements = 0;   // How often the nodes granted different slots.
 };
 
-// A call of Acquire. Each attempt has its own lease and its own round.
-struct Acquisition : AcquisitionFacts {
+// A call of Acquire. Each attempt has its own lease.
+struct Acquisition : Progress {
   bool used = false;
+  AcquisitionNo number = {};
   AcquireDone done;
-  std::vector<std::string> marked;  // The nonces of attempts that may have left marks.
-  Votes votes;                      // The votes of the latest attempt that failed.
+  QueuePlace place;
+  SlotChoice slot;
+  JobCheck job;
+  Votes votes;  // Of the latest attempt that failed.
+};
+
+// What an acquisition must do next. The parts below Acquirer return this instead of calling it.
+struct Next {
+  enum class Step : std::uint8_t {
+    kWait,       // For further answers, or for a timer that is set.
+    kProceed,    // To the next stage.
+    kRequeue,    // Replace the attempt by a new one with the same ticket.
+    kTakeAll,    // The awaited name is free: try all names.
+    kRepeat,     // Undo the attempt without counting it, and start another one at `at`.
+    kFail,       // The attempt has failed. Another one may follow, unless the failure is `final`.
+    kRefuseJob,  // A quorum says that the job must not run.
+  };
+  static Next Fail(Failure::Kind kind, const char* summary = nullptr) {
+    return {.step = Step::kFail, .kind = kind, .summary = summary};
+  }
+
+  Step step = Step::kWait;
+  bool final = false;
+  Failure::Kind kind = Failure::Kind::kOther;
+  const char* summary = nullptr;
+  TimePoint at = {};
 };
 
 }  // namespace holdfast::core

@@ -10,7 +10,7 @@ namespace holdfast::core {
 
 namespace {
 
-LockEvent EventOf(const std::string& name, const LeaseSlot& lease) {
+LockEvent EventOf(const std::string& name, const Lease& lease) {
   return {.name = name, .fence = static_cast<std::uint64_t>(lease.fences.front())};
 }
 
@@ -31,11 +31,11 @@ std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
 
 }  // namespace
 
-void Report::Acquired(const LeaseSlot& lease, const Acquisition& acquisition, TimePoint now) {
+void Report::Acquired(const Lease& lease, const Acquisition& acquisition, TimePoint now) {
   const nanoseconds took = now - acquisition.started;
   ++counters_.acquired;
   acquire_times_.Record(took);
-  if (acquisition.position > 0) queue_times_.Record(took);
+  if (acquisition.place.position > 0) queue_times_.Record(took);
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
@@ -47,46 +47,31 @@ void Report::Refused(std::span<const std::string> names, Failure::Kind kind,
   if (observer_ != nullptr) observer_->OnRefused({.name = Joined(names)}, status);
 }
 
-void Report::Extended(const LeaseSlot& lease, bool automatic, nanoseconds took, TimePoint now) {
-  ++counters_.extended;
-  counters_.auto_extended += automatic ? 1 : 0;
-  extend_times_.Record(took);
+void Report::Extended(const Round& round, const absl::Status& status, TimePoint now) {
+  ++(status.ok() ? counters_.extended : counters_.extend_failed);
+  if (status.ok()) {
+    counters_.auto_extended += round.automatic ? 1 : 0;
+    extend_times_.Record(now - round.sent());
+  }
   if (observer_ == nullptr) return;
+  const Lease& lease = round.lease();
   const std::string name = lease.keys.Text();
-  observer_->OnExtended(EventOf(name, lease), lease.valid_until - now, automatic);
+  if (!status.ok()) return observer_->OnExtendFailed(EventOf(name, lease), status, round.automatic);
+  observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.automatic);
 }
 
-void Report::ExtendFailed(const LeaseSlot& lease, bool automatic, const absl::Status& status) {
-  ++counters_.extend_failed;
-  if (observer_ == nullptr) return;
-  const std::string name = lease.keys.Text();
-  observer_->OnExtendFailed(EventOf(name, lease), status, automatic);
-}
-
-void Report::Released(const LeaseSlot& lease, const absl::Status& status) {
+void Report::Released(const Lease& lease, const absl::Status& status) {
   ++(status.ok() ? counters_.released : counters_.release_failed);
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnReleased(EventOf(name, lease), status);
 }
 
-void Report::Lost(const LeaseSlot& lease, const char* why) {
+void Report::Lost(const Lease& lease, const char* why) {
   ++counters_.lost;
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnLost(EventOf(name, lease), why);
-}
-
-void Report::AddTo(StatsSum& sum, const Pool<Acquisition, AcquisitionNo>& acquisitions) const {
-  Stats stats = counters_;
-  stats.waiting = acquisitions.in_use();
-  acquisitions.ForEach([&stats](AcquisitionNo, const Acquisition& call) {
-    if (!call.in_line || call.position == 0) return;
-    ++stats.queued;
-    stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.position);
-    stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.queue_length);
-  });
-  sum.Add(stats, acquire_times_, extend_times_, release_times_, queue_times_);
 }
 
 namespace {

@@ -6,13 +6,13 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "base/pool.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "holdfast/errors.h"
 #include "holdfast/observer.h"
 #include "holdfast/stats.h"
 #include "lock/core/histogram.h"
+#include "lock/core/nodes/context.h"
 #include "lock/core/records.h"
 
 namespace holdfast::core {
@@ -36,27 +36,28 @@ class StatsSum {
 // Creates texts only if there is an observer.
 class Report {
  public:
-  explicit Report(Observer* observer) : observer_(observer) {}
+  explicit Report(Context& context)
+      : observer_(context.options.observer), counters_(context.counters) {}
 
-  Observer* observer() const { return observer_; }  // May be null.
-  Stats& counters() { return counters_; }           // All but the latencies.
+  bool observed() const { return observer_ != nullptr; }
 
-  void Acquired(const LeaseSlot& lease, const Acquisition& acquisition, TimePoint now);
+  void Acquired(const Lease& lease, const Acquisition& acquisition, TimePoint now);
   void Refused(std::span<const std::string> names, Failure::Kind kind, const absl::Status& status);
   void AttemptFailed(std::span<const std::string> names, const absl::Status& status) {
     if (observer_ != nullptr) observer_->OnAttemptFailed({.name = Joined(names)}, status);
   }
-  void Extended(const LeaseSlot& lease, bool automatic, nanoseconds took, TimePoint now);
-  void ExtendFailed(const LeaseSlot& lease, bool automatic, const absl::Status& status);
-  void Released(const LeaseSlot& lease, const absl::Status& status);
+  void Extended(const Round& round, const absl::Status& status, TimePoint now);
+  void Released(const Lease& lease, const absl::Status& status);
   void ReleaseTook(nanoseconds took) { release_times_.Record(took); }
-  void Lost(const LeaseSlot& lease, const char* why);
+  void Lost(const Lease& lease, const char* why);
 
-  void AddTo(StatsSum& sum, const Pool<Acquisition, AcquisitionNo>& acquisitions) const;
+  void AddTo(StatsSum& sum, const Stats& counters) const {
+    sum.Add(counters, acquire_times_, extend_times_, release_times_, queue_times_);
+  }
 
  private:
   Observer* const observer_;
-  Stats counters_;
+  Stats& counters_;
   Histogram acquire_times_;
   Histogram extend_times_;
   Histogram release_times_;

@@ -19,7 +19,6 @@ namespace holdfast::core {
 
 using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 using Standing = Admission::Standing;
-using Question = Admission::Question;
 
 // What a node's guard says, and how the node behaves.
 struct Guard {
@@ -56,10 +55,10 @@ class AdmissionHarness {
     for (std::size_t node = 0; node < guards.size(); ++node) Connect(static_cast<int>(node));
   }
 
-  Question Next(int node) { return admission.Next(node, now); }
-  std::vector<std::string> ArgumentsOf(int node, Question question) const {
-    ScriptCall call(question == Question::kOpen ? kOpenScript : kAdmitScript, false);
-    admission.Write(node, question, unix_ms, now, call);
+  Admission::Request Next(int node) { return admission.Next(node, now); }
+  std::vector<std::string> ArgumentsOf(int node, Admission::Request request) const {
+    ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, false);
+    admission.Write(node, request, unix_ms, now, call);
     return Separate(call, 1).at(0).arguments;
   }
   void Answer(int node, std::initializer_list<std::string_view> texts) {
@@ -74,10 +73,10 @@ class AdmissionHarness {
                   ":" + std::to_string(guard.mark), guard.young ? "1" : "0", ":0", "42",
                   std::to_string(guard.till.time_since_epoch().count()), guard.cause});
   }
-  // Connects the node and answers its first question.
+  // Connects the node and answers its first request.
   void Admit(int node) {
     Connect(node);
-    EXPECT_EQ(Next(node), Question::kAdmit);
+    EXPECT_EQ(Next(node), Admission::Request::kAdmit);
     AnswerState(node);
   }
 
@@ -87,7 +86,7 @@ class AdmissionHarness {
       ASSERT_LT(steps, 100'000) << "it asks without end";
       const auto asked = AskAll();
       now += way;
-      for (const auto& [node, question] : asked) AnswerAs(node, question);
+      for (const auto& [node, request] : asked) AnswerAs(node, request);
       if (asked.empty()) now = std::max(now, std::min(end, admission.next_timer()));
     }
   }
@@ -100,27 +99,28 @@ class AdmissionHarness {
   std::vector<std::string> opened;
 
  private:
-  std::vector<std::pair<int, Question>> AskAll() {
-    std::vector<std::pair<int, Question>> asked;
+  std::vector<std::pair<int, Admission::Request>> AskAll() {
+    std::vector<std::pair<int, Admission::Request>> asked;
     for (std::size_t i = 0; i < guards.size(); ++i) {
       const int node = static_cast<int>(i);
-      const Question question = Next(node);
-      if (question == Question::kOpen) NoteOpening(node);
-      if (question != Question::kNone && !guards[i].silent) asked.emplace_back(node, question);
+      const Admission::Request request = Next(node);
+      if (request == Admission::Request::kOpen) NoteOpening(node);
+      if (request != Admission::Request::kNone && !guards[i].silent)
+        asked.emplace_back(node, request);
     }
     return asked;
   }
 
   void NoteOpening(int node) {
-    const std::vector<std::string> arguments = ArgumentsOf(node, Question::kOpen);
+    const std::vector<std::string> arguments = ArgumentsOf(node, Admission::Request::kOpen);
     opened.push_back(std::to_string(node) + " " + arguments.at(3) + " " + arguments.at(4));
     guards[node].mark = std::stoll(arguments.at(3));
     guards[node].young = arguments.at(4) != "0";
   }
 
-  void AnswerAs(int node, Question question) {
+  void AnswerAs(int node, Admission::Request request) {
     if (guards[node].failing) return admission.OnNoAnswer(node, {Vote::kError, "LOADING"}, now);
-    if (question == Question::kOpen) guards[node].open = true;
+    if (request == Admission::Request::kOpen) guards[node].open = true;
     AnswerState(node);
   }
 

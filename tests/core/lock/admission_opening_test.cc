@@ -39,7 +39,7 @@ TEST_F(OpeningTest, ComesAfterTheQuarantineOnTheWordOfGrownNodes) {
 TEST_F(OpeningTest, ShowsTheEndOfTheQuarantineThatItWaitedFor) {
   three_.ConnectAll();
   three_.RunUntil(till_ - 1ms);
-  EXPECT_EQ(three_.ArgumentsOf(0, Question::kOpen).at(2),
+  EXPECT_EQ(three_.ArgumentsOf(0, Admission::Request::kOpen).at(2),
             std::to_string(till_.time_since_epoch().count()));
 }
 
@@ -183,23 +183,23 @@ TEST_F(OpeningTest, NodeThatLostItsGuardOverItIsSaidToBeWiped) {
   ASSERT_THAT(five_.opened, ElementsAre("0 50 0"));
   five_.Answer(0, {"SHUT"});
   EXPECT_EQ(five_.admission.standing(0), Standing::kUnknown);
-  EXPECT_EQ(five_.Next(0), Question::kNone)
+  EXPECT_EQ(five_.Next(0), Admission::Request::kNone)
       << "a node that says so again and again is no reason to spin";
   five_.now += 500ms;
-  EXPECT_EQ(five_.Next(0), Question::kAdmit);
-  EXPECT_EQ(five_.ArgumentsOf(0, Question::kAdmit).at(6), "1");
+  EXPECT_EQ(five_.Next(0), Admission::Request::kAdmit);
+  EXPECT_EQ(five_.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
 }
 
 TEST_F(OpeningTest, WaitsForANodeThatIsAskedForTheFirstTime) {
   for (const int node : {0, 1, 2, 3}) five_.Admit(node);
   five_.now = till_;
-  for (const int node : {0, 1, 2, 3}) EXPECT_EQ(five_.Next(node), Question::kAdmit);
+  for (const int node : {0, 1, 2, 3}) EXPECT_EQ(five_.Next(node), Admission::Request::kAdmit);
   five_.Connect(4);
-  EXPECT_EQ(five_.Next(4), Question::kAdmit);
+  EXPECT_EQ(five_.Next(4), Admission::Request::kAdmit);
   for (const int node : {0, 1, 2, 3}) five_.AnswerState(node);
-  EXPECT_EQ(five_.Next(0), Question::kNone) << "it may know the largest counter";
+  EXPECT_EQ(five_.Next(0), Admission::Request::kNone) << "it may know the largest counter";
   five_.AnswerState(4);
-  EXPECT_EQ(five_.Next(0), Question::kOpen);
+  EXPECT_EQ(five_.Next(0), Admission::Request::kOpen);
 }
 
 // The server of n1 was started again, and another name leads to it before n1 has noticed.
@@ -219,27 +219,27 @@ TEST_F(OpeningTest, WaitsForANodeThatFailedToAnswerWhileItIsAskedAgain) {
   const NodeProblem loading = {Vote::kError, "LOADING"};
   for (const int node : {0, 1, 2, 3}) five_.Admit(node);
   five_.Connect(4);
-  EXPECT_EQ(five_.Next(4), Question::kAdmit);
+  EXPECT_EQ(five_.Next(4), Admission::Request::kAdmit);
   five_.admission.OnNoAnswer(4, loading, five_.now);
   five_.now = till_;
-  for (const int node : {0, 1, 2, 3, 4}) EXPECT_EQ(five_.Next(node), Question::kAdmit);
+  for (const int node : {0, 1, 2, 3, 4}) EXPECT_EQ(five_.Next(node), Admission::Request::kAdmit);
   for (const int node : {0, 1, 2, 3}) five_.AnswerState(node);
-  EXPECT_EQ(five_.Next(0), Question::kNone);
+  EXPECT_EQ(five_.Next(0), Admission::Request::kNone);
   five_.admission.OnNoAnswer(4, loading, five_.now);
-  EXPECT_EQ(five_.Next(0), Question::kOpen);
+  EXPECT_EQ(five_.Next(0), Admission::Request::kOpen);
 }
 
 TEST_F(OpeningTest, WaitsUntilAllOthersWereReadAfterTheEnd) {
   for (const int node : {0, 1, 2}) three_.Admit(node);
   three_.now = till_;
   for (const int node : {0, 1}) {
-    EXPECT_EQ(three_.Next(node), Question::kAdmit);
+    EXPECT_EQ(three_.Next(node), Admission::Request::kAdmit);
     three_.AnswerState(node);
-    EXPECT_EQ(three_.Next(0), Question::kNone) << "the last was read before";
+    EXPECT_EQ(three_.Next(0), Admission::Request::kNone) << "the last was read before";
   }
-  EXPECT_EQ(three_.Next(2), Question::kAdmit);
+  EXPECT_EQ(three_.Next(2), Admission::Request::kAdmit);
   three_.AnswerState(2);
-  EXPECT_EQ(three_.Next(0), Question::kOpen);
+  EXPECT_EQ(three_.Next(0), Admission::Request::kOpen);
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ AdmissionHarness WithFingerprint() {
 
 void Mismatch(AdmissionHarness& h, int node, std::string_view theirs = kTheirs) {
   h.Connect(node);
-  ASSERT_EQ(h.Next(node), Question::kAdmit);
+  ASSERT_EQ(h.Next(node), Admission::Request::kAdmit);
   h.Answer(node, {"MISMATCH", theirs, ":60000"});
 }
 
@@ -37,10 +37,10 @@ TEST(RefusalTest, NodeOfAnotherConfigurationIsAskedAgainAfterFiveSeconds) {
   AdmissionHarness h = WithFingerprint();
   Mismatch(h, 0);
   h.now += 4999ms;
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), h.now + 1ms);
   h.now += 1ms;
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_EQ(h.admission.standing(0), Standing::kRefused) << "until it answers otherwise";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
@@ -57,7 +57,7 @@ TEST(RefusalTest, NobodyVotesWhileAnotherConfigurationHasAQuorum) {
   Mismatch(h, 0, kOfOneNode);
   EXPECT_EQ(h.admission.voters().count(), 0U);
   EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kRefused);
-  EXPECT_EQ(h.admission.keepers(h.now).count(), 2U) << "leases that are held are kept";
+  EXPECT_EQ(h.admission.extenders(h.now).count(), 2U) << "leases that are held are kept";
   h.admission.OnDisconnected(0);
   EXPECT_EQ(h.admission.voters().count(), 0U) << "other clients may still reach it";
   h.Admit(0);
@@ -91,7 +91,7 @@ TEST(RefusalTest, ReplicaIsNeverAsked) {
   h.Connect(0, replica);
   EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("replica"));
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever) << "nothing of it changes with time";
 }
 
@@ -101,12 +101,12 @@ TEST(RefusalTest, ServerBehindTwoAddressesHasOneVote) {
   h.Admit(1);
   EXPECT_EQ(h.admission.standing(2), Standing::kVoting);
   h.Connect(1, AdmissionHarness::GreetingOf(2));
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
   EXPECT_EQ(h.admission.standing(2), Standing::kRefused);
   EXPECT_THAT(h.admission.Problem(2, h.now).reason, HasSubstr("the same server as n1"));
-  EXPECT_EQ(h.Next(2), Question::kNone);
+  EXPECT_EQ(h.Next(2), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
 }
 
@@ -116,7 +116,7 @@ TEST(RefusalTest, SecondAddressVotesWhileTheFirstIsAwayOrLeadsElsewhere) {
   h.Connect(1, AdmissionHarness::GreetingOf(0));
   EXPECT_EQ(h.admission.standing(1), Standing::kRefused);
   h.admission.OnDisconnected(0);
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
   h.Connect(0, AdmissionHarness::GreetingOf(0));
@@ -127,21 +127,21 @@ TEST(RefusalTest, SecondAddressVotesWhileTheFirstIsAwayOrLeadsElsewhere) {
 
 TEST(RefusalTest, RunsAreNumberedAsTheyAreSeen) {
   AdmissionHarness h(3, 2);
-  EXPECT_EQ(h.admission.runs_seen(), 0);
+  EXPECT_EQ(h.admission.incarnations_seen(), 0);
   h.Connect(2);
   h.Connect(0);
-  EXPECT_EQ(h.admission.run(2), 1);
-  EXPECT_EQ(h.admission.run(0), 2);
+  EXPECT_EQ(h.admission.incarnation(2), 1);
+  EXPECT_EQ(h.admission.incarnation(0), 2);
   h.Connect(1, AdmissionHarness::GreetingOf(0));
-  EXPECT_EQ(h.admission.run(1), 2) << "one server under two names";
+  EXPECT_EQ(h.admission.incarnation(1), 2) << "one server under two names";
   h.admission.OnDisconnected(0);
-  EXPECT_EQ(h.admission.run(0), 2) << "where it led last";
+  EXPECT_EQ(h.admission.incarnation(0), 2) << "where it led last";
   h.Connect(0);
-  EXPECT_EQ(h.admission.run(0), 2);
-  EXPECT_EQ(h.admission.runs_seen(), 2);
+  EXPECT_EQ(h.admission.incarnation(0), 2);
+  EXPECT_EQ(h.admission.incarnations_seen(), 2);
   h.Connect(1);
-  EXPECT_EQ(h.admission.run(1), 3);
-  EXPECT_EQ(h.admission.runs_seen(), 3);
+  EXPECT_EQ(h.admission.incarnation(1), 3);
+  EXPECT_EQ(h.admission.incarnations_seen(), 3);
 }
 
 TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
@@ -149,8 +149,8 @@ TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
   h.Admit(0);
   h.admission.OnShut(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(6), "1");
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
   h.guards[0] = {.open = false, .till = h.now + 30s};
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kQuarantined);
@@ -160,13 +160,13 @@ TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
 TEST(WipedTest, AnswerThatWasUnderWayIsNotBelieved) {
   AdmissionHarness h(3, 2);
   h.Connect(0);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.OnShut(0);
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(6), "1");
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
 }
 
 TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
@@ -175,10 +175,10 @@ TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
   Mismatch(h, 1);
   EXPECT_FALSE(h.admission.installing());
   h.admission.Install();
-  EXPECT_EQ(h.Next(0), Question::kInstall);
-  EXPECT_EQ(h.Next(1), Question::kInstall) << "without waiting for the next look at it";
-  EXPECT_EQ(h.Next(2), Question::kNone) << "down";
-  EXPECT_EQ(h.ArgumentsOf(1, Question::kInstall).at(7), "1");
+  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
+  EXPECT_EQ(h.Next(1), Admission::Request::kInstall) << "without waiting for the next look at it";
+  EXPECT_EQ(h.Next(2), Admission::Request::kNone) << "down";
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kInstall).at(7), "1");
   h.AnswerState(0);
   EXPECT_TRUE(h.admission.installing());
   h.AnswerState(1);
@@ -192,22 +192,23 @@ TEST(InstallTest, TellsEachNodeOfTheLeasesOfTheOldQuorum) {
   h.Admit(1);
   Mismatch(h, 0);
   h.admission.Install();
-  EXPECT_EQ(h.ArgumentsOf(1, Question::kInstall).at(12), "0") << "one of three was no quorum";
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kInstall).at(12), "0")
+      << "one of three was no quorum";
   Mismatch(h, 0, kOfOneNode);
   h.admission.Install();
-  EXPECT_EQ(h.ArgumentsOf(1, Question::kInstall).at(12), "60000");
-  EXPECT_EQ(h.ArgumentsOf(1, Question::kAdmit).at(12), "0");
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kInstall).at(12), "60000");
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kAdmit).at(12), "0");
 }
 
 TEST(InstallTest, ComesBehindAQuestionThatIsUnderWay) {
   AdmissionHarness h(1, 1);
   h.Connect(0);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.Install();
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.AnswerState(0);
   EXPECT_TRUE(h.admission.installing());
-  EXPECT_EQ(h.Next(0), Question::kInstall);
+  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
 }
 
 TEST(InstallTest, EndsWithErrorsAndLostConnections) {
@@ -215,8 +216,8 @@ TEST(InstallTest, EndsWithErrorsAndLostConnections) {
   h.Admit(0);
   h.Admit(1);
   h.admission.Install();
-  EXPECT_EQ(h.Next(0), Question::kInstall);
-  EXPECT_EQ(h.Next(1), Question::kInstall);
+  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
+  EXPECT_EQ(h.Next(1), Admission::Request::kInstall);
   h.admission.OnNoAnswer(0, {Vote::kError, "OOM"}, h.now);
   EXPECT_TRUE(h.admission.installing());
   h.admission.OnDisconnected(1);
@@ -229,7 +230,7 @@ TEST(InstallTest, DoesNotWaitForNodesThatAreNeverAsked) {
   replica.info.replica = true;
   h.Connect(0, replica);
   h.admission.Install();
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_FALSE(h.admission.installing());
 }
 

@@ -48,9 +48,9 @@ TEST(ReplicasAdmissionTest, NewMasterExtendsNothingDuringTheOverlap) {
   AdmissionHarness h(1, 1);
   h.guards[0] = {.open = false, .till = h.now + 42s, .cause = "copy"};
   h.Admit(0);
-  EXPECT_FALSE(h.admission.keepers(h.now).test(0));
-  EXPECT_FALSE(h.admission.keepers(h.now + 12s - 1ms).test(0));
-  EXPECT_TRUE(h.admission.keepers(h.now + 12s).test(0));
+  EXPECT_FALSE(h.admission.extenders(h.now).test(0));
+  EXPECT_FALSE(h.admission.extenders(h.now + 12s - 1ms).test(0));
+  EXPECT_TRUE(h.admission.extenders(h.now + 12s).test(0));
 }
 
 // The configuration may have been changed since the handshake.
@@ -62,7 +62,7 @@ TEST(ReplicasAdmissionTest, OverlapIsExactOnlyInTheFirstRequestOfAConnection) {
   greeting.info.major_version = 8;
   greeting.info.io_threads = true;
   const auto last_arguments = [&h] {
-    const std::vector<std::string> all = h.ArgumentsOf(0, Question::kAdmit);
+    const std::vector<std::string> all = h.ArgumentsOf(0, Admission::Request::kAdmit);
     return std::vector<std::string>(all.end() - 3, all.end());
   };
   h.Connect(0, greeting);

@@ -21,9 +21,9 @@ TEST(SeatAdmissionTest, HasAGuardOfItsOwn) {
   AdmissionHarness h(SeatOptions());
   EXPECT_EQ(h.admission.guard_key(0), "{54h}holdfast:guard");
   EXPECT_EQ(h.admission.guard_key(1), "{fjl}holdfast:guard");
-  for (const Question question : {Question::kAdmit, Question::kOpen}) {
-    ScriptCall call(question == Question::kOpen ? kOpenScript : kAdmitScript, false);
-    h.admission.Write(1, question, h.unix_ms, h.now, call);
+  for (const Admission::Request request : {Admission::Request::kAdmit, Admission::Request::kOpen}) {
+    ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, false);
+    h.admission.Write(1, request, h.unix_ms, h.now, call);
     EXPECT_THAT(Separate(call, 1).at(0).keys, ElementsAre("{fjl}holdfast:guard"));
   }
   AdmissionHarness voters(OneOfThreeVoters());
@@ -37,7 +37,7 @@ TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   Greeting durable = SeatGreeting(1);
   durable.durable = true;
   h.Connect(1, durable);
-  EXPECT_THAT(h.ArgumentsOf(1, Question::kAdmit),
+  EXPECT_THAT(h.ArgumentsOf(1, Admission::Request::kAdmit),
               ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "",
                           "0", "0", "0", ""));
 }
@@ -47,7 +47,7 @@ TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
   options.new_installation = true;
   AdmissionHarness h(options);
   h.Connect(1, SeatGreeting(1));
-  EXPECT_EQ(h.ArgumentsOf(1, Question::kAdmit).at(5), "1");
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kAdmit).at(5), "1");
 }
 
 TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
@@ -56,14 +56,15 @@ TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
   greeting.cluster_node_timeout = 5s;
   AdmissionHarness asked(options);
   asked.Connect(1, greeting);
-  EXPECT_EQ(asked.ArgumentsOf(1, Question::kAdmit).at(2), "35000");
-  EXPECT_EQ(asked.ArgumentsOf(1, Question::kOpen).at(4), "35000") << "young for as long";
+  EXPECT_EQ(asked.ArgumentsOf(1, Admission::Request::kAdmit).at(2), "35000");
+  EXPECT_EQ(asked.ArgumentsOf(1, Admission::Request::kOpen).at(4), "35000") << "young for as long";
   options.cluster_node_timeout = 2s;
   AdmissionHarness told(options);
   told.Connect(1, greeting);
-  EXPECT_EQ(told.ArgumentsOf(1, Question::kAdmit).at(2), "35000") << "the longer one counts";
+  EXPECT_EQ(told.ArgumentsOf(1, Admission::Request::kAdmit).at(2), "35000")
+      << "the longer one counts";
   told.Connect(1, SeatGreeting(1));
-  EXPECT_EQ(told.ArgumentsOf(1, Question::kAdmit).at(2), "32000");
+  EXPECT_EQ(told.ArgumentsOf(1, Admission::Request::kAdmit).at(2), "32000");
 }
 
 TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
@@ -72,7 +73,7 @@ TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
   durable.durable = true;
   durable.cluster_node_timeout = 5s;
   h.Connect(0, durable);
-  EXPECT_THAT(h.ArgumentsOf(0, Question::kAdmit),
+  EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "1", "0", "0", "0", "1", "0", "5000", "",
                           "0", "0", "0", ""));
 }
@@ -82,13 +83,13 @@ TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {
   AdmitSeat(h, 1);
   h.admission.OnDisconnected(1);
   h.Connect(1, SeatGreeting(5));
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 31s};
   h.AnswerState(1);
   EXPECT_EQ(h.admission.Problem(1, h.now).reason,
             "its slot is with another server than before, votes in 31 s");
   h.Connect(1, SeatGreeting(5));
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("another server than before"))
       << "also on the next connection to it";
@@ -102,13 +103,13 @@ TEST(SeatAdmissionTest, SaysNoMoreThanItKnowsOfWhyItIsShut) {
   Greeting promoted = SeatGreeting(1);
   promoted.info.promoted = "672";
   h.Connect(1, promoted);
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("the data of a replica"));
   Greeting restarted = SeatGreeting(1);
   restarted.info.run_id = "anew";
   h.Connect(1, restarted);
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("its server was started again"));
 }
@@ -117,11 +118,11 @@ TEST(SeatAdmissionTest, ForgetsWhyItWasShutOnceItVotes) {
   AdmissionHarness h(SeatOptions());
   AdmitSeat(h, 1);
   h.Connect(1, SeatGreeting(5));
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   ASSERT_EQ(h.admission.standing(1), Standing::kVoting);
   h.admission.OnShut(1);
-  EXPECT_EQ(h.Next(1), Question::kAdmit);
+  EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 31s};
   h.AnswerState(1);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("it may have lost its locks"));
@@ -132,7 +133,7 @@ TEST(SeatAdmissionTest, SeatsOfOneClusterMayShareAServer) {
   AdmitSeat(h, 1);
   for (const int node : {0, 2}) {
     h.Connect(node, SeatGreeting(0));
-    EXPECT_EQ(h.Next(node), Question::kAdmit);
+    EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.AnswerState(node);
     EXPECT_EQ(h.admission.standing(node), Standing::kVoting);
   }
@@ -166,7 +167,7 @@ TEST(SeatAdmissionTest, NodeOfAClusterIsNoIndependentNode) {
   h.Connect(0, SeatGreeting(0));
   EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("name its cluster in `clusters`"));
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
 }
 
 TEST(SeatAdmissionTest, IndependentNodeIsNoSeat) {
@@ -174,7 +175,7 @@ TEST(SeatAdmissionTest, IndependentNodeIsNoSeat) {
   h.Connect(1, AdmissionHarness::GreetingOf(1));
   EXPECT_EQ(h.admission.standing(1), Standing::kRefused);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("name it in `nodes`"));
-  EXPECT_EQ(h.Next(1), Question::kNone);
+  EXPECT_EQ(h.Next(1), Admission::Request::kNone);
 }
 
 TEST(SeatAdmissionTest, NamesTheServerThatHasTheSeat) {

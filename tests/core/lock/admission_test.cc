@@ -17,29 +17,30 @@ using ::testing::Not;
 using ::testing::StartsWith;
 
 // The flags of an admit: trust, new, wiped, force.
-std::string Flags(const AdmissionHarness& h, int node, Question question = Question::kAdmit) {
+std::string Flags(const AdmissionHarness& h, int node,
+                  Admission::Request request = Admission::Request::kAdmit) {
   std::string flags;
-  const std::vector<std::string> arguments = h.ArgumentsOf(node, question);
+  const std::vector<std::string> arguments = h.ArgumentsOf(node, request);
   for (std::size_t i = 4; i < 8; ++i) flags += arguments[i];
   return flags;
 }
 
 TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   AdmissionHarness h(3, 2);
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.standing(0), Standing::kDown);
   h.Connect(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
-  ASSERT_EQ(h.Next(0), Question::kAdmit);
-  EXPECT_THAT(h.ArgumentsOf(0, Question::kAdmit),
+  ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
+  EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
                           "0", "0", "0", ""));
-  EXPECT_EQ(h.Next(0), Question::kNone) << "one question at a time";
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
   EXPECT_EQ(h.admission.pass(0), "4711");
   EXPECT_EQ(h.admission.config(0), "42");
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
 }
 
@@ -49,10 +50,10 @@ TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
   Greeting durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
-  ASSERT_EQ(h.Next(0), Question::kAdmit);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(8), "1");
+  ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "1");
   h.AnswerState(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(8), "");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(8), "");
 }
 
 // The node treated locks as expired when it loaded them.
@@ -61,10 +62,10 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   Greeting durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(4), "1");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
   durable.info.started_later = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(4), "0");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
 }
 
 TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
@@ -74,7 +75,7 @@ TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
   EXPECT_EQ(h.admission.standing(0), Standing::kDown);
   h.Connect(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
 }
 
 TEST(AdmissionTest, TrustsAServerThatForgetsNothingIfToldTo) {
@@ -108,7 +109,7 @@ TEST(AdmissionTest, NodeThatHadAGuardIsSaidToBeWipedShouldItHaveNone) {
   EXPECT_EQ(Flags(h, 0), "0010");
   h.Connect(0);
   EXPECT_EQ(Flags(h, 0), "0010") << "also while we were away";
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.Answer(0, {"MISMATCH", "theirs"});
   EXPECT_EQ(Flags(h, 0), "0010");
 }
@@ -120,8 +121,8 @@ TEST(AdmissionTest, TakesAnUptimeForASecondLess) {
     Greeting greeting = AdmissionHarness::GreetingOf(0);
     greeting.info.uptime_s = told;
     h.Connect(0, greeting);
-    EXPECT_EQ(h.Next(0), Question::kAdmit);
-    EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(3), told == 2 ? "1" : "0");
+    EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
+    EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), told == 2 ? "1" : "0");
   }
 }
 
@@ -130,7 +131,7 @@ TEST(AdmissionTest, ShutNodeIsQuarantinedAndTellsForHowLong) {
   Greeting young = AdmissionHarness::GreetingOf(0);
   young.info.uptime_s = 1;
   h.Connect(0, young);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kQuarantined);
@@ -162,15 +163,15 @@ TEST(AdmissionTest, NodeAskedForNothingButTimeSaysWhatItWaitsFor) {
 TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
   AdmissionHarness h(3, 2);
   h.Connect(0);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.OnNoAnswer(0, {Vote::kDenied, "NOPERM no permission"}, h.now);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
   EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kDenied);
   EXPECT_EQ(h.admission.Problem(0, h.now).reason, "NOPERM no permission");
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), h.now + 500ms);
   h.now += 500ms;
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
 }
@@ -181,7 +182,7 @@ TEST(AdmissionTest, AnswerOfUnknownFormIsAnError) {
                              {"OPEN", "4711", ":0", ":0", "0", ":0", "42", "0", ""},
                              {}}) {
     h.Connect(0);
-    EXPECT_EQ(h.Next(0), Question::kAdmit);
+    EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, answer);
     EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
     EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError);
@@ -192,7 +193,7 @@ TEST(AdmissionTest, TimeBeyondAllMeasureIsALongOne) {
   AdmissionHarness h(1, 1);
   for (const char* left : {":9223372036854775807", ":-9223372036854775808"}) {
     h.Connect(0);
-    EXPECT_EQ(h.Next(0), Question::kAdmit);
+    EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, {"STATE", "", left, ":5", "0", ":0", "42", "0", ""});
     EXPECT_EQ(h.admission.standing(0), Standing::kQuarantined);
     EXPECT_GE(h.admission.next_timer(), h.now);
@@ -203,7 +204,7 @@ TEST(AdmissionTest, CounterMarkThatIsNoneIsAnError) {
   AdmissionHarness h(1, 1);
   for (const char* mark : {":-5", ":9007199254740992"}) {
     h.Connect(0);
-    EXPECT_EQ(h.Next(0), Question::kAdmit);
+    EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, {"STATE", "", ":0", mark, "0", ":0", "42", "0", ""});
     EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError) << mark;
   }
@@ -216,12 +217,12 @@ TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
   durable.durable = true;
   durable.info.uptime_s = 1000;
   h.Connect(0, durable);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(3), "999");
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(4), "1");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "999");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
   h.Admit(0);
   h.admission.OnShut(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(3), "0");
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(4), "0");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
 }
 
 // The node's guard must record a replica that attaches later, because the replica has copies of the
@@ -231,12 +232,12 @@ TEST(AdmissionTest, NodeThatForgetsNothingIsAskedAgainEachMinute) {
   Greeting durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
   EXPECT_EQ(h.admission.next_timer(), h.now + 60s);
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.now += 60s;
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
 }
 
@@ -245,12 +246,12 @@ TEST(AdmissionTest, LargestCounterIsRememberedWhileANodeIsAway) {
   AdmissionHarness h(1, 1);
   h.guards[0].mark = 70;
   h.Admit(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(9), "70");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "70");
   h.admission.OnCounter(0, 90);
   h.admission.OnCounter(0, 80);
   h.admission.OnDisconnected(0);
   h.Connect(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(9), "90");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "90");
 }
 
 // Nobody's wall clock counts then, also after another connection.
@@ -259,11 +260,11 @@ TEST(AdmissionTest, QuarantineThatPassedByOurOwnClockIsNamed) {
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.Admit(0);
   h.now += 28s;
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(11), "");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(11), "");
   h.admission.OnDisconnected(0);
   h.now += 1s;
   h.Connect(0);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(11),
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(11),
             std::to_string(h.guards[0].till.time_since_epoch().count()));
 }
 
@@ -275,12 +276,12 @@ TEST(AdmissionTest, QuestionAskedAgainDoesNotBeginTheWaitAnew) {
     h.Answer(0, {"STATE", "", ":30000", ":0", "0", ":0", "42", "77", "restart"});
   };
   h.Connect(0);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   answer();
   EXPECT_EQ(h.admission.VotesIn(0, h.now), 30s);
   h.now += 29s;
   h.Connect(0);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   answer();
   EXPECT_EQ(h.admission.VotesIn(0, h.now), 1s);
 }
@@ -294,9 +295,9 @@ TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
   const std::string run_id = promoted.info.run_id;
   promoted.info.promoted = "672";
   h.Connect(0, promoted);
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(0), run_id + ":672");
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(3), "0");
-  EXPECT_EQ(h.ArgumentsOf(0, Question::kAdmit).at(4), "0");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(0), run_id + ":672");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
 }
 
 TEST(AdmissionTest, EvictionPolicyIsAWarning) {
@@ -316,7 +317,7 @@ TEST(AdmissionTest, NodeThatForgetsNothingIsNewOrLostItsData) {
   greeting.durable = true;
   h.guards[0] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Connect(0, greeting);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason,
               StartsWith("it is new, or lost its data, votes in 29 s"));

@@ -62,7 +62,7 @@ class GrantingNodes : public Transport, public Randomness, public WallClock {
       "*5\r\n$4\r\nBUSY\r\n:5000\r\n$26\r\nanother.host.example:12345\r\n:1\r\n:1\r\n";
 
   void Answer(std::string_view answer, Engine& engine, TimePoint now) {
-    engine.Ask(now);
+    engine.SendPending(now);
     for (int node = 0; node < kNodes; ++node) {
       Link& link = links_[node];
       link.node = node;

@@ -68,7 +68,7 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
    public:
     explicit Caller(EngineHarness& harness) : harness_(harness) { ++harness_.callers_; }
     ~Caller() {
-      if (--harness_.callers_ == 0) harness_.engine_.Ask(harness_.now_);
+      if (--harness_.callers_ == 0) harness_.engine_.SendPending(harness_.now_);
     }
     Caller(const Caller&) = delete;
     Caller& operator=(const Caller&) = delete;

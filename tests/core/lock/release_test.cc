@@ -6,7 +6,7 @@
 namespace holdfast::core::release_test {
 namespace {
 
-using Leftover = Engine::Leftover;
+using Leftover = Leftover;
 
 TEST(ReleaseTest, IsDoneWhenAQuorumIsFree) {
   Connected h(5);

@@ -30,14 +30,14 @@ inline Greeting SeatGreeting(int server) {
 
 inline void AdmitSeat(AdmissionHarness& h, int node) {
   h.Connect(node, SeatGreeting(node));
-  EXPECT_EQ(h.Next(node), Question::kAdmit);
+  EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
   h.AnswerState(node);
 }
 
 // Connects the seat, which refuses the client because of its `stored` configuration.
 inline void RefuseSeat(AdmissionHarness& h, int node, const std::string& stored) {
   h.Connect(node, SeatGreeting(node));
-  EXPECT_EQ(h.Next(node), Question::kAdmit);
+  EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
   h.Answer(node, {"MISMATCH", stored});
 }
 

@@ -66,33 +66,33 @@ TEST(WitnessesTest, WhatTheySaidStandsWhileTheyAreAway) {
 TEST(WitnessesTest, AreReadAgainFromTimeToTime) {
   AdmissionHarness h = TheWitnesses();
   for (const int node : {0, 1}) AdmitSeat(h, node);
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), h.now + 5s);
   h.now += 5s;
   for (const int node : {0, 1}) {
-    EXPECT_EQ(h.Next(node), Question::kAdmit);
+    EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.Answer(node, {"MISMATCH", kFiveSeats});
   }
   EXPECT_FALSE(h.admission.witnesses().agreed);
   EXPECT_NE(h.admission.witnesses().refusal, "");
   h.now += 5s;
   for (const int node : {0, 1}) {
-    EXPECT_EQ(h.Next(node), Question::kAdmit);
+    EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.AnswerState(node);
   }
   EXPECT_TRUE(h.admission.witnesses().agreed);
   EXPECT_EQ(h.admission.witnesses().refusal, "");
 }
 
-// The answer came a while after the question: the next one is due by the later of the two.
+// The answer came a while after the request: the next one is due by the later of the two.
 TEST(WitnessesTest, ThatDifferAreAskedAgainWhenTheTimerSays) {
   AdmissionHarness h = TheWitnesses();
   h.Connect(0, SeatGreeting(0));
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.now += 10ms;
   h.Answer(0, {"MISMATCH", kFiveSeats});
   h.now = h.admission.next_timer();
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
 }
 
 TEST(WitnessesTest, ThatAgreedDoSoUntilTwoDiffer) {
@@ -122,7 +122,7 @@ TEST(WitnessesTest, OnlyWitnessesAreReadAgain) {
   AdmissionHarness h(SeatOptions());
   AdmitSeat(h, 0);
   h.now += 5s;
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
 }
 
@@ -138,7 +138,7 @@ TEST(WitnessesTest, HaveBeenTriedOnceAllHave) {
 TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {
   AdmissionHarness h = Others();
   for (const int node : {0, 1, 2}) h.Connect(node, SeatGreeting(node));
-  EXPECT_EQ(h.Next(1), Question::kNone);
+  EXPECT_EQ(h.Next(1), Admission::Request::kNone);
   EXPECT_EQ(h.admission.standing(1), Standing::kUnknown);
   EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kQuarantined);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("waits for two of"));
@@ -146,10 +146,10 @@ TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {
   EXPECT_FALSE(h.admission.settled(1));
   h.admission.SetWitnesses({.tried = true});
   EXPECT_TRUE(h.admission.settled(1));
-  EXPECT_EQ(h.Next(1), Question::kNone);
+  EXPECT_EQ(h.Next(1), Admission::Request::kNone);
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   EXPECT_FALSE(h.admission.settled(1));
-  for (const int node : {0, 1, 2}) EXPECT_EQ(h.Next(node), Question::kAdmit);
+  for (const int node : {0, 1, 2}) EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
 }
 
 TEST(WitnessesTest, RefusalIsThatOfAllSeats) {
@@ -163,7 +163,7 @@ TEST(WitnessesTest, RefusalIsThatOfAllSeats) {
     EXPECT_EQ(h.admission.Problem(node, h.now).vote, Vote::kRefused);
     EXPECT_EQ(h.admission.Problem(node, h.now).reason,
               "by its witnesses, it is configured for 5 seats, not 3");
-    EXPECT_EQ(h.Next(node), Question::kNone);
+    EXPECT_EQ(h.Next(node), Admission::Request::kNone);
   }
 }
 
@@ -175,7 +175,7 @@ TEST(WitnessesTest, ThatAgreeAgainHaveAllAskedAnew) {
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown) << "what it said before may be over";
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
 }
@@ -184,12 +184,12 @@ TEST(WitnessesTest, AnswerFromBeforeTheyRefusedIsNotBelieved) {
   AdmissionHarness h = Others();
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   h.Connect(0, SeatGreeting(0));
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.SetWitnesses({.tried = true, .refusal = "theirs"});
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
-  EXPECT_EQ(h.Next(0), Question::kAdmit);
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
 }
 
 TEST(WitnessesTest, SeatThatIsNoneNamesItsOwnGuard) {
@@ -208,9 +208,9 @@ TEST(WitnessesTest, MustHaveTakenAConfigurationBeforeOtherSeats) {
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   h.admission.Install();
   EXPECT_TRUE(h.admission.installing());
-  EXPECT_EQ(h.Next(0), Question::kInstall);
+  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
   h.admission.SetWitnesses({.tried = true});
-  EXPECT_EQ(h.Next(1), Question::kNone) << "not any more";
+  EXPECT_EQ(h.Next(1), Admission::Request::kNone) << "not any more";
 }
 
 TEST(WitnessesTest, ThatStillAgreeHaveNobodyAskedAnew) {
@@ -219,7 +219,7 @@ TEST(WitnessesTest, ThatStillAgreeHaveNobodyAskedAnew) {
   for (const int node : {0, 1}) AdmitSeat(h, node);
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
-  EXPECT_EQ(h.Next(0), Question::kNone);
+  EXPECT_EQ(h.Next(0), Admission::Request::kNone);
 }
 
 }  // namespace

@@ -43,6 +43,8 @@ add_library(holdfast_core_mutants OBJECT mutants.cc ${mutated} ${intact}
   ${PROJECT_BINARY_DIR}/scripts.cc)
 add_dependencies(holdfast_core_mutants holdfast_core)
 compile_in_units(holdfast_core_mutants FOLDERS)
+# A fault may reach into the private state of another part.
+target_compile_options(holdfast_core_mutants PRIVATE -fno-access-control)
 target_include_directories(holdfast_core_mutants
   PRIVATE ../.. $<TARGET_PROPERTY:holdfast_core,INCLUDE_DIRECTORIES>)
 target_link_libraries(holdfast_core_mutants PUBLIC absl::status absl::statusor absl::any_invocable

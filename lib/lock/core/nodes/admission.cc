@@ -32,7 +32,7 @@ Admission::Admission(AdmissionOptions options)
   for (int i = 0; i < count(); ++i) {
     guard_keys_.push_back(GuardKeyOf(IsSeat(i) ? options_.tags[i] : ""));
   }
-  if (options_.one_cluster) runs_seen_ = count();
+  if (options_.one_cluster) incarnations_seen_ = count();
 }
 
 void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) {
@@ -44,10 +44,10 @@ void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) 
   node.connected = true;
   node.greeting = greeting;
   node.greeted = now;
-  const std::uint32_t runs = runs_seen_;
-  node.run = RunOf(index, greeting.info.run_id);
+  const std::uint32_t runs = incarnations_seen_;
+  node.incarnation = IncarnationOf(index, greeting.info.run_id);
   // Earlier answers of other nodes may have come from this server, so the survey starts again.
-  if (runs_seen_ > runs && survey_ != kLongAgo) survey_ = now;
+  if (incarnations_seen_ > runs && survey_ != kLongAgo) survey_ = now;
   node.run_id = greeting.info.run_id;
   node.server = greeting.server;
   node.identity = node.run_id;
@@ -58,12 +58,12 @@ void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) 
 }
 
 // Seats of one cluster count separately, even if they are on one server.
-std::uint32_t Admission::RunOf(int index, const std::string& run_id) {
+std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
   if (options_.one_cluster) return index + 1;
   for (const Node& node : nodes_) {
-    if (node.run != 0 && node.run_id == run_id) return node.run;
+    if (node.incarnation != 0 && node.run_id == run_id) return node.incarnation;
   }
-  return ++runs_seen_;
+  return ++incarnations_seen_;
 }
 
 void Admission::NoteChange(Node& node, const Greeting& greeting) {
@@ -76,7 +76,7 @@ void Admission::OnDisconnected(int index) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   Node forgotten;
   forgotten.run_id = std::move(nodes_[index].run_id);
-  forgotten.run = nodes_[index].run;
+  forgotten.incarnation = nodes_[index].incarnation;
   forgotten.server = std::move(nodes_[index].server);
   forgotten.change = std::move(nodes_[index].change);
   forgotten.had_guard = nodes_[index].had_guard;
@@ -97,7 +97,7 @@ void Admission::OnShut(int index) {
   Node& node = nodes_[index];
   node.known = false;
   node.had_guard = true;
-  // The answer to a question that is under way may be from before this change, so it is ignored.
+  // The answer to a request that is under way may be from before this change, so it is ignored.
   node.asked = kLongAgo;
 }
 
@@ -153,30 +153,30 @@ void Admission::Install() {
 
 bool Admission::installing() const {
   for (const Node& node : nodes_) {
-    if (node.install || node.question == Question::kInstall) return true;
+    if (node.install || node.request == Request::kInstall) return true;
   }
   return false;
 }
 
-Admission::Question Admission::Next(int index, TimePoint now) {
+Admission::Request Admission::Next(int index, TimePoint now) {
   StartSurvey(now);
   Node& node = nodes_[index];
-  if (!node.connected || node.asking() || MustNotBeAsked(index)) return Question::kNone;
-  const Question question = Choose(index, now);
-  if (question == Question::kNone) return question;
+  if (!node.connected || node.asking() || MustNotBeAsked(index)) return Request::kNone;
+  const Request request = Choose(index, now);
+  if (request == Request::kNone) return request;
   node.install = false;
-  node.question = question;
+  node.request = request;
   node.asked = now;
-  return question;
+  return request;
 }
 
-Admission::Question Admission::Choose(int index, TimePoint now) const {
+Admission::Request Admission::Choose(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (node.install) return Question::kInstall;
-  if (now < node.ask_again) return Question::kNone;
-  if (!node.known || !node.refusal.empty() || node.asked < survey_) return Question::kAdmit;
-  if (IsToBeOpened(index)) return Question::kOpen;
-  return now >= ReadAgainAt(index) ? Question::kAdmit : Question::kNone;
+  if (node.install) return Request::kInstall;
+  if (now < node.ask_again) return Request::kNone;
+  if (!node.known || !node.refusal.empty() || node.asked < survey_) return Request::kAdmit;
+  if (IsToBeOpened(index)) return Request::kOpen;
+  return now >= ReadAgainAt(index) ? Request::kAdmit : Request::kNone;
 }
 
 // Returns when a node is asked again although no change is known. Witnesses must be asked, because
@@ -187,14 +187,14 @@ TimePoint Admission::ReadAgainAt(int index) const {
   return node.greeting.durable && !IsSeat(index) ? node.asked + kDurableAgain : kNever;
 }
 
-void Admission::Write(int index, Question question, std::int64_t unix_ms, TimePoint now,
+void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoint now,
                       ScriptCall& call) const {
   const Node& node = nodes_[index];
   call.Key(guard_keys_[index]);
   call.Argument(node.identity);
   call.Argument(options_.fingerprint);
-  if (question != Question::kOpen) {
-    return WriteAdmit(index, question == Question::kInstall, unix_ms, now, call);
+  if (request != Request::kOpen) {
+    return WriteAdmit(index, request == Request::kInstall, unix_ms, now, call);
   }
   call.Argument(node.till_text);
   call.Argument(Floor());
@@ -248,8 +248,8 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.question = Question::kNone;
-  if (node.asked == kLongAgo) return;  // The question is outdated.
+  node.request = Request::kNone;
+  if (node.asked == kLongAgo) return;  // The request is outdated.
   const std::string_view kind = answer.at(0).text();
   if (kind == "SHUT") {
     // The guard changed or disappeared while the node was being opened.
@@ -305,7 +305,7 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.question = Question::kNone;
+  node.request = Request::kNone;
   node.known = false;  // Earlier answers do not count any more.
   node.problem = std::move(problem);
   node.ask_again = now + kAgain;
@@ -359,7 +359,7 @@ TimePoint Admission::next_timer() const {
   return next;
 }
 
-NodeSet Admission::keepers(TimePoint now) const {
+NodeSet Admission::extenders(TimePoint now) const {
   NodeSet keepers = voters_;
   for (int i = 0; i < count(); ++i) {
     if (KeepsLeases(i, now)) keepers.set(i);

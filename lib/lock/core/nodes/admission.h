@@ -56,7 +56,7 @@ struct WitnessState {
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
 
-// The standing of each node, and the next question to each node. The engine sends the questions,
+// The standing of each node, and the next request to each node. The engine sends the requests,
 // one at a time for each node.
 class Admission {
  public:
@@ -67,7 +67,7 @@ class Admission {
     kQuarantined,  // May release and extend, but not grant.
     kRefused,      // Must not vote.
   };
-  enum class Question { kNone, kAdmit, kInstall, kOpen };
+  enum class Request { kNone, kAdmit, kInstall, kOpen };
 
   explicit Admission(AdmissionOptions options);
 
@@ -85,10 +85,10 @@ class Admission {
   // Whether Install() is still under way.
   bool installing() const;
 
-  // Returns the next question to `node`. The question counts as sent from now on.
-  Question Next(int node, TimePoint now);
-  // Writes the arguments of the question. `unix_ms` is this machine's wall clock.
-  void Write(int node, Question question, std::int64_t unix_ms, TimePoint now,
+  // Returns the next request to `node`. The request counts as sent from now on.
+  Request Next(int node, TimePoint now);
+  // Writes the arguments of the request. `unix_ms` is this machine's wall clock.
+  void Write(int node, Request request, std::int64_t unix_ms, TimePoint now,
              ScriptCall& call) const;
   void OnAnswer(int node, ReplyView answer, TimePoint now);
   // The node answered with an error, or not at all. It will be asked again after a while if it is
@@ -98,7 +98,7 @@ class Admission {
   void OnCounter(int node, std::int64_t counter) {
     nodes_[node].seen = std::max(nodes_[node].seen, counter);
   }
-  // Returns when Next() may have a further question.
+  // Returns when Next() may have a further request.
   TimePoint next_timer() const;
 
   Standing standing(int index) const {
@@ -119,8 +119,8 @@ class Admission {
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
   // The last run that the node led to (see Validity). Runs are numbered from 1, in the order in
   // which they were first seen.
-  std::uint32_t run(int node) const { return nodes_[node].run; }
-  std::uint32_t runs_seen() const { return runs_seen_; }
+  std::uint32_t incarnation(int node) const { return nodes_[node].incarnation; }
+  std::uint32_t incarnations_seen() const { return incarnations_seen_; }
   // host:port of the connected server. For a node that is not a seat and not connected, this is its
   // name.
   std::string server(int node) const;
@@ -130,7 +130,7 @@ class Admission {
   std::string_view config(int node) const { return nodes_[node].config; }
   // The nodes whose extensions count. These are the voters, and quarantined nodes unless another
   // server may still grant locks in their place.
-  NodeSet keepers(TimePoint now) const;
+  NodeSet extenders(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the time until the node votes, if it only has to wait.
@@ -145,7 +145,7 @@ class Admission {
     TimePoint greeted;
     // The following members are kept while the node is down.
     std::string run_id;
-    std::uint32_t run = 0;
+    std::uint32_t incarnation = 0;
     std::string server;
     std::string change;             // How a seat's server has changed, until the seat votes.
     bool had_guard = false;         // If there is no guard now, the data was lost.
@@ -158,10 +158,10 @@ class Admission {
 
     std::string identity;  // The run_id, and the history of the data.
 
-    Question question = Question::kNone;  // The question that is under way.
-    TimePoint asked = kLongAgo;           // When the last question was sent.
-    TimePoint ask_again = kLongAgo;       // No question is sent before this time.
-    bool install = false;                 // The node must take our configuration.
+    Request request = Request::kNone;  // The request that is under way.
+    TimePoint asked = kLongAgo;        // When the last request was sent.
+    TimePoint ask_again = kLongAgo;    // No request is sent before this time.
+    bool install = false;              // The node must take our configuration.
 
     bool read = false;        // It answered on this connection.
     bool known = false;       // The last answer is still valid.
@@ -183,7 +183,7 @@ class Admission {
     std::int64_t mark = 0;  // The largest counter that the node knows.
     bool young = false;     // Opened recently, without enough nodes with a history.
 
-    bool asking() const { return question != Question::kNone; }
+    bool asking() const { return request != Request::kNone; }
   };
 
   // How often nodes that cannot be opened yet are checked, and nodes that did not answer are asked
@@ -199,7 +199,7 @@ class Admission {
   milliseconds QuarantineOf(int node) const;
   TimePoint ReadAgainAt(int node) const;
   static void NoteChange(Node& node, const Greeting& greeting);
-  std::uint32_t RunOf(int node, const std::string& run_id);
+  std::uint32_t IncarnationOf(int node, const std::string& run_id);
   void UpdateRefusals();
   void UpdateVoters();
   bool KeepsLeases(int node, TimePoint now) const;
@@ -216,7 +216,7 @@ class Admission {
   }
   void CountWitnesses();
   void StartSurvey(TimePoint now);
-  Question Choose(int node, TimePoint now) const;
+  Request Choose(int node, TimePoint now) const;
   bool Asking() const;
   bool Surveyed() const;
   bool IsToBeOpened(int node) const;
@@ -240,7 +240,7 @@ class Admission {
   bool rivals_ = false;
   milliseconds replaced_ttl_{
       0};  // The longest lease under a configuration that Install() replaces.
-  std::uint32_t runs_seen_ = 0;
+  std::uint32_t incarnations_seen_ = 0;
   // The start of the last survey. A survey reads all guards again before a node is opened, because
   // only counters that were read after the end of its quarantine make a safe floor.
   TimePoint survey_ = kLongAgo;

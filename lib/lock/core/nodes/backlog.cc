@@ -7,7 +7,7 @@
 namespace holdfast::core {
 namespace {
 
-// From this many open questions on, wake up only for the deciding node.
+// From this many open requests on, wake up only for the deciding node.
 constexpr std::size_t kCrowd = 96;
 
 }  // namespace
@@ -26,7 +26,7 @@ std::optional<int> Backlogs::DecidingNode(NodeSet voters, int quorum) const {
   std::array<std::pair<std::size_t, int>, kMaxNodes> left;
   auto end = left.begin();
   for (int node = 0; node < static_cast<int>(of_.size()); ++node) {
-    if (voters.test(node)) *end++ = {of_[node].questions(), node};
+    if (voters.test(node)) *end++ = {of_[node].requests(), node};
   }
   const auto deciding = left.begin() + quorum - 1;
   std::nth_element(left.begin(), deciding, end);

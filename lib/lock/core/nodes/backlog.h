@@ -1,4 +1,4 @@
-// The unanswered questions of the nodes.
+// The unanswered requests of the nodes.
 #ifndef HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 #define HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 
@@ -11,34 +11,34 @@
 
 namespace holdfast::core {
 
-// The unanswered questions of one node. They need memory, and if there are very many, the last
+// The unanswered requests of one node. They need memory, and if there are very many, the last
 // answers usually come too late to be of use.
 class Backlog {
  public:
-  void OnAsked(std::size_t questions, TimePoint now) {
-    if (questions_ == 0) moved_ = now;
-    questions_ += questions;
+  void OnSent(std::size_t requests, TimePoint now) {
+    if (requests_ == 0) moved_ = now;
+    requests_ += requests;
   }
   // Also called when it is known that no answer will come.
   void OnAnswer(TimePoint now) {
-    --questions_;
+    --requests_;
     moved_ = now;
   }
 
-  std::size_t questions() const { return questions_; }
+  std::size_t requests() const { return requests_; }
 
-  // Whether many questions are open, and none was answered for a while before `heard`. `heard` is
+  // Whether many requests are open, and none was answered for a while before `heard`. `heard` is
   // the time of the last answer of any node. The time after that does not count, because the client
   // may not have read its sockets since then.
-  bool IsStuck(TimePoint heard) const { return questions_ >= kMany && heard - moved_ >= kWhile; }
+  bool IsStuck(TimePoint heard) const { return requests_ >= kMany && heard - moved_ >= kWhile; }
 
   static constexpr std::size_t kMany = 1024;
-  // A busy node answers a question every few milliseconds, but the first answers of a distant node
+  // A busy node answers a request every few milliseconds, but the first answers of a distant node
   // take a round trip.
   static constexpr milliseconds kWhile{50};
 
  private:
-  std::size_t questions_ = 0;
+  std::size_t requests_ = 0;
   TimePoint moved_ = kLongAgo;
 };
 
@@ -48,9 +48,7 @@ class Backlogs {
   explicit Backlogs(std::size_t nodes) : of_(nodes) {}
 
   void OnConnected(int node) { of_[node] = {}; }
-  void OnAsked(int node, std::size_t questions, TimePoint now) {
-    of_[node].OnAsked(questions, now);
-  }
+  void OnSent(int node, std::size_t requests, TimePoint now) { of_[node].OnSent(requests, now); }
   void OnAnswer(int node, TimePoint now) {
     of_[node].OnAnswer(now);
     heard_ = now;
@@ -60,9 +58,9 @@ class Backlogs {
   // Whether `node` is stuck, while a quorum of `others` is not. Then locks can do without it.
   bool IsLeftBehind(int node, NodeSet others, int quorum) const;
 
-  // Returns the one of `voters` whose answers will decide the open questions if all nodes agree.
-  // Answers come in the order of the questions, so faster nodes do not decide yet, and slower nodes
-  // answer after the decision. Returns nullopt if there are few questions, because then any node
+  // Returns the one of `voters` whose answers will decide the open requests if all nodes agree.
+  // Answers come in the order of the requests, so faster nodes do not decide yet, and slower nodes
+  // answer after the decision. Returns nullopt if there are few requests, because then any node
   // may decide.
   std::optional<int> DecidingNode(NodeSet voters, int quorum) const;
 

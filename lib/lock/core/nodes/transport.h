@@ -1,4 +1,4 @@
-// What the engine needs of its surroundings: connections, and its options.
+// What the engine needs of its connections.
 #ifndef HOLDFAST_LOCK_CORE_NODES_TRANSPORT_H_
 #define HOLDFAST_LOCK_CORE_NODES_TRANSPORT_H_
 
@@ -6,8 +6,6 @@
 #include <string>
 
 #include "base/time.h"
-#include "holdfast/observer.h"
-#include "lock/core/nodes/admission.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
 
@@ -26,23 +24,12 @@ class Transport {
   // for the node.
   virtual void Hurry(int /*node*/, TimePoint /*until*/) {}
 
-  // Subscribes to `channel` on all nodes, for as long as the client lives. At a cluster's seat, its
-  // tag stands in front. Engine::OnListening() and Engine::OnNotice() tell what comes of it.
+  // Subscribes to `channel` on all nodes, for as long as the client lives. On a cluster, the seat's
+  // hash tag precedes the channel. Reports to Engine::OnListening() and Engine::OnNotice().
   virtual void Listen(const std::string& /*channel*/) {}
 
  protected:
   ~Transport() = default;
-};
-
-struct EngineOptions {
-  AdmissionOptions admission;  // Names the nodes and the quorum.
-  std::string key_prefix;
-  std::string owner;
-  double drift_factor = 0.01;
-  milliseconds connect_timeout{5'000};
-  milliseconds command_timeout{2'000};
-  bool fencing = true;
-  Observer* observer = nullptr;
 };
 
 }  // namespace holdfast::core

@@ -1,0 +1,100 @@
+// Parses the replies of the scripts, and the notifications of the nodes. Changes nothing. The
+// comment at the top of each script lists its replies.
+#ifndef HOLDFAST_LOCK_CORE_ANSWERS_H_
+#define HOLDFAST_LOCK_CORE_ANSWERS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <variant>
+
+#include "lock/core/records.h"
+#include "redis/core/reply.h"
+
+namespace holdfast::core {
+namespace answer {
+
+// A vote, and nothing else.
+struct Ballot {
+  Vote vote;
+  const char* reason = nullptr;
+};
+// The node has another guard than the one that admitted this client.
+struct Shut {};
+// By the node's clock, the request came after its deadline.
+struct Late {
+  std::int64_t node_ms;
+};
+// The grant of an exclusive lock or of a reader. The grant of a permit is a Grant (share.h).
+struct Granted {
+  absl::InlinedVector<std::int64_t, 1> counters;  // One for each name.
+};
+// The semaphore has another number of permits than the caller's.
+struct OtherLimit {
+  int limit;
+};
+struct Busy {
+  std::optional<milliseconds> ttl;
+  std::string_view holder;
+  std::int64_t counter;
+  int name;      // The index of the name that is held; -1 if unknown.
+  int position;  // In the queue, from 1; 0 without a place.
+  int queue_length;
+  std::optional<int> holders;  // The number of readers or permits, if the lock has such holders.
+  int limit;                   // Their number of permits; 0 for readers.
+  std::int64_t node_us;        // The node's time; 0 if unknown.
+};
+struct Extended {
+  bool has_lock;
+};
+struct Released {
+  bool had_lock;
+  bool others_wait = false;  // The node has kept the lock, and awaits a release with a hand-over.
+};
+// The node may have forgotten whether the job has run.
+struct Forgot {};
+// The job must not run. `detail` is the start time of a run that continues, or how it ended.
+struct EarlierRun {
+  bool running;
+  std::string_view owner;
+  std::string detail;
+};
+
+}  // namespace answer
+
+// Views point into the reply. A ReplyView is the answer to a query.
+using Answer = std::variant<answer::Ballot, answer::Shut, answer::Late, answer::Granted, Grant,
+                            answer::OtherLimit, answer::Busy, answer::Extended, answer::Released,
+                            answer::Forgot, answer::EarlierRun, ReplyView>;
+
+// For the table of kinds (requests.cc). `reply` is not an error.
+Answer ParseAcquire(const Round& round, ReplyView reply);
+Answer ParseFinalise(const Round& round, ReplyView reply);
+Answer ParseRun(const Round& round, ReplyView reply);
+Answer ParseResize(const Round& round, ReplyView reply);
+Answer ParseExtend(const Round& round, ReplyView reply);
+Answer ParseRelease(const Round& round, ReplyView reply);
+inline Answer ParseDrop(const Round&, ReplyView) { return answer::Released{true}; }
+inline Answer ParseNothing(const Round&, ReplyView) { return answer::Ballot{Vote::kGranted}; }
+inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
+
+// A node's late answer to a request for a place in a queue: <nonce>:<event>:<pass>:<lock key>.
+struct Notification {
+  enum class Event {
+    kGrant,      // `grant` is for ReadGrantText().
+    kWay,        // The lock is free, but left to polling clients for kWayTime.
+    kBehindWay,  // The same, for the callers behind the first one.
+    kOut,        // The node will not serve the attempt.
+  };
+
+  std::string_view nonce;
+  Event event;
+  std::string_view grant;
+  std::string_view pass;
+  std::string_view key;
+};
+std::optional<Notification> ParseNotification(std::string_view text);
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ANSWERS_H_

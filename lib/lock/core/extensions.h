@@ -1,0 +1,39 @@
+// Extensions: prolongs leases, for a caller or automatically (docs/protocol.md, rules 6 and 9).
+// Owns: each lease's Renewal, and the timers of automatic extension.
+// Calls: Leases, Rounds.
+// Invariant: a failed extension releases nothing. The lease lasts as long as it did before.
+#ifndef HOLDFAST_LOCK_CORE_EXTENSIONS_H_
+#define HOLDFAST_LOCK_CORE_EXTENSIONS_H_
+
+#include "lock/core/leases.h"
+#include "lock/core/rounds.h"
+
+namespace holdfast::core {
+
+class Extensions {
+ public:
+  Extensions(Context& context, Report& report, Rounds& rounds, Leases& leases)
+      : context_(context), report_(report), rounds_(rounds), leases_(leases) {}
+
+  void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
+  // Extends a new lease automatically, for at most `max_hold` unless that is 0.
+  void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
+  void OnAutoExtendTimer(Lease& lease, TimePoint now);
+  void Judge(Round& round, TimePoint now);
+  // Fails the extensions of a lease that is lost or has ended.
+  void Cancel(Lease& lease, TimePoint now);
+
+ private:
+  Round& NewRound(Lease& lease, milliseconds ttl, TimePoint deadline);
+  void ScheduleAutoExtend(const Lease& lease, TimePoint when);
+  void Complete(Round& round, absl::Status status, TimePoint now);
+
+  Context& context_;
+  Report& report_;
+  Rounds& rounds_;
+  Leases& leases_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_EXTENSIONS_H_

@@ -1,0 +1,74 @@
+// What all parts of an engine share: options, timers, counters and random numbers.
+#ifndef HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_
+#define HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "base/environment.h"
+#include "base/time.h"
+#include "base/timer_heap.h"
+#include "holdfast/observer.h"
+#include "holdfast/stats.h"
+#include "lock/core/nodes/admission.h"
+
+namespace holdfast::core {
+
+struct EngineOptions {
+  AdmissionOptions admission;  // Names the nodes and the quorum.
+  std::string key_prefix;
+  std::string owner;
+  double drift_factor = 0.01;
+  milliseconds connect_timeout{5'000};
+  milliseconds command_timeout{2'000};
+  bool fencing = true;
+  Observer* observer = nullptr;
+};
+
+// Engine::OnTimer() passes each kind of timer to its part. The id of a timer in the heap is
+// number * kTimerKinds + kind, where `number` is that of its round, lease or acquisition, or 0.
+enum class Timer { kGate, kAdmission, kRound, kLoss, kAutoExtend, kPresence, kAcquisition };
+inline constexpr std::uint32_t kTimerKinds = 7;
+
+struct Context {
+  template <class Number>
+  static std::uint32_t TimerId(Timer kind, Number number) {
+    return static_cast<std::uint32_t>(number) * kTimerKinds + static_cast<std::uint32_t>(kind);
+  }
+  template <class Number>
+  void SetTimer(Timer kind, Number number, TimePoint when) {
+    timers.Set(TimerId(kind, number), when);
+  }
+  template <class Number>
+  void ClearTimer(Timer kind, Number number) {
+    timers.Clear(TimerId(kind, number));
+  }
+
+  int nodes() const { return node_count; }
+  NodeSet all_nodes() const { return NodeSet::First(nodes()); }
+  int quorum() const { return options.admission.quorum; }
+  // The deadline of a request that starts at `now`.
+  TimePoint Deadline(TimePoint now) const { return now + options.command_timeout; }
+
+  std::uint64_t Random() {
+    std::uint64_t value = 0;
+    randomness.Fill(std::as_writable_bytes(std::span(&value, 1)));
+    return value;
+  }
+  // Returns a random time from 0 to just below `bound`, which must be positive.
+  nanoseconds RandomTime(nanoseconds bound) {
+    return nanoseconds(Random() % static_cast<std::uint64_t>(bound.count()));
+  }
+
+  const EngineOptions options;
+  Randomness& randomness;
+  const int node_count = static_cast<int>(options.admission.nodes.size());
+  TimerHeap timers = {};
+  Stats counters = {};          // Without the latencies.
+  std::uint64_t callbacks = 0;  // See Engine::callbacks().
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_NODES_CONTEXT_H_

@@ -1,0 +1,157 @@
+// NodeTable: what an engine knows of its nodes. It knows no lock.
+// Owns: each node's connection state, subscription, clock offset and backlog; the admission, whose
+//   requests it sends itself; the gate; the hints for fencing counters.
+// Calls: Transport.
+// Invariants: voters are connected. The gate never closes again.
+#ifndef HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
+#define HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "holdfast/nodes.h"
+#include "lock/core/nodes/backlog.h"
+#include "lock/core/nodes/context.h"
+#include "lock/core/nodes/gate.h"
+#include "lock/core/nodes/transport.h"
+
+namespace holdfast::core {
+
+using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
+
+// Admission requests have tags from here on, and rounds have the smaller ones.
+inline constexpr Tag kGuardTag = 0x8000'0000;
+
+// The arguments of a request that depend on its node or on this client.
+struct Recipient {
+  int node = 0;
+  std::string_view guard_key;
+  // These two prove that the client knows the node's present state (Admission).
+  std::string_view pass;  // Empty if the node does not vote.
+  std::string_view config;
+  std::int64_t clock_offset_ms = 0;
+  bool one_slot = false;        // The node needs all keys in one hash slot (one_slot.h).
+  std::string_view owner;       // This client's name for people.
+  std::string_view subscriber;  // This client's name in queues.
+  std::string_view queue_pass;  // The pass under which this client has queued on the node.
+  TimePoint now;
+  bool notifies = false;  // The request queues, and the node can send a notification.
+};
+
+class NodeTable {
+ public:
+  NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
+
+  // Events. Update() must follow OnReady(), after the owed releases were queued. The calls with
+  // `now` may open the gate: see TakeGateEvent().
+  void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
+  void OnReady(int node, const Greeting& greeting, TimePoint now);
+  void Update(int node, TimePoint now);
+  void OnDown(int node, NodeProblem problem, TimePoint now);
+  void OnShut(int node, TimePoint now);
+  void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
+  void OnGateTimer(TimePoint now);
+  void SendGuardRequests(TimePoint now);
+  // Returns whether the gate has opened, or all nodes have settled, since the last call.
+  bool TakeGateEvent() { return std::exchange(gate_event_, false); }
+
+  // See the functions of Engine.
+  void SetWitnesses(const WitnessState& witnesses, TimePoint now);
+  void WhenSettled(StatusesDone done, TimePoint now);
+  void Reconfigure(StatusesDone done, TimePoint now);
+  void CancelAll(TimePoint now);
+  void Stop() { returning_.reset(); }
+  void Abandon();
+
+  const Admission& admission() const { return admission_; }
+  const Gate& gate() const { return gate_; }
+  Backlogs& backlogs() { return backlogs_; }
+  std::optional<int> DecidingNode() const;
+  NodeSet connected() const { return connected_; }
+  // The nodes that were ever connected. If they are down, they are expected back.
+  NodeSet returning() const { return returning_; }
+  bool any_needs_one_slot() const { return one_slot_.any(); }
+  // Returns why the node does not vote.
+  NodeProblem ProblemOf(int node, TimePoint now) const;
+  // Returns why the last connection ended.
+  const NodeProblem& last_problem(int node) const { return nodes_[node].problem; }
+  std::vector<NodeStatus> Statuses(TimePoint now) const;
+  // Counts the nodes that refuse this client for good. If `patient`, a server that may be in the
+  // middle of a fail-over does not count.
+  int CountRefusing(bool patient) const;
+
+  // `queues`: the request asks for a place in a queue.
+  Recipient PrepareRequest(int node, bool queues, TimePoint now);
+  // See Transport.
+  bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
+            TimePoint now);
+  void Hurry(int node, TimePoint until) { transport_.Hurry(node, until); }
+
+  // Subscribes to this client's notifications on all nodes, at the first call.
+  void Subscribe();
+  void SetListening(int node, bool on) { on ? listening_.set(node) : listening_.reset(node); }
+  NodeSet listening() const { return listening_; }
+  std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
+
+  // Returns `time` in µs by the median of the nodes' clocks, on which all clients agree. Returns 0
+  // before the first connection.
+  std::int64_t NodeMicros(TimePoint time) const;
+  // The node's clock showed this time while it ran a request that was sent at `sent`.
+  void ResetClock(int node, std::int64_t node_ms, TimePoint sent);
+  void RefineClock(int node, std::int64_t node_us, TimePoint sent, TimePoint now);
+
+  // Return the value that a request proposes for new fencing counters, or 0 without fencing.
+  std::int64_t NextHint(TimePoint now);
+  std::int64_t NextAttemptHint(TimePoint now) { return last_hint_ = NextHint(now); }
+  void ObserveCounter(std::int64_t counter);
+  void OnCounterWritten(int node, std::int64_t counter);
+
+ private:
+  struct Node {
+    std::int64_t clock_offset_ms = 0;
+    std::optional<std::int64_t> fine_offset_us;  // See RefineClock().
+    std::string queue_pass;
+    TimePoint guard_sent;
+    Admission::Standing reported = Admission::Standing::kUnknown;  // To the observer.
+    NodeProblem problem{Vote::kDown,
+                        "still connecting: no connection, or no answer to the handshake"};
+  };
+
+  void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
+  void ReportStanding(int node, TimePoint now);
+  void SettleNode(int node, TimePoint now);
+  void SettleConnected(TimePoint now);
+  void SettleAll(TimePoint now);
+  void OpenGate();
+  void Install(TimePoint now);
+  void FinishReconfigure(TimePoint now);
+
+  Context& context_;
+  Transport& transport_;
+  WallClock& wall_clock_;
+  Admission admission_;
+  Gate gate_;
+  bool gate_event_ = false;
+  std::vector<Node> nodes_;
+  Backlogs backlogs_;
+  NodeSet connected_;
+  NodeSet returning_;
+  NodeSet one_slot_;
+  NodeSet listening_;
+  std::string subscriber_;  // Empty before Subscribe().
+  std::vector<StatusesDone> settle_waiters_;
+  std::vector<StatusesDone> reconfigurers_;
+  std::int64_t largest_counter_ = 0;  // On any node.
+  std::int64_t last_hint_ = 0;        // Of an attempt.
+  TimePoint hinted_at_ = kLongAgo;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_

@@ -1,0 +1,50 @@
+// A script that the engine runs on chosen nodes, and the answers of these nodes.
+#ifndef HOLDFAST_LOCK_CORE_QUERY_H_
+#define HOLDFAST_LOCK_CORE_QUERY_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "holdfast/errors.h"
+#include "holdfast/nodes.h"
+#include "holdfast/reply.h"
+#include "lock/core/nodes/quorum.h"
+#include "redis/core/script_call.h"
+
+namespace holdfast::core {
+
+// The script must keep its reply within ReplyLimits, because a longer reply ends the connection.
+struct Query {
+  const Script* script = nullptr;
+  // At least one key, including the key prefix. The engine puts the node's hash tag in front: the
+  // tag of a seat, kOneSlotTag, or nothing.
+  std::vector<std::string> keys = {};
+  // The engine adds the node's hash tag as the last argument.
+  std::vector<std::string> arguments = {};
+  // The nodes to ask, whether they vote or not. Numbers of nodes that do not exist are ignored.
+  NodeSet nodes = NodeSet::First(kMaxNodes);
+};
+
+struct QueryAnswer {
+  // kGranted: the script ran, and `reply` is its result. kPending: the node was not chosen.
+  // Any other vote is a failure, and `reason` describes it.
+  Vote vote = Vote::kPending;
+  std::string reason = {};
+  holdfast::Reply reply = {};
+  // The state of the node when the query ended, also if the node was not chosen.
+  NodeStatus status = {};
+  bool connected = false;
+};
+
+struct QueryResult {
+  int quorum = 0;
+  // One answer for each node of the engine. Empty after Engine::Abandon().
+  std::vector<QueryAnswer> nodes = {};
+};
+
+using QueryDone = absl::AnyInvocable<void(QueryResult)>;
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_QUERY_H_

@@ -1,0 +1,298 @@
+// The comment at the top of each script lists its keys and arguments.
+#include "lock/core/requests.h"
+
+#include "absl/strings/str_cat.h"
+#include "base/assert.h"
+#include "base/text.h"
+#include "lock/core/nodes/one_slot.h"
+#include "lock/core/scripts/scripts.h"
+
+namespace holdfast::core {
+namespace {
+
+// How long a node keeps the fencing counter of a name that is not used. After that, the name
+// continues above the node's largest counter. This costs an extra round trip at most, and no
+// safety.
+constexpr milliseconds kRetention = std::chrono::hours(1);
+
+// S6: clocks drift apart, so an older permit cannot say when it was requested by a node's clock.
+constexpr milliseconds kLongestWitness = std::chrono::minutes(1);
+
+// The name of a probe is never used again, so its counter may expire at once.
+std::int64_t RetentionOf(const Round& round) { return round.probe ? 1 : kRetention.count(); }
+
+std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
+
+int WishOf(const Share& share) { return share.pinned ? -share.wish : share.wish; }
+
+// Returns the place of a lease in a queue, without the nonce (scripts/parts/hand_over.lua).
+std::string PlaceText(const Lease& lease, const Recipient& to) {
+  std::string place = absl::StrCat(":", ToAbsl(to.subscriber), ":", lease.ttl().count(), ":",
+                                   ToAbsl(to.queue_pass));
+  const Share& share = lease.share;
+  if (share.shares && !share.downgraded) {
+    absl::StrAppend(&place, "/", share.limit, "/", WishOf(share));
+  }
+  return place;
+}
+
+// Writes the guard, and for each name its lock and, if `counters`, its fencing counter.
+void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call, bool counters = true) {
+  call.Key(to.guard_key);
+  for (const Round* round : rounds) {
+    const KeySet& keys = round->lease().keys;
+    if (counters && !to.one_slot) {
+      call.Keys(2 * keys.size(), keys.Written(to.node));
+      continue;
+    }
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      call.Key(SlotTagOf(to), keys.lock(to.node, i));
+      if (counters) call.Key(SlotTagOf(to), keys.counter(to.node, i));
+    }
+  }
+}
+
+void WriteFences(const Lease& lease, ScriptCall& call) {
+  for (const std::int64_t fence : lease.fences) call.Argument(fence);
+}
+
+void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Round& first = *rounds.front();
+  WriteKeys(rounds, to, call);
+  call.Argument(first.lease().token());
+  call.Argument(first.ttl.count());
+  WriteDeadline(first, to, call);
+  call.Argument(first.hint);
+  call.Argument(RetentionOf(first));
+  call.Argument(to.owner);
+  for (const Round* round : rounds.subspan(1)) {
+    call.Argument(round->lease().token());
+    call.Argument(round->hint);
+  }
+}
+
+void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteAcquire(rounds, to, call);
+  call.Argument(to.notifies ? to.subscriber : "");
+  call.Argument(rounds.front()->lease().queue.ticket);
+}
+
+void WriteExtend(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Round& first = *rounds.front();
+  WriteKeys(rounds, to, call, /*counters=*/false);
+  call.Argument(first.lease().token());
+  call.Argument(first.ttl.count());
+  WriteDeadline(first, to, call);
+  for (const Round* round : rounds.subspan(1)) call.Argument(round->lease().token());
+}
+
+// Writes the start that the scripts finalise, release and leave have in common. Returns the first
+// round's lease.
+const Lease& WriteHead(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteKeys(rounds, to, call);
+  call.Argument(rounds.front()->lease().token());
+  call.Argument(RetentionOf(*rounds.front()));
+  return rounds.front()->lease();
+}
+
+void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Lease& lease = WriteHead(rounds, to, call);
+  for (std::size_t i = 0; i < lease.keys.size(); ++i) {
+    call.Argument(rounds.front()->counters[to.node * lease.keys.size() + i]);
+    call.Argument(lease.fences[i]);
+  }
+}
+
+void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteFences(WriteHead(rounds, to, call), call);
+  for (const Round* round : rounds.subspan(1)) {
+    call.Argument(round->lease().token());
+    WriteFences(round->lease(), call);
+  }
+}
+
+void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Round& round = *rounds.front();
+  const Lease& lease = WriteHead(rounds, to, call);
+  call.Argument(lease.queue.retaken ? "" : to.pass);
+  call.Argument(round.hint);
+  call.Argument(PlaceText(lease, to));
+  if (round.kind() == RequestKind::kDrop) return call.Argument("keep");
+  const char* const waited = lease.queue.wanted_since == kNever ? ":0" : ":1";
+  call.Argument(round.way_us == 0 ? "0"
+                                  : absl::StrCat(kWayTime.count(), ":", round.way_us, waited));
+  WriteFences(lease, call);
+}
+
+void WritePresent(CallRounds, const Recipient& to, ScriptCall& call) {
+  call.Key(to.guard_key);
+  call.Argument(to.subscriber);
+  call.Argument(to.owner);
+}
+
+void WriteWant(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteKeys(rounds, to, call);
+  call.Argument(rounds.front()->ttl.count());
+}
+
+// Writes the start that the scripts of jobs have in common.
+void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
+  call.Key(to.guard_key);
+  call.Key(SlotTagOf(to), lease.keys.lock(to.node, 0));
+  call.Key(SlotTagOf(to), RunsKeyOf(lease.keys.counter(to.node, 0)));
+  call.Argument(lease.token());
+}
+
+void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Lease& lease = rounds.front()->lease();
+  const Firing& firing = lease.job->firing;
+  WriteJobHead(lease, to, call);
+  call.Argument(firing.instant.time_since_epoch().count());
+  call.Argument(firing.apart.count());
+  rounds.front()->kind() == RequestKind::kMarkRun ? call.Argument(lease.fences[0])
+                                                  : call.Argument("");
+  call.Argument(kRunsRetention.count());
+  call.Argument(to.owner);
+  call.Argument(firing.catch_up_to ? firing.catch_up_to->time_since_epoch().count() : 0);
+  for (const std::string& nonce : lease.job->earlier) call.Argument(nonce);
+}
+
+void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteJobHead(rounds.front()->lease(), to, call);
+  call.Argument(kRunsRetention.count());
+}
+
+void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteWithdraw(rounds, to, call);
+  call.Argument(rounds.front()->lease().job->how_ended);
+}
+
+// See scripts/parts/share_call.lua.
+void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Round& first = *rounds.front();
+  const bool acquires = RowOf(first).keys == KindRow::kCreates;
+  WriteKeys(rounds, to, call);
+  call.Argument(first.ttl.count());
+  call.Argument(FloorMs(first.deadline) + 1 + to.clock_offset_ms);
+  call.Argument(first.lease().queue.retaken ? "" : to.pass);
+  call.Argument(to.config);
+  call.Argument(kRetention.count());
+  call.Argument(to.owner);
+  call.Argument(static_cast<std::int64_t>(first.lease().keys.size()));
+  for (const Round* round : rounds) {
+    const Lease& lease = round->lease();
+    const Share& share = lease.share;
+    const bool has_place =
+        to.notifies || (lease.queued() && round->kind() == RequestKind::kRelease);
+    const bool recent = share.asked > to.now - kLongestWitness && to.now <= round->deadline;
+    const std::int64_t asked_ms = recent ? FloorMs(share.asked) + to.clock_offset_ms : 0;
+    call.Argument(lease.token());
+    call.Argument(round->hint);
+    call.Argument(share.limit);
+    call.Argument(acquires ? WishOf(share) : share.slot);
+    call.Argument(has_place ? PlaceText(lease, to) : "");
+    call.Argument(acquires ? lease.queue.ticket : asked_ms);
+    WriteFences(lease, call);
+  }
+}
+
+void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Query& query = rounds.front()->query->query;
+  // The key of the guard begins with the node's hash tag.
+  const std::string_view tag = to.guard_key.substr(0, to.guard_key.size() - kGuardKey.size());
+  for (const std::string& key : query.keys) call.Key(tag, key);
+  for (const std::string& argument : query.arguments) call.Argument(argument);
+  call.Argument(tag);
+}
+
+void WriteInspect(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  call.Key(SlotTagOf(to), rounds.front()->lease().keys.lock(to.node, 0));
+  call.Key(SlotTagOf(to), rounds.front()->lease().keys.counter(to.node, 0));
+}
+
+constexpr CallForm kAcquireForm = {&kAcquireScript, WriteAcquire, true};
+constexpr CallForm kAcquireAllForm = {&kAcquireAllScript, WriteAcquire, true};
+constexpr CallForm kWaitForm = {&kWaitScript, WriteWait};
+constexpr CallForm kFinaliseForm = {&kFinaliseScript, WriteFinalise};
+constexpr CallForm kExtendForm = {&kExtendScript, WriteExtend, true};
+constexpr CallForm kReleaseForm = {&kReleaseScript, WriteRelease, true};
+constexpr CallForm kLeaveForm = {&kLeaveScript, WriteLeave};
+constexpr CallForm kPresentForm = {&kPresentScript, WritePresent};
+constexpr CallForm kWantForm = {&kWantScript, WriteWant};
+constexpr CallForm kRunForm = {&kFireScript, WriteRun};
+constexpr CallForm kWithdrawForm = {&kWithdrawScript, WriteWithdraw};
+constexpr CallForm kEndedForm = {&kEndedScript, WriteEnded};
+constexpr CallForm kShareAcquireForm = {&kShareAcquireScript, WriteShares};
+constexpr CallForm kShareExtendForm = {&kShareExtendScript, WriteShares};
+constexpr CallForm kShareReleaseForm = {&kShareReleaseScript, WriteShares};
+constexpr CallForm kResizeForm = {&kShareResizeScript, WriteShares};
+constexpr CallForm kQueryForm = {nullptr, WriteQuery};
+constexpr CallForm kInspectForm = {&kInspectScript, WriteInspect};
+
+using Row = KindRow;
+
+}  // namespace
+
+// An extension or a mark is still needed after the other nodes have decided (kWhileHeld), because
+// otherwise fewer and fewer nodes would have it.
+constexpr KindRow kKindRows[] = {
+    {RequestKind::kAcquire, kAcquireForm, kShareAcquireForm, ParseAcquire,  //
+     Row::kAcquirer, Row::kVoters, Row::kWhileActive, Row::kCreates, /*joined=*/true},
+    {RequestKind::kWait, kWaitForm, kShareAcquireForm, ParseAcquire,  //
+     Row::kAcquirer, Row::kVoters, Row::kWhileActive, Row::kCreates},
+    {RequestKind::kFinalise, kFinaliseForm, kFinaliseForm, ParseFinalise,  //
+     Row::kAcquirer, Row::kVoters, Row::kWhileActive},
+    {RequestKind::kCheckRun, kRunForm, kRunForm, ParseRun,  //
+     Row::kAcquirer, Row::kConnected, Row::kWhileActive},
+    {RequestKind::kMarkRun, kRunForm, kRunForm, ParseRun,  //
+     Row::kAcquirer, Row::kVoters, Row::kWhileHeld},
+    {RequestKind::kEndRun, kEndedForm, kEndedForm, ParseNothing,  //
+     Row::kNobody, Row::kConnected, Row::kAlways},
+    {RequestKind::kAlign, kShareExtendForm, kShareExtendForm, ParseNothing,  //
+     Row::kNobody, Row::kVoters, Row::kAlways},
+    {RequestKind::kWant, kWantForm, kWantForm, ParseNothing,  //
+     Row::kNobody, Row::kVoters, Row::kAlways},
+    {RequestKind::kPresent, kPresentForm, kPresentForm, ParseNothing,  //
+     Row::kNobody, Row::kConnected, Row::kAlways},
+    {RequestKind::kExtend, kExtendForm, kShareExtendForm, ParseExtend,  //
+     Row::kExtensions, Row::kExtenders, Row::kWhileHeld, Row::kProlongs, /*joined=*/true},
+    {RequestKind::kRelease, kReleaseForm, kShareReleaseForm, ParseRelease,  //
+     Row::kReleases, Row::kConnected, Row::kWhileOwed, Row::kDeletes, /*joined=*/true},
+    {RequestKind::kDrop, kLeaveForm, kLeaveForm, ParseDrop,  //
+     Row::kNobody, Row::kConnected, Row::kAlways, Row::kDeletes},
+    {RequestKind::kResize, kResizeForm, kResizeForm, ParseResize,  //
+     Row::kQueries, Row::kExtenders, Row::kWhileActive},
+    {RequestKind::kQuery, kQueryForm, kQueryForm, KeepReply,  //
+     Row::kQueries, Row::kConnected, Row::kWhileActive},
+    {RequestKind::kInspect, kInspectForm, kInspectForm, KeepReply,  //
+     Row::kQueries, Row::kConnected, Row::kWhileActive},
+};
+
+const CallForm& FormOf(const Round& round) {
+  const KindRow& row = RowOf(round);
+  Assert(row.kind == round.kind(), "the rows of kKindRows are in the order of RequestKind");
+  const Lease& lease = round.lease();
+  if (lease.share.shares) return row.shared_form;
+  if (row.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllForm;
+  if (row.kind == RequestKind::kRelease && lease.has_mark_to_undo()) return kWithdrawForm;
+  if (row.kind == RequestKind::kRelease && lease.queued()) return kLeaveForm;
+  return row.form;
+}
+
+// Extensions of attached leases are not joined, because their audience depends on attached(), which
+// may change before the call is sent.
+bool MayBeJoined(const Round& round) {
+  const Lease& lease = round.lease();
+  const bool special = round.kind() == RequestKind::kExtend ? lease.attached() : lease.queued();
+  return RowOf(round).joined && !special && !lease.has_mark_to_undo() &&
+         lease.keys.Written(0).size() <= kLongestJoinedKeys;
+}
+
+void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call) {
+  const KindRow& row = RowOf(round);
+  if (!row.sends_ttl()) return;
+  call.ArgumentsOfServer(FloorMs(round.deadline) + 1 + to.clock_offset_ms,
+                         row.keys == KindRow::kCreates ? to.pass : to.config);
+}
+
+}  // namespace holdfast::core

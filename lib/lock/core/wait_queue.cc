@@ -1,0 +1,415 @@
+#include "lock/core/wait_queue.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/assert.h"
+
+namespace holdfast::core {
+namespace {
+
+// How many calls of a client wait in the queue of one name as readers, or for permits.
+constexpr int kMostPlaces = 32;
+
+// How often in a row a call for several names queues at once for a name that a minority refused.
+constexpr int kMostMinorities = 3;
+
+// When the holder's lease expires, each further waiter polls this much later.
+constexpr milliseconds kTurnSpread{20};
+constexpr milliseconds kLongestSpread{1'000};
+constexpr milliseconds kExpiryMargin{2};
+
+// Waiters poll, because a holder may release the lock without a hand-over. They share that work: at
+// position n, a waiter polls within n * kPoll.
+constexpr milliseconds kPoll{200};
+constexpr milliseconds kShortestPoll{50};
+constexpr milliseconds kLongestPollOfFirst{1'800};
+constexpr milliseconds kLongestPoll{10'000};
+
+// How often a call checks whether it has become this client's first waiter for its lock.
+constexpr milliseconds kStandBy{1'000};
+
+// After a window for polling clients, later waiters retry this much after the first one, in case
+// the first one is gone.
+constexpr milliseconds kBehindPause{30};
+
+// A node skips a client that was silent for 5 s. Each request for a place counts as a sign of life.
+constexpr milliseconds kPresenceInterval{2'000};
+constexpr milliseconds kPresenceStale{4'500};
+
+// A holder without a counter belongs to another library.
+bool IsForeign(const Votes& votes) {
+  for (const int node : votes.nodes_with(Vote::kHeld)) {
+    if (votes.views[node].counter > 0) return false;
+  }
+  return votes.holders == 0;
+}
+
+// Returns how many nodes have refused an attempt at several names because of this one.
+int RefusalsOf(const Votes& votes, const std::string& name) {
+  int refusals = 0;
+  for (const int node : votes.nodes_with(Vote::kHeld)) {
+    if (votes.views[node].reason == name) ++refusals;
+  }
+  return refusals;
+}
+
+void RecordPosition(const Votes& votes, QueuePlace& place) {
+  bool same_holder = false;
+  std::uint64_t counter = 0;
+  for (const int node : votes.nodes_with(Vote::kHeld)) {
+    same_holder = same_holder || votes.views[node].counter == place.holder_counter;
+    counter = std::max(counter, votes.views[node].counter);
+  }
+  if (!same_holder && place.position > 0) place.overtaken = votes.queue_position >= place.position;
+  place.holder_counter = counter;
+  place.position = votes.queue_position;
+  place.length = votes.queue_length;
+}
+
+const std::string& AwaitedName(const Acquisition& call) { return call.names[call.place.name]; }
+
+}  // namespace
+
+WaitQueue::WaitQueue(Context& context, Report& report, NodeTable& nodes, Rounds& rounds,
+                     Leases& leases, Releases& releases, Permits& permits)
+    : context_(context),
+      report_(report),
+      nodes_(nodes),
+      rounds_(rounds),
+      leases_(leases),
+      releases_(releases),
+      permits_(permits) {}
+
+bool WaitQueue::MayQueue(const Acquisition& call) const {
+  const AcquireOptions& options = *call.options;
+  return options.fair && options.wait.count() > 0 && options.max_attempts == 0 && !options.firing &&
+         !nodes_.any_needs_one_slot();
+}
+
+// A node may serve thousands of readers at once, but a client does not count notifications that
+// arrive in a large burst. So only the client's first calls for a name take places in the queue.
+// Later calls keep their tickets and are parked until a queued call ends, or their time is short.
+bool WaitQueue::Park(Acquisition& call, TimePoint now) {
+  QueuePlace& place = call.place;
+  if (std::exchange(place.parked, false)) Erase(parked_, call);
+  const TimePoint last_chance = call.deadline - kLastChance;
+  if (place.in_line || place.name < 0 || now >= last_chance || !MayQueue(call)) return false;
+  const auto line = waiters_.find(AwaitedName(call));
+  if (line == waiters_.end() || std::ssize(line->second) < kMostPlaces) return false;
+  if (place.ticket == 0) place.ticket = nodes_.NodeMicros(call.started);
+  if (place.ticket < std::next(line->second.begin(), kMostPlaces - 1)->first.first) return false;
+  place.parked = true;
+  Insert(parked_, call);
+  WakeAt(call, last_chance);
+  return true;
+}
+
+// A client's first call respects the queue, although it cannot be notified yet. Otherwise
+// short-lived programs that take one lock and exit would starve the queued callers.
+bool WaitQueue::NextAttemptQueues(const Acquisition& call) {
+  const bool first = !std::exchange(has_attempted_, true);
+  return MayQueue(call) && call.place.name >= 0 && (first || IsListening());
+}
+
+// The ticket is the start of the wait. It is 0 until the first node is connected.
+void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
+  QueuePlace& place = call.place;
+  Assert(!place.parked, "a queued call is not parked");
+  place.splitting = false;
+  place.poll_at = kNever;
+  if (place.ticket == 0) {
+    Leave(call);
+    place.ticket = nodes_.NodeMicros(call.started);
+  }
+  if (!std::exchange(place.in_line, true)) Insert(waiters_, call);
+  Lease& lease = call.round->lease();
+  leases_.SetQueued(lease);
+  lease.queue.ticket = place.ticket;
+  lease.queue.wait = call.round;
+  context_.SetTimer(Timer::kAcquisition, call.number, std::max(call.deadline, now));
+  if (present_at_ != kLongAgo) return;
+  present_at_ = now;
+  context_.SetTimer(Timer::kPresence, 0, now + kPresenceInterval);
+}
+
+void WaitQueue::Inherit(Round& round, const Round& old) {
+  round.queue.renewed = old.queue.queued;
+  round.queue.behind_last = old.lease().token() < round.lease().token();
+}
+
+// If one of several names is held, the caller waits in the queue of that name, and holds nothing
+// meanwhile.
+bool WaitQueue::ChooseName(Acquisition& call) {
+  if (call.names.size() == 1) return false;
+  QueuePlace& place = call.place;
+  const bool was_queued = place.in_line;  // Such an attempt found no place, and needs a pause.
+  Leave(call);
+  place.name = -1;
+  if (call.failed_as != Failure::Kind::kHeld || !MayQueue(call)) return false;
+  int most = 0;
+  for (int name = 0; name < std::ssize(call.names); ++name) {
+    const int refusals = RefusalsOf(call.votes, call.names[name]);
+    const bool fresher = refusals == most && most > 0 && place.name == place.last_name;
+    if (refusals > most || fresher) place.name = name;
+    most = std::max(most, refusals);
+  }
+  // A name that only a minority refuses may be granted at once. If the names stay held on
+  // different minorities, the caller would spin without a pause.
+  place.minorities = call.votes.Blocks(most) ? 0 : place.minorities + 1;
+  return most > 0 && place.minorities <= kMostMinorities && !was_queued && IsListening();
+}
+
+void WaitQueue::Leave(Acquisition& call) {
+  if (std::exchange(call.place.parked, false)) Erase(parked_, call);
+  if (!std::exchange(call.place.in_line, false)) return;
+  context_.ClearTimer(Timer::kAcquisition, call.number);
+  Erase(waiters_, call);
+  const auto line = parked_.empty() ? parked_.end() : parked_.find(AwaitedName(call));
+  if (line == parked_.end()) return;
+  Acquisition& next = *line->second.begin()->second;
+  Erase(parked_, next);
+  Insert(waiters_, next);
+  next.place.parked = false;
+  next.place.in_line = true;
+  WakeAt(next, next.started);  // That is, at once.
+}
+
+void WaitQueue::Insert(Lines& lines, Acquisition& call) {
+  lines[AwaitedName(call)][{call.place.ticket, call.number}] = &call;
+}
+
+void WaitQueue::Erase(Lines& lines, const Acquisition& call) {
+  const auto line = lines.find(AwaitedName(call));
+  const bool found =
+      line != lines.end() && line->second.erase({call.place.ticket, call.number}) > 0;
+  Assert(found, "a call keeps its name and ticket while it is in a line");
+  if (line->second.empty()) lines.erase(line);
+}
+
+bool WaitQueue::IsFirstHere(const Acquisition& call) const {
+  return waiters_.at(AwaitedName(call)).begin()->second == &call;
+}
+
+void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
+  context_.SetTimer(Timer::kAcquisition, call.number, std::min(time, call.deadline));
+}
+
+void WaitQueue::CountPlace(Round& round, int node, const answer::Busy& busy, TimePoint now) {
+  if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent(), now);
+  if (busy.position == 0) return;
+  Votes& votes = round.votes;
+  // The notification of the grant may have overtaken this answer.
+  if (votes.vote(node) != Vote::kGranted) round.queue.queued.set(node);
+  const int twice = round.queue.renewed.test(node) ? 1 : 0;
+  const int ahead = round.queue.behind_last ? twice : 0;
+  votes.queue_position = std::max({votes.queue_position, busy.position - ahead, 1});
+  votes.queue_length = std::max({votes.queue_length, busy.queue_length - twice, 1});
+}
+
+Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
+  const Round& round = *call.round;
+  const Votes& votes = round.votes;
+  const int granted = votes.count(Vote::kGranted);
+  const int pending = votes.count(Vote::kPending);
+  const int queued = round.queue.queued.count();
+  if (granted >= votes.quorum()) return JudgeGrants(call, now);
+  if (granted + pending + queued < votes.quorum()) {
+    // Without the ACL permissions for queues, the client polls.
+    if (votes.count(Vote::kDenied) > 0 && !IsListening()) return {Next::Step::kRequeue};
+    return Next::Fail(KindOf(votes));
+  }
+  if (round.lease().share.pinned) {
+    // A pinned attempt holds up the queue until its slot is free, so it must not last long.
+    if (std::exchange(call.place.splitting, true)) return {};
+    WakeAt(call, now + SplitPause(votes, call.slot.disagreements++));
+    return {};
+  }
+  // Until a quorum has answered, a grant only shows that one node is nearer than the others.
+  if (granted + votes.count(Vote::kHeld) < votes.quorum()) return {};
+  if (granted > 0) {
+    AwaitOtherNodes(call, now);
+  } else if (pending == 0) {
+    if ((nodes_.listening() - round.queue.queued).none()) {
+      present_at_ = std::max(present_at_, round.sent());
+    }
+    SchedulePoll(call, now);
+    if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
+  } else if (queued >= votes.quorum() && IsFirstHere(call)) {
+    SchedulePoll(call, now);  // A silent node must not keep the client from polling.
+  }
+  return {};
+}
+
+// A quorum has granted the attempt.
+Next WaitQueue::JudgeGrants(Acquisition& call, TimePoint now) {
+  Round& round = *call.round;
+  if (call.names.size() > 1) {
+    // The caller lets this name go, and takes all names in the same write. If another name is held
+    // by now, the caller queues for that one with the old ticket.
+    Leave(call);
+    call.place.last_name = std::exchange(call.place.name, -1);
+    round.lease().queue.retaken = true;
+    return {Next::Step::kTakeAll};
+  }
+  if (!Permits::HasSlot(round)) {
+    permits_.ChooseNextSlot(call);
+    const bool complete = round.votes.count(Vote::kPending) == 0 && round.queue.queued.none();
+    if (complete) return {Next::Step::kRequeue};
+    AwaitOtherNodes(call, now);
+    return {};
+  }
+  call.slot.likeliest = 0;
+  // The validity counts from the request, so little is left of a late grant. A new attempt gets the
+  // lock from this one.
+  const bool late = now > round.sent() + round.ttl / 4;
+  if (late && !std::exchange(call.place.refreshed, true)) return {Next::Step::kRequeue};
+  context_.ClearTimer(Timer::kAcquisition, call.number);
+  // A node whose answer is missing may have the attempt in the queue all the same.
+  round.lease().queue.places = round.queue.requested - round.votes.nodes_with(Vote::kGranted);
+  round.lease().queue.wait = nullptr;
+  round.deadline = std::min(call.deadline, context_.Deadline(now));
+  return {Next::Step::kProceed};
+}
+
+// Too few nodes have granted the lock. If the others have given it to another client, both clients
+// repeat their attempts, and the older ticket gets all nodes.
+void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
+  if (std::exchange(call.place.splitting, true)) return;
+  const Votes& votes = call.round->votes;
+  nanoseconds pause = SplitPause(votes, call.place.splits++);
+  // The other nodes may have a holder that died.
+  if (const auto free = FreeIn(votes)) {
+    pause = std::clamp<nanoseconds>(*free + kExpiryMargin, SplitPause(votes, 0), pause);
+  }
+  WakeAt(call, now + pause);
+}
+
+// Usually the nodes send a notification when the turn has come. But a holder may die, or may
+// release the lock without a hand-over.
+void WaitQueue::SchedulePoll(Acquisition& call, TimePoint now) {
+  const Votes& votes = call.round->votes;
+  RecordPosition(votes, call.place);
+  const int position = std::clamp(votes.queue_position, 1, 1'000);
+  const nanoseconds poll = kShortestPoll + context_.RandomTime(position * kPoll);
+  const nanoseconds longest = position == 1 ? kLongestPollOfFirst : kLongestPoll;
+  // Other libraries and older versions hand nothing over. A caller that polled ever more rarely
+  // would lose the lock to their clients each time.
+  const bool competes = IsForeign(votes) || call.place.overtaken;
+  const nanoseconds waited = competes ? nanoseconds(0) : (now - call.started) / 4;
+  // An attempt is judged several times, which must not postpone its poll.
+  TimePoint& next = call.place.poll_at;
+  if (next == kNever) next = now + std::min(std::max(poll, waited), longest);
+  if (const auto free = FreeIn(votes)) {
+    const nanoseconds spread =
+        std::clamp<nanoseconds>(kTurnSpread * (position - 1), nanoseconds(1), kLongestSpread);
+    next = std::min(next, now + *free + kExpiryMargin + context_.RandomTime(spread));
+  }
+  WakeAt(call, next);
+}
+
+Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
+  Round& round = *call.round;
+  if (now >= call.deadline) {
+    rounds_.CastUnanswered(round, now);
+    return Next::Fail(KindOf(round.votes));
+  }
+  if (call.place.splitting) return {Next::Step::kRequeue};
+  // This client's first waiter polls for all of them, as long as their places are safe.
+  const NodeSet listening = nodes_.listening();
+  const bool safe =
+      (round.queue.queued & listening) == (rounds_.AudienceOf(round, now) & listening);
+  if (safe && !IsFirstHere(call)) {
+    WakeAt(call, now + kStandBy);
+    return {};
+  }
+  // No node has granted this attempt, so earlier splits and late grants were about another turn.
+  if (round.votes.count(Vote::kHeld) >= context_.quorum()) {
+    call.place.splits = 0;
+    call.place.refreshed = false;
+  }
+  return {Next::Step::kRequeue};
+}
+
+// A notification is the late answer to the attempt's request. So the validity counts from that
+// request, and only on the server that got it, which has the pass that the request showed. (The
+// name of the node may lead to another server by now.)
+WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, TimePoint now) {
+  using Event = Notification::Event;
+  const std::optional<Notification> notification = ParseNotification(text);
+  if (!notification) return {};
+  Lease* const lease = leases_.FindQueued(notification->nonce);
+  // A release by the token alone leaves the places, so further nodes may grant them afterwards.
+  if (lease == nullptr || lease->attached()) {
+    ReleaseStray(node, *notification, now);
+    return {};
+  }
+  const bool way = notification->event == Event::kWay || notification->event == Event::kBehindWay;
+  if (!way) lease->footprint.gone_by = std::max(lease->footprint.gone_by, now + lease->ttl());
+  const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
+  if (grant && permits_.Align(*lease, node, *grant, now)) return {};
+  // An attempt that is over is being released on that node. A held lock would be safer with one
+  // more node, but its next extension will find that node, too.
+  if (!lease->queue.wait) return {};
+  Round& round = *lease->queue.wait;
+  if (notification->pass != nodes_.queue_pass(node)) return {};
+  const NodeSet pending = round.votes.nodes_with(Vote::kPending) & round.queue.requested;
+  const NodeSet expected = (pending | round.queue.queued) & nodes_.listening();
+  if (!(expected & rounds_.AudienceOf(round, now)).test(node)) return {};
+  if (way) {
+    const bool behind = notification->event == Event::kBehindWay;
+    Acquisition& call = *round.acquisition;
+    call.place.poll_at = now + kWayTime + (behind ? kBehindPause : milliseconds(0));
+    WakeAt(call, call.place.poll_at);
+    return {};
+  }
+  if (notification->event == Event::kOut) return {&round, /*dropped=*/true};
+  if (!grant || (grant->counter > 0) != context_.options.fencing) return {};
+  permits_.CountGrant(round, node, *grant);
+  return {&round};
+}
+
+// A node that missed a release has given the attempt its turn.
+void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoint now) {
+  const std::vector<std::string>& tags = context_.options.admission.tags;
+  const std::size_t before =
+      context_.options.key_prefix.size() + (tags.empty() ? 0 : tags[node].size());
+  if (leases_.IsRetired(notification.nonce) || notification.nonce.size() != kNonceDigits ||
+      notification.key.size() <= before) {
+    return;
+  }
+  const std::string name(notification.key.substr(before));
+  // A release does not depend on the slot.
+  const bool shares = notification.grant.find(',') != std::string_view::npos;
+  const std::string token = std::string(notification.nonce) + (shares ? TokenSuffix(0) : "");
+  releases_.Start(leases_.NewOfToken(std::span(&name, 1), token, now), nullptr, now);
+}
+
+void WaitQueue::ForgetPlaces(int node) {
+  if (waiters_.empty()) return;
+  rounds_.ForEachActive([&](Round& round) {
+    if (!round.queue.queued.test(node)) return;
+    round.queue.queued.reset(node);
+    rounds_.JudgeLater(round);
+  });
+}
+
+bool WaitQueue::ForgetStalePlaces(TimePoint now) {
+  if (now < present_at_ + kPresenceStale) return false;
+  for (const int node : nodes_.listening()) ForgetPlaces(node);
+  return true;
+}
+
+void WaitQueue::OnPresenceTimer(TimePoint now) {
+  const TimePoint due = present_at_ + kPresenceInterval;
+  if (now < due) return context_.SetTimer(Timer::kPresence, 0, due);
+  present_at_ = kLongAgo;
+  Lease* const waiting = leases_.FindWaiting();
+  if (waiting == nullptr) return;
+  present_at_ = now;
+  context_.SetTimer(Timer::kPresence, 0, now + kPresenceInterval);
+  Round& round = rounds_.New(RequestKind::kPresent, *waiting, context_.Deadline(now));
+  rounds_.StartInBackground(round, nodes_.listening(), now);
+}
+
+}  // namespace holdfast::core

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "lock/core/histogram.h"
 #include "lock/core/nodes/seats.h"
-#include "lock/node_locator.h"
 #include "net/host_name.h"
 #include "net/strand.h"
 #include "redis/state.h"
@@ -124,10 +123,10 @@ void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions&
   }
   const auto make = [&](core::AdmissionOptions admission, Observer* observer) {
     const bool has_witnesses = core::AreHere(admission.witnesses);
-    auto routes = RoutesOf(voters, admission.tags);
+    auto locators = LocatorsOf(voters, admission.tags);
     auto group = std::make_unique<LockGroup>(
         *this, *polls_, MakeEngineOptions(options_, std::move(admission), observer),
-        std::move(routes), connection, strand_);
+        std::move(locators), connection, strand_);
     if (has_witnesses) witnesses_ = group.get();
     return group;
   };
@@ -139,19 +138,19 @@ void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions&
   if (electorate.witnesses) no_locks_ = make(*std::move(electorate.witnesses), nullptr);
 }
 
-// Returns the routes to the nodes, followed by the routes to the seats: all seats of a single
+// Returns the locators of the nodes, followed by the locators of the seats: all seats of a single
 // cluster, or one seat of each cluster.
-std::vector<std::shared_ptr<net::Route>> ClientState::RoutesOf(
+std::vector<std::shared_ptr<net::Locator>> ClientState::LocatorsOf(
     const Voters& voters, const std::vector<std::string>& tags) const {
-  std::vector<std::shared_ptr<net::Route>> routes;
+  std::vector<std::shared_ptr<net::Locator>> locators;
   for (const core::Endpoint& node : voters.nodes) {
-    routes.push_back(std::make_shared<net::FixedRoute>(node));
+    locators.push_back(std::make_shared<net::FixedLocator>(node));
   }
-  for (std::size_t i = routes.size(); i < tags.size(); ++i) {
+  for (std::size_t i = locators.size(); i < tags.size(); ++i) {
     const std::size_t cluster = voters.is_one_cluster() ? 0 : i - voters.nodes.size();
-    routes.push_back(clusters_[cluster]->RouteFor(tags[i]));
+    locators.push_back(clusters_[cluster]->LocatorFor(tags[i]));
   }
-  return routes;
+  return locators;
 }
 
 ClientState::~ClientState() = default;

@@ -120,8 +120,8 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   }
 
   void MakeGroups(const Voters& voters, const net::ConnectionOptions& connection);
-  std::vector<std::shared_ptr<net::Route>> RoutesOf(const Voters& voters,
-                                                    const std::vector<std::string>& tags) const;
+  std::vector<std::shared_ptr<net::Locator>> LocatorsOf(const Voters& voters,
+                                                        const std::vector<std::string>& tags) const;
   void ShareWitnesses();
   core::Leftover Leftover() const;
   void Drain(core::TimePoint since);

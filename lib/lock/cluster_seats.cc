@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <utility>
 
-#include "lock/core/key_set.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::net {
@@ -20,33 +19,44 @@ TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
           .asks_replicas = false};
 }
 
-core::NodeProblem ProblemOf(const absl::Status& status) {
-  return {absl::IsPermissionDenied(status) ? Vote::kDenied : Vote::kDown,
-          std::string(status.message())};
-}
-
 }  // namespace
 
-struct ClusterSeats::Seat {
-  const std::string guard_key;
-  const std::uint16_t slot;
-  core::NodeAddress last = {};  // The master that the route returned last.
-};
-
-class ClusterSeats::SeatRoute final : public Route {
+class ClusterSeats::SeatLocator final : public Locator,
+                                        public std::enable_shared_from_this<SeatLocator> {
  public:
-  SeatRoute(std::shared_ptr<ClusterSeats> seats, std::shared_ptr<Seat> seat)
-      : seats_(std::move(seats)), seat_(std::move(seat)) {}
+  SeatLocator(std::shared_ptr<ClusterSeats> seats, std::uint16_t slot)
+      : seats_(std::move(seats)), slot_(slot) {}
 
-  void Find(core::TimePoint deadline, Found found) override {
-    seats_->Find(seat_, deadline, std::move(found));
+  void Locate(core::TimePoint deadline, Located done) override {
+    auto read = [weak = weak_from_this(),
+                 done = std::move(done)](const absl::Status& status) mutable {
+      if (const auto self = weak.lock()) done(self->Master(status));
+    };
+    seats_->reader_->Read({.lost = last_, .deadline = deadline, .done = std::move(read)});
   }
 
-  std::string guard_key() const override { return seat_->guard_key; }
-
  private:
+  absl::StatusOr<Endpoint> Master(const absl::Status& read) {
+    // Not kPermissionDenied: a Subscriber would stop trying, and the seat's notices would be lost.
+    if (absl::IsPermissionDenied(read)) return absl::UnauthenticatedError(read.message());
+    if (!read.ok()) return absl::UnavailableError(read.message());
+    const core::Topology& topology = seats_->reader_->topology();
+    const int owner = topology.OwnerOf(slot_);
+    if (owner == core::Topology::kNobody) return absl::UnavailableError("nobody owns its slot");
+    const core::NodeAddress& address = topology.nodes()[static_cast<std::size_t>(owner)].address;
+    if (!seats_->MayUse(owner)) {
+      const auto zone = seats_->zones_.find(address.name());
+      const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
+      return absl::FailedPreconditionError("its master " + address.name() + where +
+                                           " is left out by the node filter");
+    }
+    last_ = address;
+    return seats_->endpoints_->Reach(address);
+  }
+
   const std::shared_ptr<ClusterSeats> seats_;
-  const std::shared_ptr<Seat> seat_;
+  const std::uint16_t slot_;
+  core::NodeAddress last_;  // The master of the last answer.
 };
 
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)
@@ -55,40 +65,11 @@ ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options&
       endpoints_(std::make_shared<ClusterEndpoints>(options.roots)),
       reader_(std::make_shared<TopologyReader>(executor, ReadingOptions(options), endpoints_)) {}
 
-std::shared_ptr<Route> ClusterSeats::RouteFor(const std::string& tag) {
-  const std::string guard_key = core::GuardKeyOf(tag);
-  auto seat = std::make_shared<Seat>(Seat{.guard_key = guard_key, .slot = core::SlotOf(guard_key)});
-  return std::make_shared<SeatRoute>(shared_from_this(), std::move(seat));
+std::shared_ptr<Locator> ClusterSeats::LocatorFor(const std::string& tag) {
+  return std::make_shared<SeatLocator>(shared_from_this(), core::SlotOf(tag));
 }
 
 void ClusterSeats::Stop() { reader_->Stop(absl::CancelledError("the client was closed")); }
-
-void ClusterSeats::Find(const std::shared_ptr<Seat>& seat, core::TimePoint deadline,
-                        Route::Found found) {
-  auto done = [weak = weak_from_this(), seat,
-               found = std::move(found)](const absl::Status& read) mutable {
-    const auto self = weak.lock();
-    if (self) found(read.ok() ? self->PlaceOf(*seat) : Route::Place{.problem = ProblemOf(read)});
-  };
-  reader_->Read({.lost = seat->last, .deadline = deadline, .done = std::move(done)});
-}
-
-Route::Place ClusterSeats::PlaceOf(Seat& seat) const {
-  const core::Topology& topology = reader_->topology();
-  const int owner = topology.OwnerOf(seat.slot);
-  if (owner == core::Topology::kNobody) {
-    return {.problem = {Vote::kDown, "nobody owns its slot"}};
-  }
-  const core::NodeAddress& address = topology.nodes()[static_cast<std::size_t>(owner)].address;
-  if (!MayUse(owner)) {
-    const auto zone = zones_.find(address.name());
-    const std::string where = zone == zones_.end() ? "" : " (zone " + zone->second + ")";
-    return {.problem = {Vote::kRefused, "its master " + address.name() + where +
-                                            " is left out by the node filter"}};
-  }
-  seat.last = address;
-  return {.endpoint = endpoints_->Reach(address)};
-}
 
 bool ClusterSeats::MayUse(int master) const {
   if (!filter_) return true;

@@ -8,18 +8,17 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/node_filter.h"
-#include "lock/node_locator.h"
 #include "redis/cluster/endpoints.h"
 #include "redis/cluster/topology_reader.h"
 #include "redis/wire/link.h"
+#include "redis/wire/locator.h"
 
 namespace holdfast::net {
 
-// There is one object for each cluster. It must be created by std::make_shared, and its routes keep
-// it alive. The object and its routes are for one strand, `executor`.
+// There is one object for each cluster. It must be created by std::make_shared, and its locators
+// keep it alive. The object and its locators are for one strand, `executor`.
 class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
  public:
   struct Options {
@@ -32,20 +31,16 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
 
   ClusterSeats(const asio::any_io_executor& executor, const Options& options);
 
-  // Returns the route to the seat with this hash tag, such as "{fjl}". Each route is for one
-  // connection.
-  std::shared_ptr<Route> RouteFor(const std::string& tag);
+  // Returns a new locator for the seat with this hash tag, such as "{fjl}".
+  std::shared_ptr<Locator> LocatorFor(const std::string& tag);
 
   // Ends all searches with the error that the client was closed. Their callbacks run inside this
   // call.
   void Stop();
 
  private:
-  struct Seat;
-  class SeatRoute;
+  class SeatLocator;
 
-  void Find(const std::shared_ptr<Seat>& seat, core::TimePoint deadline, Route::Found found);
-  Route::Place PlaceOf(Seat& seat) const;
   bool MayUse(int master) const;
 
   const NodeFilter filter_;

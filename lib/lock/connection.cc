@@ -8,6 +8,7 @@
 #include "base/backoff.h"
 #include "base/text.h"
 #include "lock/core/nodes/one_slot.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/redirect.h"
 #include "redis/core/resp.h"
@@ -37,14 +38,21 @@ bool LeadsElsewhere(Redirection kind) {
   return kind != Redirection::kNone && kind != Redirection::kAsk && kind != Redirection::kTryAgain;
 }
 
+// The node's vote while its locator fails with `error`.
+Vote VoteFor(const absl::Status& error) {
+  if (absl::IsPermissionDenied(error) || absl::IsUnauthenticated(error)) return Vote::kDenied;
+  return absl::IsFailedPrecondition(error) ? Vote::kRefused : Vote::kDown;
+}
+
 }  // namespace
 
 Connection::Connection(const asio::any_io_executor& executor, int node,
-                       std::shared_ptr<Route> route, ConnectionOptions options, Listener& listener)
+                       std::shared_ptr<Locator> locator, std::string_view tag,
+                       ConnectionOptions options, Listener& listener)
     : executor_(executor),
       node_(node),
-      route_(std::move(route)),
-      guard_key_(route_->guard_key()),
+      locator_(std::move(locator)),
+      guard_key_(tag.empty() ? "" : core::GuardKeyOf(tag)),
       options_(std::move(options)),
       listener_(listener),
       timer_(executor) {}
@@ -53,17 +61,15 @@ Connection::~Connection() {
   if (link_) link_->Detach();
 }
 
-void Connection::Start() { Find(); }
-
-void Connection::Find() {
-  state_ = State::kFinding;
-  auto found = [weak = weak_from_this()](Route::Place place) {
+void Connection::Locate() {
+  state_ = State::kLocating;
+  auto located = [weak = weak_from_this()](absl::StatusOr<Endpoint> found) {
     const auto self = weak.lock();
-    if (!self || self->state_ != State::kFinding) return;
-    if (!place.problem.reason.empty()) return self->OnProblem(std::move(place.problem));
-    self->Connect(std::move(place.endpoint));
+    if (!self || self->state_ != State::kLocating) return;
+    if (found.ok()) return self->Connect(*std::move(found));
+    self->OnProblem({VoteFor(found.status()), std::string(found.status().message())});
   };
-  route_->Find(Now() + options_.link.connect_timeout, std::move(found));
+  locator_->Locate(Now() + options_.link.connect_timeout, std::move(located));
 }
 
 void Connection::Connect(Endpoint endpoint) {
@@ -323,7 +329,7 @@ core::nanoseconds Connection::Pause() {
 void Connection::ConnectAgain() {
   timer_.expires_after(Pause());
   timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error && self->state_ == State::kWaiting) self->Find();
+    if (!error && self->state_ == State::kWaiting) self->Locate();
   });
 }
 

@@ -17,11 +17,11 @@
 #include "holdfast/endpoint.h"
 #include "lock/core/nodes/handshake.h"
 #include "lock/core/nodes/heartbeat.h"
-#include "lock/node_locator.h"
 #include "net/clock.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
 #include "redis/wire/link.h"
+#include "redis/wire/locator.h"
 
 namespace holdfast::net {
 
@@ -36,7 +36,7 @@ struct ConnectionOptions {
   core::milliseconds identity_interval{30'000};
 };
 
-// The connection of the locks to one node. It gets an address from the route, connects, makes the
+// The connection of the locks to one node. It asks its locator for the server, connects, makes the
 // handshake and transports commands. After each failure it starts again, with backoff, until
 // Close(). Commands without an answer then fail, because nothing is ever sent twice. The connection
 // and its listener are for one strand, `executor`.
@@ -71,11 +71,12 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
     ~Listener() = default;
   };
 
-  Connection(const asio::any_io_executor& executor, int node, std::shared_ptr<Route> route,
-             ConnectionOptions options, Listener& listener);
+  // `tag` is the hash tag of a cluster's seat, and empty for other nodes.
+  Connection(const asio::any_io_executor& executor, int node, std::shared_ptr<Locator> locator,
+             std::string_view tag, ConnectionOptions options, Listener& listener);
   ~Connection();
 
-  void Start();
+  void Start() { Locate(); }
 
   // Takes a command. All commands of a turn of the loop are sent by one write. Returns false if the
   // connection is not ready, if the server of a seat was silent for too long, or if there are too
@@ -101,9 +102,9 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void Close(const core::NodeProblem& why);
 
  private:
-  enum class State { kIdle, kFinding, kConnecting, kReady, kWaiting, kClosed };
+  enum class State { kIdle, kLocating, kConnecting, kReady, kWaiting, kClosed };
 
-  void Find();
+  void Locate();
   void Connect(Endpoint endpoint);
   void ConnectAgain();
   core::nanoseconds Pause();
@@ -142,7 +143,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
 
   const asio::any_io_executor executor_;
   const int node_;
-  const std::shared_ptr<Route> route_;
+  const std::shared_ptr<Locator> locator_;
   const std::string guard_key_;
   const ConnectionOptions options_;
   Listener& listener_;
@@ -150,7 +151,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   State state_ = State::kIdle;
   int failures_ = 0;
   int changes_ = 0;      // Connections in a row whose servers soon became others, or replicas.
-  bool served_ = false;  // The route has led to a master.
+  bool served_ = false;  // The locator has led to a master.
   core::TimePoint hurried_until_ = core::kLongAgo;
   Endpoint endpoint_;
   std::vector<std::string> tried_;  // Addresses of the host name at which no master answered.

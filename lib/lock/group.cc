@@ -6,19 +6,18 @@
 namespace holdfast::detail {
 
 LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
-                     std::vector<std::shared_ptr<net::Route>> routes,
+                     std::vector<std::shared_ptr<net::Locator>> locators,
                      const net::ConnectionOptions& connection, const asio::any_io_executor& strand)
     : owner_(owner),
       polls_(polls),
       options_(std::move(options)),
       strand_(strand),
       connection_options_(connection),
-      routes_(std::move(routes)) {
+      locators_(std::move(locators)) {
   engine_.emplace(options_, *this, randomness_, wall_clock_, net::Now());
-  for (const std::shared_ptr<net::Route>& route : routes_) {
-    const int node = static_cast<int>(connections_.size());
-    connections_.push_back(
-        std::make_shared<net::Connection>(strand, node, route, connection, *this));
+  for (int node = 0; node < engine_->node_count(); ++node) {
+    connections_.push_back(std::make_shared<net::Connection>(strand, node, locators_[node],
+                                                             TagOf(node), connection, *this));
   }
 }
 
@@ -75,10 +74,9 @@ void LockGroup::Hurry(int node, core::TimePoint until) { connections_[node]->Hur
 
 void LockGroup::Listen(const std::string& channel) {
   std::vector<net::Notices::Source> nodes;
-  for (std::size_t node = 0; node < routes_.size(); ++node) {
-    const std::vector<std::string>& tags = options_.admission.tags;
-    const std::string tag = tags.empty() ? "" : tags[node];
-    nodes.push_back({routes_[node], tag + channel, !tag.empty(), connections_[node]->address()});
+  for (int node = 0; node < engine_->node_count(); ++node) {
+    const std::string tag = TagOf(node);
+    nodes.push_back({locators_[node], tag + channel, !tag.empty(), connections_[node]->address()});
   }
   notices_ = std::make_shared<net::Notices>(strand_, *this);
   notices_->Start(std::move(nodes), connection_options_.link, connection_options_.client_name);

@@ -14,10 +14,10 @@
 
 #include "lock/connection.h"
 #include "lock/core/engine.h"
-#include "lock/node_locator.h"
 #include "lock/notices.h"
 #include "net/clock.h"
 #include "net/poll_set.h"
+#include "redis/wire/locator.h"
 
 namespace holdfast::detail {
 
@@ -40,9 +40,9 @@ class LockGroup final : public core::Transport,
     ~Owner() = default;
   };
 
-  // `routes` has one route for each node of the engine.
+  // `locators` has one locator for each node of the engine.
   LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
-            std::vector<std::shared_ptr<net::Route>> routes,
+            std::vector<std::shared_ptr<net::Locator>> locators,
             const net::ConnectionOptions& connection, const asio::any_io_executor& strand);
   LockGroup(const LockGroup&) = delete;
   LockGroup& operator=(const LockGroup&) = delete;
@@ -94,6 +94,9 @@ class LockGroup final : public core::Transport,
   std::uint64_t Random() override;
   void Ask() override;
   void ChooseAwaited();
+  std::string TagOf(int node) const {
+    return options_.admission.tags.empty() ? "" : options_.admission.tags[node];
+  }
 
   Owner& owner_;
   net::PollSet& polls_;
@@ -103,7 +106,7 @@ class LockGroup final : public core::Transport,
   net::SystemRandomness randomness_;
   net::SystemWallClock wall_clock_;
   std::optional<core::Engine> engine_;  // Always has a value.
-  std::vector<std::shared_ptr<net::Route>> routes_;
+  std::vector<std::shared_ptr<net::Locator>> locators_;
   std::vector<std::shared_ptr<net::Connection>> connections_;
   std::shared_ptr<net::Notices> notices_;  // Null until a caller waits in a queue.
   bool abandoned_ = false;

@@ -3,7 +3,6 @@
 #include <asio/post.hpp>
 #include <utility>
 
-#include "absl/status/statusor.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/subscription.h"
 
@@ -18,27 +17,6 @@ constexpr core::milliseconds kPing{10'000};
 constexpr std::size_t kCrowd = 8 * 1024;
 
 }  // namespace
-
-class Notices::RouteLocator final : public Locator {
- public:
-  RouteLocator(const asio::any_io_executor& executor, std::shared_ptr<Route> route)
-      : executor_(executor), route_(std::move(route)) {}
-
-  void Locate(const std::vector<std::string>& /*keys*/, core::TimePoint deadline,
-              Located done) override {
-    route_->Find(deadline, [this, done = std::move(done)](Route::Place place) mutable {
-      absl::StatusOr<Endpoint> found = std::move(place.endpoint);
-      if (!place.problem.reason.empty()) found = absl::UnavailableError(place.problem.reason);
-      asio::post(executor_, [done = std::move(done), found = std::move(found)]() mutable {
-        done(std::move(found));
-      });
-    });
-  }
-
- private:
-  const asio::any_io_executor executor_;
-  const std::shared_ptr<Route> route_;
-};
 
 void Notices::Start(std::vector<Source> nodes, const LinkOptions& link,
                     const std::string& client_name) {
@@ -87,9 +65,8 @@ void Notices::Listen(int node) {
   SessionOptions options = options_;
   options.link.addresses.only = source.address;
   // If the server refuses the subscription, the client waits without the queue.
-  ear.subscriber = std::make_shared<Subscriber>(
-      executor_, std::move(options), std::make_shared<RouteLocator>(executor_, source.route),
-      source.sharded);
+  ear.subscriber =
+      std::make_shared<Subscriber>(executor_, std::move(options), source.locator, source.sharded);
   ear.listener = std::make_shared<Listener>(handler);
   ear.subscriber->Subscribe(ear.listener, source.channel, core::kNever,
                             [tell, listener = ear.listener](const absl::Status& status) {

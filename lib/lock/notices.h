@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/node_locator.h"
 #include "redis/wire/link.h"
+#include "redis/wire/locator.h"
 #include "redis/wire/subscriber.h"
 
 namespace holdfast::net {
@@ -32,7 +32,7 @@ class Notices final : public std::enable_shared_from_this<Notices> {
       : executor_(executor), owner_(&owner) {}
 
   struct Source {
-    std::shared_ptr<Route> route;
+    std::shared_ptr<Locator> locator;
     std::string channel;
     bool sharded = false;  // The channel is in the slot of a cluster's seat.
     // The IP address that the node's locks use, because a host name may lead to several servers.
@@ -47,7 +47,6 @@ class Notices final : public std::enable_shared_from_this<Notices> {
   void Close();
 
  private:
-  class RouteLocator;
   struct Ear {
     std::shared_ptr<Subscriber> subscriber;
     std::shared_ptr<Listener> listener;

@@ -15,7 +15,6 @@ namespace {
 
 net::SessionOptions MakeSessionOptions(const RedisOptions& options) {
   net::SessionOptions session;
-  session.endpoint = options.server;
   session.link.connect_timeout = options.connect_timeout;
   session.link.command_timeout = options.command_timeout;
   session.link.keep_alive = options.keep_alive;
@@ -77,7 +76,8 @@ std::shared_ptr<net::Router> RedisState::MakeRouter() const {
   if (!options_.cluster.empty()) {
     return std::make_shared<net::ClusterRouter>(strand_, session_, options_, std::move(sink));
   }
-  return std::make_shared<net::SingleRouter>(strand_, session_, std::move(sink));
+  const auto locator = std::make_shared<net::FixedLocator>(options_.server);
+  return std::make_shared<net::SingleRouter>(strand_, session_, locator, std::move(sink));
 }
 
 void RedisState::EnsureStarted() {
@@ -98,12 +98,6 @@ void RedisState::Disconnect() {
 
 absl::Status RedisState::CheckProcess() const {
   return net::ForkGeneration() == fork_generation_ ? absl::OkStatus() : net::ForkedError();
-}
-
-net::SessionOptions RedisState::SessionFor(Endpoint endpoint) const {
-  net::SessionOptions session = session_;
-  session.endpoint = std::move(endpoint);
-  return session;
 }
 
 RedisHandle::~RedisHandle() {

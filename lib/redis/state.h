@@ -66,9 +66,7 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   const net::Router& router() const { return *router_; }
   bool is_open() const { return started_ && (!begun_ || router_->is_open()); }
   const std::shared_ptr<net::Subscriber>& subscriber() const { return subscriber_; }
-
-  // The options for a separate connection to `endpoint`.
-  net::SessionOptions SessionFor(Endpoint endpoint) const;
+  const net::SessionOptions& session_options() const { return session_; }
 
  private:
   std::shared_ptr<net::Router> MakeRouter() const;

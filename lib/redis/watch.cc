@@ -20,9 +20,7 @@ namespace detail {
 class WatchHandle final {
  public:
   WatchHandle(std::shared_ptr<RedisHandle> client, Endpoint endpoint)
-      : client_(std::move(client)),
-        session_(std::make_shared<net::Session>(state().strand(), Options(std::move(endpoint)),
-                                                [](const ConnectionEvent&) {})) {}
+      : client_(std::move(client)), session_(MakeSession(std::move(endpoint))) {}
   // In a forked child the connection belongs to the parent, so the session is leaked.
   ~WatchHandle() {
     if (!state().CheckProcess().ok()) {
@@ -48,12 +46,14 @@ class WatchHandle final {
   static Watch MakeWatch(std::shared_ptr<WatchHandle> handle) { return Watch(std::move(handle)); }
 
  private:
-  net::SessionOptions Options(Endpoint endpoint) const {
-    net::SessionOptions options = state().SessionFor(std::move(endpoint));
+  std::shared_ptr<net::Session> MakeSession(Endpoint endpoint) const {
+    net::SessionOptions options = state().session_options();
     options.reconnect = NeverReconnect();
     options.offline_queue = true;  // Until the connection is ready.
     options.max_queued = 1;        // For WATCH itself.
-    return options;
+    return std::make_shared<net::Session>(state().strand(), std::move(options),
+                                          std::make_shared<net::FixedLocator>(std::move(endpoint)),
+                                          [](const ConnectionEvent&) {});
   }
 
   const std::shared_ptr<RedisHandle> client_;
@@ -110,7 +110,7 @@ class Watching final : public std::enable_shared_from_this<Watching> {
     };
     client_->state().Run([keys = std::move(keys), deadline = deadline_,
                           located = std::move(located)](net::Router& router) mutable {
-      router.Locate(keys, deadline, std::move(located));
+      router.LocateKeys(keys, deadline, std::move(located));
     });
   }
 

@@ -23,7 +23,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using namespace std::chrono_literals;
-using Place = net::Route::Place;
 
 std::string Bulk(const std::string& text) {
   return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
@@ -85,7 +84,8 @@ class ClusterSeatsTest : public ::testing::Test {
  protected:
   void Make(net::ClusterSeats::Options options) {
     seats_ = std::make_shared<net::ClusterSeats>(io_.get_executor(), std::move(options));
-    for (const std::string tag : {"{a}", "{b}", "{c}"}) routes_.push_back(seats_->RouteFor(tag));
+    for (const std::string tag : {"{a}", "{b}", "{c}"})
+      locators_.push_back(seats_->LocatorFor(tag));
   }
   void Make(const Node& root) { Make({.roots = {root.endpoint()}}); }
   ~ClusterSeatsTest() override {
@@ -96,13 +96,13 @@ class ClusterSeatsTest : public ::testing::Test {
 
   // The answer is appended to `answers_`.
   void Ask(std::size_t seat, core::nanoseconds patience = kPatience) {
-    routes_[seat]->Find(net::Now() + patience, [this, seat](Place place) {
+    locators_[seat]->Locate(net::Now() + patience, [this, seat](const Place& place) {
       answers_.push_back(std::to_string(seat) + " " + TextOf(place));
-      vote_ = place.problem.vote;
+      code_ = place.status().code();
     });
   }
   static std::string TextOf(const Place& place) {
-    return place.problem.reason.empty() ? place.endpoint.name() : place.problem.reason;
+    return place.ok() ? place->name() : std::string(place.status().message());
   }
   bool Await(std::size_t answers) {
     return RunUntil(io_, [&] { return answers_.size() >= answers; });
@@ -115,9 +115,9 @@ class ClusterSeatsTest : public ::testing::Test {
 
   asio::io_context io_;
   std::shared_ptr<net::ClusterSeats> seats_;
-  std::vector<std::shared_ptr<net::Route>> routes_;
+  std::vector<std::shared_ptr<net::Locator>> locators_;
   std::vector<std::string> answers_;
-  Vote vote_ = Vote::kPending;
+  absl::StatusCode code_ = absl::StatusCode::kUnknown;
 };
 
 constexpr int kLast = kClusterSlots - 1;
@@ -127,7 +127,6 @@ TEST_F(ClusterSeatsTest, EachSeatIsWithTheMasterOfItsSlot) {
   const int b = SlotOf("{b}");
   root.Say(Slots({{0, b - 1, 1001}, {b, b, 1002}, {b + 1, kLast, 1003}}));
   Make(root);
-  EXPECT_EQ(routes_[1]->guard_key(), "{b}holdfast:guard");
   EXPECT_EQ(Find(1), "127.0.0.1:1002");
   root.Say(Slots({{0, kLast, 1004}}));
   EXPECT_EQ(Find(1), "127.0.0.1:1004");
@@ -232,7 +231,7 @@ TEST_F(ClusterSeatsTest, NodeFilterIsShownTheMasterAndLeavesItOut) {
   EXPECT_THAT(shown[0].slots, ElementsAre(SlotInterval{0, kLast}));
   left_out = true;
   EXPECT_EQ(Find(0), "its master 127.0.0.1:1001 (zone b) is left out by the node filter");
-  EXPECT_EQ(vote_, Vote::kRefused);
+  EXPECT_EQ(code_, absl::StatusCode::kFailedPrecondition);
 }
 
 TEST_F(ClusterSeatsTest, FilterThatThrowsLeavesTheMasterOut) {
@@ -248,7 +247,7 @@ TEST_F(ClusterSeatsTest, SlotThatNobodyOwnsIsTold) {
   root.Say(Slots({{SlotOf("{a}"), SlotOf("{a}"), 1001}}));
   Make(root);
   EXPECT_EQ(Find(1), "nobody owns its slot");
-  EXPECT_EQ(vote_, Vote::kDown);
+  EXPECT_EQ(code_, absl::StatusCode::kUnavailable);
 }
 
 TEST_F(ClusterSeatsTest, WhyTheTopologyCannotBeReadIsTold) {
@@ -256,10 +255,10 @@ TEST_F(ClusterSeatsTest, WhyTheTopologyCannotBeReadIsTold) {
   root.Say("-ERR This instance has cluster support disabled\r\n");
   Make(root);
   EXPECT_THAT(Find(0), HasSubstr(root.address()));
-  EXPECT_EQ(vote_, Vote::kDown);
+  EXPECT_EQ(code_, absl::StatusCode::kUnavailable);
   root.Say("-NOPERM this user has no permissions\r\n");
   EXPECT_THAT(Find(0), HasSubstr("NOPERM"));
-  EXPECT_EQ(vote_, Vote::kDenied);
+  EXPECT_EQ(code_, absl::StatusCode::kUnauthenticated);
 }
 
 TEST_F(ClusterSeatsTest, AnswersByTheDeadlineAndAsksAgain) {
@@ -272,7 +271,7 @@ TEST_F(ClusterSeatsTest, AnswersByTheDeadlineAndAsksAgain) {
     EXPECT_THAT(
         answers_[0],
         HasSubstr("the nodes of the cluster were not reached in time: " + hole.address() + ": "));
-    EXPECT_EQ(vote_, Vote::kDown);
+    EXPECT_EQ(code_, absl::StatusCode::kUnavailable);
   }
 }
 

@@ -23,8 +23,8 @@ Answer InfoOf(const std::string& role, char run = '7') {
   return {.bytes = "$" + std::to_string(info.size()) + "\r\n" + info + "\r\n"};
 }
 
-std::shared_ptr<ListedRoute> NodeAt(std::vector<net::Route::Place> places) {
-  return std::make_shared<ListedRoute>("", std::move(places));
+std::shared_ptr<ListedLocator> NodeAt(std::vector<Place> places) {
+  return std::make_shared<ListedLocator>("", std::move(places));
 }
 
 TEST(NodeConnection, IsMadeAnewWhereItsServerHasBecomeAReplica) {
@@ -54,25 +54,25 @@ TEST(NodeConnection, IsMadeAnewAlsoWhereCallsWereJoined) {
 // The pauses have no jitter here.
 TEST(NodeConnection, IsMadeAnewMoreAndMoreRarelyWhereThatDoesNotHelp) {
   FakePeer peer(AnswerTo("inspect", {.bytes = kReadOnly}));
-  const auto route = NodeAt({PlaceAt(peer.url())});
-  Listened node(route);
+  const auto locator = NodeAt({PlaceAt(peer.url())});
+  Listened node(locator);
   node.on_ready = [&] { EXPECT_TRUE(node.Send(1)); };
-  ASSERT_TRUE(node.RunUntil([&] { return route->found_at.size() == 4; }));
-  EXPECT_GE(route->found_at[2] - route->found_at[1], 100ms);
-  EXPECT_GE(route->found_at[3] - route->found_at[2], 200ms);
+  ASSERT_TRUE(node.RunUntil([&] { return locator->found_at.size() == 4; }));
+  EXPECT_GE(locator->found_at[2] - locator->found_at[1], 100ms);
+  EXPECT_GE(locator->found_at[3] - locator->found_at[2], 200ms);
 }
 
 TEST(NodeConnection, ReplicaIsNeverReadyButTriedAgain) {
   FakePeer replica(AnswerTo("info", InfoOf("slave")));
   FakePeer master;
-  const auto route =
+  const auto locator =
       NodeAt({PlaceAt(replica.url()), PlaceAt(replica.url()), PlaceAt(master.url())});
-  Listened node(route);
+  Listened node(locator);
   ASSERT_TRUE(node.AwaitLine("ready"));
   EXPECT_THAT(node.heard,
               ElementsAre(std::string("down ") + kReplica, std::string("down ") + kReplica,
                           "ready " + master.peer().address()));
-  EXPECT_GE(route->found_at[2] - route->found_at[1], 100ms);
+  EXPECT_GE(locator->found_at[2] - locator->found_at[1], 100ms);
 }
 
 // An idle connection gets no error that would reveal the demotion.
@@ -136,8 +136,8 @@ TEST(NodeConnection, LastsWhereTheServerOnlyForgotTheScripts) {
 
 TEST(NodeConnection, IsTriedSoonerWhileSomebodyWaits) {
   const Fd bound = BindLoopback(0);  // Nobody listens, and nobody else gets the port.
-  const auto route = NodeAt({PlaceAt("redis://127.0.0.1:" + std::to_string(PortOf(bound)))});
-  Listened node(route);
+  const auto locator = NodeAt({PlaceAt("redis://127.0.0.1:" + std::to_string(PortOf(bound)))});
+  Listened node(locator);
   ASSERT_TRUE(node.AwaitLine("down", 5));  // The next pause is 800 ms.
   node.connection->Hurry(net::Now() + 10s);
   const core::TimePoint hurried = net::Now();

@@ -21,8 +21,8 @@ using namespace std::chrono_literals;
 constexpr char kMoved[] = "-MOVED 3999 127.0.0.1:7001\r\n";
 constexpr char kFree[] = "*2\r\n$4\r\nFREE\r\n:1\r\n";
 
-std::shared_ptr<ListedRoute> SeatAt(std::vector<net::Route::Place> places) {
-  return std::make_shared<ListedRoute>(kGuardKey, std::move(places));
+std::shared_ptr<ListedLocator> SeatAt(std::vector<Place> places) {
+  return std::make_shared<ListedLocator>(kSeatTag, std::move(places));
 }
 
 // Answers inspections from the list, in order. Later inspections get the node's own answer.
@@ -38,8 +38,8 @@ TEST(SeatConnection, RedirectionIsAnsweredThenLeadsToTheNextServer) {
   // The first two replies in one read; the third command gets none.
   FakePeer old(AnswerInspections({"", std::string(kMoved) + kFree, ""}));
   FakePeer next;
-  const auto route = SeatAt({PlaceAt(old.url()), PlaceAt(next.url())});
-  Listened seat(route);
+  const auto locator = SeatAt({PlaceAt(old.url()), PlaceAt(next.url())});
+  Listened seat(locator);
   seat.on_ready = [&] {
     if (seat.CountOf("ready") == 1) {
       for (const core::Tag tag : {1, 2, 3}) EXPECT_TRUE(seat.Send(tag));
@@ -51,7 +51,7 @@ TEST(SeatConnection, RedirectionIsAnsweredThenLeadsToTheNextServer) {
   EXPECT_THAT(seat.heard,
               ElementsAre("ready " + old.peer().address(), "reply 1 MOVED 3999 127.0.0.1:7001",
                           "reply 2 FREE", down, "no reply 3", "ready " + next.peer().address()));
-  EXPECT_EQ(route->found_at.size(), 2U);
+  EXPECT_EQ(locator->found_at.size(), 2U);
 }
 
 TEST(SeatConnection, EachErrorThatLeadsElsewhereEndsTheConnection) {
@@ -83,12 +83,12 @@ TEST(SeatConnection, SlotThatIsOnItsWayIsStillThere) {
 // Only the first retry is immediate. The pauses have no jitter here.
 TEST(SeatConnection, ServersThatSendOnAndOnAreAskedMoreAndMoreRarely) {
   FakePeer peer(AnswerTo("inspect", {.bytes = kMoved}));
-  const auto route = SeatAt({PlaceAt(peer.url())});
-  Listened seat(route);
+  const auto locator = SeatAt({PlaceAt(peer.url())});
+  Listened seat(locator);
   seat.on_ready = [&] { EXPECT_TRUE(seat.Send(1)); };
-  ASSERT_TRUE(seat.RunUntil([&] { return route->found_at.size() == 4; }));
-  EXPECT_GE(route->found_at[2] - route->found_at[1], 100ms);
-  EXPECT_GE(route->found_at[3] - route->found_at[2], 200ms);
+  ASSERT_TRUE(seat.RunUntil([&] { return locator->found_at.size() == 4; }));
+  EXPECT_GE(locator->found_at[2] - locator->found_at[1], 100ms);
+  EXPECT_GE(locator->found_at[3] - locator->found_at[2], 200ms);
 }
 
 TEST(SeatConnection, ReplicaIsNeverReady) {
@@ -111,30 +111,30 @@ TEST(SeatConnection, ProblemOfTheConnectionNamesTheServer) {
   EXPECT_THAT(seat.heard[0], HasSubstr("refused"));
 }
 
-TEST(SeatConnection, ProblemOfTheRouteIsToldAndTheRouteAskedAgain) {
+TEST(SeatConnection, ProblemOfTheLocatorIsToldAndTheLocatorAskedAgain) {
   FakePeer peer;
-  const auto route =
-      SeatAt({{.problem = {Vote::kDown, "nobody owns its slot"}}, PlaceAt(peer.url())});
-  Listened seat(route);
+  const auto locator =
+      SeatAt({absl::UnavailableError("nobody owns its slot"), PlaceAt(peer.url())});
+  Listened seat(locator);
   ASSERT_TRUE(seat.AwaitLine("ready"));
   EXPECT_EQ(seat.heard[0], "down nobody owns its slot");
-  EXPECT_GE(route->found_at[1] - route->found_at[0], 50ms);
+  EXPECT_GE(locator->found_at[1] - locator->found_at[0], 50ms);
 }
 
 // Answers when it is told to.
-class LateRoute final : public net::Route {
+class LateLocator final : public net::Locator {
  public:
-  void Find(core::TimePoint, Found found) override { found_ = std::move(found); }
-  Found found_;
+  void Locate(core::TimePoint, Located done) override { answer = std::move(done); }
+  Located answer;
 };
 
-TEST(SeatConnection, AnswerOfTheRouteBehindTheEndIsIgnored) {
+TEST(SeatConnection, AnswerOfTheLocatorBehindTheEndIsIgnored) {
   FakePeer peer;
-  const auto route = std::make_shared<LateRoute>();
-  Listened seat(route);
+  const auto locator = std::make_shared<LateLocator>();
+  Listened seat(locator, "");
   seat.connection->Close({Vote::kDown, "the client was closed"});
   EXPECT_THAT(seat.heard, ElementsAre("down the client was closed"));
-  route->found_(PlaceAt(peer.url()));
+  locator->answer(PlaceAt(peer.url()));
   seat.io.poll();
   EXPECT_EQ(peer.peer().connections(), 0);
   EXPECT_EQ(seat.heard.size(), 1U);
@@ -142,7 +142,7 @@ TEST(SeatConnection, AnswerOfTheRouteBehindTheEndIsIgnored) {
 
 TEST(SeatConnection, IndependentNodeTakesARedirectionForAnyError) {
   FakePeer peer(AnswerInspections({kMoved, kFree}));
-  Listened node(std::make_shared<net::FixedRoute>(*ParseUrl(peer.url())));
+  Listened node(std::make_shared<net::FixedLocator>(*ParseUrl(peer.url())), "");
   ASSERT_TRUE(node.AwaitLine("ready"));
   ASSERT_TRUE(node.Send(1));
   ASSERT_TRUE(node.AwaitLine("reply 1 MOVED"));

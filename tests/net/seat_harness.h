@@ -14,9 +14,9 @@
 
 #include "lock/connection.h"
 #include "lock/core/scripts/scripts.h"
-#include "lock/node_locator.h"
 #include "net/clock.h"
 #include "redis/core/script_call.h"
+#include "redis/wire/locator.h"
 #include "support/eventually.h"
 
 namespace holdfast::testing {
@@ -32,35 +32,40 @@ inline bool RunUntil(asio::io_context& io, const std::function<bool()>& conditio
   return true;
 }
 
+using Place = absl::StatusOr<Endpoint>;
+
 // Goes through the places that it was given, and stays at the last one.
-class ListedRoute final : public net::Route {
+class ListedLocator final : public net::Locator {
  public:
-  ListedRoute(std::string guard_key, std::vector<Place> places)
-      : guard_key_(std::move(guard_key)), places_(std::move(places)) {}
+  ListedLocator(std::string its_tag, std::vector<Place> places)
+      : tag(std::move(its_tag)), places_(std::move(places)) {}
 
-  void Find(core::TimePoint, Found found) override {
+  void Locate(core::TimePoint, Located done) override {
     found_at.push_back(net::Now());
-    found(places_[std::min(found_at.size(), places_.size()) - 1]);
+    done(places_[std::min(found_at.size(), places_.size()) - 1]);
   }
-  std::string guard_key() const override { return guard_key_; }
 
+  const std::string tag;  // Of the seat; empty for other nodes.
   std::vector<core::TimePoint> found_at;
 
  private:
-  const std::string guard_key_;
   const std::vector<Place> places_;
 };
 
-inline net::Route::Place PlaceAt(const std::string& url) { return {.endpoint = *ParseUrl(url)}; }
+inline Place PlaceAt(const std::string& url) { return *ParseUrl(url); }
 
+inline constexpr char kSeatTag[] = "{fjl}";
 inline constexpr char kGuardKey[] = "{fjl}holdfast:guard";
 
 // Hears of one connection, as lines: "ready 127.0.0.1:7000", "down it is a replica", "reply 1 OK",
 // "no reply 2".
 class Listened final : public net::Connection::Listener {
  public:
-  Listened(std::shared_ptr<net::Route> route, net::ConnectionOptions options = {})
-      : connection(std::make_shared<net::Connection>(io.get_executor(), 0, std::move(route),
+  Listened(const std::shared_ptr<ListedLocator>& locator, net::ConnectionOptions options = {})
+      : Listened(locator, locator->tag, std::move(options)) {}
+  Listened(std::shared_ptr<net::Locator> locator, const std::string& tag,
+           net::ConnectionOptions options = {})
+      : connection(std::make_shared<net::Connection>(io.get_executor(), 0, std::move(locator), tag,
                                                      std::move(options), *this)) {
     connection->Start();
   }

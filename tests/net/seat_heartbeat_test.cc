@@ -24,8 +24,8 @@ net::ConnectionOptions NodeTimeout(core::milliseconds timeout) {
   return {.cluster_node_timeout = timeout};
 }
 
-std::shared_ptr<ListedRoute> SeatAt(const FakePeer& peer) {
-  return std::make_shared<ListedRoute>(kGuardKey, std::vector{PlaceAt(peer.url())});
+std::shared_ptr<ListedLocator> SeatAt(const FakePeer& peer) {
+  return std::make_shared<ListedLocator>(kSeatTag, std::vector{PlaceAt(peer.url())});
 }
 
 const Answer kThere = {.bytes = ":1\r\n"};
@@ -149,7 +149,7 @@ TEST(SeatHeartbeat, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
 
 TEST(SeatHeartbeat, IndependentNodeIsSentNothingMore) {
   FakePeer peer;
-  Listened node(std::make_shared<net::FixedRoute>(*ParseUrl(peer.url())), NodeTimeout(40ms));
+  Listened node(std::make_shared<net::FixedLocator>(*ParseUrl(peer.url())), "", NodeTimeout(40ms));
   ASSERT_TRUE(node.AwaitLine("ready"));
   StopFor(200ms);
   node.io.poll();

@@ -66,11 +66,9 @@ void ClusterDiscovery::AskNext() {
     if (!discovery || event.kind != ConnectionEvent::Kind::kError) return;
     discovery->asked_[index].problem = event.error;
   };
-  SessionOptions options = session_;
-  options.endpoint = candidates_[index].endpoint;
-  asked_.push_back(
-      {std::make_shared<Session>(executor_, std::move(options), std::move(sink)),
-       absl::UnavailableError(candidates_[index].endpoint.name() + ": no answer yet")});
+  const auto locator = std::make_shared<FixedLocator>(candidates_[index].endpoint);
+  asked_.push_back({std::make_shared<Session>(executor_, session_, locator, std::move(sink)),
+                    absl::UnavailableError(locator->name() + ": no answer yet")});
   ++under_way_;
   asked_.back().session->Start();
   asked_.back().session->Send(Question(index));

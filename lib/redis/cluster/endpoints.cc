@@ -16,10 +16,10 @@ void CopyCredentials(const Endpoint& from, Endpoint& to) {
 
 }  // namespace
 
-ClusterEndpoints::ClusterEndpoints(const Endpoint& defaults, const RedisOptions& options)
+ClusterEndpoints::ClusterEndpoints(const RedisOptions& options)
     : credentials_(options.cluster_credentials), map_(options.node_address) {
-  CopyCredentials(defaults, defaults_);
-  defaults_.tls = defaults.tls;
+  CopyCredentials(options.server, defaults_);
+  defaults_.tls = options.server.tls;
   for (const std::string& url : options.cluster) {
     const auto root = ParseUrl(url);
     if (!root.ok()) continue;  // This cannot happen, because the options were checked.

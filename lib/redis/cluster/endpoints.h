@@ -17,8 +17,8 @@ namespace holdfast::net {
 // TLS, all nodes do.
 class ClusterEndpoints {
  public:
-  // `defaults`: the user, the password and the TLS setting of all nodes.
-  ClusterEndpoints(const Endpoint& defaults, const RedisOptions& options);
+  // `options.server` has the user, the password and the TLS setting of all nodes.
+  explicit ClusterEndpoints(const RedisOptions& options);
 
   // Takes the user and the password from the roots only.
   explicit ClusterEndpoints(std::vector<Endpoint> roots);

@@ -49,9 +49,8 @@ Session& ClusterNodes::At(const core::NodeAddress& node) {
   const std::string name = node.name();
   const auto found = sessions_.find(name);
   if (found != sessions_.end()) return *found->second;
-  SessionOptions options = session_;
-  options.endpoint = endpoints_->Reach(node);
-  const auto session = std::make_shared<Session>(executor_, std::move(options), SinkFor(name));
+  const auto locator = std::make_shared<FixedLocator>(endpoints_->Reach(node));
+  const auto session = std::make_shared<Session>(executor_, session_, locator, SinkFor(name));
   // The address map of the user may have sent a command to the node meanwhile.
   const auto [entry, is_new] = sessions_.emplace(name, session);
   if (is_new) session->Start();

@@ -40,7 +40,7 @@ ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, SessionOptio
   session = ForNodes(std::move(session), options);
   cluster_->executor = executor;
   cluster_->options = options;
-  cluster_->endpoints = std::make_shared<ClusterEndpoints>(session.endpoint, options);
+  cluster_->endpoints = std::make_shared<ClusterEndpoints>(options);
   auto on_failure = [weak = std::weak_ptr(cluster_)] {
     if (const auto cluster = weak.lock()) cluster->map->RefreshBehind();
   };
@@ -101,8 +101,8 @@ absl::StatusOr<ClusterTarget> ClusterRouter::TargetOf(const Request& request) co
   return target;
 }
 
-void ClusterRouter::Locate(const std::vector<std::string>& keys, core::TimePoint deadline,
-                           Located done) {
+void ClusterRouter::LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
+                               Located done) {
   WhenKnown(deadline, [this, keys, done = std::move(done)](const absl::Status& status) mutable {
     if (!status.ok()) return done(status);
     done(OwnerOf(keys));

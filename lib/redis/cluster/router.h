@@ -23,15 +23,14 @@ namespace holdfast::net {
 // Create it with std::make_shared, and call Disconnect() before it is destroyed.
 class ClusterRouter final : public Router, public std::enable_shared_from_this<ClusterRouter> {
  public:
-  // `session`: the options for connections to nodes. Of its endpoint only the credentials and the
-  // TLS setting are used. `options` must be valid, and name a cluster.
+  // `session`: the options for connections to nodes. `options` must be valid, and name a cluster.
   ClusterRouter(const asio::any_io_executor& executor, SessionOptions session,
                 const RedisOptions& options, EventSink on_event);
 
   void Start() override;
   void Execute(Request request) override;
-  void Locate(const std::vector<std::string>& keys, core::TimePoint deadline,
-              Located done) override;
+  void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
+                  Located done) override;
   void Nodes(core::TimePoint deadline, Listed done) override;
   void Quit(absl::AnyInvocable<void()> done) override;
   void Disconnect() override;

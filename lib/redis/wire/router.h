@@ -3,6 +3,7 @@
 #define HOLDFAST_REDIS_WIRE_ROUTER_H_
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -12,6 +13,7 @@
 #include "base/time.h"
 #include "holdfast/command.h"
 #include "holdfast/endpoint.h"
+#include "redis/wire/locator.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::net {
@@ -34,23 +36,19 @@ struct NodeInfo {
   std::string address() const { return endpoint.name(); }
 };
 
-// Finds servers for separate connections. Lives on one strand, as do its callbacks, which never run
-// inside the call that they belong to.
-class Locator {
- public:
-  virtual ~Locator() = default;
-
-  // Finds the server of these keys. Without keys: any master.
-  using Located = absl::AnyInvocable<void(absl::StatusOr<Endpoint>)>;
-  virtual void Locate(const std::vector<std::string>& keys, core::TimePoint deadline,
-                      Located done) = 0;
-};
-
-// Stays alive while requests are under way.
+// Stays alive while requests are under way. Lives on one strand, as do its callbacks, which never
+// run inside the call that they belong to.
 class Router : public Locator {
  public:
   virtual void Start() = 0;
   virtual void Execute(Request request) = 0;
+
+  // Finds the server of these keys, for a separate connection. Without keys: any master.
+  virtual void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
+                          Located done) = 0;
+  void Locate(core::TimePoint deadline, Located done) final {
+    LocateKeys({}, deadline, std::move(done));
+  }
 
   using Listed = absl::AnyInvocable<void(absl::StatusOr<std::vector<NodeInfo>>)>;
   virtual void Nodes(core::TimePoint deadline, Listed done) = 0;

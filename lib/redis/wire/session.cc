@@ -52,11 +52,14 @@ Waiter ForReplies(const asio::any_io_executor& strand, Waiter waiter) {
   return made;
 }
 
-Session::Session(const asio::any_io_executor& executor, SessionOptions options, EventSink on_event)
+Session::Session(const asio::any_io_executor& executor, SessionOptions options,
+                 std::shared_ptr<Locator> locator, EventSink on_event)
     : executor_(executor),
       options_(std::move(options)),
+      locator_(std::move(locator)),
       on_event_(std::move(on_event)),
-      last_error_(absl::UnavailableError(options_.endpoint.name() + ": not connected yet")),
+      server_(locator_->name()),
+      last_error_(absl::UnavailableError(server_ + ": not connected yet")),
       retry_timer_(executor),
       deadline_timer_(executor),
       ping_timer_(executor) {}
@@ -71,7 +74,14 @@ void Session::Connect() {
   state_ = State::kConnecting;
   replicas_.clear();
   if (options_.connect_event_at_start) Tell(Kind::kConnect);
-  Dial();
+  auto located = [self = shared_from_this()](absl::StatusOr<Endpoint> found) {
+    if (self->state() != State::kConnecting) return;
+    if (!found.ok()) return self->OnFailure(found.status());
+    self->endpoint_ = *std::move(found);
+    self->server_ = self->endpoint_.name();
+    self->Dial();
+  };
+  locator_->Locate(Now() + options_.link.connect_timeout, std::move(located));
 }
 
 // If no master can be reached, a replica still serves reads.
@@ -79,7 +89,7 @@ void Session::Dial() {
   LinkOptions link = options_.link;
   link.addresses.last = replicas_;
   link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
-  link_->Start(options_.endpoint, options_.login);
+  link_->Start(endpoint_, options_.login);
 }
 
 void Session::OnOpen() {
@@ -88,7 +98,7 @@ void Session::OnOpen() {
 }
 
 void Session::OnNotYet(const core::NodeProblem& problem) {
-  last_error_ = core::StatusOf(options_.endpoint, problem);
+  last_error_ = core::StatusOf(endpoint_, problem);
 }
 
 void Session::OnLoggedIn() {
@@ -135,13 +145,13 @@ absl::Status Session::Refusal() const {
   if (state() == State::kReady) return absl::OkStatus();
   // Waiting does not help a user whom the server refuses.
   const bool denied = last_error_.code() == absl::StatusCode::kPermissionDenied;
-  const bool waits = options_.keep_queued || (link_ && retries_ == 0);
+  const bool waits =
+      options_.keep_queued || (is_open() && state() != State::kWaiting && retries_ == 0);
   const bool queues = options_.offline_queue || changing_server_;
   if (!queues || !waits || denied) return NotSent(last_error_);
   if (queue_.size() < options_.max_queued) return absl::OkStatus();
-  return NotSent(absl::StatusCode::kResourceExhausted, options_.endpoint.name() + ": " +
-                                                           std::to_string(queue_.size()) +
-                                                           " commands are waiting already");
+  return NotSent(absl::StatusCode::kResourceExhausted,
+                 server_ + ": " + std::to_string(queue_.size()) + " commands are waiting already");
 }
 
 void Session::BeforeWrite() {
@@ -175,8 +185,7 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
 // replica still serves reads.
 void Session::OnReplica(std::string_view error) {
   if (leaving_ || quitting_ || !core::ShowsReplica(error) || !search_.IsDue(Now())) return;
-  const absl::Status cause =
-      core::StatusOf(options_.endpoint, {Vote::kDown, core::Printable(error)});
+  const absl::Status cause = core::StatusOf(endpoint_, {Vote::kDown, core::Printable(error)});
   ReconnectDecision decision = options_.reconnect(0, cause);
   if (!decision.pause()) return;
   last_error_ = cause;
@@ -217,20 +226,23 @@ void Session::DeliverAnswers() {
   }
 }
 
-void Session::OnEnd(core::NodeProblem problem) {
+void Session::OnEnd(core::NodeProblem problem) { OnFailure(core::StatusOf(endpoint_, problem)); }
+
+void Session::OnFailure(absl::Status error) {
   const auto self = shared_from_this();
   link_ = nullptr;
   leaving_.reset();
   const bool waits = options_.offline_queue || !std::exchange(changing_server_, false);
   retry_timer_.cancel();
   ping_timer_.cancel();
-  last_error_ = core::StatusOf(options_.endpoint, problem);
+  last_error_ = std::move(error);
   state_ = State::kWaiting;  // Before any callback, which may send more.
   Tell(Kind::kError, last_error_);
   FailSent(last_error_);
   if (quitting_) return End(last_error_);
   // Waiting does not help a user whom the server refuses.
-  if (problem.vote == Vote::kDenied || !options_.keep_queued || !waits) FailQueued(last_error_);
+  const bool denied = absl::IsPermissionDenied(last_error_);
+  if (denied || !options_.keep_queued || !waits) FailQueued(last_error_);
   Decide(options_.reconnect(retries_, last_error_));
 }
 
@@ -324,12 +336,11 @@ void Session::OnDeadline() {
 absl::Status Session::NotSentInTime() const {
   if (state() != State::kReady) return NotSent(last_error_);
   return NotSent(absl::StatusCode::kDeadlineExceeded,
-                 options_.endpoint.name() + ": too many commands in front of it");
+                 server_ + ": too many commands in front of it");
 }
 
 absl::Status Session::NoAnswerInTime() const {
-  return MayBeExecuted(absl::StatusCode::kDeadlineExceeded,
-                       options_.endpoint.name() + ": no answer in time");
+  return MayBeExecuted(absl::StatusCode::kDeadlineExceeded, server_ + ": no answer in time");
 }
 
 void Session::SchedulePing() {
@@ -360,7 +371,7 @@ void Session::OnPingTime() {
 void Session::Tell(Kind kind, absl::Status error, core::milliseconds pause) {
   ConnectionEvent event;
   event.kind = kind;
-  event.server = options_.endpoint.name();
+  event.server = server_;
   event.error = std::move(error);
   event.retries = retries_;
   event.pause = pause;

@@ -26,6 +26,7 @@
 #include "redis/core/auth.h"
 #include "redis/core/server_words.h"
 #include "redis/wire/link.h"
+#include "redis/wire/locator.h"
 
 namespace holdfast::net {
 
@@ -60,7 +61,6 @@ struct Unit {
 using EventSink = std::function<void(ConnectionEvent)>;
 
 struct SessionOptions {
-  Endpoint endpoint = {};
   LinkOptions link = {};
   core::LoginOptions login = {};
   ReconnectStrategy reconnect = {};  // Must not be empty.
@@ -84,7 +84,8 @@ struct SessionOptions {
 // replies. New units wait for the next connection.
 class Session final : public std::enable_shared_from_this<Session>, private Link::Owner {
  public:
-  Session(const asio::any_io_executor& executor, SessionOptions options, EventSink on_event);
+  Session(const asio::any_io_executor& executor, SessionOptions options,
+          std::shared_ptr<Locator> locator, EventSink on_event);
   ~Session();
 
   void Start();
@@ -104,8 +105,6 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   bool is_connected() const { return state() == State::kLoggingIn || is_ready(); }
   bool is_ready() const { return state() == State::kReady; }
 
-  const Endpoint& endpoint() const { return options_.endpoint; }
-
  private:
   enum class State { kIdle, kWaiting, kConnecting, kLoggingIn, kReady, kEnded };
 
@@ -118,6 +117,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   absl::Status Refusal() const;
   absl::Status NotSentInTime() const;
   absl::Status NoAnswerInTime() const;
+  void OnFailure(absl::Status error);
   void Decide(const ReconnectDecision& decision);
   void OnReplica(std::string_view error);
   void LeaveIfDrained();
@@ -158,17 +158,20 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
 
   const asio::any_io_executor executor_;
   const SessionOptions options_;
+  const std::shared_ptr<Locator> locator_;
   const EventSink on_event_;
 
   std::atomic<State> state_ = State::kIdle;
   bool quitting_ = false;
   int retries_ = 0;
+  Endpoint endpoint_;   // The last answer of the locator.
+  std::string server_;  // The name for messages.
   core::SearchForMaster search_;
   std::vector<std::string> replicas_;  // The addresses at which this attempt has met replicas.
   std::optional<ReconnectDecision> leaving_;  // Set while the last replies are awaited.
   bool changing_server_ = false;  // From leaving the server to the end of the next attempt.
   absl::Status last_error_;       // Why the session is not ready, or has ended.
-  std::shared_ptr<Link> link_;    // Null while the session waits, and at its end.
+  std::shared_ptr<Link> link_;    // Null until the server is found, and after a failure.
   std::deque<Unit> queue_;
   std::deque<Sent> sent_;
   core::Ring<Answered> answered_;  // DeliverAnswers() is scheduled while there are any.

@@ -15,25 +15,25 @@ Unit MakeUnit(Request request) {
 }
 
 SingleRouter::SingleRouter(const asio::any_io_executor& executor, const SessionOptions& options,
-                           EventSink on_event)
-    : executor_(executor), on_event_(std::move(on_event)) {
+                           std::shared_ptr<Locator> locator, EventSink on_event)
+    : executor_(executor), locator_(std::move(locator)), on_event_(std::move(on_event)) {
   auto sink = [this](ConnectionEvent event) { OnEvent(std::move(event)); };
-  session_ = std::make_shared<Session>(executor, options, std::move(sink));
+  session_ = std::make_shared<Session>(executor, options, locator_, std::move(sink));
 }
 
 void SingleRouter::Execute(Request request) { session_->Send(MakeUnit(std::move(request))); }
 
-void SingleRouter::Locate(const std::vector<std::string>&, core::TimePoint, Located done) {
-  asio::post(executor_, [done = std::move(done), endpoint = session_->endpoint()]() mutable {
-    done(std::move(endpoint));
+void SingleRouter::LocateKeys(const std::vector<std::string>&, core::TimePoint deadline,
+                              Located done) {
+  asio::post(executor_, [locator = locator_, deadline, done = std::move(done)]() mutable {
+    locator->Locate(deadline, std::move(done));
   });
 }
 
-void SingleRouter::Nodes(core::TimePoint, Listed done) {
-  NodeInfo node;
-  node.endpoint = session_->endpoint();
-  asio::post(executor_, [done = std::move(done), node = std::move(node)]() mutable {
-    done(std::vector<NodeInfo>{std::move(node)});
+void SingleRouter::Nodes(core::TimePoint deadline, Listed done) {
+  Locate(deadline, [done = std::move(done)](absl::StatusOr<Endpoint> found) mutable {
+    if (!found.ok()) return done(found.status());
+    done(std::vector<NodeInfo>{NodeInfo{.endpoint = *std::move(found)}});
   });
 }
 

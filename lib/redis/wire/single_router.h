@@ -16,12 +16,12 @@ namespace holdfast::net {
 class SingleRouter final : public Router {
  public:
   SingleRouter(const asio::any_io_executor& executor, const SessionOptions& options,
-               EventSink on_event);
+               std::shared_ptr<Locator> locator, EventSink on_event);
 
   void Start() override { session_->Start(); }
   void Execute(Request request) override;
-  void Locate(const std::vector<std::string>& keys, core::TimePoint deadline,
-              Located done) override;
+  void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
+                  Located done) override;
   void Nodes(core::TimePoint deadline, Listed done) override;
   void Quit(absl::AnyInvocable<void()> done) override;
   void Disconnect() override { session_->Disconnect(); }
@@ -33,6 +33,7 @@ class SingleRouter final : public Router {
   void OnEvent(ConnectionEvent event);
 
   const asio::any_io_executor executor_;
+  const std::shared_ptr<Locator> locator_;
   const EventSink on_event_;
   std::shared_ptr<Session> session_;
   std::vector<absl::AnyInvocable<void()>> on_end_;

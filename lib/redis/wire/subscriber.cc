@@ -126,8 +126,7 @@ void Subscriber::Locate() {
     if (!endpoint.ok()) return self->OnFailure(endpoint.status());
     self->Connect(*endpoint);
   };
-  // The server is looked up each time, since a node of a cluster may have left it.
-  locator_->Locate({}, Now() + options_.link.connect_timeout, std::move(located));
+  locator_->Locate(Now() + options_.link.connect_timeout, std::move(located));
 }
 
 void Subscriber::Connect(const Endpoint& endpoint) {

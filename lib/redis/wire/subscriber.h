@@ -19,7 +19,7 @@
 #include "holdfast/subscription.h"
 #include "redis/core/subscriptions.h"
 #include "redis/wire/link.h"
-#include "redis/wire/router.h"
+#include "redis/wire/locator.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::net {
@@ -38,8 +38,7 @@ struct Listener {
 // Lives on one strand, `executor`, where it calls the handlers.
 class Subscriber final : public std::enable_shared_from_this<Subscriber>, private Link::Owner {
  public:
-  // `locator` finds the server. The endpoint in `options` is not used. The channels of a cluster's
-  // slot are `sharded`: only its master has them.
+  // The channels of a cluster's slot are `sharded`: only its master has them.
   Subscriber(const asio::any_io_executor& executor, const SessionOptions& options,
              std::shared_ptr<Locator> locator, bool sharded = false);
   ~Subscriber();

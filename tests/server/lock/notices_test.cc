@@ -23,7 +23,7 @@ using namespace std::chrono_literals;
 class NoticesTest : public ::testing::Test, public net::Notices::Owner {
  protected:
   NoticesTest() {
-    notices_->Start({{std::make_shared<net::FixedRoute>(*ParseUrl(server_.url())), "c"}}, {}, "");
+    notices_->Start({{std::make_shared<net::FixedLocator>(*ParseUrl(server_.url())), "c"}}, {}, "");
     RunUntil([this] { return !said_.empty(); });
   }
   ~NoticesTest() override {

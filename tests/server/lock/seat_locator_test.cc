@@ -1,4 +1,4 @@
-// The routes of a real cluster's seats follow their slots.
+// The locators of a real cluster's seats follow their slots.
 #include <gmock/gmock.h>
 
 #include <asio/io_context.hpp>
@@ -15,7 +15,7 @@
 #include "support/redis_cluster.h"
 #include "support/temp_dir.h"
 
-namespace holdfast::testing::seat_route_test {
+namespace holdfast::testing::seat_locator_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -29,12 +29,12 @@ std::vector<Endpoint> RootsOf(const std::vector<std::string>& urls) {
   return roots;
 }
 
-// One route, asked on a loop that the test runs.
+// One locator, asked on a loop that the test runs.
 class Asker {
  public:
   explicit Asker(net::ClusterSeats::Options options)
       : seats_(std::make_shared<net::ClusterSeats>(io_.get_executor(), std::move(options))),
-        route_(seats_->RouteFor(kTag)) {}
+        locator_(seats_->LocatorFor(kTag)) {}
   ~Asker() {
     seats_->Stop();
     io_.restart();
@@ -44,8 +44,8 @@ class Asker {
   // The server, or what is wrong.
   std::string Find() {
     std::string text;
-    route_->Find(net::Now() + kPatience, [&](const net::Route::Place& place) {
-      text = place.problem.reason.empty() ? place.endpoint.name() : place.problem.reason;
+    locator_->Locate(net::Now() + kPatience, [&](const absl::StatusOr<Endpoint>& place) {
+      text = place.ok() ? place->name() : std::string(place.status().message());
     });
     io_.restart();
     while (text.empty()) io_.run_one_for(1s);
@@ -58,10 +58,10 @@ class Asker {
  private:
   asio::io_context io_;
   std::shared_ptr<net::ClusterSeats> seats_;
-  std::shared_ptr<net::Route> route_;
+  std::shared_ptr<net::Locator> locator_;
 };
 
-TEST(SeatRoute, FollowsASlotThatMoves) {
+TEST(SeatLocator, FollowsASlotThatMoves) {
   RedisCluster cluster(3, 0);
   Asker asker({.roots = RootsOf(cluster.urls())});
   const int slot = SlotOf(kTag);
@@ -74,7 +74,7 @@ TEST(SeatRoute, FollowsASlotThatMoves) {
   EXPECT_EQ(asker.Find(), cluster[to].address());
 }
 
-TEST(SeatRoute, FollowsFailOversByHandAndOfNecessity) {
+TEST(SeatLocator, FollowsFailOversByHandAndOfNecessity) {
   RedisCluster cluster(3, 1);
   Asker asker({.roots = RootsOf(cluster.urls())});
   const int first = cluster.MasterOf(std::string(kTag));
@@ -87,7 +87,7 @@ TEST(SeatRoute, FollowsFailOversByHandAndOfNecessity) {
 }
 
 // On waking, the old master briefly still claims to be the master.
-TEST(SeatRoute, MasterThatWasStoppedIsNotBelievedWhenItWakes) {
+TEST(SeatLocator, MasterThatWasStoppedIsNotBelievedWhenItWakes) {
   RedisCluster cluster(3, 1);
   Asker asker({.roots = RootsOf(cluster.urls()), .link = {.command_timeout = 1s}});
   const int master = cluster.MasterOf(std::string(kTag));
@@ -99,7 +99,7 @@ TEST(SeatRoute, MasterThatWasStoppedIsNotBelievedWhenItWakes) {
   EXPECT_EQ(asker.Find(), cluster[replica].address());
 }
 
-TEST(SeatRoute, NodeFilterLeavesTheMasterOut) {
+TEST(SeatLocator, NodeFilterLeavesTheMasterOut) {
   RedisCluster cluster(3, 0);
   const std::string master = cluster[cluster.MasterOf(std::string(kTag))].address();
   Asker asker({.roots = RootsOf(cluster.urls()),
@@ -108,7 +108,7 @@ TEST(SeatRoute, NodeFilterLeavesTheMasterOut) {
   EXPECT_EQ(asker.Find(), "its master " + master + " (zone far) is left out by the node filter");
 }
 
-TEST(SeatRoute, PasswordOfARootIsThatOfAllNodes) {
+TEST(SeatLocator, PasswordOfARootIsThatOfAllNodes) {
   RedisCluster cluster(3, 0, {.password = "sesame"});
   const Endpoint with = *ParseUrl("redis://:sesame@" + cluster[0].address());
   Asker asker({.roots = {with}});
@@ -119,7 +119,7 @@ TEST(SeatRoute, PasswordOfARootIsThatOfAllNodes) {
   EXPECT_THAT(stranger.Find(), HasSubstr("NOAUTH"));
 }
 
-TEST(SeatRoute, TlsOfARootIsThatOfAllNodes) {
+TEST(SeatLocator, TlsOfARootIsThatOfAllNodes) {
   const TempDir dir;
   const CertificateAuthority authority;
   const CertificateFiles files =
@@ -137,4 +137,4 @@ TEST(SeatRoute, TlsOfARootIsThatOfAllNodes) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing::seat_route_test
+}  // namespace holdfast::testing::seat_locator_test

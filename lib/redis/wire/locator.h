@@ -1,0 +1,45 @@
+// Finds a server and its login before each try to connect.
+#ifndef HOLDFAST_REDIS_WIRE_LOCATOR_H_
+#define HOLDFAST_REDIS_WIRE_LOCATOR_H_
+
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/time.h"
+#include "holdfast/endpoint.h"
+
+namespace holdfast::net {
+
+// Each try takes its address, TLS setting, login and database from the locator's answer. An error
+// counts as a failed try. A locator lives on the strand of the connections that share it.
+class Locator {
+ public:
+  virtual ~Locator() = default;
+
+  // Calls `done` once, perhaps inside this call, and by `deadline` at the latest. Errors:
+  // kPermissionDenied fails waiting commands and subscriptions at once; kFailedPrecondition tells
+  // locks that waiting will not help.
+  using Located = absl::AnyInvocable<void(absl::StatusOr<Endpoint>)>;
+  virtual void Locate(core::TimePoint deadline, Located done) = 0;
+
+  // What messages call the server until it is found.
+  virtual std::string name() const { return "the server"; }
+};
+
+// For a server whose address and login never change.
+class FixedLocator final : public Locator {
+ public:
+  explicit FixedLocator(Endpoint endpoint) : endpoint_(std::move(endpoint)) {}
+
+  void Locate(core::TimePoint, Located done) override { done(endpoint_); }
+  std::string name() const override { return endpoint_.name(); }
+
+ private:
+  const Endpoint endpoint_;
+};
+
+}  // namespace holdfast::net
+
+#endif  // HOLDFAST_REDIS_WIRE_LOCATOR_H_

@@ -243,9 +243,9 @@ void Connection::IdentifyAgain() {
 
 void Connection::Identify() { Ask(kIdentityTag, {"INFO"}, Now()); }
 
-// The handshake has loaded all scripts. If the server does not know one, they were flushed, or a
-// proxy leads to a server that was restarted, and may have forgotten locks. The question goes out
-// before the script is sent again, so a wrong server is found before it can grant anything.
+// NOSCRIPT is harmless for a script that the handshake does not load. But a proxy may also lead to
+// a server that was restarted, and may have forgotten locks. INFO goes out before the script is
+// sent again, so a wrong server is found before it can grant anything.
 void Connection::ReadUnknownScript(std::string_view error) {
   if (error.starts_with("NOSCRIPT")) Identify();
 }

@@ -39,13 +39,14 @@ class OutOfReachTest : public ProgramTest {
   }
 
   // Runs `script`, in which "$@" starts the command as another user. Sends stderr to stdout.
-  void StartRun(const Words& options, const std::string& script = "exec \"$@\"") {
+  void StartRun(const Words& options, const std::string& script = "exec \"$@\"",
+                const std::string& command = kCommand) {
     Words argv = {"sh", "-c", "exec \"$0\" \"$@\" 2>&1"};
     argv.insert(argv.end(), kWithoutTheRight.begin(), kWithoutTheRight.end());
     argv.insert(argv.end(), {HOLDFAST_PROGRAM, "run"});
     argv.insert(argv.end(), options.begin(), options.end());
     argv.insert(argv.end(), {"a", "--", "sh", "-c", script, "sh", "setpriv", "--reuid=65534",
-                             "--clear-groups", "sh", "-c", kCommand});
+                             "--clear-groups", "sh", "-c", command});
     run_ = std::make_unique<Process>(argv, Env());
     ASSERT_TRUE(run_->WaitForOutput("up"));
     command_ = std::stoi(run_->out());
@@ -97,6 +98,16 @@ TEST_F(OutOfReachTest, KeepsItsLockPastMaxHold) {
   const Finished end = EndCommand();
   EXPECT_EQ(end.exit_status, 5) << "no lock was lost: " << end;
   EXPECT_TRUE(Freed("a"));
+}
+
+// A child that exits while the watchdog examines it must not count as one that can be signalled.
+TEST_F(OutOfReachTest, KeepsItsLockWhileItsChildrenComeAndGo) {
+  StartRun({"--ttl", "2s", "--max-hold", "2s"}, "exec \"$@\"",
+           "trap 'exit 5' USR1; echo $$ up; while :; do (:) | (:) | (:) | (:); done");
+  EXPECT_TRUE(Said("keeps the lock"));
+  AwaitExtensions(4);
+  const Finished end = EndCommand();
+  EXPECT_EQ(end.exit_status, 5) << end;
 }
 
 TEST_F(OutOfReachTest, KeepsItsLockWhenThatIsProlongedAfterAll) {

@@ -129,12 +129,13 @@ void Descendants::ForEach(absl::FunctionRef<void(pid_t)> visit) const {
   }
 }
 
-// Returns false if the signal is not permitted. A security module may use another error than EPERM.
-bool Descendants::Send(pid_t pid, int signal) const {
-  if (!foreign_proc_) return kill(pid, signal) == 0 || errno == ESRCH;
+// Returns 0, ESRCH if the process is gone, or another error if the signal is not permitted.
+int Descendants::Send(pid_t pid, int signal) const {
+  if (!foreign_proc_) return kill(pid, signal) == 0 ? 0 : errno;
   // kill() would take the number for another process. A folder of /proc serves as a pidfd.
   const net::UniqueFd process(open(absl::StrCat("/proc/", pid).c_str(), O_RDONLY | O_CLOEXEC));
-  return !process || PidfdSignal(process.get(), signal) || errno == ESRCH;
+  if (!process) return ESRCH;
+  return PidfdSignal(process.get(), signal) ? 0 : errno;
 }
 
 std::vector<Descendant> Descendants::List() const {
@@ -142,11 +143,12 @@ std::vector<Descendant> Descendants::List() const {
   std::set<pid_t> supervisors;
   ForEach([&](pid_t pid) {
     Stat stat = ReadStat(pid);
-    const bool zombie = stat.state == 'Z' || stat.state == 'X';
+    const int error = Send(pid, 0);
+    const bool zombie = stat.state == 'Z' || stat.state == 'X' || error == ESRCH;
     const bool supervised = supervisors.contains(stat.parent);
     if (supervised || stat.program == "holdfast") supervisors.insert(pid);
     found.push_back(
-        {pid, stat.group, std::move(stat.program), zombie, !zombie && !Send(pid, 0), supervised});
+        {pid, stat.group, std::move(stat.program), zombie, !zombie && error != 0, supervised});
   });
   return found;
 }

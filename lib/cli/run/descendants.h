@@ -42,7 +42,7 @@ class Descendants {
 
  private:
   void ForEach(absl::FunctionRef<void(pid_t)> visit) const;
-  bool Send(pid_t pid, int signal) const;
+  int Send(pid_t pid, int signal) const;
 
   pid_t self_ = 0;             // This process as /proc shows it; 0 without /proc.
   bool foreign_proc_ = false;  // /proc is that of an outer PID namespace.

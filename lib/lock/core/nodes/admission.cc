@@ -25,6 +25,12 @@ constexpr milliseconds kDurableAgain{60'000};
 // 11 days. Longer times are invalid, and could cause overflows.
 constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
 
+// These are for a client that does not set nodes up. It asks an empty node again and again, until
+// another client has written the guard. A node that is marked as new is "unused", and votes.
+constexpr std::string_view kUnusedCause = "unused";
+constexpr char kNotSetUp[] =
+    "it is new, or lost its data; the first client that takes a lock sets it up";
+
 }  // namespace
 
 Admission::Admission(AdmissionOptions options)
@@ -183,6 +189,7 @@ Admission::Request Admission::Choose(int index, TimePoint now) const {
 // there may be no locks on them whose errors would show a new configuration.
 TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
+  if (node.cause == kUnusedCause) return node.asked + kAgain;
   if (HasWitnesses()) return node.asked + kWitnessesAgain;
   return node.greeting.durable && !IsSeat(index) ? node.asked + kDurableAgain : kNever;
 }
@@ -243,6 +250,7 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
   call.Argument(node.greeting.min_replicas && !node.read ? 1 : 0);
   const ServerInfo& info = node.greeting.info;
   call.Argument(!info.is_redis_8_or_later() ? "" : info.io_threads ? "1" : "0");
+  if (!options_.sets_up) call.Argument(1);
 }
 
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
@@ -266,6 +274,8 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     node.ask_again = now + kRefusedAgain;
   } else if (kind == "STATE" && answer.size() == 9 && IsCounter(answer.at(3).integer())) {
     Read(node, answer, now);
+  } else if (kind == "EMPTY") {
+    return OnNoAnswer(index, {Vote::kQuarantined, kNotSetUp}, now);
   } else {
     return OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
   }
@@ -299,6 +309,7 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   node.config = answer.at(6).text();
   node.till_text = answer.at(7).text();
   node.cause = answer.at(8).text();
+  if (node.cause == kUnusedCause) node.had_guard = false;
   if (!node.pass.empty()) node.change.clear();
 }
 

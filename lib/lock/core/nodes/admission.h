@@ -45,6 +45,7 @@ struct AdmissionOptions {
   std::string fingerprint;
   bool trust_persistence = true;
   bool new_installation = false;
+  bool sets_up = true;  // Whether a guard is written to a node that has none.
 };
 
 // The answer of most witnesses.

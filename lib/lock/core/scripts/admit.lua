@@ -16,6 +16,7 @@
 --            seat of a cluster, whose max_ttl includes that time)
 --            exact ('1': overlap was just read from the server's configuration)
 --            threads (for Redis 8 or later '1' with I/O threads and '0' without; else '')
+--            reader (optional; '1': write nothing to a node without a guard)
 -- Returns {'STATE', pass, left, hwm, young, now, config, till, cause}:
 --   - pass: the value that a request for a grant must carry; '' while the node is shut
 --   - left: the time until the node can be opened (ms)
@@ -27,6 +28,8 @@
 --   - cause: why the node was last shut
 -- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
 -- leases last at most ttl (ms).
+-- A reader gets {'EMPTY'} from a node without a guard, or at the node's first use a state with the
+-- cause 'unused' and a pass that grants nothing.
 local run_id, fingerprint, max_ttl = ARGV[1], ARGV[2], tonumber(ARGV[3])
 local uptime, trust, new = tonumber(ARGV[4]), ARGV[5] == '1', ARGV[6] == '1'
 local wiped, force, durable = ARGV[7] == '1', ARGV[8] == '1', ARGV[9]
@@ -83,6 +86,10 @@ end
 -- creator.
 local function is_first_use()
   return (new or mark == run_id) and not wiped and not flushed()
+end
+
+if ARGV[17] == '1' and not installed then
+  return is_first_use() and {'STATE', 'none', 0, 0, '1', now, '', '0', 'unused'} or {'EMPTY'}
 end
 
 local replication = redis.pcall('INFO', 'replication')

@@ -100,7 +100,7 @@ function(compile_in_units target)
 endfunction()
 
 set(scripts acquire acquire_all finalise release extend inspect admit open fire withdraw ended pause wait leave present
-  share_acquire share_extend share_release share_resize want fenced_set)
+  share_acquire share_extend share_release share_resize want fenced_set scan list break runs purge)
 file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua)
 list(TRANSFORM scripts PREPEND ${PROJECT_SOURCE_DIR}/lib/lock/core/scripts/)
 list(TRANSFORM scripts APPEND .lua)
@@ -114,7 +114,7 @@ add_custom_command(
 
 # Before the core, since the compiler takes longest for it and so has to begin with it.
 file(GLOB library_sources CONFIGURE_DEPENDS lib/net/*.cc lib/redis/*.cc lib/redis/wire/*.cc lib/redis/cluster/*.cc
-  lib/lock/*.cc lib/cache/*.cc lib/schedule/*.cc lib/config/*.cc)
+  lib/lock/*.cc lib/lock/admin/*.cc lib/cache/*.cc lib/schedule/*.cc lib/config/*.cc)
 add_library(holdfast ${library_sources})
 
 # The protocol, without any I/O: this target does not know of Asio's settings, and

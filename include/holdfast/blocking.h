@@ -112,6 +112,13 @@ class BlockingClient {
   absl::Status Resize(std::string_view name, int max_holders) const;
   absl::StatusOr<Inspection> Inspect(std::string_view name) const;
   absl::StatusOr<Inspection> Inspect(std::initializer_list<const char*>) const = delete;
+  absl::StatusOr<LockPage> ListLocks(const LockCursor& cursor) const;
+  absl::StatusOr<BreakPlan> PrepareBreak(std::string_view name) const;
+  absl::StatusOr<BreakResult> Break(const BreakPlan& plan) const;
+  absl::StatusOr<JobList> ListJobs() const;
+  absl::StatusOr<JobInspection> InspectJob(std::string_view name) const;
+  absl::StatusOr<bool> PauseJob(std::string_view name, std::string_view by) const;
+  absl::StatusOr<bool> ResumeJob(std::string_view name, std::string_view by) const;
   absl::StatusOr<std::vector<NodeStatus>> Nodes() const;
   absl::StatusOr<std::vector<NodeVote>> Probe() const;
   absl::StatusOr<Stats> GetStats() const;
@@ -121,6 +128,7 @@ class BlockingClient {
 
  private:
   friend class BlockingCache;
+  friend struct detail::AdminCalls;
 
   BlockingClient(std::shared_ptr<detail::IoThread> thread, Client client)
       : thread_(std::move(thread)), client_(std::move(client)) {}

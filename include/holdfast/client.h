@@ -21,6 +21,8 @@
 
 #include "absl/status/statusor.h"
 #include "asio/any_io_executor.hpp"
+#include "holdfast/admin.h"
+#include "holdfast/detail/admin_calls.h"
 #include "holdfast/detail/initiate.h"
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
@@ -104,16 +106,109 @@ class Client {
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
   auto Resize(std::string_view name, int max_holders, CompletionToken&& completion_token) const;
 
-  // Asks all nodes, or the seats of the name's group, who holds `name`.
+  // Asks all nodes, or the seats of the name's group, who holds `name`. The answer is
+  // `Inspection::verdict`.
   // Signature: void(absl::StatusOr<Inspection>). A node that does not answer is part of the result,
   //   not an error.
   // Errors: kInvalidArgument for an invalid name.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Inspection>)) CompletionToken>
-  auto Inspect(std::string_view name, CompletionToken&& completion_token) const;
+  auto Inspect(std::string_view name, CompletionToken&& completion_token) const {
+    return Administer<Inspection>(std::forward<CompletionToken>(completion_token),
+                                  [name = std::string(name)](auto& state, auto done) {
+                                    detail::AdminCalls::Inspect(state, name, std::move(done));
+                                  });
+  }
   // This overload is deleted because std::string_view would mistake two names in braces for a pair
   // of iterators.
   template <class CompletionToken>
   void Inspect(std::initializer_list<const char*>, CompletionToken&&) const = delete;
+
+  // Administration. holdfast/admin.h describes the results, and the errors if nodes are missing.
+  // These calls send several short requests on the connections of the locks. Each request ends
+  // within the command timeout, and a node that has failed is not asked again in the same call or
+  // listing.
+
+  // Returns the next page of the locks that match the cursor's pattern and have a key on any node.
+  // A lock that is taken or released during the listing may be missing. Among more than 900,000
+  // locks, one may come twice. Memory is bounded, and usually below 15 MB.
+  // Signature: void(absl::StatusOr<LockPage>).
+  // Errors: too few answers are reported in place of the last page.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<LockPage>)) CompletionToken>
+  auto ListLocks(const LockCursor& cursor, CompletionToken&& completion_token) const {
+    return Administer<LockPage>(std::forward<CompletionToken>(completion_token),
+                                [cursor](auto& state, auto done) {
+                                  detail::AdminCalls::ListLocks(state, cursor, std::move(done));
+                                });
+  }
+
+  // Reads the lock `name` for Break. Changes nothing.
+  // Signature: void(absl::StatusOr<BreakPlan>).
+  // Errors: kPermissionDenied also if the user may not list the lock's readers or permits.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakPlan>)) CompletionToken>
+  auto PrepareBreak(std::string_view name, CompletionToken&& completion_token) const {
+    return Administer<BreakPlan>(std::forward<CompletionToken>(completion_token),
+                                 [name = std::string(name)](auto& state, auto done) {
+                                   detail::AdminCalls::PrepareBreak(state, name, std::move(done));
+                                 });
+  }
+
+  // Removes the holders, attempts and keys of other programs that `plan` has seen, but no later
+  // ones. First make sure that the holder is gone: a holder that still runs may continue its work
+  // until it finds its lock lost. Fences keep rising, and the number of permits stays.
+  // Signature: void(absl::StatusOr<BreakResult>).
+  // Errors: kUnavailable, or the error of a release, if a node that answers keeps its key.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakResult>)) CompletionToken>
+  auto Break(const BreakPlan& plan, CompletionToken&& completion_token) const {
+    return Administer<BreakResult>(std::forward<CompletionToken>(completion_token),
+                                   [plan](auto& state, auto done) {
+                                     detail::AdminCalls::Break(state, plan, std::move(done));
+                                   });
+  }
+
+  // Returns all jobs of which the nodes have a run or a pause.
+  // Signature: void(absl::StatusOr<JobList>).
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<JobList>)) CompletionToken>
+  auto ListJobs(CompletionToken&& completion_token) const {
+    return Administer<JobList>(
+        std::forward<CompletionToken>(completion_token),
+        [](auto& state, auto done) { detail::AdminCalls::ListJobs(state, std::move(done)); });
+  }
+
+  // Returns the history of one job. A job that has never run has no runs, which is not an error.
+  // Signature: void(absl::StatusOr<JobInspection>).
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<JobInspection>)) CompletionToken>
+  auto InspectJob(std::string_view name, CompletionToken&& completion_token) const {
+    return Administer<JobInspection>(std::forward<CompletionToken>(completion_token),
+                                     [name = std::string(name)](auto& state, auto done) {
+                                       detail::AdminCalls::InspectJob(state, name, std::move(done));
+                                     });
+  }
+
+  // Keeps all hosts from starting the job until ResumeJob. A run in progress is not stopped. `by`
+  // is one line that tells others who asked; its first 256 bytes are stored.
+  // Signature: void(absl::StatusOr<bool>), false if the job was already paused.
+  // Errors: IsNoQuorum. Some nodes may have the pause anyway, so repeat the call.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
+  auto PauseJob(std::string_view name, std::string_view by,
+                CompletionToken&& completion_token) const {
+    return Administer<bool>(
+        std::forward<CompletionToken>(completion_token),
+        [name = std::string(name), by = std::string(by)](auto& state, auto done) {
+          detail::AdminCalls::SetPaused(state, name, true, by, std::move(done));
+        });
+  }
+
+  // The opposite of PauseJob. Runs that were due during the pause are not caught up.
+  // Signature: void(absl::StatusOr<bool>), false if the job was not paused.
+  template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<bool>)) CompletionToken>
+  auto ResumeJob(std::string_view name, std::string_view by,
+                 CompletionToken&& completion_token) const {
+    return Administer<bool>(
+        std::forward<CompletionToken>(completion_token),
+        [name = std::string(name), by = std::string(by)](auto& state, auto done) {
+          detail::AdminCalls::SetPaused(state, name, false, by, std::move(done));
+        });
+  }
 
   // Returns which nodes vote, and why the others do not. For a cluster, returns the seats of all
   // groups, one group after the other.
@@ -169,15 +264,28 @@ class Client {
   executor_type get_executor() const;
 
  private:
+  friend struct detail::AdminCalls;
+
   explicit Client(std::shared_ptr<detail::ClientHandle> handle) : handle_(std::move(handle)) {}
 
+  // Calls `start(state, completion)`.
+  template <class Result, class CompletionToken, class Start>
+  auto Administer(CompletionToken&& completion_token, Start start) const {
+    return detail::Initiate<absl::StatusOr<Result>>(
+        std::forward<CompletionToken>(completion_token), get_executor(),
+        [client = *this, start = std::move(start)](detail::AdminCalls::Done<Result> done) {
+          start(client.state(), std::move(done));
+        },
+        [] {});
+  }
+
+  detail::ClientState& state() const;
   const asio::any_io_executor& executor() const;
   std::uint64_t NextCallId() const;
   static void Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t call_id);
   void StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& options,
                     detail::Completion<absl::StatusOr<Lock>> done) const;
   void StartResize(std::string name, int max_holders, detail::Completion<absl::Status> done) const;
-  void StartInspect(std::string name, detail::Completion<absl::StatusOr<Inspection>> done) const;
   void StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const;
   void StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const;
   void StartGetStats(detail::Completion<absl::StatusOr<Stats>> done) const;
@@ -212,17 +320,6 @@ auto Client::Resize(std::string_view name, int max_holders,
       [client = *this, name = std::string(name),
        max_holders](detail::Completion<absl::Status> done) mutable {
         client.StartResize(std::move(name), max_holders, std::move(done));
-      },
-      [] {});
-}
-
-template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Inspection>)) CompletionToken>
-auto Client::Inspect(std::string_view name, CompletionToken&& completion_token) const {
-  return detail::Initiate<absl::StatusOr<Inspection>>(
-      std::forward<CompletionToken>(completion_token), get_executor(),
-      [client = *this,
-       name = std::string(name)](detail::Completion<absl::StatusOr<Inspection>> done) mutable {
-        client.StartInspect(std::move(name), std::move(done));
       },
       [] {});
 }

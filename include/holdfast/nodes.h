@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "holdfast/errors.h"
+#include "holdfast/verdict.h"
 
 namespace holdfast {
 
@@ -72,6 +73,9 @@ struct Inspection {
   int quorum = 0;
   // In the order of `ClientOptions::nodes`, then `clusters`; or the seats of the lock's group.
   std::vector<NodeView> nodes;
+  // Who holds the lock. Do not count the views instead: they do not tell two grants to the same
+  // owner apart.
+  LockVerdict verdict = {};
 };
 
 }  // namespace holdfast

@@ -156,6 +156,13 @@ struct ClientOptions {
 
   // The receiver of events (holdfast/observer.h), or null.
   std::shared_ptr<Observer> observer = {};
+
+  // For clients that only inspect and list. Other clients store their list of nodes on each empty
+  // node that they reach, so one mistyped URL would bind the other nodes to the wrong list. A
+  // read-only client writes nothing to an empty node, unless `new_installation` is set. Such a node
+  // counts as silent until another client sets it up. Calls that take, remove or change something
+  // fail with kInvalidArgument.
+  bool read_only = false;
 };
 
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.

@@ -7,8 +7,8 @@
 #include "CLI/App.hpp"
 #include "absl/strings/str_cat.h"
 #include "base/duration.h"
+#include "cli/admin_client.h"
 #include "cli/app.h"
-#include "cli/connect.h"
 #include "cli/exit_codes.h"
 #include "cli/holders.h"
 #include "cli/report.h"
@@ -85,52 +85,49 @@ int LengthOfQueue(const Inspection& inspection) {
   return longest;
 }
 
-Json InspectionAsJson(const std::string& name, const Verdict& verdict,
-                      const Inspection& inspection) {
-  Json json = {{"name", name},
+Json InspectionAsJson(const Inspection& inspection) {
+  const LockVerdict& verdict = inspection.verdict;
+  Json json = {{"name", verdict.name},
                {"state", StateName(verdict.state)},
                {"holder", nullptr},
                {"remaining_ms", nullptr},
-               {"summary", verdict.summary},
+               {"summary", SummaryOf(inspection)},
                {"queue_length", LengthOfQueue(inspection)},
                {"quorum", inspection.quorum},
-               {"quorum_votes", verdict.quorum_votes},
+               {"quorum_votes", QuorumVotes(inspection)},
                {"nodes", ViewsAsJson(inspection)}};
-  if (verdict.state == Verdict::State::kHeld) json["holder"] = verdict.holder;
-  if (verdict.remaining) json["remaining_ms"] = verdict.remaining->count();
-  AddHoldersToJson(verdict.holders, verdict.state == Verdict::State::kHeld, json);
+  if (verdict.state == LockVerdict::State::kHeld) json["holder"] = verdict.holder;
+  if (IsTaken(verdict) && verdict.remaining) json["remaining_ms"] = verdict.remaining->count();
+  AddHoldersToJson(verdict, json);
   return json;
 }
 
-std::string InspectionAsText(const std::string& name, const Verdict& verdict,
-                             const Inspection& inspection) {
+std::string InspectionAsText(const Inspection& inspection) {
+  const LockVerdict& verdict = inspection.verdict;
   const int waiting = LengthOfQueue(inspection);
   const std::string queue = waiting > 0 ? absl::StrCat(", ", waiting, " in the queue") : "";
-  return absl::StrCat(Printable(name), ": ", verdict.summary, queue,
+  return absl::StrCat(Printable(verdict.name), ": ", SummaryOf(inspection), queue,
                       " (quorum: ", inspection.quorum, " of ", inspection.nodes.size(), ")\n",
-                      ViewsAsText(inspection), verdict.holders.count > 0 ? "\n" : "",
-                      HoldersTable(verdict.holders, "  "));
+                      ViewsAsText(inspection), verdict.holders > 0 ? "\n" : "",
+                      HoldersTable(verdict, "  "));
 }
 
 int Inspect(const InspectCommand& command) {
-  auto client = OpenBlockingClient(command.common);
-  if (!client.ok()) return ReportError(client.status(), command.common.json);
-  // Waits for the first connections, or else a node that connects late would be shown as down.
-  client->Nodes().IgnoreError();
-  const auto inspection = client->Inspect(command.name);
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), command.common.json);
+  const auto inspection = admin->client.Inspect(command.name);
   if (!inspection.ok()) {
     return ReportError(About(command.name, inspection.status()), command.common.json);
   }
-  const Verdict verdict = Judge(*inspection);
   if (command.quiet) {
-    const int code = ExitCodeOf(verdict, *inspection);
-    return code == kExitOk && verdict.state != Verdict::State::kFree ? kExitFlaws : code;
+    const int code = ExitCodeOf(*inspection);
+    return code == kExitOk && inspection->verdict.state != LockVerdict::State::kFree ? kExitFlaws
+                                                                                     : code;
   }
-  const bool printed = command.common.json
-                           ? PrintJson(InspectionAsJson(command.name, verdict, *inspection))
-                           : Print(InspectionAsText(command.name, verdict, *inspection));
+  const bool printed = command.common.json ? PrintJson(InspectionAsJson(*inspection))
+                                           : Print(InspectionAsText(*inspection));
   if (!printed) return kExitSystem;
-  return ExitCodeOf(verdict, *inspection);
+  return ExitCodeOf(*inspection);
 }
 
 }  // namespace

@@ -43,9 +43,8 @@ constexpr std::chrono::seconds kLookAgain{5};
 std::string Joined(const Names& names) { return absl::StrJoin(names.list(), ", "); }
 
 // Lists the nodes that do not vote.
-std::string MissingText(const Verdict& verdict, const Inspection& inspection,
-                        const std::string& way_out) {
-  std::string text = verdict.summary + way_out;
+std::string MissingText(const Inspection& inspection, const std::string& way_out) {
+  std::string text = SummaryOf(inspection) + way_out;
   for (const NodeView& view : inspection.nodes) {
     if (view.state != NodeView::State::kUnreachable && view.admission.empty()) continue;
     absl::StrAppend(&text, "\n    ", view.node, "  ", NoteOf(view));
@@ -74,11 +73,11 @@ bool IsRefused(const absl::Status& attempt) {
 
 // Returns why the lock is not granted. `attempt` is the error of the last attempt. `way_out`
 // follows the reason of a wait that may never end.
-std::string WaitingText(const Verdict& verdict, const Inspection& inspection,
-                        const absl::Status& attempt, const std::string& way_out) {
-  if (!verdict.quorum_votes) return MissingText(verdict, inspection, way_out);
-  if (verdict.state != Verdict::State::kFree) {
-    return verdict.summary + core::QueueText(GetFailure(attempt).value_or(Failure()));
+std::string WaitingText(const Inspection& inspection, const absl::Status& attempt,
+                        const std::string& way_out) {
+  if (!QuorumVotes(inspection)) return MissingText(inspection, way_out);
+  if (inspection.verdict.state != LockVerdict::State::kFree) {
+    return SummaryOf(inspection) + core::QueueText(GetFailure(attempt).value_or(Failure()));
   }
   if (attempt.ok()) return "it is free, but not granted yet";
   return IsRefused(attempt) ? WaitingText(*GetFailure(attempt), way_out) : "it was held until now";
@@ -91,12 +90,12 @@ bool RunsUnder(const std::string& name) {
 }
 
 // Explains a wait for which the holders alone seem to be no reason.
-std::string WaitingNotes(const std::string& name, const Verdict& verdict, bool is_reader) {
+std::string WaitingNotes(const std::string& name, const LockVerdict& verdict, bool is_reader) {
   std::string text;
-  if (is_reader && verdict.holders.count > 0 && verdict.holders.max_holders == 0) {
+  if (is_reader && verdict.holders > 0 && verdict.max_holders == 0) {
     text += "\n    a writer waits for them, and new readers wait behind it";
   }
-  if (verdict.state == Verdict::State::kHeld && RunsUnder(name)) {
+  if (verdict.state == LockVerdict::State::kHeld && RunsUnder(name)) {
     text += "\n    this command was started under the same lock, so it may be waiting for itself";
   }
   return text;
@@ -181,15 +180,15 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
   void TellWhoHoldsIt(std::size_t i, const Inspection& inspection) {
-    const Verdict verdict = Judge(inspection);
+    const LockVerdict& verdict = inspection.verdict;
     const bool last = i + 1 == names_.list().size();
-    if (verdict.state == Verdict::State::kFree && !last) return LookWhoHoldsIt(i + 1);
+    if (verdict.state == LockVerdict::State::kFree && !last) return LookWhoHoldsIt(i + 1);
     const absl::Status& attempt = events_.refusal();
     Say(absl::StrCat("waiting for ", Printable(name(i)), ": ",
-                     WaitingText(verdict, inspection, attempt, way_out_),
+                     WaitingText(inspection, attempt, way_out_),
                      WaitingNotes(name(i), verdict, is_reader_)));
     // If the first attempt has not ended yet, the nodes tell whether it can succeed.
-    told_refused_ = attempt.ok() ? !verdict.quorum_votes : IsRefused(attempt);
+    told_refused_ = attempt.ok() ? !QuorumVotes(inspection) : IsRefused(attempt);
   }
 
   const std::string& name(std::size_t i) const { return names_.list()[i]; }

@@ -98,10 +98,6 @@ std::string VotesAsText(const Failure& failure) {
   return WithHints(rows, "    ");
 }
 
-void Pad(std::string& line, std::size_t width) {
-  if (line.size() < width) line.append(width - line.size(), ' ');
-}
-
 std::string VisibleLines(const std::string& text) {
   return absl::StrJoin(absl::StrSplit(text, '\n'), "\n", [](std::string* out, auto line) {
     *out += core::Visible(core::ToStd(line));
@@ -156,26 +152,31 @@ std::string JsonLine(Json json) {
 
 bool PrintJson(const Json& json) { return Print(JsonLine(json)); }
 
-std::string Table(Rows rows, const std::string& indent) {
-  std::vector<std::size_t> widths;
-  for (auto& row : rows) {
-    for (std::string& cell : row) cell = Printable(cell);
-    widths.resize(std::max(widths.size(), row.size()));
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+std::string GrowingTable::Add(const Rows& rows, const std::string& indent) {
+  for (const auto& row : rows) {
+    widths_.resize(std::max(widths_.size(), row.size()));
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      widths_[i] = std::max(widths_[i], std::min(row[i].size(), widest_));
+    }
   }
   std::string text;
   for (const auto& row : rows) {
-    std::string line = indent;
-    std::size_t end = indent.size();
+    text += indent;
     for (std::size_t i = 0; i < row.size(); ++i) {
-      Pad(line, end);
-      line += row[i];
-      end += widths[i] + 2;
+      text += row[i];
+      text.append(row[i].size() < widths_[i] ? widths_[i] - row[i].size() + 2 : 2, ' ');
     }
-    line.erase(line.find_last_not_of(' ') + 1);
-    absl::StrAppend(&text, line, "\n");
+    text.erase(text.find_last_not_of(' ') + 1);
+    text += '\n';
   }
   return text;
+}
+
+std::string Table(Rows rows, const std::string& indent) {
+  for (auto& row : rows) {
+    for (std::string& cell : row) cell = Printable(cell);
+  }
+  return GrowingTable(std::string::npos).Add(rows, indent);
 }
 
 std::string NodeTable(Rows rows) {

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_CLI_REPORT_H_
 #define HOLDFAST_CLI_REPORT_H_
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,20 @@ bool PrintJson(const nlohmann::ordered_json& json);
 bool PrintVerbatim(const std::string& text);
 
 using Rows = std::vector<std::vector<std::string>>;
+
+// A table whose rows may come a few at a time. Its columns only become wider, up to `widest`, which
+// keeps one long name from moving all others.
+class GrowingTable {
+ public:
+  explicit GrowingTable(std::size_t widest = 40) : widest_(widest) {}
+
+  // Returns the lines of these rows, whose cells must be printable.
+  std::string Add(const Rows& rows, const std::string& indent = "");
+
+ private:
+  std::size_t widest_;
+  std::vector<std::size_t> widths_;
+};
 
 // Returns the rows with Printable() cells in padded columns. Each line begins with `indent`.
 std::string Table(Rows rows, const std::string& indent);

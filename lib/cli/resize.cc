@@ -9,7 +9,6 @@
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
-#include "cli/verdict.h"
 #include "holdfast/blocking.h"
 #include "holdfast/errors.h"
 
@@ -22,10 +21,10 @@ struct ResizeCommand {
   int max_holders = 0;
 };
 
-Holders PermitsOf(const BlockingClient& client, const std::string& name) {
+LockVerdict PermitsOf(const BlockingClient& client, const std::string& name) {
   const auto inspection = client.Inspect(name);
-  const Holders holders = inspection.ok() ? Judge(*inspection).holders : Holders();
-  return holders.max_holders > 0 ? holders : Holders();
+  return inspection.ok() && inspection->verdict.max_holders > 0 ? inspection->verdict
+                                                                : LockVerdict();
 }
 
 int Resize(const ResizeCommand& command) {
@@ -42,7 +41,7 @@ int Resize(const ResizeCommand& command) {
     }
     return code;
   }
-  const int in_use = PermitsOf(*client, command.name).count;
+  const int in_use = PermitsOf(*client, command.name).holders;
   if (json) {
     return PrintJson({{"name", command.name}, {"max_holders", permits}, {"holders", in_use}})
                ? kExitOk

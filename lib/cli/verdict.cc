@@ -1,163 +1,113 @@
 #include "cli/verdict.h"
 
 #include <algorithm>
-#include <chrono>
-#include <cstddef>
-#include <functional>
-#include <map>
-#include <string>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/duration.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
-#include "holdfast/nodes.h"
-#include "lock/core/share.h"
 
 namespace holdfast::cli {
 namespace {
 
-using std::chrono::milliseconds;
+using State = LockVerdict::State;
+using Claim = LockVerdict::Claim;
 
-using State = Verdict::State;
-
-// The ttls of the keys of one holder, on the nodes that have such a key.
-using Ttls = std::vector<milliseconds>;
-
-struct Count {
-  std::map<std::string, Ttls> holders;
-  std::vector<Holders> sharing;  // Of the nodes that have readers or permits.
-  Ttls sharing_ttls;
-  Ttls foreign;
-  std::size_t free = 0;
-  std::size_t silent = 0;  // Nodes that do not say whether the lock is free.
-  std::size_t voting = 0;
-};
-
-Holders HoldersIn(const NodeView& view) {
-  Holders holders = {.count = view.holders, .max_holders = view.max_holders};
-  for (const NodeView::Lease& lease : view.leases) {
-    holders.listed.push_back({.slot = lease.slot, .owner = lease.owner, .left = lease.ttl});
-  }
-  return holders;
+int VotingNodesIn(const Inspection& inspection) {
+  return static_cast<int>(
+      std::count_if(inspection.nodes.begin(), inspection.nodes.end(), [](const NodeView& view) {
+        return view.state != NodeView::State::kUnreachable && view.admission.empty();
+      }));
 }
 
-Count CountViews(const Inspection& inspection) {
-  Count count;
-  for (const NodeView& view : inspection.nodes) {
-    const bool votes = view.state != NodeView::State::kUnreachable && view.admission.empty();
-    count.voting += votes ? 1 : 0;
-    const milliseconds ttl = view.ttl.value_or(milliseconds::max());
-    switch (view.state) {
-      case NodeView::State::kFree:
-        // A node that does not vote may have lost the key.
-        ++(votes ? count.free : count.silent);
-        break;
-      case NodeView::State::kHeld:
-        if (view.holders > 0) {
-          count.sharing.push_back(HoldersIn(view));
-          count.sharing_ttls.push_back(ttl);
-        } else {
-          count.holders[view.holder].push_back(ttl);
-        }
-        break;
-      case NodeView::State::kForeign:
-        count.foreign.push_back(ttl);
-        break;
-      case NodeView::State::kUnreachable:
-        ++count.silent;
-        break;
+std::string OfNodes(int count, const LockVerdict& lock) {
+  return absl::StrCat(count, " of ", lock.nodes, lock.nodes == 1 ? " node" : " nodes");
+}
+
+const Claim& LargestClaim(const LockVerdict& lock) {
+  return *std::max_element(lock.claims.begin(), lock.claims.end(),
+                           [](const Claim& a, const Claim& b) { return a.nodes < b.nodes; });
+}
+
+// Returns "2 of 5 nodes have a key of alice, 1 of bob".
+std::string ClaimsText(const LockVerdict& lock) {
+  std::string text;
+  for (const Claim& claim : lock.claims) {
+    std::string owner = HolderText(claim.owner);
+    if (claim.kind == Claim::Kind::kForeign) owner = "another program";
+    if (claim.kind == Claim::Kind::kReaders) owner = "readers";
+    if (claim.kind == Claim::Kind::kPermits) owner = "permits";
+    if (text.empty()) {
+      text = absl::StrCat(claim.nodes, " of ", lock.nodes, " nodes ",
+                          claim.nodes == 1 ? "has" : "have", " a key of ", owner);
+    } else {
+      absl::StrAppend(&text, ", ", claim.nodes, " of ", owner);
     }
   }
-  return count;
+  return text;
 }
 
-std::string OnNodes(std::size_t count, const Inspection& inspection) {
-  return absl::StrCat(" on ", count, " of ", inspection.nodes.size(),
-                      inspection.nodes.size() == 1 ? " node" : " nodes");
-}
-
-std::string TooFewVote(const Count& count, const Inspection& inspection) {
-  return absl::StrCat("only ", count.voting, " of ", inspection.nodes.size(),
-                      inspection.nodes.size() == 1 ? " node" : " nodes", " can vote, and ",
-                      inspection.quorum, inspection.quorum == 1 ? " is needed" : " are needed");
-}
-
-// Returns the verdict on a lock that a quorum of nodes reports as held.
-Verdict HeldBy(State state, const std::string& by, Ttls ttls, const Inspection& inspection) {
-  // The lock is held until fewer than a quorum of its keys are left.
-  std::sort(ttls.begin(), ttls.end(), std::greater<>());
-  const milliseconds last = ttls[static_cast<std::size_t>(inspection.quorum - 1)];
-  Verdict verdict{.state = state};
-  verdict.summary = absl::StrCat("held by ", by, OnNodes(ttls.size(), inspection));
-  if (last == milliseconds::max()) {
-    verdict.summary += ", which never expires";
-  } else {
-    verdict.remaining = last;
-    absl::StrAppend(&verdict.summary, ", ", core::FormatDuration(last), " left");
+std::string StateSummary(const LockVerdict& lock, int quorum) {
+  if (IsTaken(lock)) {
+    return absl::StrCat(
+        "held by ",
+        lock.state == State::kHeld ? HolderText(lock.holder) : "a key of another program", " on ",
+        OfNodes(LargestClaim(lock).nodes, lock), ", ",
+        lock.remaining ? core::FormatDuration(*lock.remaining) + " left" : "which never expires");
   }
-  return verdict;
-}
-
-// Returns the number of permits that a quorum knows, or 0.
-int RememberedPermits(const Inspection& inspection) {
-  const std::vector<NodeView>& views = inspection.nodes;
-  for (const NodeView& view : views) {
-    const auto same = [&](const NodeView& other) { return other.max_holders == view.max_holders; };
-    if (std::count_if(views.begin(), views.end(), same) >= inspection.quorum) {
-      return view.max_holders;
-    }
+  if (lock.state == State::kUnknown) return NoteOf(lock);
+  if (lock.state == State::kFree) {
+    std::string text =
+        lock.free_nodes == lock.nodes ? "free" : "free on " + OfNodes(lock.free_nodes, lock);
+    if (lock.max_holders == 0) return text;
+    return absl::StrCat(text, ", ", lock.max_holders,
+                        lock.max_holders == 1 ? " permit" : " permits");
   }
-  return 0;
-}
-
-Verdict JudgeCount(const Count& count, const Inspection& inspection) {
-  const auto quorum = static_cast<std::size_t>(inspection.quorum);
-  const std::size_t nodes = inspection.nodes.size();
-  for (const auto& [holder, ttls] : count.holders) {
-    if (ttls.size() < quorum) continue;
-    const std::string shown = holder.empty() ? "somebody without a name" : Printable(holder);
-    Verdict verdict = HeldBy(State::kHeld, shown, ttls, inspection);
-    verdict.holder = holder;
-    return verdict;
+  int claiming = 0;
+  int foreign = 0;
+  for (const Claim& claim : lock.claims) {
+    const int count = claim.kind == Claim::Kind::kExclusive ? 1 : claim.nodes;
+    (claim.kind == Claim::Kind::kForeign ? foreign : claiming) += count;
   }
-  if (const Holders holders = AgreedHolders(count.sharing, quorum); holders.count > 0) {
-    const std::string text = core::HoldersText(holders.count, holders.max_holders);
-    Verdict verdict = HeldBy(State::kHeld, text, count.sharing_ttls, inspection);
-    verdict.holder = text;
-    verdict.holders = holders;
-    return verdict;
-  }
-  if (count.foreign.size() >= quorum) {
-    return HeldBy(State::kForeign, "a key of another program", count.foreign, inspection);
-  }
-  if (count.free >= quorum) {
-    const std::string on = count.free == nodes ? "" : OnNodes(count.free, inspection);
-    Verdict verdict = {.state = State::kFree, .summary = "free" + on};
-    const int permits = verdict.holders.max_holders = RememberedPermits(inspection);
-    if (permits > 0) {
-      absl::StrAppend(&verdict.summary, ", ", permits, permits == 1 ? " permit" : " permits");
-    }
-    return verdict;
-  }
-  if (nodes - count.silent < quorum) return {.summary = TooFewVote(count, inspection)};
-  return {
-      .state = State::kSplit,
-      .summary = absl::StrCat("split: nobody has the ", quorum, " nodes needed (", count.free,
-                              " free, ", count.holders.size() + count.sharing.size(), " claiming, ",
-                              count.foreign.size(), " foreign, ", count.silent, " silent)")};
+  return absl::StrCat("split: nobody has the ", quorum, " nodes needed (", lock.free_nodes,
+                      " free, ", claiming, " claiming, ", foreign, " foreign, ", lock.silent_nodes,
+                      " silent)");
 }
 
 }  // namespace
 
-Verdict Judge(const Inspection& inspection) {
-  const Count count = CountViews(inspection);
-  Verdict verdict = JudgeCount(count, inspection);
-  verdict.quorum_votes = count.voting >= static_cast<std::size_t>(inspection.quorum);
-  if (verdict.quorum_votes || verdict.state == State::kUnknown) return verdict;
-  absl::StrAppend(&verdict.summary, "; ", TooFewVote(count, inspection));
-  return verdict;
+std::string SummaryOf(const Inspection& inspection) {
+  const LockVerdict& lock = inspection.verdict;
+  if (QuorumVotes(inspection)) return StateSummary(lock, inspection.quorum);
+  return absl::StrCat(
+      ExitCodeOf(inspection) == kExitOk ? StateSummary(lock, inspection.quorum) + "; " : "",
+      "only ", OfNodes(VotingNodesIn(inspection), lock), " can vote, and ", inspection.quorum,
+      inspection.quorum == 1 ? " is needed" : " are needed");
+}
+
+bool QuorumVotes(const Inspection& inspection) {
+  return VotingNodesIn(inspection) >= inspection.quorum;
+}
+
+bool IsTaken(const LockVerdict& lock) {
+  return lock.state == State::kHeld || lock.state == State::kForeign;
+}
+
+std::string HolderText(const std::string& owner) {
+  return owner.empty() ? "somebody without a name" : Printable(owner);
+}
+
+std::string NoteOf(const LockVerdict& lock) {
+  if (lock.claims.empty() || lock.state == State::kHeld) return "";
+  if (lock.state == State::kForeign)
+    return "taken by a " + LargestClaim(lock).owner + " of another program";
+  if (lock.state == State::kSplit) return "held by nobody, but not free: " + ClaimsText(lock);
+  if (lock.state == State::kUnknown) {
+    return absl::StrCat("perhaps held: ", ClaimsText(lock), "; ", lock.silent_nodes,
+                        lock.silent_nodes == 1 ? " does not vote" : " do not vote");
+  }
+  const bool foreign = lock.claims.size() == 1 && lock.claims[0].kind == Claim::Kind::kForeign;
+  return "free: " + ClaimsText(lock) + (foreign ? "" : ", from an attempt or a lost lock");
 }
 
 std::string NoteOf(const NodeView& view) {
@@ -165,24 +115,25 @@ std::string NoteOf(const NodeView& view) {
   return absl::StrCat("cannot vote: ", Printable(view.admission));
 }
 
-const char* StateName(Verdict::State state) {
+const char* StateName(LockVerdict::State state) {
   switch (state) {
-    case Verdict::State::kFree:
+    case State::kFree:
       return "free";
-    case Verdict::State::kHeld:
+    case State::kHeld:
       return "held";
-    case Verdict::State::kForeign:
+    case State::kForeign:
       return "foreign";
-    case Verdict::State::kSplit:
+    case State::kSplit:
       return "split";
-    case Verdict::State::kUnknown:
+    case State::kUnknown:
       break;
   }
   return "unknown";
 }
 
-int ExitCodeOf(const Verdict& verdict, const Inspection& inspection) {
-  if (verdict.state != Verdict::State::kUnknown) return kExitOk;
+int ExitCodeOf(const Inspection& inspection) {
+  const LockVerdict& lock = inspection.verdict;
+  if (lock.nodes - lock.silent_nodes >= inspection.quorum) return kExitOk;
   const auto denied = std::count_if(inspection.nodes.begin(), inspection.nodes.end(),
                                     [](const NodeView& view) { return view.denied; });
   const auto others = static_cast<int>(inspection.nodes.size()) - static_cast<int>(denied);

@@ -64,8 +64,8 @@ class FreeWait {
     }
   }
 
-  bool is_free() const { return verdict_ && verdict_->state == Verdict::State::kFree; }
-  const std::string& summary() const { return verdict_->summary; }
+  bool is_free() const { return seen_ && seen_->verdict.state == LockVerdict::State::kFree; }
+  std::string summary() const { return SummaryOf(*seen_); }
   int signal() const { return signal_; }
   // kExitOk if the nodes told the state of the lock.
   int exit_code() const { return code_; }
@@ -85,12 +85,12 @@ class FreeWait {
     session_.client().Inspect(command_.name, [seen](absl::StatusOr<Inspection> inspection) {
       *seen = std::move(inspection);
     });
-    session_.RunUntil([&] { return *seen || signal_ != 0 || (*over_ && verdict_); });
+    session_.RunUntil([&] { return *seen || signal_ != 0 || (*over_ && seen_); });
     if (!*seen) return absl::OkStatus();
     const absl::StatusOr<Inspection>& inspection = **seen;
     if (!inspection.ok()) return inspection.status();
-    verdict_ = Judge(*inspection);
-    code_ = ExitCodeOf(*verdict_, *inspection);
+    seen_ = *inspection;
+    code_ = ExitCodeOf(*inspection);
     return absl::OkStatus();
   }
 
@@ -109,7 +109,7 @@ class FreeWait {
   asio::steady_timer pause_;
   asio::steady_timer end_;
   std::shared_ptr<bool> over_;
-  std::optional<Verdict> verdict_;
+  std::optional<Inspection> seen_;
   int code_ = kExitOk;
   int signal_ = 0;
   bool told_ = false;

@@ -59,7 +59,7 @@ absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOpti
 absl::StatusOr<Lock> Client::Attach(Names names, std::string_view token) const {
   absl::Status status = core::CheckNames(names.list());
   if (status.ok()) status = core::CheckToken(token);
-  if (status.ok()) status = handle_->state().CheckOpen();
+  if (status.ok()) status = handle_->state().CheckWritable();
   if (!status.ok()) return status;
   const auto group = handle_->state().GroupOf(names.list());
   if (!group.ok()) return group.status();
@@ -100,6 +100,8 @@ void Client::Close() const {
 
 asio::any_io_executor Client::get_executor() const { return executor(); }
 
+detail::ClientState& Client::state() const { return handle_->state(); }
+
 const asio::any_io_executor& Client::executor() const { return handle_->state().executor(); }
 
 std::uint64_t Client::NextCallId() const { return handle_->state().NextCallId(); }
@@ -123,6 +125,7 @@ void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOpt
         "a permit is a slot of one name: with max_holders, acquire each name by itself");
   }
   if (status.ok()) status = handle_->state().CheckProcess();
+  if (status.ok() && handle_->state().options().read_only) status = state().CheckWritable();
   if (!status.ok()) return done(std::move(status));
   const auto group = handle_->state().GroupOf(names.list());
   if (!group.ok()) return done(group.status());
@@ -136,24 +139,12 @@ void Client::StartResize(std::string name, int max_holders,
                          detail::Completion<absl::Status> done) const {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = core::CheckPermits(max_holders);
-  if (status.ok()) status = handle_->state().CheckOpen();
+  if (status.ok()) status = handle_->state().CheckWritable();
   if (!status.ok()) return done(std::move(status));
   const int group = handle_->state().GroupOf(name);
   handle_->state().Run(group, [name = std::move(name), max_holders, done = std::move(done)](
                                   core::Engine& engine, core::TimePoint now) mutable {
     engine.Resize(name, max_holders, std::move(done), now);
-  });
-}
-
-void Client::StartInspect(std::string name,
-                          detail::Completion<absl::StatusOr<Inspection>> done) const {
-  absl::Status status = core::CheckName(name);
-  if (status.ok()) status = handle_->state().CheckOpen();
-  if (!status.ok()) return done(std::move(status));
-  const int group = handle_->state().GroupOf(name);
-  handle_->state().Run(group, [name = std::move(name), done = std::move(done)](
-                                  core::Engine& engine, core::TimePoint now) mutable {
-    engine.Inspect(name, std::move(done), now);
   });
 }
 
@@ -164,7 +155,7 @@ void Client::StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus
 }
 
 void Client::StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const {
-  absl::Status status = handle_->state().CheckOpen();
+  absl::Status status = handle_->state().CheckWritable();
   if (!status.ok()) return done(std::move(status));
   handle_->state().Probe(std::move(done));
 }
@@ -177,7 +168,7 @@ void Client::StartGetStats(detail::Completion<absl::StatusOr<Stats>> done) const
 
 void Client::StartReconfigure(
     detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
-  absl::Status status = handle_->state().CheckOpen();
+  absl::Status status = handle_->state().CheckWritable();
   if (!status.ok()) return done(std::move(status));
   handle_->state().Reconfigure(std::move(done));
 }

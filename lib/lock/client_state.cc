@@ -243,6 +243,12 @@ absl::Status ClientState::CheckOpen() const {
   return status;
 }
 
+absl::Status ClientState::CheckWritable() const {
+  if (!options_.read_only) return CheckOpen();
+  return absl::InvalidArgumentError(
+      "this call changes the nodes, but the client has the option `read_only`: use another client");
+}
+
 int ClientState::GroupOf(const std::string& name) const {
   return group_count() == 1 ? 0 : core::SeatGroupOf(name, group_count());
 }

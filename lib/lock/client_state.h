@@ -101,6 +101,8 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   absl::Status CheckProcess() const;
   // Returns an error also if the client was closed.
   absl::Status CheckOpen() const;
+  // Returns an error also if the client is `read_only`.
+  absl::Status CheckWritable() const;
 
   // Any thread.
   const asio::any_io_executor& executor() const { return executor_; }

@@ -129,6 +129,38 @@ TEST_F(ListTest, SaysWhatBecameOfNamesThatNobodyHolds) {
   EXPECT_TRUE(locks[1]["holder"].is_null());
 }
 
+TEST_F(ListTest, InspectAgreesWithTheList) {
+  const auto inspect = [&] { return Json::parse(Run({"inspect", "--json", "a"}).out); };
+  Hold("a", nodes_[0]);
+  Hold("a", nodes_[1], kOtherToken);
+  EXPECT_EQ(List().at(0)["state"], "split");
+  EXPECT_EQ(inspect()["state"], "split");
+  EXPECT_THAT(inspect().dump(), Not(HasSubstr(kToken)));
+  nodes_[1].Kill();
+  EXPECT_EQ(List().at(0)["state"], "unknown");
+  EXPECT_EQ(inspect()["state"], "unknown");
+  EXPECT_EQ(Run({"inspect", "-q", "a"}).exit_status, 1) << "a quorum answers";
+}
+
+TEST_F(ListTest, CommandsThatOnlyReadWriteNothingToEmptyServers) {
+  for (const auto& node : nodes_) node->Command({"DEL", "holdfast:guard"});
+  for (const Words& words : {Words{"list"}, Words{"top", "--once"}, Words{"jobs"},
+                             Words{"jobs", "history", "a"}, Words{"inspect", "a"}}) {
+    const Finished end = Run(words);
+    EXPECT_EQ(end.exit_status, words[0] == "inspect" ? 69 : 0) << end;
+    EXPECT_THAT(end.out + end.err, HasSubstr("it is new, or lost its data"));
+  }
+  const int scans = nodes_[2].CallsOf("scan");
+  const auto watch = Start({"watch"});
+  ASSERT_TRUE(Eventually([&] { return nodes_[2].CallsOf("scan") > scans; }));
+  EXPECT_EQ(nodes_.CountWith("holdfast:guard"), 0);
+  EXPECT_EQ(Run({"list", "--new-installation"}).exit_status, 0);
+  const Finished taken = Run({"acquire", "--ttl", "30s", "--owner", "alice", "a"});
+  ASSERT_TRUE(watch->WaitForOutput("a  alice\n")) << taken;
+  EXPECT_EQ(Run({"release", "a", taken.out.substr(0, 32)}).exit_status, 0);
+  EXPECT_TRUE(watch->WaitForOutput("a  free\n"));
+}
+
 TEST_F(ListTest, ShowsKeysOfOtherPrograms) {
   for (const auto& node : nodes_) {
     node->Command({"HSET", "lock:hash", "f", "v"});

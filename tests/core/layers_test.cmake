@@ -17,15 +17,16 @@ set(folders
   "lock/core/nodes: base redis/core lock/core/scripts"
   "lock/core: base redis/core lock/core/scripts lock/core/nodes"
   "lock: base net redis/core redis/wire redis/cluster redis lock/core"
+  "lock/admin: base net lock/core lock"
   "cache: base net redis/core"
   "schedule: base lock/core"
   "config: base redis/core lock/core"
   "cli: base net lock/core config"
   "cli/locks: base lock/core cli"
   "cli/run: base net cli"
-  "cli/schedule: base lock/core schedule config cli cli/locks"
+  "cli/schedule: base lock/core schedule config cli"
   "cli/nodes: net lock/core cli"
-  "cli/bench: base net lock/core cli cli/locks cli/nodes")
+  "cli/bench: base net lock/core cli cli/nodes")
 set(most_floors 9)
 
 # The parts of the engine in lock/core, from the bottom up. Each may include only those before it, and no

@@ -26,6 +26,7 @@ CHECKS = Checks({
         'EXPECT(encoders.TryAcquire().value().slot() != permit->slot());',
     "holdfast::Scheduler scheduler(":
         'EXPECT(ended.ok()); EXPECT(scheduler.GetStats().size() == 2);',
+    "holdfast::LockCursor cursor(": 'EXPECT(client->ListLocks(cursor).value().done);',
     "holdfast::RunOnce(": 'EXPECT(done.ok());',
     "holdfast::Leader leader(": 'EXPECT(ended.ok()); EXPECT(leader.term() == 0);',
     "holdfast::FencedSetCommand(":

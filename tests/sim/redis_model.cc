@@ -83,19 +83,30 @@ const RedisModel::Entries& RedisModel::Live(std::int64_t now_us) {
 
 const RedisModel::Command* RedisModel::FindCommand(std::string_view name) {
   // The most used commands come first, because a simulation mostly executes commands.
-  static constexpr Command kCommands[] = {
-      {"GET", 2, &RedisModel::Get},           {"TIME", 1, &RedisModel::Time},
-      {"MGET", -2, &RedisModel::MGet},        {"HMGET", -3, &RedisModel::HMGet},
-      {"SET", -3, &RedisModel::Set},          {"PTTL", 2, &RedisModel::PTtl},
-      {"DEL", -2, &RedisModel::Del},          {"HGET", 3, &RedisModel::HGet},
-      {"HSET", -4, &RedisModel::HSet},        {"PEXPIRE", -3, &RedisModel::PExpire},
-      {"TYPE", 2, &RedisModel::Type},         {"EXISTS", -2, &RedisModel::Exists},
-      {"ZRANGE", -4, &RedisModel::ZRange},    {"ZREM", -3, &RedisModel::ZRem},
-      {"ZADD", -4, &RedisModel::ZAdd},        {"ZRANK", 3, &RedisModel::ZRank},
-      {"HDEL", -3, &RedisModel::HDel},        {"HGETALL", 2, &RedisModel::HGetAll},
-      {"PUBLISH", 3, &RedisModel::Publish},   {"SPUBLISH", 3, &RedisModel::Publish},
-      {"PUBSUB", -2, &RedisModel::PubSub},    {"INFO", -1, &RedisModel::Info},
-      {"FLUSHALL", -1, &RedisModel::FlushAll}};
+  static constexpr Command kCommands[] = {{"GET", 2, &RedisModel::Get},
+                                          {"TIME", 1, &RedisModel::Time},
+                                          {"MGET", -2, &RedisModel::MGet},
+                                          {"HMGET", -3, &RedisModel::HMGet},
+                                          {"SET", -3, &RedisModel::Set},
+                                          {"PTTL", 2, &RedisModel::PTtl},
+                                          {"DEL", -2, &RedisModel::Del},
+                                          {"HGET", 3, &RedisModel::HGet},
+                                          {"HSET", -4, &RedisModel::HSet},
+                                          {"PEXPIRE", -3, &RedisModel::PExpire},
+                                          {"TYPE", 2, &RedisModel::Type},
+                                          {"EXISTS", -2, &RedisModel::Exists},
+                                          {"ZRANGE", -4, &RedisModel::ZRange},
+                                          {"ZREM", -3, &RedisModel::ZRem},
+                                          {"ZADD", -4, &RedisModel::ZAdd},
+                                          {"ZRANK", 3, &RedisModel::ZRank},
+                                          {"HDEL", -3, &RedisModel::HDel},
+                                          {"HGETALL", 2, &RedisModel::HGetAll},
+                                          {"PUBLISH", 3, &RedisModel::Publish},
+                                          {"SPUBLISH", 3, &RedisModel::Publish},
+                                          {"PUBSUB", -2, &RedisModel::PubSub},
+                                          {"INFO", -1, &RedisModel::Info},
+                                          {"FLUSHALL", -1, &RedisModel::FlushAll},
+                                          {"GETRANGE", 4, &RedisModel::GetRange}};
   const auto* found = std::find_if(std::begin(kCommands), std::end(kCommands),
                                    [name](const Command& command) { return command.name == name; });
   if (found != std::end(kCommands)) return found;
@@ -219,6 +230,16 @@ void RedisModel::Get(const Call& call) {
   const auto* text = std::get_if<std::string>(&entry->value);
   if (text == nullptr) return call.AnswerError(kWrongType);
   call.AnswerString(*text);
+}
+
+void RedisModel::GetRange(const Call& call) {
+  const auto last = ParseNumber<std::size_t>(call.argv[3]);
+  if (call.argv[2] != "0" || !last) NotModelled("GETRANGE that is not a prefix");
+  const Entry* entry = Find(call.argv[1], call.now_ms());
+  if (entry == nullptr) return call.AnswerString("");
+  const auto* text = std::get_if<std::string>(&entry->value);
+  if (text == nullptr) return call.AnswerError(kWrongType);
+  call.AnswerString(text->substr(0, *last + 1));
 }
 
 void RedisModel::MGet(const Call& call) {

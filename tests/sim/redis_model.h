@@ -95,6 +95,7 @@ class RedisModel {
   void Exists(const Call& call);
   void FlushAll(const Call& call);
   void Get(const Call& call);
+  void GetRange(const Call& call);
   void HDel(const Call& call);
   void HGet(const Call& call);
   void HGetAll(const Call& call);

@@ -98,7 +98,10 @@ const std::vector<Shape> kScripts = {
      {kGuard, {"lock:a"}, {"holdfast:fence:lock:a"}, {"lock:b"}, {"holdfast:fence:lock:b"}},
      {kNonces, kRetention, kPasses, kHints, kPlaces, kWays, kNumbers, kNumbers}},
     {&kPresentScript, {kGuard}, {kClients, kOwners}},
-    {&kInspectScript, {kLocks, kCounters}, {}},
+    {&kInspectScript, {kLocks, kCounters}, {{""}}},
+    {&kListScript, {kLocks, kLocks}, {{""}}},
+    {&kRunsScript, {kLocks, kMarks}, {{""}}},
+    {&kPurgeScript, {kCounters}, {{""}}},
     {&kFireScript,
      {kGuard, kLocks, kMarks},
      {kNonces, kInstants, kTtls, kFences, kRetention, kOwners, kInstants, kNonces}},
@@ -108,7 +111,7 @@ const std::vector<Shape> kScripts = {
     {&kAdmitScript,
      {kGuard},
      {kRunIds, kFingerprints, kTtls, kUptimes, kFlag, kFlag, kFlag, kFlag, kFlag, kNumbers, kTimes,
-      kTimes, kTtls, kTtls, kFlag, kFlag}},
+      kTimes, kTtls, kTtls, kFlag, kFlag, kFlag}},
     {&kOpenScript, {kGuard}, {kRunIds, kFingerprints, kTimes, kNumbers, kTtls}},
     {&kFencedSetScript, {{"data"}, {"fence:a"}}, {kLockValues, kNumbers}},
     {&kFencedSetScript, {{"data"}, {"fence:a"}}, {kLockValues, kNumbers, kTtls}}};
@@ -261,7 +264,7 @@ TEST_F(ScriptsTest, DoInTheModelWhatTheyDoInRedis) {
   for (const char* word :
        {"[OK]",    "[OWN]",  "[BUSY]",   "[SHUT]", "[LATE]", "OK",       "OWN",
         "BUSY",    "SHUT",   "LATE",     "FINAL",  "GONE",   "EXTENDED", "ABSENT",
-        "FOREIGN", "number", "[number]", "FREE",   "HELD",   "STATE",    "MISMATCH"}) {
+        "FOREIGN", "number", "[number]", "STATE",  "EMPTY",  "MISMATCH"}) {
     EXPECT_TRUE(twins_.words().contains(word)) << "never answered: " << word;
   }
 }

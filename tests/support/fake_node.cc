@@ -132,7 +132,7 @@ std::string FakeNode::RunScript(const std::string& name, const Argv& argv) {
     if (at->second == NonceOf(argv)) return "*2\r\n$3\r\nOWN\r\n:1\r\n";
     return "*5\r\n$4\r\nBUSY\r\n:5000\r\n$5\r\nalice\r\n:1\r\n:1\r\n";
   }
-  if (name == "inspect") return "*2\r\n$4\r\nFREE\r\n:1\r\n";
+  if (name == "inspect") return "*3\r\n$0\r\n\r\n:-2\r\n:1\r\n";
   if (name != "extend" && name != "release") return "-ERR unknown command\r\n";
   const auto at = nonces_.find(KeyOf(argv));
   if (at == nonces_.end()) return Bulk("ABSENT");

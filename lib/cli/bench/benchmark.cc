@@ -17,8 +17,8 @@
 #include "cli/bench/site.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
-#include "cli/locks/key_nodes.h"
 #include "cli/report.h"
+#include "holdfast/detail/admin_calls.h"
 #include "lock/core/share.h"
 
 namespace holdfast::cli {
@@ -73,10 +73,8 @@ std::vector<BenchRun> RunsOf(const BenchPlan& bench) {
 }
 
 // Finds out before the first run whether the system grants what the largest run needs.
-absl::Status CheckResources(const LoadPlan& plan, const KeyNodes& nodes) {
-  std::size_t count = 0;
-  for (const KeyNodeGroup& group : nodes.groups()) count += group.nodes.size();
-  const absl::Status status = ReserveDescriptors(plan.clients, plan.threads, count);
+absl::Status CheckResources(const LoadPlan& plan, std::size_t nodes) {
+  const absl::Status status = ReserveDescriptors(plan.clients, plan.threads, nodes);
   return status.ok() ? Load(plan).StartThreads() : status;
 }
 
@@ -99,25 +97,24 @@ void Stopwatch::Wait(std::chrono::steady_clock::time_point until) {
 }
 
 absl::Status Benchmark::Run() {
-  auto made = MakeClientOptions(options_);
-  if (!made.ok()) return made.status();
-  made->key_prefix += absl::StrCat("bench-", absl::Hex(std::random_device()()), ":");
-  auto nodes = KeyNodes::Open(options_);
-  if (!nodes.ok()) return nodes.status();
+  const auto admin = AdminClient::Open(options_, AdminClient::Access::kWrite);
+  if (!admin.ok()) return admin.status();
+  ClientOptions made = admin->options;
+  made.key_prefix += absl::StrCat("bench-", absl::Hex(std::random_device()()), ":");
   std::vector<BenchRun> runs = RunsOf(plan_);
-  absl::Status status = CheckResources(runs.back().plan, *nodes);
+  absl::Status status = CheckResources(runs.back().plan, admin->Nodes().size());
   if (!status.ok()) return status;
-  result_.nodes = AskFacts(*nodes);
-  result_.quorum = nodes->groups().front().quorum;
+  result_.nodes = AskFacts(*admin);
+  result_.quorum = admin->quorum();
   result_.cores = std::thread::hardware_concurrency();
   for (BenchRun& run : runs) {
     if (!status.ok() || stopwatch_.signal() != 0) break;
     try {
-      status = Measure(*made, run);
+      status = Measure(made, run);
     } catch (...) {  // The keys must be removed all the same.
       status = StatusOfException();
     }
-    RemoveKeys(*nodes, made->key_prefix, run.plan.names);
+    detail::AdminCalls::Purge(admin->client, made.key_prefix, run.plan.names);
     if (run.result.acquired > 0) result_.runs.push_back(std::move(run));
   }
   if (status.ok() && stopwatch_.signal() == 0 && result_.runs.empty()) {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/locks/key_nodes.h"
+#include "cli/admin_client.h"
 
 namespace holdfast::cli {
 
@@ -23,11 +23,7 @@ struct NodeFacts {
 inline constexpr int kVotes = 21;
 
 // Nodes that do not answer are left out.
-std::vector<NodeFacts> AskFacts(KeyNodes& nodes);
-
-// Removes the keys that would outlast these locks: their fencing counters, their numbers of
-// permits, and their queues.
-void RemoveKeys(KeyNodes& nodes, const std::string& prefix, const std::vector<std::string>& names);
+std::vector<NodeFacts> AskFacts(const AdminClient& admin);
 
 }  // namespace holdfast::cli
 

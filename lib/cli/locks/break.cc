@@ -3,21 +3,19 @@
 
 #include <iostream>
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
 #include "cli/holders.h"
-#include "cli/locks/key_nodes.h"
-#include "cli/locks/listed_lock.h"
 #include "cli/locks/listing.h"
-#include "cli/locks/shown_lock.h"
 #include "cli/report.h"
+#include "cli/verdict.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
@@ -31,10 +29,10 @@ struct BreakCommand {
 };
 
 // Returns "held by alice since 2026-12-24 03:00:12, 8.2 s left".
-std::string StateText(const ListedLock& lock) {
-  std::string text = lock.note;
-  if (lock.state == Verdict::State::kHeld) {
-    text = "held by " + (lock.holder.empty() ? "somebody without a name" : Printable(lock.holder));
+std::string StateText(const LockVerdict& lock) {
+  std::string text = NoteOf(lock);
+  if (lock.state == LockVerdict::State::kHeld) {
+    text = "held by " + HolderText(lock.holder);
     if (lock.since) absl::StrAppend(&text, " since ", SinceText(lock));
   }
   return absl::StrCat(text, ", ", LeftText(lock), lock.remaining ? " left" : "");
@@ -62,15 +60,15 @@ int Report(const BreakCommand& command, bool removed, const std::string& text, i
                                                                                       : kExitSystem;
 }
 
-int ReportRemoved(const BreakCommand& command, KeyNodes& nodes, const ShownLock& shown) {
-  const std::optional<ListedLock> now = ShownLock(nodes, command.name).lock();
-  if (!now || now->state == Verdict::State::kFree) {
-    return Report(command, shown.was_there(), "removed, it is free", kExitOk);
+int ReportRemoved(const BreakCommand& command, const BreakResult& result) {
+  const LockVerdict& now = result.lock;
+  if (now.claims.empty() || now.state == LockVerdict::State::kFree) {
+    return Report(command, result.removed, "removed, it is free", kExitOk);
   }
-  if (shown.was_there()) {
-    return Report(command, true, "removed; by now it is " + StateText(*now), kExitOk);
+  if (result.removed) {
+    return Report(command, true, "removed; by now it is " + StateText(now), kExitOk);
   }
-  return Report(command, false, "nothing was removed, since by now it is " + StateText(*now),
+  return Report(command, false, "nothing was removed, since by now it is " + StateText(now),
                 kExitNotObtained);
 }
 
@@ -85,24 +83,24 @@ absl::Status CheckBreak(const BreakCommand& command) {
 
 int Break(const BreakCommand& command) {
   const bool json = command.common.json;
-  absl::Status status = CheckBreak(command);
+  const absl::Status status = CheckBreak(command);
   if (!status.ok()) return ReportError(status, json);
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), json);
-  ShownLock shown(*nodes, command.name);
-  TellMissing(*nodes);
-  status = CheckQuorum(*nodes);
-  if (status.ok()) status = shown.CheckRights();
-  if (!status.ok()) return ReportError(status, json);
-  if (!shown.lock()) return Report(command, false, "free, there is nothing to remove", kExitOk);
-  Say(absl::StrCat(Printable(command.name), ": ", StateText(*shown.lock())));
-  std::cerr << HoldersTable(shown.lock()->holders, "    ");
-  if (!command.yes && !Confirm(shown.lock()->holders.count)) {
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
+  if (!admin.ok()) return ReportError(admin.status(), json);
+  const auto plan = admin->client.PrepareBreak(command.name);
+  if (!plan.ok()) return ReportMissing(plan.status(), json);
+  TellMissing(plan->missing);
+  const LockVerdict& lock = plan->lock;
+  if (lock.claims.empty())
+    return Report(command, false, "free, there is nothing to remove", kExitOk);
+  Say(absl::StrCat(Printable(command.name), ": ", StateText(lock)));
+  std::cerr << HoldersTable(lock, "    ");
+  if (!command.yes && !Confirm(lock.holders)) {
     return Report(command, false, "nothing was removed", kExitNotObtained);
   }
-  status = shown.Remove();
-  if (!status.ok()) return ReportError(About(command.name, status), json);
-  return ReportRemoved(command, *nodes, shown);
+  const auto result = admin->client.Break(*plan);
+  if (!result.ok()) return ReportError(About(command.name, result.status()), json);
+  return ReportRemoved(command, *result);
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 // `holdfast list`: shows all locks.
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -9,12 +10,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/unicode.h"
+#include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
-#include "cli/locks/key_nodes.h"
-#include "cli/locks/listed_lock.h"
 #include "cli/locks/listing.h"
-#include "cli/locks/survey.h"
 #include "cli/report.h"
 
 namespace holdfast::cli {
@@ -31,8 +30,8 @@ class ListPrinter {
  public:
   explicit ListPrinter(const ListCommand& command) : command_(command) {}
 
-  bool Add(const std::vector<ListedLock>& locks) {
-    waiting_.insert(waiting_.end(), locks.begin(), locks.end());
+  bool Add(std::vector<LockVerdict> locks) {
+    std::move(locks.begin(), locks.end(), std::back_inserter(waiting_));
     return waiting_.size() <= 1'000 || PrintWaiting();
   }
 
@@ -40,7 +39,7 @@ class ListPrinter {
     if (waiting_.empty()) return true;
     if (!any_) {
       std::sort(waiting_.begin(), waiting_.end(),
-                [](const ListedLock& a, const ListedLock& b) { return a.name < b.name; });
+                [](const LockVerdict& a, const LockVerdict& b) { return a.name < b.name; });
     }
     return PrintWaiting();
   }
@@ -59,14 +58,14 @@ class ListPrinter {
 
   std::string Lines() const {
     std::string text;
-    for (const ListedLock& lock : waiting_) text += JsonLine(LockAsJson(lock));
+    for (const LockVerdict& lock : waiting_) text += JsonLine(LockAsJson(lock));
     return text;
   }
 
   // Each backslash begins an escape, so that the exact bytes of the name can be read back.
   std::string NameLines() const {
     std::string text;
-    for (const ListedLock& lock : waiting_) {
+    for (const LockVerdict& lock : waiting_) {
       text += core::Visible(absl::StrReplaceAll(lock.name, {{"\\", "\\x5c"}})) + "\n";
     }
     return text;
@@ -75,13 +74,13 @@ class ListPrinter {
   std::string Rows() {
     std::vector<std::vector<std::string>> rows;
     if (!any_) rows.push_back(LockHeadings());
-    for (const ListedLock& lock : waiting_) rows.push_back(LockRow(lock));
+    for (const LockVerdict& lock : waiting_) rows.push_back(LockRow(lock));
     return table_.Add(rows);
   }
 
   const ListCommand& command_;
   bool any_ = false;  // Whether something was printed.
-  std::vector<ListedLock> waiting_;
+  std::vector<LockVerdict> waiting_;
   GrowingTable table_;
 };
 
@@ -91,14 +90,15 @@ std::string NoneText(const std::string& pattern) {
 
 int List(const ListCommand& command) {
   const bool json = command.common.json;
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), json);
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), json);
   ListPrinter printer(command);
-  const auto print = [&](const std::vector<ListedLock>& locks) { return printer.Add(locks); };
-  if (!SurveyLocks(*nodes, command.pattern, print) || !printer.Finish()) return kExitSystem;
-  TellMissing(*nodes);
-  const absl::Status quorum = CheckQuorum(*nodes);
-  if (!quorum.ok()) return ReportError(quorum, json);
+  const auto last =
+      SurveyLocks(admin->client, command.pattern,
+                  [&](std::vector<LockVerdict> locks) { return printer.Add(std::move(locks)); });
+  if ((last.ok() && !last->done) || !printer.Finish()) return kExitSystem;
+  if (!last.ok()) return ReportMissing(last.status(), json);
+  TellMissing(last->missing);
   if (!printer.any() && !json && !command.only_names) Say(NoneText(command.pattern));
   return kExitOk;
 }

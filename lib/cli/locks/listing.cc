@@ -2,69 +2,27 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 #include <ctime>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "base/duration.h"
-#include "cli/exit_codes.h"
-#include "cli/hints.h"
 #include "cli/holders.h"
 #include "cli/report.h"
 #include "cli/verdict.h"
-#include "holdfast/errors.h"
-#include "holdfast/nodes.h"
 
 namespace holdfast::cli {
 namespace {
-
-constexpr std::size_t kWidestColumn = 40;
 
 std::string FormatTime(const std::tm& time, const char* format) {
   char text[32];
   return {text, std::strftime(text, sizeof text, format, &time)};
 }
 
-std::time_t SecondsOf(const ListedLock& lock) {
+std::time_t SecondsOf(const LockVerdict& lock) {
   return std::chrono::duration_cast<std::chrono::seconds>(lock.since->time_since_epoch()).count();
-}
-
-// Returns the nodes in the form that tells the exit code.
-std::vector<NodeStatus> StatusesOf(const KeyNodeGroup& group) {
-  std::vector<NodeStatus> statuses;
-  for (const KeyNode& node : group.nodes) {
-    const bool denied = node.failure.code() == absl::StatusCode::kPermissionDenied;
-    NodeStatus& status = statuses.emplace_back();
-    status.ready = node.failure.ok();
-    if (status.ready) status.vote = Vote::kGranted;
-    if (denied) status.vote = Vote::kDenied;
-  }
-  return statuses;
-}
-
-absl::Status CheckGroup(const KeyNodeGroup& group) {
-  const auto quorum = static_cast<std::size_t>(group.quorum);
-  const auto answered = std::count_if(group.nodes.begin(), group.nodes.end(),
-                                      [](const KeyNode& node) { return node.failure.ok(); });
-  if (std::cmp_greater_equal(answered, quorum)) return absl::OkStatus();
-  return WithExitCode(absl::UnavailableError(absl::StrCat(
-                          "only ", answered, " of ", group.nodes.size(),
-                          group.nodes.size() == 1 ? " node" : " nodes", " answered, and ", quorum,
-                          quorum == 1 ? " is needed" : " are needed")),
-                      ExitCodeOf(StatusesOf(group), quorum));
-}
-
-// Returns why a node did not answer or does not vote.
-std::string ReasonOf(const KeyNode& node) {
-  if (!node.status.ready) return Printable(node.status.reason);
-  const std::string reason(node.failure.message());
-  return Printable(std::string(absl::StripPrefix(reason, node.name + ": ")));
 }
 
 }  // namespace
@@ -81,17 +39,17 @@ std::vector<std::string> LockHeadings() {
   return {"NAME", "HOLDER", "SINCE", "LEFT", "FENCE", "NOTE"};
 }
 
-std::vector<std::string> LockRow(const ListedLock& lock) {
+std::vector<std::string> LockRow(const LockVerdict& lock) {
   const std::string holder = lock.holder.empty() ? "(no name)" : Printable(lock.holder);
   return {Printable(lock.name),
-          lock.state == Verdict::State::kHeld ? holder : "-",
+          lock.state == LockVerdict::State::kHeld ? holder : "-",
           SinceText(lock),
           LeftText(lock),
           lock.fence == 0 ? "-" : absl::StrCat(lock.fence),
-          lock.holders.count > 0 ? OwnersText(lock.holders) : lock.note};
+          lock.holders > 0 ? OwnersText(lock) : NoteOf(lock)};
 }
 
-std::string SinceText(const ListedLock& lock) {
+std::string SinceText(const LockVerdict& lock) {
   if (!lock.since) return "-";
   const std::time_t seconds = SecondsOf(lock);
   std::tm time{};
@@ -99,19 +57,19 @@ std::string SinceText(const ListedLock& lock) {
   return FormatTime(time, "%Y-%m-%d %H:%M:%S");
 }
 
-std::string LeftText(const ListedLock& lock) {
+std::string LeftText(const LockVerdict& lock) {
   return lock.remaining ? core::FormatDuration(*lock.remaining) : "never ends";
 }
 
-nlohmann::ordered_json LockAsJson(const ListedLock& lock) {
+nlohmann::ordered_json LockAsJson(const LockVerdict& lock) {
   nlohmann::ordered_json json = {{"name", lock.name},       {"state", StateName(lock.state)},
                                  {"holder", nullptr},       {"since", nullptr},
                                  {"remaining_ms", nullptr}, {"fence", nullptr},
-                                 {"note", lock.note}};
-  if (lock.state == Verdict::State::kHeld) json["holder"] = lock.holder;
+                                 {"note", NoteOf(lock)}};
+  if (lock.state == LockVerdict::State::kHeld) json["holder"] = lock.holder;
   if (lock.remaining) json["remaining_ms"] = lock.remaining->count();
   if (lock.fence != 0) json["fence"] = lock.fence;
-  AddHoldersToJson(lock.holders, lock.state == Verdict::State::kHeld, json);
+  AddHoldersToJson(lock, json);
   if (!lock.since) return json;
   const std::time_t seconds = SecondsOf(lock);
   std::tm time{};
@@ -120,46 +78,19 @@ nlohmann::ordered_json LockAsJson(const ListedLock& lock) {
   return json;
 }
 
-std::string GrowingTable::Add(const std::vector<std::vector<std::string>>& rows) {
-  for (const auto& row : rows) {
-    widths_.resize(std::max(widths_.size(), row.size()));
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      widths_[i] = std::max(widths_[i], std::min(row[i].size(), kWidestColumn));
-    }
+absl::StatusOr<LockPage> SurveyLocks(const BlockingClient& client, const std::string& pattern,
+                                     const std::function<bool(std::vector<LockVerdict>)>& take) {
+  const LockCursor cursor(pattern);
+  while (true) {
+    absl::StatusOr<LockPage> page = client.ListLocks(cursor);
+    if (!page.ok() || page->done || !take(std::exchange(page->locks, {}))) return page;
   }
-  std::string text;
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) {
-      text += row[i];
-      text.append(row[i].size() < widths_[i] ? widths_[i] - row[i].size() + 2 : 2, ' ');
-    }
-    text.erase(text.find_last_not_of(' ') + 1);
-    text += '\n';
-  }
-  return text;
 }
 
-absl::Status CheckQuorum(const KeyNodes& nodes) {
-  for (const KeyNodeGroup& group : nodes.groups()) {
-    absl::Status status = CheckGroup(group);
-    if (!status.ok()) return status;
-  }
-  return absl::OkStatus();
-}
-
-void TellMissing(const KeyNodes& nodes) {
-  std::set<std::string> hints;
-  for (const KeyNodeGroup& group : nodes.groups()) {
-    for (const KeyNode& node : group.nodes) {
-      if (node.failure.ok() && node.status.ready) continue;
-      const std::string reason = ReasonOf(node);
-      Say(absl::StrCat(node.name,
-                       node.failure.ok() ? " does not vote: " : " is left out: ", reason));
-      hints.insert(HintFor(reason));
-    }
-  }
-  hints.erase("");
-  for (const std::string& hint : hints) Say(hint);
+std::chrono::milliseconds PauseAfter(std::chrono::steady_clock::time_point start,
+                                     std::chrono::milliseconds usual) {
+  const auto took = std::chrono::steady_clock::now() - start;
+  return std::max(usual, std::chrono::ceil<std::chrono::milliseconds>(4 * took));
 }
 
 }  // namespace holdfast::cli

@@ -1,15 +1,15 @@
-// Locks and nodes as the commands for all locks show them.
+// Locks as the commands for all locks show them.
 #ifndef HOLDFAST_CLI_LOCKS_LISTING_H_
 #define HOLDFAST_CLI_LOCKS_LISTING_H_
 
-#include <cstddef>
+#include <chrono>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "CLI/App.hpp"
-#include "absl/status/status.h"
-#include "cli/locks/key_nodes.h"
-#include "cli/locks/listed_lock.h"
+#include "absl/status/statusor.h"
+#include "holdfast/blocking.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -19,31 +19,24 @@ void AddPattern(CLI::App& app, std::string& pattern);
 
 // The headings of LockRow().
 std::vector<std::string> LockHeadings();
-std::vector<std::string> LockRow(const ListedLock& lock);
+std::vector<std::string> LockRow(const LockVerdict& lock);
 
-nlohmann::ordered_json LockAsJson(const ListedLock& lock);
+nlohmann::ordered_json LockAsJson(const LockVerdict& lock);
 
 // Returns the local time as "2026-12-24 03:00:12", or "-" if it is not known.
-std::string SinceText(const ListedLock& lock);
+std::string SinceText(const LockVerdict& lock);
 
 // Returns "8.2 s" or "never ends".
-std::string LeftText(const ListedLock& lock);
+std::string LeftText(const LockVerdict& lock);
 
-// A table whose rows come a few at a time. Its columns only become wider, up to a bound that keeps
-// one long name from moving all others.
-class GrowingTable {
- public:
-  std::string Add(const std::vector<std::vector<std::string>>& rows);
+// Passes each page of locks to `take`, until `take` returns false. Returns the last page.
+absl::StatusOr<LockPage> SurveyLocks(const BlockingClient& client, const std::string& pattern,
+                                     const std::function<bool(std::vector<LockVerdict>)>& take);
 
- private:
-  std::vector<std::size_t> widths_;
-};
-
-// Returns an error if too few nodes answered for a quorum.
-absl::Status CheckQuorum(const KeyNodes& nodes);
-
-// Names the nodes that did not answer or do not vote on stderr, and says why.
-void TellMissing(const KeyNodes& nodes);
+// Returns the pause after a survey that began at `start`: `usual`, or longer where there are so
+// many locks that the nodes would have little time for others.
+std::chrono::milliseconds PauseAfter(std::chrono::steady_clock::time_point start,
+                                     std::chrono::milliseconds usual);
 
 }  // namespace holdfast::cli
 

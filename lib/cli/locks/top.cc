@@ -14,16 +14,14 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_join.h"
 #include "asio/error_code.hpp"
+#include "asio/io_context.hpp"
 #include "asio/posix/descriptor_base.hpp"
 #include "asio/posix/stream_descriptor.hpp"
-#include "asio/steady_timer.hpp"
+#include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
-#include "cli/locks/key_nodes.h"
-#include "cli/locks/listed_lock.h"
 #include "cli/locks/listing.h"
 #include "cli/locks/screen.h"
-#include "cli/locks/survey.h"
 #include "cli/locks/top_view.h"
 #include "cli/report.h"
 #include "cli/signals.h"
@@ -40,8 +38,8 @@ struct TopCommand {
 // The live screen.
 class TopScreen {
  public:
-  TopScreen(KeyNodes& nodes, const std::string& pattern)
-      : nodes_(nodes), pattern_(pattern), signals_(nodes.io()), keys_(nodes.io()) {
+  TopScreen(const AdminClient& admin, const std::string& pattern)
+      : admin_(admin), pattern_(pattern), signals_(io_), keys_(io_) {
     signals_.Catch({SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP, SIGCONT, SIGWINCH});
     signals_.OnSignal([this](int signal) { OnSignal(signal); });
     if (isatty(STDIN_FILENO) == 0) return;
@@ -53,14 +51,14 @@ class TopScreen {
   int Run() {
     while (true) {
       const auto start = std::chrono::steady_clock::now();
-      nodes_.Refresh();
       OldestLocks oldest;
-      const bool complete =
-          SurveyLocks(nodes_, pattern_, [&](const std::vector<ListedLock>& locks) {
-            oldest.Add(locks);
-            return !ended_;
-          });
-      if (!complete || ended_) return kExitOk;
+      // If too few nodes answer, the head of the screen says so.
+      SurveyLocks(admin_.client, pattern_, [&](const std::vector<LockVerdict>& locks) {
+        oldest.Add(locks);
+        io_.poll();
+        return !ended_;
+      }).IgnoreError();
+      if (ended_) return kExitOk;
       oldest.Sort();
       oldest_ = std::move(oldest);
       if (!Draw()) return kExitSystem;
@@ -70,7 +68,7 @@ class TopScreen {
   }
 
  private:
-  bool Draw() { return screen_.Draw(TopLines(nodes_, oldest_, Screen::Height())); }
+  bool Draw() { return screen_.Draw(TopLines(admin_, oldest_, Screen::Height())); }
 
   void OnSignal(int signal) {
     if (signal == SIGWINCH) {
@@ -107,14 +105,14 @@ class TopScreen {
   }
 
   void Pause(std::chrono::milliseconds time) {
-    asio::steady_timer timer(nodes_.io(), time);
-    const auto over = std::make_shared<bool>(false);
-    timer.async_wait([over](const asio::error_code&) { *over = true; });
-    nodes_.RunUntil([&] { return *over || ended_; });
+    const auto end = std::chrono::steady_clock::now() + time;
+    while (!ended_ && io_.run_one_until(end) > 0) {
+    }
   }
 
-  KeyNodes& nodes_;
+  const AdminClient& admin_;
   const std::string& pattern_;
+  asio::io_context io_;  // For signals and keys.
   Signals signals_;
   asio::posix::stream_descriptor keys_;
   bool ended_ = false;
@@ -122,20 +120,20 @@ class TopScreen {
   Screen screen_;
 };
 
-int TopOnce(KeyNodes& nodes, const TopCommand& command) {
+int TopOnce(const AdminClient& admin, const TopCommand& command) {
   OldestLocks oldest;
-  SurveyLocks(nodes, command.pattern, [&](const std::vector<ListedLock>& locks) {
-    oldest.Add(locks);
-    return true;
-  });
+  const auto last =
+      SurveyLocks(admin.client, command.pattern, [&](const std::vector<LockVerdict>& locks) {
+        oldest.Add(locks);
+        return true;
+      });
   oldest.Sort();
   constexpr std::size_t kNoBound = std::numeric_limits<std::size_t>::max();
   const bool printed = command.common.json
-                           ? PrintJson(TopAsJson(nodes, oldest))
-                           : Print(absl::StrJoin(TopLines(nodes, oldest, kNoBound), "\n") + "\n");
+                           ? PrintJson(TopAsJson(admin, oldest))
+                           : Print(absl::StrJoin(TopLines(admin, oldest, kNoBound), "\n") + "\n");
   if (!printed) return kExitSystem;
-  const absl::Status quorum = CheckQuorum(nodes);
-  return quorum.ok() ? kExitOk : ReportError(quorum, false);
+  return last.ok() ? kExitOk : ReportError(WithoutNodes(last.status()), false);
 }
 
 int Top(const TopCommand& command) {
@@ -145,9 +143,9 @@ int Top(const TopCommand& command) {
         absl::InvalidArgumentError("there is no terminal to draw on: use --once, or holdfast list"),
         false);
   }
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), command.common.json);
-  return once ? TopOnce(*nodes, command) : TopScreen(*nodes, command.pattern).Run();
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), command.common.json);
+  return once ? TopOnce(*admin, command) : TopScreen(*admin, command.pattern).Run();
 }
 
 }  // namespace

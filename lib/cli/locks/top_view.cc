@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "base/duration.h"
 #include "cli/locks/listing.h"
@@ -22,14 +23,8 @@ using Json = nlohmann::ordered_json;
 
 constexpr std::ptrdiff_t kMostOldest = 1'000;  // More than fit on a screen.
 
-std::size_t CountVotes(const KeyNodeGroup& group) {
-  return static_cast<std::size_t>(
-      std::count_if(group.nodes.begin(), group.nodes.end(),
-                    [](const KeyNode& node) { return node.status.ready; }));
-}
-
 // Returns how many locks there are, which nodes vote, and why the others do not.
-std::vector<std::string> HeadLines(const KeyNodes& nodes, const OldestLocks& oldest) {
+std::vector<std::string> HeadLines(const AdminClient& admin, const OldestLocks& oldest) {
   std::vector<std::string> lines = {absl::StrCat(
       oldest.held(), oldest.held() == 1 ? " lock is held" : " locks are held",
       oldest.others() == 0 ? ""
@@ -37,23 +32,23 @@ std::vector<std::string> HeadLines(const KeyNodes& nodes, const OldestLocks& old
                                           oldest.others() == 1 ? " other name has keys"
                                                                : " other names have keys"))};
   std::vector<std::string> missing;
-  for (const KeyNodeGroup& group : nodes.groups()) {
-    std::string names;
-    for (const KeyNode& node : group.nodes) {
-      if (node.status.ready) absl::StrAppend(&names, names.empty() ? ": " : ", ", node.name);
-      if (!node.status.ready) {
-        missing.push_back(
-            absl::StrCat(node.name, " does not vote: ", Printable(node.status.reason)));
-      }
-    }
-    lines.push_back(absl::StrCat(CountVotes(group), " of ", group.nodes.size(),
-                                 " nodes vote (quorum: ", group.quorum, ")", names));
+  const std::vector<NodeStatus> nodes = admin.Nodes();
+  std::vector<std::string> voters;  // Of one group.
+  int seen = 0;
+  for (const NodeStatus& node : nodes) {
+    if (node.ready) voters.push_back(node.node);
+    if (!node.ready) missing.push_back(node.node + " does not vote: " + Printable(node.reason));
+    if (++seen % admin.group_size() != 0) continue;
+    lines.push_back(absl::StrCat(voters.size(), " of ", admin.group_size(),
+                                 " nodes vote (quorum: ", admin.quorum(),
+                                 voters.empty() ? ")" : "): ", absl::StrJoin(voters, ", ")));
+    voters.clear();
   }
   lines.insert(lines.end(), missing.begin(), missing.end());
   return lines;
 }
 
-std::string AgeText(const ListedLock& lock) {
+std::string AgeText(const LockVerdict& lock) {
   if (!lock.since) return "-";
   const auto age = std::chrono::system_clock::now() - *lock.since;
   return core::FormatDuration(
@@ -62,24 +57,25 @@ std::string AgeText(const ListedLock& lock) {
 
 }  // namespace
 
-void OldestLocks::Add(const std::vector<ListedLock>& locks) {
-  for (const ListedLock& lock : locks) ++(lock.state == Verdict::State::kHeld ? held_ : others_);
+void OldestLocks::Add(const std::vector<LockVerdict>& locks) {
+  for (const LockVerdict& lock : locks)
+    ++(lock.state == LockVerdict::State::kHeld ? held_ : others_);
   locks_.insert(locks_.end(), locks.begin(), locks.end());
   if (locks_.size() > 4 * kMostOldest) Sort();
 }
 
 void OldestLocks::Sort() {
-  const auto key = [](const ListedLock& lock) {
+  const auto key = [](const LockVerdict& lock) {
     return std::tuple(!lock.since.has_value(), lock.since, std::string_view(lock.name));
   };
   std::sort(locks_.begin(), locks_.end(),
-            [&](const ListedLock& a, const ListedLock& b) { return key(a) < key(b); });
+            [&](const LockVerdict& a, const LockVerdict& b) { return key(a) < key(b); });
   if (locks_.size() > kMostOldest) locks_.erase(locks_.begin() + kMostOldest, locks_.end());
 }
 
-std::vector<std::string> TopLines(const KeyNodes& nodes, const OldestLocks& oldest,
+std::vector<std::string> TopLines(const AdminClient& admin, const OldestLocks& oldest,
                                   std::size_t height) {
-  std::vector<std::string> lines = HeadLines(nodes, oldest);
+  std::vector<std::string> lines = HeadLines(admin, oldest);
   lines.emplace_back();
   const std::size_t used = lines.size() + 2;  // With the headings and the number of further locks.
   const std::size_t room = height > used ? height - used : 0;
@@ -98,19 +94,16 @@ std::vector<std::string> TopLines(const KeyNodes& nodes, const OldestLocks& olde
   return lines;
 }
 
-nlohmann::ordered_json TopAsJson(const KeyNodes& nodes, const OldestLocks& oldest) {
+nlohmann::ordered_json TopAsJson(const AdminClient& admin, const OldestLocks& oldest) {
   Json voters = Json::array();
-  for (const KeyNodeGroup& group : nodes.groups()) {
-    for (const KeyNode& node : group.nodes) {
-      voters.push_back(
-          {{"node", node.name}, {"votes", node.status.ready}, {"reason", node.status.reason}});
-    }
+  for (const NodeStatus& node : admin.Nodes()) {
+    voters.push_back({{"node", node.node}, {"votes", node.ready}, {"reason", node.reason}});
   }
   Json locks = Json::array();
-  for (const ListedLock& lock : oldest.locks()) locks.push_back(LockAsJson(lock));
+  for (const LockVerdict& lock : oldest.locks()) locks.push_back(LockAsJson(lock));
   return {{"held", oldest.held()},
           {"others", oldest.others()},
-          {"quorum", nodes.groups().front().quorum},
+          {"quorum", admin.quorum()},
           {"nodes", std::move(voters)},
           {"locks", std::move(locks)}};
 }

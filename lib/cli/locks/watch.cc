@@ -4,18 +4,17 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
+#include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
 #include "cli/holders.h"
-#include "cli/locks/key_nodes.h"
-#include "cli/locks/listed_lock.h"
 #include "cli/locks/listing.h"
-#include "cli/locks/survey.h"
 #include "cli/report.h"
 #include "cli/verdict.h"
 
@@ -29,23 +28,17 @@ struct WatchCommand {
 
 constexpr std::chrono::milliseconds kPause{500};
 
-bool IsTaken(const ListedLock& lock) {
-  return lock.state == Verdict::State::kHeld || lock.state == Verdict::State::kForeign;
-}
-
-bool HaveSameHolders(const ListedLock& a, const ListedLock& b) {
-  const std::vector<Holder>& ours = a.holders.listed;
-  const std::vector<Holder>& theirs = b.holders.listed;
+bool HaveSameHolders(const LockVerdict& a, const LockVerdict& b) {
   return a.holder == b.holder && a.fence == b.fence &&
-         std::equal(ours.begin(), ours.end(), theirs.begin(), theirs.end(),
-                    [](const Holder& x, const Holder& y) { return x.nonce == y.nonce; });
+         std::equal(a.leases.begin(), a.leases.end(), b.leases.begin(), b.leases.end(),
+                    [](const auto& x, const auto& y) { return x.id == y.id; });
 }
 
-std::vector<std::string> ChangeRow(ListedLock lock) {
-  std::string holder = lock.holder.empty() ? lock.note : Printable(lock.holder);
-  if (!lock.holders.listed.empty()) holder += ": " + OwnersText(lock.holders);
+std::vector<std::string> ChangeRow(LockVerdict lock) {
+  std::string holder = lock.holder.empty() ? NoteOf(lock) : Printable(lock.holder);
+  if (!lock.leases.empty()) holder += ": " + OwnersText(lock);
   // The time of the oldest holder does not tell when another one came or went.
-  if (lock.holders.count > 0) {
+  if (lock.holders > 0) {
     lock.since = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
   }
   return {SinceText(lock), Printable(lock.name), IsTaken(lock) ? holder : "free"};
@@ -53,52 +46,49 @@ std::vector<std::string> ChangeRow(ListedLock lock) {
 
 class LockWatch {
  public:
-  LockWatch(KeyNodes& nodes, const WatchCommand& command)
-      : nodes_(nodes), pattern_(command.pattern), json_(command.common.json) {}
+  LockWatch(const BlockingClient& client, const WatchCommand& command)
+      : client_(client), pattern_(command.pattern), json_(command.common.json) {}
 
-  // Returns the exit code, if the output cannot be written. Otherwise a signal ends the program.
+  // Returns the exit code, if too few nodes answer at the start or the output cannot be written.
+  // Otherwise a signal ends the program.
   int Run() {
-    while (true) {
+    for (bool first = true;; first = false) {
       const auto start = std::chrono::steady_clock::now();
-      nodes_.Refresh();
-      if (!Look()) return kExitSystem;
-      nodes_.RunFor(PauseAfter(start, kPause));
+      Locks taken;
+      const auto last = SurveyLocks(client_, pattern_, [&](const std::vector<LockVerdict>& locks) {
+        for (const LockVerdict& lock : locks) Note(lock, taken);
+        return true;
+      });
+      const absl::Status quorum = WithoutNodes(last.status());
+      if (first && !quorum.ok()) return ReportError(quorum, json_);
+      if (quorum.ok() == blind_) {
+        blind_ = !quorum.ok();
+        Say(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
+      }
+      if (!blind_ && !Tell(std::move(taken))) return kExitSystem;
+      std::this_thread::sleep_for(PauseAfter(start, kPause));
     }
   }
 
  private:
-  using Locks = std::map<std::string, ListedLock>;
-
-  bool Look() {
-    Locks taken;
-    SurveyLocks(nodes_, pattern_, [&](const std::vector<ListedLock>& locks) {
-      for (const ListedLock& lock : locks) Note(lock, taken);
-      return true;
-    });
-    const absl::Status quorum = CheckQuorum(nodes_);
-    if (quorum.ok() == blind_) {
-      blind_ = !quorum.ok();
-      Say(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
-    }
-    return blind_ || Tell(std::move(taken));
-  }
+  using Locks = std::map<std::string, LockVerdict>;
 
   // A lock on which the nodes do not agree yet stays what it was.
-  void Note(const ListedLock& lock, Locks& taken) const {
+  void Note(const LockVerdict& lock, Locks& taken) const {
     const auto known = taken_.find(lock.name);
     if (IsTaken(lock)) {
       taken.emplace(lock.name, lock);
-    } else if (lock.state != Verdict::State::kFree && known != taken_.end()) {
+    } else if (lock.state != LockVerdict::State::kFree && known != taken_.end()) {
       taken.insert(*known);
     }
   }
 
   bool Tell(Locks taken) {
-    std::vector<ListedLock> changes;
+    std::vector<LockVerdict> changes;
     for (const auto& [name, lock] : taken_) {
       if (taken.contains(name)) continue;
       changes.push_back({.name = name,
-                         .state = Verdict::State::kFree,
+                         .state = LockVerdict::State::kFree,
                          .since = std::chrono::floor<std::chrono::microseconds>(
                              std::chrono::system_clock::now())});
     }
@@ -111,18 +101,18 @@ class LockWatch {
     return changes.empty() || Print(TextOf(changes));
   }
 
-  std::string TextOf(const std::vector<ListedLock>& changes) {
+  std::string TextOf(const std::vector<LockVerdict>& changes) {
     if (!json_) {
       std::vector<std::vector<std::string>> rows;
-      for (const ListedLock& lock : changes) rows.push_back(ChangeRow(lock));
+      for (const LockVerdict& lock : changes) rows.push_back(ChangeRow(lock));
       return table_.Add(rows);
     }
     std::string lines;
-    for (const ListedLock& lock : changes) lines += JsonLine(LockAsJson(lock));
+    for (const LockVerdict& lock : changes) lines += JsonLine(LockAsJson(lock));
     return lines;
   }
 
-  KeyNodes& nodes_;
+  const BlockingClient& client_;
   const std::string& pattern_;
   const bool json_;
   bool blind_ = false;  // Too few nodes answer.
@@ -131,11 +121,9 @@ class LockWatch {
 };
 
 int WatchLocks(const WatchCommand& command) {
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), command.common.json);
-  const absl::Status quorum = CheckQuorum(*nodes);
-  if (!quorum.ok()) return ReportError(quorum, command.common.json);
-  return LockWatch(*nodes, command).Run();
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), command.common.json);
+  return LockWatch(admin->client, command).Run();
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,15 +19,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/duration.h"
+#include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
 #include "cli/job_process.h"
-#include "cli/locks/key_nodes.h"
-#include "cli/locks/listing.h"
 #include "cli/report.h"
 #include "cli/schedule/jobs.h"
-#include "cli/schedule/known_jobs.h"
 #include "cli/schedule/run_words.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
@@ -49,17 +46,17 @@ struct JobsCommand {
   std::string name;
 };
 
-std::string ClockText(KnownRun::Time time) {
+std::string ClockText(JobRecord::Time time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%S", absl::FromChrono(time), absl::LocalTimeZone());
 }
 
-std::string TookText(const KnownRun& run) {
+std::string TookText(const JobRecord::Run& run) {
   return run.ended ? core::FormatDuration(std::max(*run.ended - run.began, milliseconds(0))) : "-";
 }
 
 // `running`: the run still has the job's lock.
-std::string ResultText(const KnownRun& run, bool running) {
-  if (run.ended) return run.how_ended.empty() ? "ended" : Printable(run.how_ended);
+std::string ResultText(const JobRecord::Run& run, bool running) {
+  if (run.ended) return run.outcome.empty() ? "ended" : Printable(run.outcome);
   return running ? "runs" : "end unknown";
 }
 
@@ -73,9 +70,9 @@ absl::StatusOr<std::map<std::string, Job>> ReadFile(const JobsCommand& command) 
   return jobs;
 }
 
-std::vector<KnownRun::Time> NextOf(const std::map<std::string, Job>& file,
-                                   const std::string& name) {
-  std::vector<KnownRun::Time> times;
+std::vector<JobRecord::Time> NextOf(const std::map<std::string, Job>& file,
+                                    const std::string& name) {
+  std::vector<JobRecord::Time> times;
   const auto job = file.find(name);
   if (job == file.end()) return times;
   auto time = std::chrono::floor<std::chrono::seconds>(system_clock::now());
@@ -86,12 +83,12 @@ std::vector<KnownRun::Time> NextOf(const std::map<std::string, Job>& file,
   return times;
 }
 
-std::string NextText(const KnownJob& job, const std::vector<KnownRun::Time>& next) {
+std::string NextText(const JobRecord& job, const std::vector<JobRecord::Time>& next) {
   if (job.paused_since) return "paused by " + Printable(job.paused_by);
   return next.empty() ? "-" : ClockText(next.front());
 }
 
-nlohmann::ordered_json KnownRunAsJson(const KnownRun& run, bool running) {
+nlohmann::ordered_json PastRunAsJson(const JobRecord::Run& run, bool running) {
   nlohmann::ordered_json json = {
       {"planned", InUtc(run.planned)},      {"began", InUtc(run.began)}, {"ended", nullptr},
       {"result", ResultText(run, running)}, {"owner", run.owner},        {"fence", run.fence}};
@@ -99,7 +96,7 @@ nlohmann::ordered_json KnownRunAsJson(const KnownRun& run, bool running) {
   return json;
 }
 
-nlohmann::ordered_json JobAsJson(const KnownJob& job, const std::vector<KnownRun::Time>& next) {
+nlohmann::ordered_json JobAsJson(const JobRecord& job, const std::vector<JobRecord::Time>& next) {
   nlohmann::ordered_json json = {{"name", job.name},
                                  {"running", job.running},
                                  {"paused_by", nullptr},
@@ -107,15 +104,15 @@ nlohmann::ordered_json JobAsJson(const KnownJob& job, const std::vector<KnownRun
                                  {"next", nlohmann::ordered_json::array()}};
   if (job.paused_since) json["paused_by"] = job.paused_by;
   for (std::size_t i = 0; i < job.runs.size(); ++i) {
-    json["runs"].push_back(KnownRunAsJson(job.runs[i], i == 0 && job.running));
+    json["runs"].push_back(PastRunAsJson(job.runs[i], i == 0 && job.running));
   }
-  for (const KnownRun::Time time : next) json["next"].push_back(InUtc(time));
+  for (const JobRecord::Time time : next) json["next"].push_back(InUtc(time));
   return json;
 }
 
-std::vector<std::string> JobRow(const KnownJob& job, const std::vector<KnownRun::Time>& next) {
+std::vector<std::string> JobRow(const JobRecord& job, const std::vector<JobRecord::Time>& next) {
   if (job.runs.empty()) return {Printable(job.name), "never", "-", "-", "-", NextText(job, next)};
-  const KnownRun& last = job.runs.front();
+  const JobRecord::Run& last = job.runs.front();
   return {Printable(job.name),           ClockText(last.planned), Printable(last.owner),
           ResultText(last, job.running), TookText(last),          NextText(job, next)};
 }
@@ -124,18 +121,17 @@ int ListJobs(const JobsCommand& command) {
   const bool json = command.common.json;
   const auto file = ReadFile(command);
   if (!file.ok()) return ReportError(file.status(), kExitConfig, json);
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), json);
-  const std::vector<std::string> found = FindJobs(*nodes);
-  std::set<std::string> names(found.begin(), found.end());
-  for (const auto& [name, job] : *file) names.insert(name);
-  const std::vector<KnownJob> jobs = ReadKnownJobs(*nodes, {names.begin(), names.end()});
-  TellMissing(*nodes);
-  const absl::Status quorum = CheckQuorum(*nodes);
-  if (!quorum.ok()) return ReportError(quorum, json);
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), json);
+  const auto known = admin->client.ListJobs();
+  if (!known.ok()) return ReportMissing(known.status(), json);
+  TellMissing(known->missing);
+  std::map<std::string, JobRecord> jobs;
+  for (const auto& [name, job] : *file) jobs[name].name = name;
+  for (const JobRecord& job : known->jobs) jobs[job.name] = job;
   if (json) {
     std::string lines;
-    for (const KnownJob& job : jobs) lines += JsonLine(JobAsJson(job, NextOf(*file, job.name)));
+    for (const auto& [name, job] : jobs) lines += JsonLine(JobAsJson(job, NextOf(*file, name)));
     return Print(lines) ? kExitOk : kExitSystem;
   }
   if (jobs.empty()) {
@@ -143,7 +139,7 @@ int ListJobs(const JobsCommand& command) {
     return kExitOk;
   }
   Rows rows = {{"JOB", "LAST RUN", "BY", "RESULT", "TOOK", "NEXT"}};
-  for (const KnownJob& job : jobs) rows.push_back(JobRow(job, NextOf(*file, job.name)));
+  for (const auto& [name, job] : jobs) rows.push_back(JobRow(job, NextOf(*file, name)));
   return Print(Table(rows, "")) ? kExitOk : kExitSystem;
 }
 
@@ -151,12 +147,12 @@ int ShowHistory(const JobsCommand& command) {
   const bool json = command.common.json;
   const auto file = ReadFile(command);
   if (!file.ok()) return ReportError(file.status(), kExitConfig, json);
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), json);
-  const KnownJob job = ReadKnownJobs(*nodes, {command.name}).front();
-  TellMissing(*nodes);
-  const absl::Status quorum = CheckQuorum(*nodes);
-  if (!quorum.ok()) return ReportError(quorum, json);
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), json);
+  const auto known = admin->client.InspectJob(command.name);
+  if (!known.ok()) return ReportMissing(known.status(), json);
+  TellMissing(known->missing);
+  const JobRecord& job = known->job;
   const auto next = NextOf(*file, command.name);
   if (json) return PrintJson(JobAsJson(job, next)) ? kExitOk : kExitSystem;
   Rows rows = {{"PLANNED", "BEGAN", "TOOK", "RESULT", "FENCE", "BY"}};
@@ -164,7 +160,7 @@ int ShowHistory(const JobsCommand& command) {
     rows.push_back({ClockText(*time), "-", "-", job.paused_since ? "paused" : "to come", "-", "-"});
   }
   for (std::size_t i = 0; i < job.runs.size(); ++i) {
-    const KnownRun& run = job.runs[i];
+    const JobRecord::Run& run = job.runs[i];
     rows.push_back({ClockText(run.planned), ClockText(run.began), TookText(run),
                     ResultText(run, i == 0 && job.running), absl::StrCat(run.fence),
                     Printable(run.owner)});
@@ -180,10 +176,12 @@ int ChangePause(const JobsCommand& command, bool paused) {
   const bool json = command.common.json;
   absl::Status status = core::CheckName(command.name);
   if (!status.ok()) return ReportError(status, json);
-  auto nodes = KeyNodes::Open(command.common);
-  if (!nodes.ok()) return ReportError(nodes.status(), json);
-  const auto changed = SetPaused(*nodes, command.name, paused, WhoAsks(command.common));
-  if (!changed.ok()) return ReportError(About(command.name, changed.status()), json);
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
+  if (!admin.ok()) return ReportError(admin.status(), json);
+  const std::string by = WhoAsks(command.common);
+  const auto changed =
+      paused ? admin->client.PauseJob(command.name, by) : admin->client.ResumeJob(command.name, by);
+  if (!changed.ok()) return ReportError(WithoutNodes(changed.status()), json);
   if (json) {
     const bool printed =
         PrintJson({{"name", command.name}, {"paused", paused}, {"changed", *changed}});

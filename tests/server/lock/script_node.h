@@ -74,7 +74,7 @@ class ScriptNode {
     return Run(core::kExtendScript, keys, {kAlice, ttl, deadline, config});
   }
 
-  std::string Inspect() { return Run(core::kInspectScript, {LockKey("a"), CounterKey("a")}, {}); }
+  std::string Inspect() { return Run(core::kInspectScript, {LockKey("a"), CounterKey("a")}, {""}); }
 
   std::string Command(const Words& words) { return server_.Command(words); }
   std::string Get(const std::string& key) { return Command({"GET", key}); }

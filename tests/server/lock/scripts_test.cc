@@ -299,41 +299,41 @@ TEST_F(ReleaseScriptTest, DeletesItsOwnAmongOthersAndTellsOfTheFirst) {
 }
 
 TEST_F(InspectScriptTest, TellsOfAFreeLock) {
-  EXPECT_EQ(node_.Inspect(), "FREE\n0\n0\n");
+  EXPECT_EQ(node_.Inspect(), "\n-2\n0\n0\n0\n");
   node_.Command({"SET", "holdfast:fence:lock:a", "42"});
-  EXPECT_EQ(node_.Inspect(), "FREE\n42\n0\n");
+  EXPECT_EQ(node_.Inspect(), "\n-2\n42\n0\n0\n");
 }
 
 TEST_F(InspectScriptTest, TellsOfAHeldLock) {
   node_.Acquire({.hint = "42"});
   const std::string before = node_.Everything();
-  EXPECT_THAT(node_.Inspect(), MatchesRegex("HELD\n[0-9]+\nalice\n42\n0\n"));
+  EXPECT_THAT(node_.Inspect(), MatchesRegex("[0-9a-f]{32}:42:alice\n[0-9]+\n42\n0\n0\n"));
   EXPECT_EQ(node_.Everything(), before);
 }
 
 TEST_F(InspectScriptTest, TellsHowManyWait) {
   node_.Command({"ZADD", "holdfast:wait:lock:a", "5", "first", "6", "second"});
-  EXPECT_EQ(node_.Inspect(), "FREE\n0\n2\n");
+  EXPECT_EQ(node_.Inspect(), "\n-2\n0\n2\n0\n");
   node_.Command({"ZADD", "holdfast:wait:lock:a", "0", "way:1:300:0:1"});
-  EXPECT_EQ(node_.Inspect(), "FREE\n0\n2\n");
+  EXPECT_EQ(node_.Inspect(), "\n-2\n0\n2\n0\n");
 }
 
 TEST_F(InspectScriptTest, TellsOfKeysOfOthers) {
   node_.Command({"SET", "lock:a", "data"});
-  EXPECT_EQ(node_.Inspect(), "FOREIGN\n-1\na string of another program\n0\n0\n");
+  EXPECT_EQ(node_.Inspect(), "data\n-1\n0\n0\n0\n");
   node_.Command({"DEL", "lock:a"});
   node_.Command({"HSET", "lock:a", "f", "v"});
-  EXPECT_EQ(node_.Inspect(), "FOREIGN\n-1\na hash\n0\n0\n");
+  EXPECT_EQ(node_.Inspect(), "hash\n-1\n0\n0\n0\n");
 }
 
 TEST_F(InspectScriptTest, ACounterThatIsNoneIsShownAsNone) {
   for (const std::string rubbish : {"", "x", "-1", "1.5", "9007199254740992"}) {
     node_.Command({"SET", "holdfast:fence:lock:a", rubbish});
-    EXPECT_EQ(node_.Inspect(), "FREE\n0\n0\n") << rubbish;
+    EXPECT_EQ(node_.Inspect(), "\n-2\n0\n0\n0\n") << rubbish;
   }
   node_.Command({"DEL", "holdfast:fence:lock:a"});
   node_.Command({"RPUSH", "holdfast:fence:lock:a", "1"});
-  EXPECT_EQ(node_.Inspect(), "FREE\n0\n0\n");
+  EXPECT_EQ(node_.Inspect(), "\n-2\n0\n0\n0\n");
 }
 
 }  // namespace

@@ -33,6 +33,11 @@ extern const Script kShareReleaseScript;
 extern const Script kShareResizeScript;
 extern const Script kWantScript;
 extern const Script kFencedSetScript;
+extern const Script kScanScript;
+extern const Script kListScript;
+extern const Script kBreakScript;
+extern const Script kRunsScript;
+extern const Script kPurgeScript;
 
 // The key of a node's guard, which is about the node itself (docs/protocol.md, Admission).
 inline constexpr std::string_view kGuardKey = "holdfast:guard";

@@ -1,0 +1,99 @@
+// The arguments and results of administration: `Client::ListLocks`, `Break`, `ListJobs` and so on.
+//
+//   const LockCursor cursor("order:*");
+//   for (bool done = false; !done;) {
+//     absl::StatusOr<LockPage> page = blocking_client.ListLocks(cursor);
+//     if (!page.ok()) return page.status();
+//     for (const LockVerdict& lock : page->locks) std::cout << lock.name << "\n";
+//     done = page->done;
+//   }
+//
+// Each result names the `missing` nodes, with the reason. Such a node has failed to answer, or its
+// vote is kQuarantined or kRefused: the node does not vote, and may lack keys. If fewer than a
+// quorum of nodes answer, the call fails with IsNoQuorum or kPermissionDenied, and `Failure::votes`
+// has the missing nodes.
+#ifndef HOLDFAST_ADMIN_H_
+#define HOLDFAST_ADMIN_H_
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "holdfast/errors.h"
+#include "holdfast/verdict.h"
+
+namespace holdfast {
+
+namespace detail {
+struct AdminCalls;
+struct BreakTargets;
+struct LockListing;
+}  // namespace detail
+
+// The position in a listing of locks. Copies share the position. Use a cursor with one client, and
+// for one call at a time. A cursor may be destroyed before the end of the listing.
+class LockCursor {
+ public:
+  // `pattern` is a glob for names without the key prefix, as in Redis: *, ?, [ab], and \ to escape.
+  explicit LockCursor(std::string pattern = "*");
+
+ private:
+  friend struct detail::AdminCalls;
+  std::shared_ptr<detail::LockListing> listing_;
+};
+
+struct LockPage {
+  std::vector<LockVerdict> locks = {};  // In no order. Empty only on the last page.
+  bool done = false;                    // This is the last page, which has no locks.
+  std::vector<NodeVote> missing = {};   // Set on the last page.
+};
+
+// A lock as `Client::PrepareBreak` found it.
+struct BreakPlan {
+  LockVerdict lock = {};  // With all readers or permits. Without `claims`, there is nothing to do.
+  std::vector<NodeVote> missing = {};
+  std::shared_ptr<const detail::BreakTargets> targets = {};  // Identifies the keys.
+};
+
+struct BreakResult {
+  bool removed = false;   // False if the keys of the plan were gone already.
+  LockVerdict lock = {};  // The lock afterwards. Somebody else may hold it by now.
+  std::vector<NodeVote> missing = {};
+};
+
+// What the nodes have recorded of a scheduled job.
+struct JobRecord {
+  using Time = std::chrono::sys_time<std::chrono::milliseconds>;
+
+  struct Run {
+    Time planned{};                  // The scheduled time.
+    Time began{};                    // By the clock of a node, as `ended`.
+    std::optional<Time> ended = {};  // nullopt while the job runs, or if its process died.
+    std::string outcome = {};        // See Lock::SetOutcome.
+    std::string owner = {};
+    std::uint64_t fence = 0;
+  };
+
+  std::string name = {};
+  std::vector<Run> runs = {};  // About the last 20 runs, the latest first.
+  bool running = false;        // The latest run still holds the job's lock.
+  std::optional<Time> paused_since = {};
+  std::string paused_by = {};
+};
+
+struct JobList {
+  std::vector<JobRecord> jobs = {};  // Sorted by name.
+  std::vector<NodeVote> missing = {};
+};
+
+struct JobInspection {
+  JobRecord job = {};
+  std::vector<NodeVote> missing = {};
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_ADMIN_H_

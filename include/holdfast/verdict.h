@@ -1,0 +1,70 @@
+// Who holds a lock, judged from the keys on all nodes.
+#ifndef HOLDFAST_VERDICT_H_
+#define HOLDFAST_VERDICT_H_
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace holdfast {
+
+// Use a verdict only for diagnosis, because the lock may have changed since. A verdict contains no
+// release token.
+struct LockVerdict {
+  enum class State {
+    kFree,     // A quorum of nodes has no key. Others may have keys of an attempt or a lost lock.
+    kHeld,     // A quorum has the same grant: exclusive, or of at least one reader or permit.
+    kForeign,  // A quorum has a key of another program, which counts as held.
+    kSplit,    // Nobody holds the lock, but too few nodes are free.
+    kUnknown,  // The answer depends on the silent nodes.
+  };
+
+  // The keys of one exclusive grant, of all readers, of all permits, or of all other programs.
+  struct Claim {
+    enum class Kind { kExclusive, kReaders, kPermits, kForeign };
+    Kind kind = Kind::kExclusive;
+    std::string owner = {};  // kExclusive: its `ClientOptions::owner`. kForeign: the Redis type.
+    int nodes = 0;           // How many nodes have such a key.
+    std::uint64_t id = 0;    // kExclusive: tells grants apart, within this process.
+  };
+
+  // One reader or permit.
+  struct Lease {
+    std::string owner = {};
+    int slot = 0;  // As Lock::slot.
+    std::chrono::milliseconds remaining{0};
+    std::uint64_t id = 0;  // As Claim::id.
+  };
+
+  std::string name = {};
+  State state = State::kUnknown;
+  // kHeld: the `ClientOptions::owner` of the holder, or a text for people such as "3 readers".
+  std::string holder = {};
+  // kHeld: the holder's wall clock at the grant; for readers and permits, at the oldest grant.
+  // nullopt if unknown, as without fencing.
+  std::optional<std::chrono::sys_time<std::chrono::microseconds>> since = {};
+  // kHeld, kForeign: the time until fewer than a quorum of the keys are left. Otherwise the time
+  // until all keys have expired. nullopt if the keys never expire.
+  std::optional<std::chrono::milliseconds> remaining = {};
+  std::uint64_t fence = 0;  // Of an exclusive holder; 0 if unknown.
+
+  // The readers or permits that a quorum of nodes has. Above 100 holders, `holders` is the highest
+  // count that a quorum reports, and `leases` has only some of them, or none.
+  int holders = 0;
+  int max_holders = 0;  // The number of permits; 0 for readers. Inspect also sets it for kFree.
+  std::vector<Lease> leases = {};  // By slot and owner.
+
+  // The basis of the verdict.
+  std::vector<Claim> claims = {};  // Empty if no node has a key.
+  int nodes = 0;                   // All nodes that vote on this name.
+  int free_nodes = 0;
+  // Nodes that did not answer, or that have no key but do not vote, and so may have lost the key.
+  // ListLocks also counts nodes here that it did not need to ask about an exclusive holder.
+  int silent_nodes = 0;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_VERDICT_H_

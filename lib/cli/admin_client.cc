@@ -1,0 +1,55 @@
+#include "cli/admin_client.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+#include "cli/connect.h"
+#include "cli/hints.h"
+#include "cli/report.h"
+#include "lock/core/nodes/quorum.h"
+
+namespace holdfast::cli {
+
+absl::StatusOr<AdminClient> AdminClient::Open(const CommonOptions& common, Access access) {
+  auto made = MakeClientOptions(common);
+  if (!made.ok()) return made.status();
+  made->read_only = access == Access::kRead;
+  auto opened = OpenBlockingClient(common, *made);
+  if (!opened.ok()) return opened.status();
+  opened->Nodes().IgnoreError();
+  return AdminClient{*std::move(opened), *std::move(made)};
+}
+
+int AdminClient::group_size() const {
+  const int voters = static_cast<int>(options.nodes.size() + options.clusters.size());
+  return voters == 1 && options.nodes.empty() ? options.seats : voters;
+}
+
+int AdminClient::quorum() const {
+  return core::QuorumSize(group_size(), options.tolerate_forgetful);
+}
+
+void TellMissing(const std::vector<NodeVote>& missing) {
+  std::set<std::string> hints;
+  for (const NodeVote& node : missing) {
+    const bool answers = node.vote == Vote::kQuarantined || node.vote == Vote::kRefused;
+    const std::string reason = Printable(node.reason);
+    Say(node.node + (answers ? " does not vote: " : " is left out: ") + reason);
+    hints.insert(HintFor(reason));
+  }
+  hints.erase("");
+  for (const std::string& hint : hints) Say(hint);
+}
+
+absl::Status WithoutNodes(const absl::Status& status) {
+  const auto failure = GetFailure(status);
+  return failure ? absl::Status(status.code(), failure->summary) : status;
+}
+
+int ReportMissing(const absl::Status& status, bool json) {
+  TellMissing(GetFailure(status).value_or(Failure()).votes);
+  return ReportError(WithoutNodes(status), json);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,43 @@
+// The client of the commands that look at locks and jobs, and its messages about missing nodes.
+#ifndef HOLDFAST_CLI_ADMIN_CLIENT_H_
+#define HOLDFAST_CLI_ADMIN_CLIENT_H_
+
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/app.h"
+#include "holdfast/blocking.h"
+
+namespace holdfast::cli {
+
+struct AdminClient {
+  enum class Access { kRead, kWrite };
+
+  // Waits until each node has answered or failed, so that a slow node is not shown as down.
+  // Errors: as for OpenClient. An unreachable node is not an error.
+  static absl::StatusOr<AdminClient> Open(const CommonOptions& common, Access access);
+
+  // Returns the nodes as they are now, one group after the other.
+  std::vector<NodeStatus> Nodes() const {
+    return client.Nodes().value_or(std::vector<NodeStatus>());
+  }
+  // The number of nodes that vote on one lock, and their quorum.
+  int group_size() const;
+  int quorum() const;
+
+  BlockingClient client;
+  ClientOptions options;
+};
+
+// Names the nodes that did not answer or do not vote on stderr, and says why.
+void TellMissing(const std::vector<NodeVote>& missing);
+
+// Returns the error of an administrative call without its subject and its nodes.
+absl::Status WithoutNodes(const absl::Status& status);
+
+// Reports such an error after its missing nodes. Returns the exit code.
+int ReportMissing(const absl::Status& status, bool json);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_ADMIN_CLIENT_H_

@@ -1,0 +1,73 @@
+// The blocking forms of administration.
+#include "holdfast/blocking.h"
+
+#include "lock/admin/operation.h"
+#include "lock/core/scripts/scripts.h"
+#include "net/io_thread.h"
+
+namespace holdfast {
+
+absl::StatusOr<LockPage> BlockingClient::ListLocks(const LockCursor& cursor) const {
+  auto page = thread_->Await<absl::StatusOr<LockPage>>(
+      [&](auto handler) { client_.ListLocks(cursor, std::move(handler)); });
+  thread_->Nudge();  // The client's thread reads the next page meanwhile.
+  return page;
+}
+
+absl::StatusOr<BreakPlan> BlockingClient::PrepareBreak(std::string_view name) const {
+  return thread_->Await<absl::StatusOr<BreakPlan>>(
+      [&](auto handler) { client_.PrepareBreak(name, std::move(handler)); });
+}
+
+absl::StatusOr<BreakResult> BlockingClient::Break(const BreakPlan& plan) const {
+  return thread_->Await<absl::StatusOr<BreakResult>>(
+      [&](auto handler) { client_.Break(plan, std::move(handler)); });
+}
+
+absl::StatusOr<JobList> BlockingClient::ListJobs() const {
+  return thread_->Await<absl::StatusOr<JobList>>(
+      [&](auto handler) { client_.ListJobs(std::move(handler)); });
+}
+
+absl::StatusOr<JobInspection> BlockingClient::InspectJob(std::string_view name) const {
+  return thread_->Await<absl::StatusOr<JobInspection>>(
+      [&](auto handler) { client_.InspectJob(name, std::move(handler)); });
+}
+
+absl::StatusOr<bool> BlockingClient::PauseJob(std::string_view name, std::string_view by) const {
+  return thread_->Await<absl::StatusOr<bool>>(
+      [&](auto handler) { client_.PauseJob(name, by, std::move(handler)); });
+}
+
+absl::StatusOr<bool> BlockingClient::ResumeJob(std::string_view name, std::string_view by) const {
+  return thread_->Await<absl::StatusOr<bool>>(
+      [&](auto handler) { client_.ResumeJob(name, by, std::move(handler)); });
+}
+
+void detail::AdminCalls::Purge(const BlockingClient& client, const std::string& key_prefix,
+                               const std::vector<std::string>& names) {
+  constexpr std::size_t kMostKeys = 600;
+  ClientState& state = client.client_.state();
+  const auto operation = std::make_shared<admin::Operation>(state);
+  std::map<int, std::vector<std::string>> keys;  // By group.
+  const auto flush = [&](int group) {
+    const absl::Status sent = client.thread_->Await<absl::Status>([&](auto handler) {
+      operation->Ask(group, {&core::kPurgeScript, std::exchange(keys[group], {})},
+                     [handler](auto&&) { handler(absl::OkStatus()); });
+    });
+    sent.IgnoreError();
+  };
+  for (const std::string& name : names) {
+    const int group = state.GroupOf(name);
+    for (const std::string_view kind :
+         {core::kCounterPrefix, core::kLimitPrefix, core::kQueuePrefix}) {
+      keys[group].push_back(std::string(kind).append(key_prefix).append(name));
+    }
+    if (keys[group].size() >= kMostKeys) flush(group);
+  }
+  for (const auto& [group, rest] : keys) {
+    if (!rest.empty()) flush(group);
+  }
+}
+
+}  // namespace holdfast

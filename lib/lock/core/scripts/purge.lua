@@ -1,0 +1,3 @@
+-- Deletes the keys that outlast locks whose names are never used again.
+--   KEYS     counters, numbers of permits, and queues
+return redis.call('DEL', unpack(KEYS))

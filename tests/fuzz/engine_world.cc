@@ -243,12 +243,13 @@ void World::Forget() {
 
 void World::Inspect() {
   Call& call = NewCall(kCommandTimeout);
-  auto done = [this, &call](Inspection inspection) {
+  auto done = [this, &call](QueryResult inspection) {
     Check(inspection.nodes.size() == nodes_.size() && inspection.quorum == quorum(),
           "each node is looked at");
     End(call, absl::OkStatus());
   };
-  engine_.Inspect("a", std::move(done), now_);
+  engine_.Run({.script = &kInspectScript, .keys = {"lock:a", "holdfast:fence:lock:a"}},
+              std::move(done), now_);
 }
 
 void World::WhenSettled() {

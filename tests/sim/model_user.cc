@@ -326,8 +326,10 @@ void ModelUser::EndBelief() {
 
 void ModelUser::Inspect() {
   const auto call = client_.BeginCall(ModelLink::kCommandTimeout);
-  const auto done = [this, call](const Inspection&) { client_.EndCall(call); };
-  engine().Inspect(std::string(kHot), done, client_.now());
+  const auto done = [this, call](const QueryResult&) { client_.EndCall(call); };
+  const std::string key = std::string(ModelNode::kKeyPrefix).append(kHot);
+  engine().Run({.script = &kInspectScript, .keys = {key, std::string(kCounterPrefix) + key}}, done,
+               client_.now());
 }
 
 bool ModelUser::OnValidity(TimePoint valid_until, TimePoint lost_at) {

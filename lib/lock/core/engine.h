@@ -115,9 +115,6 @@ class Engine {
   void Run(Query query, QueryDone done, TimePoint now) {
     queries_.Run(std::move(query), std::move(done), now);
   }
-  void Inspect(const std::string& name, InspectDone done, TimePoint now) {
-    queries_.Inspect(name, std::move(done), now);
-  }
   // Makes each node take, extend and release a lock that nobody else uses, whatever the other nodes
   // answer. Returns a vote for each node: kGranted, or the node's first failure.
   void Probe(VotesDone done, TimePoint now) { queries_.Probe(std::move(done), now); }

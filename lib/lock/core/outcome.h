@@ -20,7 +20,7 @@ struct Votes : Tally {
   // Sets all nodes to kPending.
   void Reset(int nodes, int quorum);
 
-  // kInspect: the view of each node. kAcquire: the holder of the lock, for the nodes that refused.
+  // kAcquire: the holder of the lock, for the nodes that refused.
   std::vector<NodeView> views;
   std::array<nanoseconds, kMaxNodes> took;  // The time until the answer; negative without one.
   // kWait: the largest position in a queue, where 1 is next, and the largest length of a queue.

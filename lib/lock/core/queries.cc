@@ -24,58 +24,6 @@ void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const cha
   }
 }
 
-std::optional<milliseconds> TtlOf(ReplyView pttl) {
-  if (pttl.integer() < 0) return std::nullopt;
-  return std::min<milliseconds>(milliseconds(pttl.integer()), std::chrono::hours(24 * 365 * 100));
-}
-
-int NumberOf(ReplyView number) {
-  return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, 1'000'000'000));
-}
-
-void ReadInspectedHolders(ReplyView shared, NodeView& view) {
-  view.state = NodeView::State::kHeld;
-  view.holders = NumberOf(shared.at(2));
-  view.max_holders = NumberOf(shared.at(5));
-  view.holder = HoldersText(view.holders, view.max_holders);
-  const ReplyView listed = shared.at(6);
-  for (std::size_t i = 0; i + 2 < listed.size(); i += 3) {
-    view.leases.push_back({.owner = std::string(listed.at(i + 2).text()),
-                           .slot = NumberOf(listed.at(i)),
-                           .ttl = TtlOf(listed.at(i + 1)).value_or(milliseconds(0))});
-  }
-  std::sort(view.leases.begin(), view.leases.end(), [](const auto& a, const auto& b) {
-    return std::tie(a.slot, a.owner) < std::tie(b.slot, b.owner);
-  });
-}
-
-void ReadInspectReply(Round& round, int node, ReplyView reply) {
-  round.votes.views.resize(round.votes.nodes());
-  NodeView& view = round.votes.views[node];
-  view = {};
-  const std::string_view answer = reply.at(0).text();
-  const bool free = answer == "FREE";
-  const std::int64_t counter = reply.at(free ? 1 : 3).integer();
-  view.queue_length = NumberOf(reply.at(free ? 2 : 4));
-  view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(counter, 0));
-  if (!free) view.ttl = TtlOf(reply.at(1));
-  if (answer == "HELD") {
-    view.state = NodeView::State::kHeld;
-    view.holder = reply.at(2).text();
-  } else if (answer == "SHARED") {
-    ReadInspectedHolders(reply, view);
-  } else if (answer == "FOREIGN") {
-    view.state = NodeView::State::kForeign;
-    view.reason = reply.at(2).text();
-  } else if (free) {
-    view.state = NodeView::State::kFree;
-    view.max_holders = NumberOf(reply.at(3));
-  } else {
-    return round.votes.Cast(node, Vote::kError, kUnknownAnswer);
-  }
-  round.votes.Cast(node, Vote::kGranted);
-}
-
 }  // namespace
 
 void Queries::Run(Query query, QueryDone done, TimePoint now) {
@@ -89,7 +37,6 @@ void Queries::Run(Query query, QueryDone done, TimePoint now) {
 }
 
 void Queries::Count(Round& round, int node, ReplyView reply) {
-  if (round.kind() == RequestKind::kInspect) return ReadInspectReply(round, node, reply);
   if (!round.active()) return;
   round.query->result.nodes[node].reply = detail::ReplyAccess::Copy(reply);
   round.votes.Cast(node, Vote::kGranted);
@@ -107,7 +54,6 @@ void Queries::Judge(Round& round, TimePoint now) {
   if (round.votes.count(Vote::kPending) > round.skipped.count()) return;
   if (round.probe) return ContinueProbe(round, now);
   if (round.query) return FinishQuery(round, now);
-  if (round.inspected) return FinishInspect(round, now);
   const bool resized = round.votes.verdict() == Verdict::kWon;
   rounds_.Complete(round, resized ? absl::OkStatus() : leases_.FailureOf(round));
 }
@@ -183,33 +129,8 @@ void Queries::ContinueProbe(Round& last, TimePoint now) {
 void Queries::Abandon() {
   rounds_.ForEachActive([&](Round& round) {
     if (round.query) std::exchange(round.query->done, nullptr)({});
-    if (round.inspected) round.inspected({.quorum = context_.quorum(), .nodes = {}});
   });
   for (RunningProbe& probe : std::exchange(probes_, {})) probe.done({});
-}
-
-void Queries::Inspect(const std::string& name, InspectDone done, TimePoint now) {
-  Lease& lease = leases_.New(std::span(&name, 1), {});
-  Round& round = rounds_.New(RequestKind::kInspect, lease, context_.Deadline(now));
-  round.inspected = std::move(done);
-  rounds_.Start(round, now);
-}
-
-void Queries::FinishInspect(Round& round, TimePoint now) {
-  Inspection inspection = {.quorum = context_.quorum(), .nodes = {}};
-  for (const int node : context_.all_nodes()) {
-    NodeView& view = inspection.nodes.emplace_back();
-    if (round.votes.vote(node) == Vote::kGranted) view = round.votes.views[node];
-    view.node = context_.options.admission.nodes[node];
-    view.server = nodes_.admission().server(node);
-    view.denied = round.votes.vote(node) == Vote::kDenied;
-    if (round.votes.vote(node) != Vote::kGranted) view.reason = round.votes.reason(node);
-    if ((nodes_.connected() - nodes_.admission().voters()).test(node)) {
-      view.admission = nodes_.ProblemOf(node, now).reason;
-    }
-  }
-  rounds_.End(round);
-  std::exchange(round.inspected, nullptr)(std::move(inspection));
 }
 
 }  // namespace holdfast::core

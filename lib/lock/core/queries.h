@@ -20,7 +20,6 @@ class Queries {
 
   // See the functions of Engine.
   void Run(Query query, QueryDone done, TimePoint now);
-  void Inspect(const std::string& name, InspectDone done, TimePoint now);
   void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now);
   void Probe(VotesDone done, TimePoint now);
   void Abandon();
@@ -36,7 +35,6 @@ class Queries {
   };
 
   void FinishQuery(Round& round, TimePoint now);
-  void FinishInspect(Round& round, TimePoint now);
   void StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,
                        TimePoint now);
   void ContinueProbe(Round& last, TimePoint now);

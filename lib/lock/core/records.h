@@ -56,7 +56,6 @@ class LeaseObserver {
 
 using AcquireDone = absl::AnyInvocable<void(Engine&, absl::StatusOr<LeaseId>)>;
 using StatusDone = detail::Completion<absl::Status>;
-using InspectDone = absl::AnyInvocable<void(Inspection)>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
 // Where a lease may have left keys, and for how long. Rounds updates this with each request.
@@ -202,7 +201,6 @@ class Round : public RoundRequest {
   absl::InlinedVector<std::int64_t, 5> counters;  // Of grants: for each node and name.
   std::vector<Slots> slots;                       // Of granted permits: for each node.
   StatusDone done;                                // See Rounds::Complete().
-  InspectDone inspected;
   std::unique_ptr<RunningQuery> query;
 
  private:

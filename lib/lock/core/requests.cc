@@ -205,11 +205,6 @@ void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(tag);
 }
 
-void WriteInspect(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  call.Key(SlotTagOf(to), rounds.front()->lease().keys.lock(to.node, 0));
-  call.Key(SlotTagOf(to), rounds.front()->lease().keys.counter(to.node, 0));
-}
-
 constexpr CallForm kAcquireForm = {&kAcquireScript, WriteAcquire, true};
 constexpr CallForm kAcquireAllForm = {&kAcquireAllScript, WriteAcquire, true};
 constexpr CallForm kWaitForm = {&kWaitScript, WriteWait};
@@ -227,7 +222,6 @@ constexpr CallForm kShareExtendForm = {&kShareExtendScript, WriteShares};
 constexpr CallForm kShareReleaseForm = {&kShareReleaseScript, WriteShares};
 constexpr CallForm kResizeForm = {&kShareResizeScript, WriteShares};
 constexpr CallForm kQueryForm = {nullptr, WriteQuery};
-constexpr CallForm kInspectForm = {&kInspectScript, WriteInspect};
 
 using Row = KindRow;
 
@@ -263,8 +257,6 @@ constexpr KindRow kKindRows[] = {
     {RequestKind::kResize, kResizeForm, kResizeForm, ParseResize,  //
      Row::kQueries, Row::kExtenders, Row::kWhileActive},
     {RequestKind::kQuery, kQueryForm, kQueryForm, KeepReply,  //
-     Row::kQueries, Row::kConnected, Row::kWhileActive},
-    {RequestKind::kInspect, kInspectForm, kInspectForm, KeepReply,  //
      Row::kQueries, Row::kConnected, Row::kWhileActive},
 };
 

@@ -29,7 +29,6 @@ enum class RequestKind : std::uint8_t {
   kDrop,    // Takes a detached lock out of the queues.
   kResize,  // Sets the number of permits.
   kQuery,   // See Engine::Run().
-  kInspect,
 };
 
 // Now and then a release leaves the lock to polling clients, for kWayTime.

@@ -71,8 +71,9 @@ TEST(AbandonedEngineTest, TellsAllHoldersAndCallers) {
   h.Extend(id, 10s);
   h.Acquire({.wait = 10s}, {"b"});
   int answers = 0;
-  h.engine()->Inspect(
-      "a", [&](const Inspection&) { ++answers; }, h.now());
+  h.engine()->Run(
+      {.script = &kInspectScript, .keys = {"lock:a", "holdfast:fence:lock:a"}},
+      [&](const QueryResult&) { ++answers; }, h.now());
   h.engine()->Probe([&](const std::vector<NodeVote>&) { ++answers; }, h.now());
   h.engine()->Abandon();
   EXPECT_EQ(h.losses(), 1);

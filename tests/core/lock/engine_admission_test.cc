@@ -223,18 +223,18 @@ TEST(EngineAdmissionTest, ServerThatForgotTheScriptIsGivenItsTextOnce) {
   EXPECT_EQ(h.Waiting(0), "admit");
 }
 
-TEST(EngineAdmissionTest, InspectionTellsWhyANodeThatAnswersDoesNotVote) {
+TEST(EngineAdmissionTest, QueryTellsWhyANodeThatAnswersDoesNotVote) {
   EngineHarness h(1);
   h.Connect(0);
   h.AnswerState(0, "", ":27000");
-  std::optional<Inspection> seen;
-  h.engine()->Inspect(
-      "a", [&](Inspection inspection) { seen = std::move(inspection); }, h.now());
-  h.Answer(0, {"FREE", ":70"});
+  std::optional<QueryResult> seen;
+  h.engine()->Run(
+      {.script = &kInspectScript, .keys = {"lock:a", "holdfast:fence:lock:a"}},
+      [&](QueryResult result) { seen = std::move(result); }, h.now());
+  h.AnswerText(0, ":70");
   ASSERT_TRUE(seen);
-  EXPECT_EQ(seen->nodes.at(0).state, NodeView::State::kFree);
-  EXPECT_EQ(seen->nodes.at(0).counter, 70U);
-  EXPECT_THAT(seen->nodes.at(0).admission, HasSubstr("votes in 27 s"));
+  EXPECT_EQ(seen->nodes.at(0).reply.integer(), 70);
+  EXPECT_THAT(seen->nodes.at(0).status.reason, HasSubstr("votes in 27 s"));
 }
 
 TEST(EngineAdmissionTest, WhoWasShutSinceItWasAskedIsNotAskedForAGrantAgainForWantOfTheScript) {

@@ -62,7 +62,7 @@ TEST(EngineSeatsTest, EachSeatHasKeysOfItsOwn) {
   EXPECT_THAT(h.At(1).keys, ElementsAre("{fjl}holdfast:guard", "{fjl}lock:a"));
 }
 
-TEST(EngineSeatsTest, StatusesAndInspectionsNameTheServers) {
+TEST(EngineSeatsTest, StatusesAndQueriesNameTheServers) {
   SeatHarness h;
   for (const int node : {1, 0}) h.Up(node);
   h.Down(2);
@@ -71,15 +71,16 @@ TEST(EngineSeatsTest, StatusesAndInspectionsNameTheServers) {
   EXPECT_EQ(statuses[0].node, "{54h}");
   EXPECT_EQ(statuses[0].server, "127.0.0.1:7000");
   EXPECT_EQ(statuses[2].server, "");
-  std::optional<Inspection> seen;
-  h.engine()->Inspect(
-      "a", [&](Inspection inspection) { seen = std::move(inspection); }, h.now());
+  std::optional<QueryResult> seen;
+  h.engine()->Run(
+      {.script = &kInspectScript, .keys = {"lock:a", "holdfast:fence:lock:a"}},
+      [&](QueryResult result) { seen = std::move(result); }, h.now());
   EXPECT_THAT(h.At(0).keys, ElementsAre("{54h}lock:a", "{54h}holdfast:fence:lock:a"));
   for (const int node : {0, 1}) h.Answer(node, {"FREE", ":0"});
   ASSERT_TRUE(seen);
-  EXPECT_EQ(seen->nodes[1].node, "{fjl}");
-  EXPECT_EQ(seen->nodes[1].server, "127.0.0.1:7001");
-  EXPECT_EQ(seen->nodes[2].server, "");
+  EXPECT_EQ(seen->nodes[1].status.node, "{fjl}");
+  EXPECT_EQ(seen->nodes[1].status.server, "127.0.0.1:7001");
+  EXPECT_EQ(seen->nodes[2].status.server, "");
 }
 
 TEST(EngineSeatsTest, IndependentNodeIsItsOwnServer) {

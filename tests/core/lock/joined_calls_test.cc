@@ -237,12 +237,12 @@ TEST_F(JoinedCallsTest, QuestionsWithTheTextAreApart) {
   EXPECT_TRUE(h_.history()[3].with_text);
 }
 
-TEST_F(JoinedCallsTest, InspectionsAreApart) {
+TEST_F(JoinedCallsTest, QueriesAreApart) {
   h_.history().clear();
   InOneTurn([&] {
     for (const char* name : {"a", "b"}) {
-      h_.engine()->Inspect(
-          name, [](auto) {}, h_.now());
+      h_.engine()->Run(
+          {.script = &kInspectScript, .keys = {name}}, [](auto) {}, h_.now());
     }
   });
   EXPECT_THAT(Calls(), ElementsAre(1, 1));

@@ -99,8 +99,9 @@ std::string HolderText(const std::string& owner) {
 
 std::string NoteOf(const LockVerdict& lock) {
   if (lock.claims.empty() || lock.state == State::kHeld) return "";
-  if (lock.state == State::kForeign)
+  if (lock.state == State::kForeign) {
     return "taken by a " + LargestClaim(lock).owner + " of another program";
+  }
   if (lock.state == State::kSplit) return "held by nobody, but not free: " + ClaimsText(lock);
   if (lock.state == State::kUnknown) {
     return absl::StrCat("perhaps held: ", ClaimsText(lock), "; ", lock.silent_nodes,

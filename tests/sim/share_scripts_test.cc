@@ -66,7 +66,8 @@ void ReadAll(Twins& twins) {
   twins.Command({"HMGET", kKeys[1], kNonces[0], kNonces[1], kNonces[2]});
   twins.Command({"PTTL", kKeys[1]});
   twins.Eval(kInspectScript, {kKeys[1], kKeys[2]}, {""});
-  twins.Eval(kListScript, {kKeys[1]}, {""});
+  twins.Eval(kListScript, {kKeys[1], "lock:none", kKeys[0]}, {""});
+  twins.Eval(kRunsScript, {kKeys[1], kKeys[2]}, {""});
   twins.Command({"MGET", kKeys[1], kKeys[2], "holdfast:limit:a", "holdfast:wanted:a"});
   twins.Command({"ZRANGE", "holdfast:wait:a", "0", "0", "WITHSCORES"});
 }

@@ -91,8 +91,9 @@ int Break(const BreakCommand& command) {
   if (!plan.ok()) return ReportMissing(plan.status(), json);
   TellMissing(plan->missing);
   const LockVerdict& lock = plan->lock;
-  if (lock.claims.empty())
+  if (lock.claims.empty()) {
     return Report(command, false, "free, there is nothing to remove", kExitOk);
+  }
   Say(absl::StrCat(Printable(command.name), ": ", StateText(lock)));
   std::cerr << HoldersTable(lock, "    ");
   if (!command.yes && !Confirm(lock.holders)) {

@@ -58,8 +58,9 @@ std::string AgeText(const LockVerdict& lock) {
 }  // namespace
 
 void OldestLocks::Add(const std::vector<LockVerdict>& locks) {
-  for (const LockVerdict& lock : locks)
+  for (const LockVerdict& lock : locks) {
     ++(lock.state == LockVerdict::State::kHeld ? held_ : others_);
+  }
   locks_.insert(locks_.end(), locks.begin(), locks.end());
   if (locks_.size() > 4 * kMostOldest) Sort();
 }

@@ -105,8 +105,9 @@ class Breaker final : public Operation {
       if (key.kind == LockKey::Kind::kExclusive) found_.tokens.insert(key.holder.nonce);
       // A release goes by the nonce alone. So the token of a reader also serves for a permit, on
       // whose slot the nodes may differ.
-      for (const KeyHolder& each : key.holders)
+      for (const KeyHolder& each : key.holders) {
         found_.tokens.insert(each.nonce + core::TokenSuffix(0));
+      }
     }
     return JudgeLock(found_.name, keys_, quorum);
   }
@@ -155,8 +156,9 @@ void AdminCalls::PrepareBreak(ClientState& client, const std::string& name, Done
 }
 
 void AdminCalls::Break(ClientState& client, const BreakPlan& plan, Done<BreakResult> done) {
-  if (!plan.targets)
+  if (!plan.targets) {
     return done(absl::InvalidArgumentError("Break needs a plan from PrepareBreak"));
+  }
   if (absl::Status status = client.CheckWritable(); !status.ok()) return done(std::move(status));
   std::make_shared<admin::Breaker>(client, plan.targets->name)
       ->Remove(plan.targets, std::move(done));

@@ -21,8 +21,9 @@ void DescribeKey(const LockKey& key, NodeView& view) {
   view.state = NodeView::State::kHeld;
   view.holder = key.shared() ? core::HoldersText(key.count, key.max_holders) : key.holder.owner;
   view.holders = key.count;
-  for (const KeyHolder& each : key.holders)
+  for (const KeyHolder& each : key.holders) {
     view.leases.push_back({each.owner, each.slot, each.ttl});
+  }
   std::sort(view.leases.begin(), view.leases.end(), [](const auto& a, const auto& b) {
     return std::tie(a.slot, a.owner) < std::tie(b.slot, b.owner);
   });

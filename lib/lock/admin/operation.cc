@@ -97,8 +97,9 @@ void Operation::ScanNext(const std::string& start, const std::string& pattern,
     if (reply[0].is_string() && reply[0].text() != "0") {
       scans_.push_back({page.group, page.node, std::string(reply[0].text())});
     } else if (page.node == 0) {
-      for (int node = 1; node < std::ssize(result.nodes); ++node)
+      for (int node = 1; node < std::ssize(result.nodes); ++node) {
         scans_.push_back({page.group, node, "0"});
+      }
       if (page.group + 1 < client_.group_count()) scans_.push_back({page.group + 1, 0, "0"});
     }
     done(std::move(page));

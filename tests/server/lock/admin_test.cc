@@ -155,8 +155,9 @@ TEST_F(AdminTest, TooFewAnswersAreAnErrorAfterTheLocks) {
 
 TEST_F(AdminTest, ListsLocksThatOnlyLaterNodesHave) {
   constexpr char kFill[] = "for i = 1, 2000 do redis.call('SET', 'lock:' .. i, ARGV[1]) end";
-  for (const int node : {1, 2})
+  for (const int node : {1, 2}) {
     nodes_[node].Command({"EVAL", kFill, "0", std::string(kFirst) + ":0:bob"});
+  }
   EXPECT_EQ(ListAll(client_).size(), 2'000U);
   EXPECT_EQ(ListAll(client_, "19?").size(), 10U);
 }

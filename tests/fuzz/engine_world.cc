@@ -7,7 +7,8 @@
 
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
-#include "lock/core/nodes/quorum.h"
+#include "lock/core/quorum.h"
+#include "lock/core/scripts.h"
 
 namespace holdfast::fuzz {
 namespace {
@@ -243,12 +244,12 @@ void World::Forget() {
 
 void World::Inspect() {
   Call& call = NewCall(kCommandTimeout);
-  auto done = [this, &call](QueryResult inspection) {
+  auto done = [this, &call](const core::QueryResult& inspection) {
     Check(inspection.nodes.size() == nodes_.size() && inspection.quorum == quorum(),
           "each node is looked at");
     End(call, absl::OkStatus());
   };
-  engine_.Run({.script = &kInspectScript, .keys = {"lock:a", "holdfast:fence:lock:a"}},
+  engine_.Run({.script = &core::kInspectScript, .keys = {"lock:a", "holdfast:fence:lock:a"}},
               std::move(done), now_);
 }
 

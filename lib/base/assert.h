@@ -7,16 +7,20 @@
 
 namespace holdfast::core {
 
-// An exception closes the client, which tells all holders that their locks are lost.
+#if !defined(NDEBUG) || defined(HOLDFAST_ASSERTIONS)
+constexpr bool kAssertions = true;
+#else
+constexpr bool kAssertions = false;
+#endif
+
+// The exception closes the client, which tells all holders that their locks are lost.
 struct BrokenInvariant : std::logic_error {
   using std::logic_error::logic_error;
 };
 
 // `holds` must be cheap and have no side effect, because release builds evaluate it, too.
-inline void Assert([[maybe_unused]] bool holds, [[maybe_unused]] const char* invariant) {
-#if !defined(NDEBUG) || defined(HOLDFAST_ASSERTIONS)
-  if (!holds) throw BrokenInvariant(invariant);
-#endif
+inline void Assert(bool holds, const char* invariant) {
+  if (kAssertions && !holds) throw BrokenInvariant(invariant);
 }
 
 }  // namespace holdfast::core

@@ -30,7 +30,7 @@ int AdminClient::quorum() const {
   return core::QuorumSize(group_size(), options.tolerate_forgetful);
 }
 
-void TellMissing(const std::vector<NodeVote>& missing) {
+void WarnAboutMissing(const std::vector<NodeVote>& missing) {
   std::set<std::string> hints;
   for (const NodeVote& node : missing) {
     const bool answers = node.vote == Vote::kQuarantined || node.vote == Vote::kRefused;
@@ -48,7 +48,7 @@ absl::Status WithoutNodes(const absl::Status& status) {
 }
 
 int ReportMissing(const absl::Status& status, bool json) {
-  TellMissing(GetFailure(status).value_or(Failure()).votes);
+  WarnAboutMissing(GetFailure(status).value_or(Failure()).votes);
   return ReportError(WithoutNodes(status), json);
 }
 

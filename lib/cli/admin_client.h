@@ -30,7 +30,7 @@ struct AdminClient {
 };
 
 // Names the nodes that did not answer or do not vote on stderr, and says why.
-void TellMissing(const std::vector<NodeVote>& missing);
+void WarnAboutMissing(const std::vector<NodeVote>& missing);
 
 // Returns the error of an administrative call without its subject and its nodes.
 absl::Status WithoutNodes(const absl::Status& status);

@@ -30,7 +30,7 @@ class LockGroup final : public core::Transport,
  public:
   class Owner {
    public:
-    // Called after each call of the engine, which may have changed its next timer, its questions
+    // Called after each call of the engine, which may have changed its next timer, its requests
     // and its witnesses.
     virtual void AfterCall(LockGroup& group) = 0;
     // An exception left an engine in an undefined state: calls Abandon() of all groups.

@@ -7,8 +7,8 @@
 
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
-#include "lock/core/quorum.h"
-#include "lock/core/scripts.h"
+#include "lock/core/nodes/quorum.h"
+#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::fuzz {
 namespace {

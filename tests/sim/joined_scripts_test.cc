@@ -196,7 +196,8 @@ class JoinedScriptsTest : public ::testing::Test {
     const std::string pass = random_.Of(random_.OneIn(12) ? kOtherPasses : kPass);
     const std::string owner = random_.Of(kOwners);
     const bool fenced = !random_.OneIn(4);
-    std::vector<Asked> asked(calls, {&AcquireScriptFor(names), {"guard"}, {}});
+    std::vector<Asked> asked(calls,
+                             {names == 1 ? &kAcquireScript : &kAcquireAllScript, {"guard"}, {}});
     for (Asked& one : asked) {
       AddNames(SomeNames(names), one);
       one.arguments = {random_.Of(kNonces),    ttl,  deadline, pass, fenced ? Hint() : "0",

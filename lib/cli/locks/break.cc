@@ -89,7 +89,7 @@ int Break(const BreakCommand& command) {
   if (!admin.ok()) return ReportError(admin.status(), json);
   const auto plan = admin->client.PrepareBreak(command.name);
   if (!plan.ok()) return ReportMissing(plan.status(), json);
-  TellMissing(plan->missing);
+  WarnAboutMissing(plan->missing);
   const LockVerdict& lock = plan->lock;
   if (lock.claims.empty()) {
     return Report(command, false, "free, there is nothing to remove", kExitOk);

@@ -98,7 +98,7 @@ int List(const ListCommand& command) {
                   [&](std::vector<LockVerdict> locks) { return printer.Add(std::move(locks)); });
   if ((last.ok() && !last->done) || !printer.Finish()) return kExitSystem;
   if (!last.ok()) return ReportMissing(last.status(), json);
-  TellMissing(last->missing);
+  WarnAboutMissing(last->missing);
   if (!printer.any() && !json && !command.only_names) Say(NoneText(command.pattern));
   return kExitOk;
 }

@@ -125,7 +125,7 @@ int ListJobs(const JobsCommand& command) {
   if (!admin.ok()) return ReportError(admin.status(), json);
   const auto known = admin->client.ListJobs();
   if (!known.ok()) return ReportMissing(known.status(), json);
-  TellMissing(known->missing);
+  WarnAboutMissing(known->missing);
   std::map<std::string, JobRecord> jobs;
   for (const auto& [name, job] : *file) jobs[name].name = name;
   for (const JobRecord& job : known->jobs) jobs[job.name] = job;
@@ -151,7 +151,7 @@ int ShowHistory(const JobsCommand& command) {
   if (!admin.ok()) return ReportError(admin.status(), json);
   const auto known = admin->client.InspectJob(command.name);
   if (!known.ok()) return ReportMissing(known.status(), json);
-  TellMissing(known->missing);
+  WarnAboutMissing(known->missing);
   const JobRecord& job = known->job;
   const auto next = NextOf(*file, command.name);
   if (json) return PrintJson(JobAsJson(job, next)) ? kExitOk : kExitSystem;

@@ -52,8 +52,8 @@ void detail::AdminCalls::Purge(const BlockingClient& client, const std::string& 
   std::map<int, std::vector<std::string>> keys;  // By group.
   const auto flush = [&](int group) {
     const absl::Status sent = client.thread_->Await<absl::Status>([&](auto handler) {
-      operation->Ask(group, {&core::kPurgeScript, std::exchange(keys[group], {})},
-                     [handler](auto&&) { handler(absl::OkStatus()); });
+      operation->Send(group, {&core::kPurgeScript, std::exchange(keys[group], {})},
+                      [handler](auto&&) { handler(absl::OkStatus()); });
     });
     sent.IgnoreError();
   };

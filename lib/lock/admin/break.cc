@@ -64,13 +64,13 @@ class Breaker final : public Operation {
   // Reads the lock into `keys_` and `found_`, with the holders behind the nonce `after`. Many
   // holders take several pages.
   void ReadAll(const std::string& after, Verdict done) {
-    Ask(group_, QueryWith({after}),
-        [this, after, done = std::move(done)](const core::QueryResult& result) mutable {
-          if (after.empty()) found_ = {found_.name};
-          const std::string next = AddPage(result, after.empty());
-          if (next > after) return ReadAll(next, std::move(done));
-          done(Finish(result.quorum));
-        });
+    Send(group_, QueryWith({after}),
+         [this, after, done = std::move(done)](const core::QueryResult& result) mutable {
+           if (after.empty()) found_ = {found_.name};
+           const std::string next = AddPage(result, after.empty());
+           if (next > after) return ReadAll(next, std::move(done));
+           done(Finish(result.quorum));
+         });
   }
 
   // Returns the nonce behind which the next page begins, or "" after the last page.
@@ -128,7 +128,7 @@ class Breaker final : public Operation {
     });
     std::vector<std::string> arguments = {"g"};  // No nonce follows, so no holder is listed.
     arguments.insert(arguments.end(), found_.digests.begin(), found_.digests.end());
-    Ask(group_, QueryWith(std::move(arguments)), [this](auto&&) { CountRelease(); });
+    Send(group_, QueryWith(std::move(arguments)), [this](auto&&) { CountRelease(); });
   }
 
   void CountRelease() {

@@ -10,6 +10,7 @@
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/judge.h"
 #include "lock/admin/operation.h"
+#include "lock/core/failure.h"
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::admin {
@@ -114,13 +115,13 @@ class JobReader final : public Operation {
   void Advance() {
     for (; asked_ < jobs_.size() && asked_ - answered_ < kMostReads; ++asked_) {
       JobRecord& job = jobs_[asked_];
-      Ask(client().GroupOf(job.name),
-          {&core::kRunsScript, {prefix() + job.name, RunsKey(client(), job.name)}},
-          [this, &job](const core::QueryResult& result) {
-            FillJob(result, job);
-            ++answered_;
-            Advance();
-          });
+      Send(client().GroupOf(job.name),
+           {&core::kRunsScript, {prefix() + job.name, RunsKey(client(), job.name)}},
+           [this, &job](const core::QueryResult& result) {
+             FillJob(result, job);
+             ++answered_;
+             Advance();
+           });
     }
     if (answered_ < jobs_.size()) return;
     if (absl::Status status = CheckAnswers("jobs"); !status.ok()) return done_(std::move(status));
@@ -185,7 +186,7 @@ void AdminCalls::SetPaused(ClientState& client, const std::string& name, bool pa
                        {admin::RunsKey(client, name)},
                        {paused ? "pause" : "resume", absl::StrCat(core::kRunsRetention.count()),
                         by.substr(0, core::kMaxOwnerBytes)}};
-  std::make_shared<admin::Operation>(client)->Ask(
+  std::make_shared<admin::Operation>(client)->Send(
       client.GroupOf(name), std::move(query),
       [name, done = std::move(done)](const core::QueryResult& result) mutable {
         done(admin::PauseResult(name, result));

@@ -44,7 +44,7 @@ auto Largest(Items& items, int rank, Member member) {
 }
 
 // A counter is the time of the grant in microseconds, unless an earlier counter was larger.
-void NoteGrantTime(std::uint64_t counter, LockVerdict& lock) {
+void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
   using std::chrono::microseconds;
   constexpr auto kEarliest = std::chrono::sys_days(std::chrono::year(2020) / 1 / 1);
   constexpr std::chrono::minutes kClockSkew{1};
@@ -65,7 +65,7 @@ void JudgeExclusive(const SameKeys& claim, int quorum, LockVerdict& lock) {
   if (counters[static_cast<std::size_t>(quorum - 1)] == counters.back()) {
     lock.fence = counters.back();
   }
-  NoteGrantTime(counters.front(), lock);
+  RecordGrantTime(counters.front(), lock);
 }
 
 // Adds the readers or permits that `quorum` of these keys list. Each has a quorum of its own.
@@ -81,7 +81,7 @@ void AddLeases(const SameKeys& claim, int quorum, LockVerdict& lock) {
     if (std::ssize(same) < quorum) continue;
     const KeyHolder& holder = *Largest(same, quorum, &KeyHolder::ttl);
     lock.leases.push_back({holder.owner, holder.slot, holder.ttl, GrantId(holder.nonce)});
-    NoteGrantTime(holder.counter, lock);
+    RecordGrantTime(holder.counter, lock);
   }
 }
 

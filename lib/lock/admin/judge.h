@@ -14,7 +14,7 @@ namespace holdfast::admin {
 // `keys` has one entry for each node.
 LockVerdict JudgeLock(std::string name, std::span<const LockKey> keys, int quorum);
 
-// Returns the public id of a grant. The id has only half of the nonce's bits, and cannot release
+// Returns the public id of a grant. The id is a hash of the nonce, and cannot release
 // the lock.
 std::uint64_t GrantId(const std::string& nonce);
 

@@ -88,12 +88,12 @@ class Lister final : public Operation {
     for (const std::string& name : batch.page.names) query.keys.push_back(prefix() + name);
     if (!batch.all_nodes) query.nodes = FirstQuorum(group);
     ++reads_;
-    Ask(group, std::move(query),
-        [this, batch = std::move(batch)](const core::QueryResult& result) mutable {
-          --reads_;
-          OnRead(std::move(batch), result);
-          Advance();
-        });
+    Send(group, std::move(query),
+         [this, batch = std::move(batch)](const core::QueryResult& result) mutable {
+           --reads_;
+           OnRead(std::move(batch), result);
+           Advance();
+         });
   }
 
   void OnRead(Batch batch, const core::QueryResult& result) {

@@ -9,7 +9,7 @@
 
 namespace holdfast::admin {
 
-void Operation::Ask(int group, core::Query query, core::QueryDone done) {
+void Operation::Send(int group, core::Query query, core::QueryDone done) {
   auto record = [self = shared_from_this(), group,
                  done = std::move(done)](core::QueryResult result) mutable {
     self->Record(group, result);
@@ -104,9 +104,9 @@ void Operation::ScanNext(const std::string& start, const std::string& pattern,
     }
     done(std::move(page));
   };
-  Ask(scan.group,
-      {&core::kScanScript, {start}, {scan.cursor, pattern}, core::NodeSet().set(scan.node)},
-      std::move(on_page));
+  Send(scan.group,
+       {&core::kScanScript, {start}, {scan.cursor, pattern}, core::NodeSet().set(scan.node)},
+       std::move(on_page));
 }
 
 }  // namespace holdfast::admin

@@ -33,7 +33,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
 
   // Any thread. Runs the query on the group. A node that has failed once is not asked again, so
   // that a hung node costs only one timeout.
-  void Ask(int group, core::Query query, core::QueryDone done);
+  void Send(int group, core::Query query, core::QueryDone done);
 
   // Returns the nodes that have failed or do not vote, in all groups that were asked.
   std::vector<NodeVote> Missing() const;

@@ -20,10 +20,10 @@ struct Votes : Tally {
   // Sets all nodes to kPending.
   void Reset(int nodes, int quorum);
 
-  // kAcquire: the holder of the lock, for the nodes that refused.
+  // The holder of the lock, for the nodes that refused.
   std::vector<NodeView> views;
   std::array<nanoseconds, kMaxNodes> took;  // The time until the answer; negative without one.
-  // kWait: the largest position in a queue, where 1 is next, and the largest length of a queue.
+  // The largest position in a queue, where 1 is next, and the largest length of a queue.
   int queue_position = 0;
   int queue_length = 0;
   // The readers or permits that hold the lock, and the number of permits that nodes know.

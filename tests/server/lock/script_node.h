@@ -49,7 +49,8 @@ class ScriptNode {
 
   std::string Acquire(const AcquireCall& call) {
     return Run(
-        core::AcquireScriptFor(call.names.size()), WithGuard(call.names),
+        call.names.size() == 1 ? core::kAcquireScript : core::kAcquireAllScript,
+        WithGuard(call.names),
         {call.nonce, call.ttl, call.deadline, call.pass, call.hint, call.retention, call.owner});
   }
 

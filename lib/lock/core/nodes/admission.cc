@@ -13,19 +13,19 @@
 namespace holdfast::core {
 namespace {
 
-// How often a node with another configuration is asked whether it still has that.
+// How often the guard of a node with another configuration is read again.
 constexpr milliseconds kRefusedAgain{5'000};
 
-// How often the witnesses are asked whether they still have this client's configuration.
+// How often the guards of the witnesses are read, to notice a new configuration.
 constexpr milliseconds kWitnessesAgain{5'000};
 
-// How often a durable node is asked, so that its guard notes a new replica.
+// How often a durable node is admitted again, so that its guard records a new replica.
 constexpr milliseconds kDurableAgain{60'000};
 
 // 11 days. Longer times are invalid, and could cause overflows.
 constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
 
-// These are for a client that does not set nodes up. It asks an empty node again and again, until
+// These are for a client that does not set nodes up. It polls an empty node until
 // another client has written the guard. A node that is marked as new is "unused", and votes.
 constexpr std::string_view kUnusedCause = "unused";
 constexpr char kNotSetUp[] =
@@ -45,15 +45,15 @@ void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) 
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   OnDisconnected(index);
   Node& node = nodes_[index];
-  if (IsSeat(index)) NoteChange(node, greeting);
+  if (IsSeat(index)) RecordChange(node, greeting);
   if (!IsSeat(index)) guard_keys_[index] = GuardKeyOf(greeting.one_slot ? kOneSlotTag : "");
   node.connected = true;
   node.greeting = greeting;
   node.greeted = now;
-  const std::uint32_t runs = incarnations_seen_;
+  const std::uint32_t known = incarnations_seen_;
   node.incarnation = IncarnationOf(index, greeting.info.run_id);
   // Earlier answers of other nodes may have come from this server, so the survey starts again.
-  if (incarnations_seen_ > runs && survey_ != kLongAgo) survey_ = now;
+  if (incarnations_seen_ > known && survey_ != kLongAgo) survey_ = now;
   node.run_id = greeting.info.run_id;
   node.server = greeting.server;
   node.identity = node.run_id;
@@ -72,7 +72,7 @@ std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
   return ++incarnations_seen_;
 }
 
-void Admission::NoteChange(Node& node, const Greeting& greeting) {
+void Admission::RecordChange(Node& node, const Greeting& greeting) {
   if (node.run_id.empty() || node.run_id == greeting.info.run_id) return;
   node.change = node.server == greeting.server ? "its server was started again, and may lack locks"
                                                : "its slot is with another server than before";
@@ -104,7 +104,7 @@ void Admission::OnShut(int index) {
   node.known = false;
   node.had_guard = true;
   // The answer to a request that is under way may be from before this change, so it is ignored.
-  node.asked = kLongAgo;
+  node.sent = kLongAgo;
 }
 
 void Admission::OnTried(int index) {
@@ -134,11 +134,11 @@ void Admission::CountWitnesses() {
 
 void Admission::SetWitnesses(const WitnessState& witnesses) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
-  const bool anew = witnesses.agreed && !witnesses_.agreed;
+  const bool newly_agreed = witnesses.agreed && !witnesses_.agreed;
   witnesses_ = witnesses;
-  for (int i = 0; anew && i < count(); ++i) {
+  for (int i = 0; newly_agreed && i < count(); ++i) {
     nodes_[i].known = false;
-    nodes_[i].asked = nodes_[i].ask_again = kLongAgo;
+    nodes_[i].sent = nodes_[i].retry_at = kLongAgo;
     nodes_[i].problem = {};
   }
   if (WaitsForWitnesses()) {
@@ -167,31 +167,31 @@ bool Admission::installing() const {
 Admission::Request Admission::Next(int index, TimePoint now) {
   StartSurvey(now);
   Node& node = nodes_[index];
-  if (!node.connected || node.asking() || MustNotBeAsked(index)) return Request::kNone;
+  if (!node.connected || node.pending() || GetsNoRequest(index)) return Request::kNone;
   const Request request = Choose(index, now);
   if (request == Request::kNone) return request;
   node.install = false;
   node.request = request;
-  node.asked = now;
+  node.sent = now;
   return request;
 }
 
 Admission::Request Admission::Choose(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (node.install) return Request::kInstall;
-  if (now < node.ask_again) return Request::kNone;
-  if (!node.known || !node.refusal.empty() || node.asked < survey_) return Request::kAdmit;
+  if (now < node.retry_at) return Request::kNone;
+  if (!node.known || !node.refusal.empty() || node.sent < survey_) return Request::kAdmit;
   if (IsToBeOpened(index)) return Request::kOpen;
   return now >= ReadAgainAt(index) ? Request::kAdmit : Request::kNone;
 }
 
-// Returns when a node is asked again although no change is known. Witnesses must be asked, because
+// Returns when a guard is read again although no change is known. Witnesses need that, because
 // there may be no locks on them whose errors would show a new configuration.
 TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
-  if (node.cause == kUnusedCause) return node.asked + kAgain;
-  if (HasWitnesses()) return node.asked + kWitnessesAgain;
-  return node.greeting.durable && !IsSeat(index) ? node.asked + kDurableAgain : kNever;
+  if (node.cause == kUnusedCause) return node.sent + kAgain;
+  if (HasWitnesses()) return node.sent + kWitnessesAgain;
+  return node.greeting.durable && !IsSeat(index) ? node.sent + kDurableAgain : kNever;
 }
 
 void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoint now,
@@ -257,12 +257,12 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.request = Request::kNone;
-  if (node.asked == kLongAgo) return;  // The request is outdated.
+  if (node.sent == kLongAgo) return;  // The request is outdated.
   const std::string_view kind = answer.at(0).text();
   if (kind == "SHUT") {
     // The guard changed or disappeared while the node was being opened.
     node.known = false;
-    node.ask_again = now + kAgain;
+    node.retry_at = now + kAgain;
   } else if (kind == "MISMATCH") {
     node.known = node.read = node.had_guard = true;
     node.other_setup = node.differed = MismatchOf(index, answer.at(1).text());
@@ -271,7 +271,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
         std::clamp<std::int64_t>(answer.at(2).integer(), 0, kLongestLeaseMs);
     node.installed_ttl = std::max(node.installed_ttl, milliseconds(ttl_ms));
     node.agreed = false;
-    node.ask_again = now + kRefusedAgain;
+    node.retry_at = now + kRefusedAgain;
   } else if (kind == "STATE" && answer.size() == 9 && IsCounter(answer.at(3).integer())) {
     Read(node, answer, now);
   } else if (kind == "EMPTY") {
@@ -285,7 +285,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
 
 void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   node.known = node.read = node.had_guard = true;
-  node.ask_again = kLongAgo;
+  node.retry_at = kLongAgo;
   node.other_setup.clear();
   node.differed.clear();
   node.installed.clear();
@@ -319,7 +319,7 @@ void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   node.request = Request::kNone;
   node.known = false;  // Earlier answers do not count any more.
   node.problem = std::move(problem);
-  node.ask_again = now + kAgain;
+  node.retry_at = now + kAgain;
 }
 
 void Admission::UpdateRefusals() {
@@ -349,9 +349,9 @@ bool Admission::HasRivals() const {
   });
 }
 
-// A node with another configuration is asked again from time to time. A node that is barred by what
-// its handshake showed is not.
-bool Admission::MustNotBeAsked(int index) const {
+// A node that its handshake bars gets no request. A node with another configuration still gets
+// them.
+bool Admission::GetsNoRequest(int index) const {
   return nodes_[index].barred || WaitsForWitnesses();
 }
 
@@ -359,10 +359,10 @@ TimePoint Admission::next_timer() const {
   TimePoint next = kNever;
   for (int i = 0; i < count(); ++i) {
     const Node& node = nodes_[i];
-    if (!node.connected || node.asking() || MustNotBeAsked(i)) continue;
-    if (!node.known || !node.other_setup.empty()) next = std::min(next, node.ask_again);
-    next = std::min(next, std::max(ReadAgainAt(i), node.ask_again));
-    if (!IsShut(node) || Asking() || !OpensNodes()) continue;
+    if (!node.connected || node.pending() || GetsNoRequest(i)) continue;
+    if (!node.known || !node.other_setup.empty()) next = std::min(next, node.retry_at);
+    next = std::min(next, std::max(ReadAgainAt(i), node.retry_at));
+    if (!IsShut(node) || AnyPending() || !OpensNodes()) continue;
     const TimePoint survey =
         survey_ == kLongAgo ? node.till : std::max(node.till, survey_ + kAgain);
     next = std::min(next, survey);
@@ -371,18 +371,18 @@ TimePoint Admission::next_timer() const {
 }
 
 NodeSet Admission::extenders(TimePoint now) const {
-  NodeSet keepers = voters_;
+  NodeSet found = voters_;
   for (int i = 0; i < count(); ++i) {
-    if (KeepsLeases(i, now)) keepers.set(i);
+    if (MayExtend(i, now)) found.set(i);
   }
-  return keepers;
+  return found;
 }
 
 // A quarantined node may extend the locks that it still has, because only its new grants could be
 // wrong. But while the previous master may still be writing, it may grant locks that have expired
 // there, even if they were extended on the new server (F3). That is the time by which a quarantine
 // exceeds max_ttl.
-bool Admission::KeepsLeases(int index, TimePoint now) const {
+bool Admission::MayExtend(int index, TimePoint now) const {
   if (standing(index) != Standing::kQuarantined) return false;
   return now + options_.max_ttl >= nodes_[index].till;
 }

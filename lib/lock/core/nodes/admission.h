@@ -23,7 +23,7 @@ enum class Witnesses {
   kNone,       // There are no witnesses besides the nodes.
   kHere,       // The nodes are also the witnesses of other engines.
   kOnly,       // The same, but this engine has no locks.
-  kElsewhere,  // Another engine has them. No node is asked before they agree.
+  kElsewhere,  // Another engine has them. No node gets a request before they agree.
 };
 
 constexpr bool AreHere(Witnesses witnesses) {
@@ -50,7 +50,7 @@ struct AdmissionOptions {
 
 // The answer of most witnesses.
 struct WitnessState {
-  bool tried = false;        // The first try to ask them has ended.
+  bool tried = false;        // Their first admission has ended.
   bool agreed = false;       // Our configuration is the one in use.
   std::string refusal = {};  // How the configuration in use differs from ours.
 
@@ -76,7 +76,7 @@ class Admission {
   void OnDisconnected(int node);
   // The node has answered SHUT: its data is gone, or another client has changed its guard.
   void OnShut(int node);
-  // The first try to ask `node` has ended.
+  // The first admission of `node` has ended, with or without success.
   void OnTried(int node);
   // The state of the witnesses: from the nodes, or from SetWitnesses().
   const WitnessState& witnesses() const { return witnesses_; }
@@ -92,8 +92,8 @@ class Admission {
   void Write(int node, Request request, std::int64_t unix_ms, TimePoint now,
              ScriptCall& call) const;
   void OnAnswer(int node, ReplyView answer, TimePoint now);
-  // The node answered with an error, or not at all. It will be asked again after a while if it is
-  // still connected.
+  // The node answered with an error, or not at all. The request is repeated after a while if the
+  // node is still connected.
   void OnNoAnswer(int node, NodeProblem problem, TimePoint now);
   // The node has written a fencing counter, which a durable node never forgets.
   void OnCounter(int node, std::int64_t counter) {
@@ -111,15 +111,15 @@ class Admission {
   }
   // The nodes whose standing is kVoting.
   NodeSet voters() const { return voters_; }
-  // Whether the first try to ask the node has ended.
+  // Whether the admission on this connection has a result, or has failed.
   bool settled(int node) const;
   // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
   // could not be opened.
   bool opening(int node) const;
   // The key of the node's guard.
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
-  // The last run that the node led to (see Validity). Runs are numbered from 1, in the order in
-  // which they were first seen.
+  // The server process that the node last led to (a "run" in Validity). These are numbered from 1,
+  // in the order in which they were first seen.
   std::uint32_t incarnation(int node) const { return nodes_[node].incarnation; }
   std::uint32_t incarnations_seen() const { return incarnations_seen_; }
   // host:port of the connected server. For a node that is not a seat and not connected, this is its
@@ -151,7 +151,7 @@ class Admission {
     std::string change;             // How a seat's server has changed, until the seat votes.
     bool had_guard = false;         // If there is no guard now, the data was lost.
     std::int64_t seen = 0;          // The largest counter that it is known to have written.
-    bool tried = false;             // The first try to ask it has ended.
+    bool tried = false;             // Its first admission has ended.
     bool agreed = false;            // When last read, its guard had our configuration.
     std::string differed;           // How the configuration in its guard differs from ours.
     std::string installed;          // That configuration, as long as it differs.
@@ -160,13 +160,13 @@ class Admission {
     std::string identity;  // The run_id, and the history of the data.
 
     Request request = Request::kNone;  // The request that is under way.
-    TimePoint asked = kLongAgo;        // When the last request was sent.
-    TimePoint ask_again = kLongAgo;    // No request is sent before this time.
+    TimePoint sent = kLongAgo;         // When the last request was sent.
+    TimePoint retry_at = kLongAgo;     // No request is sent before this time.
     bool install = false;              // The node must take our configuration.
 
     bool read = false;        // It answered on this connection.
     bool known = false;       // The last answer is still valid.
-    NodeProblem problem;      // Why it could not be asked.
+    NodeProblem problem;      // Why its last request failed.
     std::string other_setup;  // How its configuration differs from ours.
     std::string refusal;      // Why it must not vote.
     bool barred = false;      // The refusal is because of the handshake.
@@ -184,10 +184,10 @@ class Admission {
     std::int64_t mark = 0;  // The largest counter that the node knows.
     bool young = false;     // Opened recently, without enough nodes with a history.
 
-    bool asking() const { return request != Request::kNone; }
+    bool pending() const { return request != Request::kNone; }
   };
 
-  // How often nodes that cannot be opened yet are checked, and nodes that did not answer are asked
+  // How often nodes that cannot be opened yet are checked, and requests without an answer are sent
   // again.
   static constexpr milliseconds kAgain{500};
 
@@ -199,15 +199,15 @@ class Admission {
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   milliseconds QuarantineOf(int node) const;
   TimePoint ReadAgainAt(int node) const;
-  static void NoteChange(Node& node, const Greeting& greeting);
+  static void RecordChange(Node& node, const Greeting& greeting);
   std::uint32_t IncarnationOf(int node, const std::string& run_id);
   void UpdateRefusals();
   void UpdateVoters();
-  bool KeepsLeases(int node, TimePoint now) const;
+  bool MayExtend(int node, TimePoint now) const;
   std::string BarOf(int node) const;
   std::string RefusalOf(int node) const;
   std::string MismatchOf(int node, std::string_view stored) const;
-  bool MustNotBeAsked(int node) const;
+  bool GetsNoRequest(int node) const;
   bool HasRivals() const;
   bool HasWitnesses() const { return AreHere(options_.witnesses); }
   // An engine without locks on these seats knows no safe floor for them.
@@ -218,7 +218,7 @@ class Admission {
   void CountWitnesses();
   void StartSurvey(TimePoint now);
   Request Choose(int node, TimePoint now) const;
-  bool Asking() const;
+  bool AnyPending() const;
   bool Surveyed() const;
   bool IsToBeOpened(int node) const;
   bool CanOpen(int node) const;

@@ -13,13 +13,13 @@ bool Admission::IsToBeOpened(int index) const {
 bool Admission::opening(int index) const {
   const Node& node = nodes_[index];
   if (!OpensNodes() || WaitsForWitnesses() || !IsShut(node) || !node.over) return false;
-  return node.asking() || node.till > survey_ || !Surveyed() || CanOpen(index);
+  return node.pending() || node.till > survey_ || !Surveyed() || CanOpen(index);
 }
 
 void Admission::StartSurvey(TimePoint now) {
   if (!OpensNodes()) return;
   if (survey_ != kLongAgo && now < survey_ + kAgain) return;
-  if (Asking()) return;  // A survey is still under way.
+  if (AnyPending()) return;  // A survey is still under way.
   for (int i = 0; i < count(); ++i) {
     if (IsToBeOpened(i)) return;  // The last survey is still needed.
   }
@@ -27,16 +27,16 @@ void Admission::StartSurvey(TimePoint now) {
   if (std::any_of(nodes_.begin(), nodes_.end(), due)) survey_ = now;
 }
 
-bool Admission::Asking() const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [](const Node& node) { return node.asking(); });
+bool Admission::AnyPending() const {
+  return std::any_of(nodes_.begin(), nodes_.end(), [](const Node& node) { return node.pending(); });
 }
 
 bool Admission::Surveyed() const {
   const auto missing = [&](const Node& node) {
     if (!node.connected || !node.refusal.empty()) return false;
     // A node that cannot answer counts as down.
-    const bool failed = !node.known && !node.asking() && !node.problem.reason.empty();
-    return !failed && (!node.known || node.asking() || node.asked < survey_);
+    const bool failed = !node.known && !node.pending() && !node.problem.reason.empty();
+    return !failed && (!node.known || node.pending() || node.sent < survey_);
   };
   return std::none_of(nodes_.begin(), nodes_.end(), missing);
 }

@@ -3,7 +3,6 @@
 #ifndef HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_
 #define HOLDFAST_LOCK_CORE_SCRIPTS_SCRIPTS_H_
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -52,11 +51,6 @@ inline bool IsCounter(std::int64_t value) { return value >= 0 && value < kCounte
 
 // The reason of a node's kError vote if the protocol does not know its answer.
 inline constexpr char kUnknownAnswer[] = "an answer of unknown form";
-
-// Returns the script that takes an exclusive lock on so many names.
-inline const Script& AcquireScriptFor(std::size_t names) {
-  return names == 1 ? kAcquireScript : kAcquireAllScript;
-}
 
 }  // namespace holdfast::core
 

@@ -34,6 +34,7 @@ void LockGroup::Close() {
   for (const auto& connection : connections_) {
     connection->Close({Vote::kDown, "the client was closed"});
   }
+  closed_ = true;
   Enter([](core::Engine& engine, core::TimePoint now) { engine.Stop(now); });
 }
 

@@ -55,6 +55,8 @@ class LockGroup final : public core::Transport,
     if (options_.observer != nullptr) polls_.LookAtTheClock();  // An observer may take long.
     try {
       call(*engine_, polls_.now());
+      // A closed client may be destroyed before the end of the turn, so its calls fail at once.
+      if (closed_) engine_->SendPending(polls_.now());
     } catch (...) {
       owner_.OnException();
       throw;
@@ -109,6 +111,7 @@ class LockGroup final : public core::Transport,
   std::vector<std::shared_ptr<net::Locator>> locators_;
   std::vector<std::shared_ptr<net::Connection>> connections_;
   std::shared_ptr<net::Notices> notices_;  // Null until a caller waits in a queue.
+  bool closed_ = false;
   bool abandoned_ = false;
   bool asks_ = false;        // Ask() is scheduled.
   bool awaits_one_ = false;  // Wakes up only for the deciding node.

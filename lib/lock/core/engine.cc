@@ -106,6 +106,10 @@ void Engine::Judge(Round& round, TimePoint now) {
   if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.released);
 }
 
+void Engine::JudgeListed(TimePoint now) {
+  while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+}
+
 // A round must be in the cache before it can name its lease and its acquisition.
 void Engine::ExpectReplies(Tag soon, Tag later) const {
   Prefetch(rounds_.at(later));
@@ -121,7 +125,9 @@ void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
 
 void Engine::OnListening(int node, bool listening, TimePoint now) {
   nodes_.SetListening(node, listening);
-  listening ? acquirer_.WakeWaiters(now) : queue_.ForgetPlaces(node);
+  if (!listening) return queue_.ForgetPlaces(node);
+  JudgeListed(now);  // An attempt that failed later would start its pause after the wake-up.
+  acquirer_.WakeWaiters(now);
 }
 
 void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
@@ -133,7 +139,7 @@ void Engine::OnNotice(int node, std::string_view text, TimePoint now) {
 // A request that cannot be sent must be judged, and a judgement may cause further requests.
 void Engine::SendPending(TimePoint now) {
   do {
-    while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+    JudgeListed(now);
   } while (rounds_.SendNext(now));
 }
 
@@ -201,7 +207,7 @@ bool Engine::in_use() const {
 void Engine::Stop(TimePoint now) {
   nodes_.Stop();  // No release waits for the return of a node.
   rounds_.ForEachActive([&](const Round& round) { Fire(Timer::kRound, round.tag, now); });
-  while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+  JudgeListed(now);
 }
 
 void Engine::Abandon() {

@@ -1,7 +1,7 @@
 // Engine: the lock protocol of one client (docs/protocol.md), without any I/O.
 // Owns: the parts (docs/architecture.md, The engine). It only passes events and calls on to them.
 // Calls: all parts.
-// Invariant: only Judge() decides and frees rounds, and no part calls it.
+// Invariant: only Judge() frees rounds, and no part calls it.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_H_
 
@@ -44,7 +44,7 @@ class Engine {
   void OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
-  // Prefetches the records for two further answers of a joined call.
+  // Only for speed: loads the records for upcoming replies of a joined call into the CPU cache.
   void ExpectReplies(Tag soon, Tag later) const;
 
   // The subscription of Transport::Listen() begins or ends on a node, or brings a message.
@@ -139,8 +139,8 @@ class Engine {
 
   // Cancels all acquisitions, also later ones.
   void CancelAcquisitions(TimePoint now) { acquirer_.CancelAll(now); }
-  // The same, and starts the operations that wait for the first connections. All other operations
-  // end with their answers, or with their connections.
+  // Also stops waiting for the first connections. All other operations then end with their answers,
+  // or with their connections.
   void CancelAll(TimePoint now);
   // Whether a caller has a lock, even a lost one, or waits for an answer.
   bool in_use() const;
@@ -163,6 +163,7 @@ class Engine {
  private:
   void Count(Round& round, int node, const Answer& answer, TimePoint now);
   void Judge(Round& round, TimePoint now);
+  void JudgeListed(TimePoint now);
   void Fire(Timer timer, std::uint32_t number, TimePoint now);
 
   // From the bottom up: a part may only call those that are declared before it.

@@ -235,6 +235,18 @@ TEST_F(QueueTest, AnAnswerDoesNotPutOffTheRequestAfterANewSubscription) {
   EXPECT_EQ(h_.Waiting(2), "wait leave");
 }
 
+TEST_F(QueueTest, QueuesAgainAtOnceIfSubscriptionsBreakAndReturnInOneTurn) {
+  Queue({.ttl = 10s, .wait = 60s, .retry_delay = 10s});
+  {
+    const auto engine = h_.engine();
+    for (const bool listening : {false, true}) {
+      for (int node = 0; node < kNodes; ++node) engine->OnListening(node, listening, h_.now());
+    }
+  }
+  h_.Advance(0ms);
+  EXPECT_THAT(h_.Waiting(0), HasSubstr("wait"));
+}
+
 TEST_F(QueueTest, ACallerBehindTheFirstAsksSoonAfterAWay) {
   Queue();
   Tell(0, "behind");

@@ -152,9 +152,12 @@ class Client {
                                  });
   }
 
-  // Removes the holders, attempts and keys of other programs that `plan` has seen, but no later
-  // ones. First make sure that the holder is gone: a holder that still runs may continue its work
-  // until it finds its lock lost. Fences keep rising, and the number of permits stays.
+  // Removes the holders that `plan` has seen: the exclusive holder, all readers or permits, or the
+  // key of another program. If nobody held the lock, removes all keys that `plan` has seen. Later
+  // holders, and the other names of a lock on several names, stay. First make sure that the holder
+  // is gone: a holder that still runs may continue its work until it finds its lock lost. Fences
+  // keep rising, and the number of permits stays.
+  // Limits: the servers' work grows with the square of the number of readers above 400.
   // Signature: void(absl::StatusOr<BreakResult>).
   // Errors: kUnavailable, or the error of a release, if a node that answers keeps its key.
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<BreakResult>)) CompletionToken>
@@ -165,7 +168,7 @@ class Client {
                                    });
   }
 
-  // Returns all jobs of which the nodes have a run or a pause.
+  // Returns all jobs that have run, or were paused, within the last 400 days.
   // Signature: void(absl::StatusOr<JobList>).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<JobList>)) CompletionToken>
   auto ListJobs(CompletionToken&& completion_token) const {
@@ -184,7 +187,8 @@ class Client {
                                      });
   }
 
-  // Keeps all hosts from starting the job until ResumeJob. A run in progress is not stopped. `by`
+  // Keeps all hosts from starting the job until ResumeJob, even if it has never run. A run in
+  // progress is not stopped. `by`
   // is one line that tells others who asked; its first 256 bytes are stored.
   // Signature: void(absl::StatusOr<bool>), false if the job was already paused.
   // Errors: IsNoQuorum. Some nodes may have the pause anyway, so repeat the call.

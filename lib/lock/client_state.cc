@@ -188,8 +188,8 @@ void ClientState::CancelAll() {
 }
 
 bool ClientState::IsInUse() const {
-  return std::any_of(groups_.begin(), groups_.end(),
-                     [](const auto& group) { return group->engine().in_use(); });
+  const auto in_use = [](const auto& group) { return group->engine().in_use(); };
+  return pending_steps_ > 0 || std::any_of(groups_.begin(), groups_.end(), in_use);
 }
 
 void ClientState::Shutdown() {

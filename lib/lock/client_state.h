@@ -59,6 +59,15 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   void Run(int group, Call call) {
     polls_->Call([this, group, call = std::move(call)]() mutable { groups_[group]->Enter(call); });
   }
+  // The same, for a step of a longer operation. Close() waits for the step.
+  template <class Call>
+  void RunStep(int group, Call call) {
+    ++pending_steps_;
+    Run(group, [self = shared_from_this(), call = std::move(call)](auto& engine, auto now) mutable {
+      --self->pending_steps_;
+      call(engine, now);
+    });
+  }
   // The same, for a call that has its own memory and enters the group itself.
   void Run(net::CallQueue::Call& call) noexcept { polls_->Push(call); }
   LockGroup& group(int group) const { return *groups_[group]; }
@@ -145,6 +154,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   net::BootTimer timer_;
   net::LossWatch* watch_ = nullptr;
   asio::steady_timer drain_timer_;
+  std::atomic<int> pending_steps_ = 0;
   std::atomic<bool> close_called_ = false;
   // kClosing: gets no further locks, and waits for the end of the last one.
   enum class Phase { kOpen, kClosing, kShuttingDown, kClosed } phase_ = Phase::kOpen;

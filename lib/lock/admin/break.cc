@@ -1,6 +1,6 @@
 // Client::PrepareBreak and Client::Break. A break removes only the keys that the plan has seen.
 #include <algorithm>
-#include <set>
+#include <map>
 #include <utility>
 
 #include "holdfast/detail/admin_calls.h"
@@ -10,16 +10,41 @@
 
 namespace holdfast::detail {
 
+// The keys of a lock: for the value of each, the nodes that have it.
 struct BreakTargets {
+  using Values = std::map<std::string, core::NodeSet>;
+
   std::string name;
-  std::set<std::string> tokens = {};   // Of all holders and attempts.
-  std::set<std::string> digests = {};  // Of the keys of other programs.
+  bool unheld = false;  // The lock was free or split.
+  Values tokens = {};   // Of Holdfast's grants.
+  Values digests = {};  // Of the keys of other programs.
 };
 
 }  // namespace holdfast::detail
 
 namespace holdfast::admin {
 namespace {
+
+using Values = detail::BreakTargets::Values;
+
+// Keeps the values that one of their nodes also has in `plan`.
+void KeepPlanned(Values& values, const Values& plan) {
+  std::erase_if(values, [&](const auto& value) {
+    const auto planned = plan.find(value.first);
+    return planned == plan.end() || (planned->second & value.second).none();
+  });
+}
+
+bool IsTaken(const LockVerdict& lock) {
+  return lock.state == LockVerdict::State::kHeld || lock.state == LockVerdict::State::kForeign;
+}
+
+// Beside a holder, the keys on a minority of nodes may be those of a live waiter. That waiter
+// counts on them, and gets the lock when the holder is removed.
+void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& found) {
+  std::erase_if(found.tokens, [&](const auto& token) { return token.second.count() < quorum; });
+  if (lock.state == LockVerdict::State::kHeld) found.digests.clear();
+}
 
 class Breaker final : public Operation {
  public:
@@ -29,33 +54,34 @@ class Breaker final : public Operation {
   void Prepare(detail::AdminCalls::Done<BreakPlan> done) {
     ReadAll("", [this, done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
       if (!lock.ok()) return done(lock.status());
+      found_.unheld = !IsTaken(*lock) && lock->state != LockVerdict::State::kUnknown;
+      if (IsTaken(*lock)) KeepHolders(*lock, quorum_, found_);
       done(BreakPlan{*std::move(lock), Missing(), std::make_shared<detail::BreakTargets>(found_)});
     });
   }
 
-  // Reads the lock and removes what is left of the plan, until nothing is left.
-  void Remove(std::shared_ptr<const detail::BreakTargets> plan,
-              detail::AdminCalls::Done<BreakResult> done, int tries = 0) {
-    ReadAll("", [this, plan = std::move(plan), done = std::move(done),
-                 tries](absl::StatusOr<LockVerdict> lock) mutable {
-      if (!lock.ok()) return done(lock.status());
-      std::erase_if(found_.tokens, [&](const auto& each) { return !plan->tokens.contains(each); });
-      std::erase_if(found_.digests,
-                    [&](const auto& each) { return !plan->digests.contains(each); });
-      if (found_.tokens.empty() && found_.digests.empty()) {
-        return done(BreakResult{tries > 0, *std::move(lock), Missing()});
+  // Removes each key once. A second time could hit a later holder: a waiter keeps its nonce, and
+  // other programs may always write the same value.
+  void Remove(const detail::BreakTargets& plan, detail::AdminCalls::Done<BreakResult> done) {
+    plan_ = plan;
+    done_ = std::move(done);
+    ReadAll("", [this](absl::StatusOr<LockVerdict> lock) {
+      if (!lock.ok()) return done_(lock.status());
+      KeepPlanned(found_.tokens, plan_.tokens);
+      KeepPlanned(found_.digests, plan_.digests);
+      const bool won_since = plan_.unheld && IsTaken(*lock);
+      if (won_since || (found_.tokens.empty() && found_.digests.empty())) {
+        return done_(BreakResult{false, *std::move(lock), Missing()});
       }
-      if (tries == kMostTries) return done(std::move(error_));
-      Release([this, plan, done = std::move(done), tries]() mutable {
-        Remove(plan, std::move(done), tries + 1);
-      });
+      plan_ = found_;
+      Release();
     });
   }
 
  private:
   using Verdict = absl::AnyInvocable<void(absl::StatusOr<LockVerdict>)>;
   // A release ends with the quorum's answers, so a slower node may need further round trips.
-  static constexpr int kMostTries = 8;
+  static constexpr int kMostPolls = 8;
 
   core::Query QueryWith(std::vector<std::string> arguments) const {
     return {&core::kBreakScript, {prefix() + found_.name}, std::move(arguments)};
@@ -69,7 +95,8 @@ class Breaker final : public Operation {
            if (after.empty()) found_ = {found_.name};
            const std::string next = AddPage(result, after.empty());
            if (next > after) return ReadAll(next, std::move(done));
-           done(Finish(result.quorum));
+           quorum_ = result.quorum;
+           done(Finish());
          });
   }
 
@@ -78,10 +105,10 @@ class Breaker final : public Operation {
     const std::vector<LockKey> page = ReadKeys(result);
     if (first) keys_ = page;
     std::string next;
-    for (std::size_t node = 0; node < page.size(); ++node) {
+    for (int node = 0; node < std::ssize(page); ++node) {
       const LockKey& key = page[node];
       if (first && key.kind == LockKey::Kind::kForeign) {
-        found_.digests.emplace(result.nodes[node].reply[2].text());
+        found_.digests[std::string(result.nodes[node].reply[2].text())].set(node);
       }
       std::vector<KeyHolder>& known = keys_[node].holders;
       for (const KeyHolder& holder : key.holders) {
@@ -93,32 +120,32 @@ class Breaker final : public Operation {
     return next;
   }
 
-  absl::StatusOr<LockVerdict> Finish(int quorum) {
+  absl::StatusOr<LockVerdict> Finish() {
     if (absl::Status status = CheckAnswers(found_.name); !status.ok()) return status;
-    for (LockKey& key : keys_) {
+    for (int node = 0; node < std::ssize(keys_); ++node) {
+      LockKey& key = keys_[node];
       if (key.count > 0 && key.holders.empty()) {
         return absl::PermissionDeniedError(
             found_.name +
             ": to remove readers or permits, the user needs the rights +hdel and +hgetall");
       }
       key.count = static_cast<int>(key.holders.size());
-      if (key.kind == LockKey::Kind::kExclusive) found_.tokens.insert(key.holder.nonce);
+      if (key.kind == LockKey::Kind::kExclusive) found_.tokens[key.holder.nonce].set(node);
       // A release goes by the nonce alone. So the token of a reader also serves for a permit, on
       // whose slot the nodes may differ.
       for (const KeyHolder& each : key.holders) {
-        found_.tokens.insert(each.nonce + core::TokenSuffix(0));
+        found_.tokens[each.nonce + core::TokenSuffix(0)].set(node);
       }
     }
-    return JudgeLock(found_.name, keys_, quorum);
+    return JudgeLock(found_.name, keys_, quorum_);
   }
 
-  // Removes `found_`. Holdfast's locks are released, so that the next waiter gets the lock.
-  void Release(absl::AnyInvocable<void()> done) {
-    released_ = std::move(done);
-    pending_ = found_.tokens.size() + 1;
+  // Holdfast's locks are released rather than deleted, so that the next waiter gets the lock.
+  void Release() {
+    pending_ = plan_.tokens.size() + 1;
     Post(group_, [this](core::Engine& engine, core::TimePoint now) {
-      for (const std::string& token : found_.tokens) {
-        const core::LeaseId lease = engine.Attach(std::span(&found_.name, 1), token, now);
+      for (const auto& [token, nodes] : plan_.tokens) {
+        const core::LeaseId lease = engine.Attach(std::span(&plan_.name, 1), token, now);
         auto count = [this, self = shared_from_this()](absl::Status status) {
           if (!status.ok() && !IsLost(status)) error_ = std::move(status);
           CountRelease();
@@ -127,19 +154,30 @@ class Breaker final : public Operation {
       }
     });
     std::vector<std::string> arguments = {"g"};  // No nonce follows, so no holder is listed.
-    arguments.insert(arguments.end(), found_.digests.begin(), found_.digests.end());
+    for (const auto& [digest, nodes] : plan_.digests) arguments.push_back(digest);
     Send(group_, QueryWith(std::move(arguments)), [this](auto&&) { CountRelease(); });
   }
 
   void CountRelease() {
-    if (--pending_ == 0) std::exchange(released_, nullptr)();
+    if (--pending_ == 0) AwaitRemoval(kMostPolls);
+  }
+
+  void AwaitRemoval(int polls) {
+    ReadAll("", [this, polls](absl::StatusOr<LockVerdict> lock) {
+      if (!lock.ok()) return done_(lock.status());
+      KeepPlanned(found_.tokens, plan_.tokens);
+      if (found_.tokens.empty()) return done_(BreakResult{true, *std::move(lock), Missing()});
+      polls > 1 ? AwaitRemoval(polls - 1) : done_(std::move(error_));
+    });
   }
 
   const int group_;
+  int quorum_ = 0;
   detail::BreakTargets found_;
   std::vector<LockKey> keys_;
+  detail::BreakTargets plan_;
+  detail::AdminCalls::Done<BreakResult> done_;
   std::size_t pending_ = 0;
-  absl::AnyInvocable<void()> released_;
   absl::Status error_ = absl::UnavailableError("the nodes still have the lock");
 };
 
@@ -161,7 +199,7 @@ void AdminCalls::Break(ClientState& client, const BreakPlan& plan, Done<BreakRes
   }
   if (absl::Status status = client.CheckWritable(); !status.ok()) return done(std::move(status));
   std::make_shared<admin::Breaker>(client, plan.targets->name)
-      ->Remove(plan.targets, std::move(done));
+      ->Remove(*plan.targets, std::move(done));
 }
 
 }  // namespace holdfast::detail

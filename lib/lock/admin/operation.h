@@ -25,10 +25,9 @@ class Operation : public std::enable_shared_from_this<Operation> {
   // Any thread. Runs `call(engine, now)` on the strand, later, with the engine of the group.
   template <class Call>
   void Post(int group, Call call) {
-    client_.Run(group, [self = shared_from_this(), state = client_.shared_from_this(),
-                        call = std::move(call)](core::Engine& engine, core::TimePoint now) mutable {
-      call(engine, now);
-    });
+    client_.RunStep(group,
+                    [self = shared_from_this(), call = std::move(call)](
+                        core::Engine& engine, core::TimePoint now) mutable { call(engine, now); });
   }
 
   // Any thread. Runs the query on the group. A node that has failed once is not asked again, so

@@ -5,6 +5,7 @@
 #include <asio/io_context.hpp>
 #include <map>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "holdfast/blocking.h"
@@ -183,7 +184,7 @@ TEST_F(AdminTest, LongNamesAndValuesBreakNoConnection) {
 TEST_F(AdminTest, ManyReadersBreakNoConnection) {
   const std::string owner(256, 'o');
   for (int node = 0; node < 3; ++node) {
-    Share(node, 1 + node, 700, owner);
+    Share(node, 1 + node, 700, owner);  // The first and the last reader are on one node.
     for (const char* name : {"b", "c", "d"}) Share(node, 1, 100, owner, name);
   }
   Locks locks = ListAll(client_);
@@ -192,7 +193,8 @@ TEST_F(AdminTest, ManyReadersBreakNoConnection) {
   EXPECT_EQ(client_.Inspect("a").value().verdict.leases.size(), 100U);
   const BreakPlan plan = client_.PrepareBreak("a").value();
   EXPECT_EQ(plan.lock.leases.size(), 700U);
-  EXPECT_EQ(client_.Break(plan).value().lock.state, State::kFree);
+  EXPECT_EQ(client_.Break(plan).value().lock.state, State::kSplit);
+  EXPECT_EQ(client_.Break(client_.PrepareBreak("a").value()).value().lock.state, State::kFree);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
   ExpectNoBrokenConnection();
 }
@@ -205,6 +207,72 @@ TEST_F(AdminTest, BreakSparesALaterHolder) {
   EXPECT_FALSE(result.removed);
   EXPECT_EQ(result.lock.state, State::kHeld);
   EXPECT_THAT(client_.Break({}).status().message(), HasSubstr("PrepareBreak"));
+}
+
+TEST_F(AdminTest, BreakSparesAWaiterThatHasAMinority) {
+  for (const int node : {0, 1}) Hold(node, kFirst);
+  Hold(2, kSecond);
+  const BreakPlan plan = client_.PrepareBreak("a").value();
+  EXPECT_TRUE(client_.Break(plan).value().removed);
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 1);
+  EXPECT_THAT(nodes_[2].Command({"GET", "lock:a"}), HasSubstr(kSecond));
+}
+
+TEST_F(AdminTest, BreakSparesAnAttemptThatHasWonSinceThePlan) {
+  Hold(0, kFirst);
+  Hold(1, kSecond);
+  const BreakPlan plan = client_.PrepareBreak("a").value();
+  Hold(2, kSecond);
+  EXPECT_FALSE(client_.Break(plan).value().removed);
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 3);
+}
+
+TEST_F(AdminTest, BreakDeletesAKeyOfAnotherProgramOnlyOnce) {
+  OnAll({"SET", "lock:a", "1"});
+  const int before = nodes_[0].CallsOf("del");
+  std::jthread poller([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) OnAll({"SET", "lock:a", "1", "NX"});
+  });
+  const int breaks = 20;
+  int removed = 0;
+  for (int i = 0; i < breaks; ++i) {
+    const auto result = client_.Break(client_.PrepareBreak("a").value());
+    ASSERT_THAT(result, IsOk());
+    removed += result->removed ? 1 : 0;
+  }
+  poller = {};
+  EXPECT_GT(removed, 0);
+  EXPECT_LE(nodes_[0].CallsOf("del") - before, removed);
+}
+
+TEST_F(AdminTest, CloseWaitsForAllStepsOfABreak) {
+  for (int node = 0; node < 3; ++node) Hold(node, kFirst);
+  const BreakPlan plan = client_.PrepareBreak("a").value();
+  asio::io_context io;
+  const Client client = Client::Create(io.get_executor(), {.nodes = nodes_.urls()}).value();
+  absl::StatusOr<BreakResult> result;
+  client.Break(plan, [&](absl::StatusOr<BreakResult> given) { result = std::move(given); });
+  client.Close();
+  io.run();
+  ASSERT_THAT(result, IsOk());
+  EXPECT_TRUE(result->removed);
+}
+
+TEST_F(AdminTest, CallsCompleteIfTheirClientIsDestroyed) {
+  const BreakPlan plan = client_.PrepareBreak("a").value();
+  asio::io_context io;
+  const LockCursor cursor;
+  int completed = 0;
+  {
+    const Client client = Client::Create(io.get_executor(), {.nodes = nodes_.urls()}).value();
+    const auto count = [&](auto&&) { ++completed; };
+    client.ListLocks(cursor, count);
+    client.ListJobs(count);
+    client.InspectJob("a", count);
+    client.Break(plan, count);
+  }
+  io.run_for(60s);
+  EXPECT_EQ(completed, 4);
 }
 
 TEST_F(AdminTest, JobsHaveAHistoryAndCanBePaused) {

@@ -25,10 +25,11 @@ local function holders_of(key, quick, after)
   local time, live = redis.call('TIME'), {}
   local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
   for i = 1, #fields, 2 do
-    local c, expiry, rest = string.match(#fields[i] == 32 and fields[i + 1] or '', '^(%d+):(%d+):%-?(%d+:.*)$')
+    local value = #fields[i] == 32 and fields[i] > (after or '') and fields[i + 1] or ''
+    local c, expiry, rest = string.match(value, '^(%d+):(%d+):%-?(%d+:.*)$')
     if c and tonumber(expiry) < now_ms then
       count = count - 1
-    elseif c and fields[i] > (after or '') then
+    elseif c and (after or #live <= 100) then
       live[#live + 1] = string.sub(fields[i] .. string.format(':%s:%.0f:', string.sub(c, 1, 20), expiry - now_ms) .. rest, 1, 330)
     end
   end
@@ -49,7 +50,7 @@ end
 -- Returns the value of the key, and its PTTL (-2: no key, -1: no expiry). The value is the start of a string, the
 -- result of holders_of(), or else the key's type as a status.
 --   quick   for many keys: long strings are not read, and more than 100 holders are only counted
---   after   lists the holders behind this nonce while there is room; nil: the first 100 holders
+--   after   lists the holders behind this nonce while there is room; nil: any 100 holders
 local function read_key(key, quick, after)
   local pttl, value = redis.call('PTTL', key), ''
   if pttl ~= -2 then

@@ -1,4 +1,5 @@
 // The arguments and results of administration: `Client::ListLocks`, `Break`, `ListJobs` and so on.
+// The result of `Client::Inspect` is in holdfast/nodes.h.
 //
 //   const LockCursor cursor("order:*");
 //   for (bool done = false; !done;) {
@@ -9,9 +10,9 @@
 //   }
 //
 // Each result names the `missing` nodes, with the reason. Such a node has failed to answer, or its
-// vote is kQuarantined or kRefused: the node does not vote, and may lack keys. If fewer than a
-// quorum of nodes answer, the call fails with IsNoQuorum or kPermissionDenied, and `Failure::votes`
-// has the missing nodes.
+// vote is kQuarantined or kRefused: the node has answered, but does not vote, and may lack keys. So
+// check `missing` before you trust an empty result. If fewer than a quorum of nodes answer, the
+// call fails with IsNoQuorum or kPermissionDenied, and `Failure::votes` has the missing nodes.
 #ifndef HOLDFAST_ADMIN_H_
 #define HOLDFAST_ADMIN_H_
 
@@ -33,8 +34,9 @@ struct BreakTargets;
 struct LockListing;
 }  // namespace detail
 
-// The position in a listing of locks. Copies share the position. Use a cursor with one client, and
-// for one call at a time. A cursor may be destroyed before the end of the listing.
+// The position in a listing of locks. Copies share the position. Make a new cursor for each
+// listing, and use it with one client, for one call at a time. A cursor may be destroyed before the
+// end of the listing.
 class LockCursor {
  public:
   // `pattern` is a glob for names without the key prefix, as in Redis: *, ?, [ab], and \ to escape.

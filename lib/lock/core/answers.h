@@ -19,7 +19,7 @@ struct Ballot {
   Vote vote;
   const char* reason = nullptr;
 };
-// The node has another guard than the one that admitted this client.
+// The node rejects this client's pass: it was flushed, or set up again.
 struct Shut {};
 // By the node's clock, the request came after its deadline.
 struct Late {

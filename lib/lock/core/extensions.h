@@ -1,7 +1,8 @@
 // Extensions: prolongs leases, for a caller or automatically (docs/protocol.md, rules 6 and 9).
 // Owns: each lease's Renewal, and the timers of automatic extension.
 // Calls: Leases, Rounds.
-// Invariant: a failed extension releases nothing. The lease lasts as long as it did before.
+// Invariants: it judges and cancels only rounds of the kind kExtend. A failed extension releases
+//   nothing, so the lease lasts as long as it did before.
 #ifndef HOLDFAST_LOCK_CORE_EXTENSIONS_H_
 #define HOLDFAST_LOCK_CORE_EXTENSIONS_H_
 

@@ -1,5 +1,5 @@
 // The records of the engine: leases, rounds and acquisitions. Each group of members names the part
-// that writes it. The records stay in pools, so that a lock allocates nothing.
+// that maintains it. The records stay in pools, so that a lock allocates nothing.
 #ifndef HOLDFAST_LOCK_CORE_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_RECORDS_H_
 
@@ -223,7 +223,7 @@ class Round : public RoundRequest {
     NodeSet confirmed;  // Nodes that have confirmed at least once.
     NodeSet had_lock;   // Nodes that may have deleted the lock at an earlier request.
     NodeSet in_flight;  // Nodes that have a request without an answer.
-    NodeSet final;      // Nodes whose next confirmation will be final.
+    NodeSet final;      // Nodes that got the release when no older request could run any more.
     NodeSet early;      // Nodes that got the release too early to hand the lock over.
   };
 

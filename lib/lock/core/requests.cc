@@ -227,8 +227,6 @@ using Row = KindRow;
 
 }  // namespace
 
-// An extension or a mark is still needed after the other nodes have decided (kWhileHeld), because
-// otherwise fewer and fewer nodes would have it.
 constexpr KindRow kKindRows[] = {
     {RequestKind::kAcquire, kAcquireForm, kShareAcquireForm, ParseAcquire,  //
      Row::kAcquirer, Row::kVoters, Row::kWhileActive, Row::kCreates, /*joined=*/true},

@@ -42,15 +42,17 @@ using CallRounds = std::span<const Round* const>;
 struct CallForm {
   const Script* script;  // Null if the query names it.
   void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
-  bool reusable = false;  // Apart from keys, only what WriteDeadline() writes depends on the node.
+  bool reusable = false;  // Written once for all nodes, with a new WriteDeadline() for each.
 };
 
 struct KindRow {
-  // The nodes that may get the request.
+  // The nodes that may get the request. Extenders are the voters, and the quarantined nodes whose
+  // extensions count.
   enum Audience : std::uint8_t { kVoters, kExtenders, kConnected };
   // kCreates and kProlongs send a ttl and a deadline. kDeletes is repeated until it is confirmed.
   enum Keys : std::uint8_t { kUntouched, kCreates, kProlongs, kDeletes };
   // How long a request is sent again after the node did not execute it, as after NOSCRIPT.
+  // kWhileHeld continues after the decision, so that all nodes get the request, not only a quorum.
   enum Resend : std::uint8_t { kWhileActive, kWhileHeld, kWhileOwed, kAlways };
   // The part whose Judge() decides the round. A round for kNobody runs in the background.
   enum Judge : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };

@@ -3,7 +3,7 @@
 // Calls: NodeTable, and the functions of requests.h.
 // Invariants:
 //   - No function judges a round. A round that needs a judgement goes on a list, which Engine works
-//     off before it sends. So starting or ending a round never calls the caller back.
+//     off before it sends. So Start() and End() never re-enter the part that calls them.
 //   - A round has a pin for each unanswered request, for each entry on that list, and while it is
 //     judged. Only Unpin() frees a round: when it has ended, has no pin, and no node owes it a
 //     confirmation.
@@ -21,8 +21,8 @@
 
 namespace holdfast::core {
 
-// Whether released locks may still exist on nodes that were ever connected. Releases that took too
-// long do not count.
+// Whether released locks may still exist on nodes that were ever connected. Releases past their
+// deadline do not count.
 enum class Leftover {
   kNothing,
   kKeys,   // On so few nodes that other clients can take the lock.
@@ -35,7 +35,7 @@ class Rounds {
 
   // Returns an active round. The caller sets its RoundRequest, and starts it.
   Round& New(RequestKind kind, Lease& lease, TimePoint deadline);
-  // Starts the round as soon as the gate is open.
+  // Starts the round as soon as the gate is open: a new client waits for its first connections.
   void Start(Round& round, TimePoint now);
   // Starts the round as soon as the first try to connect has ended for all nodes.
   void StartWhenSettled(Round& round, TimePoint now);

@@ -73,9 +73,17 @@ def find_mutant(world: World, block: Block) -> None:
         raise Wrong("tests/sim/mutants has no such mutant")
 
 
+def find_classes(world: World, block: Block) -> None:
+    headers = "".join(file.read_text() for file in (world.root / "lib/lock/core").rglob("*.h"))
+    for name in re.findall(r"(?:^|[─▶] )([A-Z]\w+)", block.text, re.MULTILINE):
+        if f"class {name} " not in headers:
+            raise Wrong(f"lib/lock/core has no class {name}")
+
+
 KINDS: dict[str, Callable[[World, Block], None]] = {
     r"ACL SETUSER ": run_acl,
     r"EVALSHA ": compare_command,
+    r"Engine  ": find_classes,
     r"# .*\n--- lib/": find_mutant,
     r"(\w+=.*\n)*([-0-9*/,]+ ){5}": run_crontab,
 }

@@ -121,7 +121,10 @@ TEST_F(SchedulerTest, FailuresAndExceptionsAreEvents) {
   stop.request_stop();
   thread.join();
   EXPECT_THAT(events.Why("failed"), HasSubstr("yours"));
-  const std::string runs = nodes_[0].Command({"GET", "holdfast:fired:lock:job"});
+  // A single node may have missed a run.
+  const JobRecord job = client_.InspectJob("job").value().job;
+  std::string runs;
+  for (const JobRecord::Run& run : job.runs) runs += ":" + run.outcome + ":" + run.owner;
   EXPECT_THAT(runs, AllOf(HasSubstr(":DATA_LOSS:alice"), HasSubstr(":UNKNOWN:alice")));
 }
 

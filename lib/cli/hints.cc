@@ -18,6 +18,9 @@ constexpr std::string_view kRights =
 constexpr Hint kHints[] = {
     {"only masters can hold locks",
      "leave the replica out of the list of nodes, and name its master"},
+    {"is not set up yet",
+     "commands that only read set no server up: run holdfast doctor with the complete list of "
+     "servers; at their very first use, add --new-installation"},
     {"NOREPLICAS ",
      "the master refuses writes because fewer replicas follow it than min-replicas-to-write "
      "demands: bring the replicas back, or connect to the new master if there was a fail-over"},

@@ -85,6 +85,7 @@ net::ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
   connection.link.tls = std::move(tls);
   connection.link.polls = std::move(polls);
   connection.cluster_node_timeout = options.cluster_node_timeout;
+  connection.reads_replicas = options.read_only;
   return connection;
 }
 

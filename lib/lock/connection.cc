@@ -116,6 +116,7 @@ void Connection::OnHandshake(core::Tag tag, core::ReplyView reply) {
   if (!handshake_.greeting().info.replica) return OnReady();
   moved_ = is_seat();
   if (moved_) return link_->Fail({Vote::kDown, "it is a replica"});
+  if (options_.reads_replicas && !served_ && !link_->dialed().has_more) return OnReady();
   // If there was a master before, this is a fail-over, which will end. Otherwise it looks like a
   // mistake in the configuration. In both cases the next try may find a master.
   link_->Fail({served_ ? Vote::kDown : Vote::kRefused,
@@ -139,7 +140,7 @@ bool Connection::TryNextAddress(const core::NodeProblem& problem) {
 
 void Connection::OnReady() {
   state_ = State::kReady;
-  served_ = true;
+  served_ = !handshake_.greeting().info.replica;
   tried_.clear();
   core::Greeting greeting = handshake_.greeting();
   greeting.server = endpoint_.name();
@@ -255,7 +256,7 @@ void Connection::ReadIdentity(core::ReplyView reply) {
   if (reply.is_error() || !core::ParseInfo(reply.text(), info)) return;
   const core::ServerInfo& known = handshake_.greeting().info;
   std::string change;
-  if (info.replica) {
+  if (info.replica && !known.replica) {
     change = "it has become a replica";
   } else if (info.run_id != known.run_id) {
     change = "it is another server than before, or was restarted";

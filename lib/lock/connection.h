@@ -34,6 +34,8 @@ struct ConnectionOptions {
   // connection gets no errors that would show a change, and a replica that accepts writes never
   // returns such errors.
   core::milliseconds identity_interval{30'000};
+  // Stays connected to a replica if the host name has no further address. A replica never votes.
+  bool reads_replicas = false;
 };
 
 // The connection of the locks to one node. It asks its locator for the server, connects, makes the

@@ -1,4 +1,6 @@
 // The program with nodes that do not vote yet, or not for this client.
+#include <signal.h>
+
 #include <string>
 #include <vector>
 
@@ -46,6 +48,8 @@ TEST_F(PlainNodesTest, WaitWithABoundIsNotToldHowToBoundIt) {
 }
 
 TEST_F(PlainNodesTest, InspectSaysWhyTheyDoNotVote) {
+  EXPECT_THAT(Run({"inspect", "a"}).out, AllOf(HasSubstr("not set up"), HasSubstr("doctor")));
+  Run({"doctor"});
   const Finished text = Run({"inspect", "a"});
   EXPECT_EQ(text.exit_status, 69) << "a node that may have forgotten cannot say that it is free";
   EXPECT_THAT(text.out, AllOf(HasSubstr("cannot vote"), HasSubstr("votes in ")));
@@ -54,6 +58,14 @@ TEST_F(PlainNodesTest, InspectSaysWhyTheyDoNotVote) {
   EXPECT_EQ(seen["quorum_votes"], false);
   EXPECT_EQ(seen["nodes"][0]["state"], "free");
   EXPECT_THAT(seen["nodes"][0]["admission"].get<std::string>(), HasSubstr("votes in"));
+}
+
+TEST_F(PlainNodesTest, WatchSaysWhyTheyDoNotVote) {
+  const auto watch = Start({"watch"});
+  for (const auto& node : nodes_) node->Command({"SET", "lock:a", "x"});
+  ASSERT_TRUE(watch->WaitForOutput("another program"));
+  watch->Signal(SIGTERM);
+  EXPECT_THAT(watch->Wait().err, HasSubstr(nodes_[0].address() + " does not vote: it is new"));
 }
 
 TEST_F(PlainNodesTest, InspectBelievesThemWhatTheyHave) {

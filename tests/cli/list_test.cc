@@ -142,13 +142,32 @@ TEST_F(ListTest, InspectAgreesWithTheList) {
   EXPECT_EQ(Run({"inspect", "-q", "a"}).exit_status, 1) << "a quorum answers";
 }
 
+TEST_F(ListTest, ReadsAReplica) {
+  nodes_[0].Command({"SET", "lock:a", "v"});
+  RedisServer replica;
+  nodes_[0].Command({"CONFIG", "SET", "repl-diskless-sync-delay", "0"});
+  replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(nodes_[0].port())});
+  ASSERT_TRUE(Eventually([&] { return replica.Command({"EXISTS", "lock:a"}) == "1"; }));
+  const Finished end = Run({"list", "--names", "--nodes", replica.url()});
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_EQ(end.out, "a\n");
+  EXPECT_THAT(end.err, HasSubstr("it is a replica"));
+}
+
+TEST_F(ListTest, NamesThePermissionThatItLacks) {
+  for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "-scan"});
+  const Finished end = Run({"list"});
+  EXPECT_EQ(end.exit_status, 77) << end;
+  EXPECT_THAT(end.err, HasSubstr("+scan"));
+}
+
 TEST_F(ListTest, CommandsThatOnlyReadWriteNothingToEmptyServers) {
   for (const auto& node : nodes_) node->Command({"DEL", "holdfast:guard"});
   for (const Words& words : {Words{"list"}, Words{"top", "--once"}, Words{"jobs"},
                              Words{"jobs", "history", "a"}, Words{"inspect", "a"}}) {
     const Finished end = Run(words);
     EXPECT_EQ(end.exit_status, words[0] == "inspect" ? 69 : 0) << end;
-    EXPECT_THAT(end.out + end.err, HasSubstr("it is new, or lost its data"));
+    EXPECT_THAT(end.out + end.err, HasSubstr("is not set up yet"));
   }
   const int scans = nodes_[2].CallsOf("scan");
   const auto watch = Start({"watch"});

@@ -84,8 +84,9 @@ class ClusterSeatsTest : public ::testing::Test {
  protected:
   void Make(net::ClusterSeats::Options options) {
     seats_ = std::make_shared<net::ClusterSeats>(io_.get_executor(), std::move(options));
-    for (const std::string tag : {"{a}", "{b}", "{c}"})
+    for (const std::string tag : {"{a}", "{b}", "{c}"}) {
       locators_.push_back(seats_->LocatorFor(tag));
+    }
   }
   void Make(const Node& root) { Make({.roots = {root.endpoint()}}); }
   ~ClusterSeatsTest() override {

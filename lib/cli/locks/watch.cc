@@ -65,6 +65,7 @@ class LockWatch {
         blind_ = !quorum.ok();
         Say(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
       }
+      if (!blind_) WarnIfChanged(last->missing);
       if (!blind_ && !Tell(std::move(taken))) return kExitSystem;
       std::this_thread::sleep_for(PauseAfter(start, kPause));
     }
@@ -72,6 +73,12 @@ class LockWatch {
 
  private:
   using Locks = std::map<std::string, LockVerdict>;
+
+  void WarnIfChanged(const std::vector<NodeVote>& missing) {
+    const auto same = [](const auto& a, const auto& b) { return a.node == b.node; };
+    if (!std::ranges::equal(missing, missing_, same)) WarnAboutMissing(missing);
+    missing_ = missing;
+  }
 
   // A lock on which the nodes do not agree yet stays what it was.
   void Note(const LockVerdict& lock, Locks& taken) const {
@@ -116,6 +123,7 @@ class LockWatch {
   const std::string& pattern_;
   const bool json_;
   bool blind_ = false;  // Too few nodes answer.
+  std::vector<NodeVote> missing_;
   Locks taken_;
   GrowingTable table_;
 };

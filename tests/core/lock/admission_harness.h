@@ -105,8 +105,9 @@ class AdmissionHarness {
       const int node = static_cast<int>(i);
       const Admission::Request request = Next(node);
       if (request == Admission::Request::kOpen) NoteOpening(node);
-      if (request != Admission::Request::kNone && !guards[i].silent)
+      if (request != Admission::Request::kNone && !guards[i].silent) {
         asked.emplace_back(node, request);
+      }
     }
     return asked;
   }

@@ -79,8 +79,9 @@ class LocatorTest : public ::testing::Test, public net::Connection::Listener {
   void StartSession() {
     session_ = std::make_shared<net::Session>(io_.get_executor(), options_, locator_,
                                               [this](const ConnectionEvent& event) {
-                                                if (event.kind == ConnectionEvent::Kind::kReady)
+                                                if (event.kind == ConnectionEvent::Kind::kReady) {
                                                   ++connected_;
+                                                }
                                               });
     session_->Start();
   }

@@ -28,8 +28,7 @@ constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
 // These are for a client that does not set nodes up. It polls an empty node until
 // another client has written the guard. A node that is marked as new is "unused", and votes.
 constexpr std::string_view kUnusedCause = "unused";
-constexpr char kNotSetUp[] =
-    "it is new, or lost its data; the first client that takes a lock sets it up";
+constexpr char kNotSetUp[] = "it is new, or lost its data, and is not set up yet";
 
 }  // namespace
 

@@ -6,7 +6,10 @@ local pattern = string.gsub(KEYS[1], '[%*%?%[%]\\]', '\\%0') .. ARGV[2]
 
 -- A page takes less than a millisecond. If it does not fit into a reply (parts/read_key.lua), a smaller one is tried.
 for _, count in ipairs({300, 20, 1}) do
-  local page = redis.call('SCAN', ARGV[1], 'MATCH', pattern, 'COUNT', count)
+  local page = redis.pcall('SCAN', ARGV[1], 'MATCH', pattern, 'COUNT', count)
+  if page.err then
+    return redis.error_reply(page.err .. ' (SCAN needs +scan)')
+  end
   local keys, room = page[2], 62000
   for i = #keys, 1, -1 do
     if #keys[i] > 3000 then

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from driver.figures import Case, Figures, progress
 from driver.machine import Cores
-from driver.measures.contention import HOLD_US, NODES, WAY_EVERY_S, holds_of, summary
+from driver.measures.contention import HOLD_US, NODES, WAY_EVERY_S, contend, holds_of, summary
 from driver.measures.free_locks import HOWS, by_turns, cpu_per_pair, rates
 from driver.measures.program import seconds_of
 from driver.measures.waiting import CONTENDERS, WAY_MS, Scene
@@ -35,6 +35,23 @@ def free_locks(bench: Bench, figures: Figures, in_flight: int, how: str) -> None
     figures.add("earlier", case, "client CPU per pair", "µs", cpu_per_pair(measured), "before")
     figures.bound(f"{in_flight} in flight, {how}: time for a free lock, now / before",
                   1 / rate.ratios["now"], at_most=1.03)
+
+
+def contended_lock(bench: Bench, figures: Figures) -> None:
+    """The contenders give no way, because that pause would hit some turns and not others."""
+    programs = {"before": os.path.join(bench.against, "holdfast_bench"), "now": bench.program}
+    measured: dict[str, list[float]] = {name: [] for name in programs}
+    for _ in range(bench.rounds(12)):
+        for name, program in programs.items():
+            with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
+                command = [program, "worker", "unyielding", ",".join(servers.urls), "fenced"]
+                contenders = [workers.start(name, command).ready() for _ in range(CONTENDERS)]
+                found = summary(contend(contenders, 1, HOLD_US), None, 1)
+                measured[name].append(found["acquisitions", "/s"])
+    case: Case = {"nodes": NODES, "contenders": CONTENDERS}
+    rate = figures.add("earlier", case, "acquisitions", "/s", measured, "before")
+    figures.bound(f"{CONTENDERS} contenders: time for a contended lock, now / before",
+                  1 / rate.ratios["now"], at_most=1.05)
 
 
 def old_run(bench: Bench, servers: Servers, *command: str) -> list[str]:
@@ -86,5 +103,6 @@ def run(bench: Bench, figures: Figures) -> None:
     for in_flight in (1, 64):
         for how in HOWS:
             free_locks(bench, figures, in_flight, how)
+    contended_lock(bench, figures)
     programs_beside_queue(bench, figures)
     old_holder(bench, figures)

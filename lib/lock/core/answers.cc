@@ -98,19 +98,20 @@ Answer ParseFinalise(const Round&, ReplyView reply) {
 }
 
 Answer ParseRun(const Round&, ReplyView reply) {
+  using State = answer::EarlierRun::State;
   const std::string_view word = reply.size() > 0 ? reply.at(0).text() : reply.text();
   if (word == "FIRED" || word == "FREE") return answer::Ballot{Vote::kGranted};
   if (word == "GONE") return answer::Ballot{Vote::kAbsent};
   if (word == "SHUT") return answer::Shut{};
   if (word == "EARLY") return answer::Ballot{Vote::kLate, "by its clock, the job is not due yet"};
-  if (word == "FORGOT") return answer::Forgot{};
+  if (word == "FORGOT") return answer::EarlierRun{State::kForgotten};
   if (word == "DONE") {
-    return answer::EarlierRun{false, reply.at(1).text(), std::string(reply.at(2).text())};
+    return answer::EarlierRun{State::kDone, reply.at(1).text(), std::string(reply.at(2).text())};
   }
   if (word != "RUNS") return kUnknown;
   const absl::Time began = absl::FromUnixMillis(reply.at(2).integer());
   return answer::EarlierRun{
-      true, reply.at(1).text(),
+      State::kRunning, reply.at(1).text(),
       absl::FormatTime("since %Y-%m-%d %H:%M:%S UTC", began, absl::UTCTimeZone())};
 }
 

@@ -51,13 +51,11 @@ struct Released {
   bool had_lock;
   bool others_wait = false;  // The node has kept the lock, and awaits a release with a hand-over.
 };
-// The node may have forgotten whether the job has run.
-struct Forgot {};
-// The job must not run. `detail` is the start time of a run that continues, or how it ended.
+// The job has run, is still running, or may have run before the node lost its data.
 struct EarlierRun {
-  bool running;
-  std::string_view owner;
-  std::string detail;
+  enum class State { kDone, kRunning, kForgotten } state;
+  std::string_view owner = {};
+  std::string detail = {};  // How the run ended, or since when it is running.
 };
 
 }  // namespace answer
@@ -65,7 +63,7 @@ struct EarlierRun {
 // Views point into the reply. A ReplyView is the answer to a query.
 using Answer = std::variant<answer::Ballot, answer::Shut, answer::Late, answer::Granted, Grant,
                             answer::OtherLimit, answer::Busy, answer::Extended, answer::Released,
-                            answer::Forgot, answer::EarlierRun, ReplyView>;
+                            answer::EarlierRun, ReplyView>;
 
 // For the table of kinds (requests.cc). `reply` is not an error.
 Answer ParseAcquire(const Round& round, ReplyView reply);

@@ -76,7 +76,6 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         leases_.CountExtension(round, node, extended.has_lock, now);
       },
       [&](answer::Released released) { releases_.Count(round, node, released, now); },
-      [&](answer::Forgot forgot) { JobMarks::Count(round, node, forgot); },
       [&](const answer::EarlierRun& run) { JobMarks::Count(round, node, run); },
       [&](ReplyView reply) { Queries::Count(round, node, reply); }};
   std::visit(count, answer);

@@ -99,16 +99,16 @@ void JobMarks::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) {
   releases_.Start(lease, nullptr, now);
 }
 
-void JobMarks::Count(Round& round, int node, answer::Forgot) {
-  round.job.forgot.set(node);
-  round.votes.Cast(node, Vote::kQuarantined, "it may have forgotten that the job has run");
-}
-
 void JobMarks::Count(Round& round, int node, const answer::EarlierRun& run) {
-  if (run.running && round.lease().job->firing.overlap != Overlap::kSkip) {
+  if (run.state == answer::EarlierRun::State::kForgotten) {
+    round.job.forgot.set(node);
+    return round.votes.Cast(node, Vote::kQuarantined, "it may have forgotten that the job has run");
+  }
+  const bool running = run.state == answer::EarlierRun::State::kRunning;
+  if (running && round.lease().job->firing.overlap != Overlap::kSkip) {
     return round.votes.Cast(node, Vote::kGranted);
   }
-  if (run.running) round.job.running.set(node);
+  if (running) round.job.running.set(node);
   NodeView& view = round.votes.ViewOf(node) = {};
   view.holder = run.owner;
   view.reason = run.detail;

@@ -29,7 +29,6 @@ class JobMarks {
   Failure RefusalOf(const Round& round) const;
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
 
-  static void Count(Round& round, int node, answer::Forgot);
   static void Count(Round& round, int node, const answer::EarlierRun& run);
 
   // See the functions of Engine.

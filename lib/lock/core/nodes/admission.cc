@@ -52,7 +52,7 @@ void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) 
   const std::uint32_t known = incarnations_seen_;
   node.incarnation = IncarnationOf(index, greeting.info.run_id);
   // Earlier answers of other nodes may have come from this server, so the survey starts again.
-  if (incarnations_seen_ > known && survey_ != kLongAgo) survey_ = now;
+  if (incarnations_seen_ > known) survey_.Restart(now);
   node.run_id = greeting.info.run_id;
   node.server = greeting.server;
   node.identity = node.run_id;
@@ -164,7 +164,7 @@ bool Admission::installing() const {
 }
 
 Admission::Request Admission::Next(int index, TimePoint now) {
-  StartSurvey(now);
+  survey_.StartIfDue(now);
   Node& node = nodes_[index];
   if (!node.connected || node.pending() || GetsNoRequest(index)) return Request::kNone;
   const Request request = Choose(index, now);
@@ -179,8 +179,8 @@ Admission::Request Admission::Choose(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (node.install) return Request::kInstall;
   if (now < node.retry_at) return Request::kNone;
-  if (!node.known || !node.refusal.empty() || node.sent < survey_) return Request::kAdmit;
-  if (IsToBeOpened(index)) return Request::kOpen;
+  if (!node.known || !node.refusal.empty() || node.sent < survey_.started()) return Request::kAdmit;
+  if (survey_.IsToBeOpened(index)) return Request::kOpen;
   return now >= ReadAgainAt(index) ? Request::kAdmit : Request::kNone;
 }
 
@@ -188,7 +188,7 @@ Admission::Request Admission::Choose(int index, TimePoint now) const {
 // there may be no locks on them whose errors would show a new configuration.
 TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
-  if (node.cause == kUnusedCause) return node.sent + kAgain;
+  if (node.cause == kUnusedCause) return node.sent + kGuardPoll;
   if (HasWitnesses()) return node.sent + kWitnessesAgain;
   return node.greeting.durable && !IsSeat(index) ? node.sent + kDurableAgain : kNever;
 }
@@ -203,8 +203,8 @@ void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoin
     return WriteAdmit(index, request == Request::kInstall, unix_ms, now, call);
   }
   call.Argument(node.till_text);
-  call.Argument(Floor());
-  call.Argument(EnoughGrown(index) ? 0 : QuarantineOf(index).count());
+  call.Argument(survey_.Floor());
+  call.Argument(survey_.EnoughGrown(index) ? 0 : QuarantineOf(index).count());
 }
 
 // Returns how long a node must be quarantined. The admit script adds the overlap of a master with
@@ -261,7 +261,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   if (kind == "SHUT") {
     // The guard changed or disappeared while the node was being opened.
     node.known = false;
-    node.retry_at = now + kAgain;
+    node.retry_at = now + kGuardPoll;
   } else if (kind == "MISMATCH") {
     node.known = node.read = node.had_guard = true;
     node.other_setup = node.differed = MismatchOf(index, answer.at(1).text());
@@ -318,7 +318,7 @@ void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   node.request = Request::kNone;
   node.known = false;  // Earlier answers do not count any more.
   node.problem = std::move(problem);
-  node.retry_at = now + kAgain;
+  node.retry_at = now + kGuardPoll;
 }
 
 void Admission::UpdateRefusals() {
@@ -361,10 +361,7 @@ TimePoint Admission::next_timer() const {
     if (!node.connected || node.pending() || GetsNoRequest(i)) continue;
     if (!node.known || !node.other_setup.empty()) next = std::min(next, node.retry_at);
     next = std::min(next, std::max(ReadAgainAt(i), node.retry_at));
-    if (!IsShut(node) || AnyPending() || !OpensNodes()) continue;
-    const TimePoint survey =
-        survey_ == kLongAgo ? node.till : std::max(node.till, survey_ + kAgain);
-    next = std::min(next, survey);
+    next = std::min(next, survey_.DueAt(node));
   }
   return next;
 }

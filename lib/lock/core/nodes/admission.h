@@ -10,43 +10,13 @@
 #include <vector>
 
 #include "base/time.h"
-#include "lock/core/nodes/handshake.h"
+#include "lock/core/nodes/guard_state.h"
 #include "lock/core/nodes/quorum.h"
+#include "lock/core/nodes/survey.h"
 #include "redis/core/reply.h"
 #include "redis/core/script_call.h"
 
 namespace holdfast::core {
-
-// The seats by which all clients of a cluster agree on its configuration (docs/protocol.md,
-// Clusters).
-enum class Witnesses {
-  kNone,       // There are no witnesses besides the nodes.
-  kHere,       // The nodes are also the witnesses of other engines.
-  kOnly,       // The same, but this engine has no locks.
-  kElsewhere,  // Another engine has them. No node gets a request before they agree.
-};
-
-constexpr bool AreHere(Witnesses witnesses) {
-  return witnesses == Witnesses::kHere || witnesses == Witnesses::kOnly;
-}
-
-struct AdmissionOptions {
-  std::vector<std::string> nodes;  // The names for messages.
-  // For each node the hash tag at the start of its keys, or an empty text if the node is not a seat
-  // of a cluster. If the list is empty, no node is a seat.
-  std::vector<std::string> tags = {};
-  bool one_cluster = false;  // All nodes are seats of one cluster, which may share servers.
-  Witnesses witnesses = Witnesses::kNone;
-  // The time after which a cluster takes a silent node for dead. If the server reports a longer
-  // time, that counts. 0: only the server's time counts.
-  milliseconds cluster_node_timeout{0};
-  int quorum = 0;
-  milliseconds max_ttl{30'000};
-  std::string fingerprint;
-  bool trust_persistence = true;
-  bool new_installation = false;
-  bool sets_up = true;  // Whether a guard is written to a node that has none.
-};
 
 // The answer of most witnesses.
 struct WitnessState {
@@ -68,9 +38,11 @@ class Admission {
     kQuarantined,  // May release and extend, but not grant.
     kRefused,      // Must not vote.
   };
-  enum class Request { kNone, kAdmit, kInstall, kOpen };
+  using Request = GuardState::Request;
 
   explicit Admission(AdmissionOptions options);
+  Admission(const Admission&) = delete;
+  Admission& operator=(const Admission&) = delete;
 
   void OnConnected(int node, const Greeting& greeting, TimePoint now);
   void OnDisconnected(int node);
@@ -115,7 +87,7 @@ class Admission {
   bool settled(int node) const;
   // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
   // could not be opened.
-  bool opening(int node) const;
+  bool opening(int node) const { return !WaitsForWitnesses() && survey_.IsOpening(node); }
   // The key of the node's guard.
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
   // The server process that the node last led to (a "run" in Validity). These are numbered from 1,
@@ -140,61 +112,9 @@ class Admission {
   std::string Warning(int node) const;
 
  private:
-  struct Node {
-    bool connected = false;
-    Greeting greeting;
-    TimePoint greeted;
-    // The following members are kept while the node is down.
-    std::string run_id;
-    std::uint32_t incarnation = 0;
-    std::string server;
-    std::string change;             // How a seat's server has changed, until the seat votes.
-    bool had_guard = false;         // If there is no guard now, the data was lost.
-    std::int64_t seen = 0;          // The largest counter that it is known to have written.
-    bool tried = false;             // Its first admission has ended.
-    bool agreed = false;            // When last read, its guard had our configuration.
-    std::string differed;           // How the configuration in its guard differs from ours.
-    std::string installed;          // That configuration, as long as it differs.
-    milliseconds installed_ttl{0};  // The longest lease under that configuration.
-
-    std::string identity;  // The run_id, and the history of the data.
-
-    Request request = Request::kNone;  // The request that is under way.
-    TimePoint sent = kLongAgo;         // When the last request was sent.
-    TimePoint retry_at = kLongAgo;     // No request is sent before this time.
-    bool install = false;              // The node must take our configuration.
-
-    bool read = false;        // It answered on this connection.
-    bool known = false;       // The last answer is still valid.
-    NodeProblem problem;      // Why its last request failed.
-    std::string other_setup;  // How its configuration differs from ours.
-    std::string refusal;      // Why it must not vote.
-    bool barred = false;      // The refusal is because of the handshake.
-
-    // The end of the quarantine, as the node writes it and by this machine's clock. These are also
-    // kept while the node is down, because the time passes all the same.
-    std::string till_text;
-    TimePoint till;
-
-    // The following members are from the node's last answer.
-    std::string pass;  // Empty while the node is shut.
-    std::string config;
-    std::string cause;      // Why the node was shut last, in the admit script's words.
-    bool over = false;      // The quarantine was over at that time.
-    std::int64_t mark = 0;  // The largest counter that the node knows.
-    bool young = false;     // Opened recently, without enough nodes with a history.
-
-    bool pending() const { return request != Request::kNone; }
-  };
-
-  // How often nodes that cannot be opened yet are checked, and requests without an answer are sent
-  // again.
-  static constexpr milliseconds kAgain{500};
+  using Node = GuardState;
 
   int count() const { return static_cast<int>(nodes_.size()); }
-  static bool Counts(const Node& node) { return node.known && node.refusal.empty(); }
-  static bool IsOpen(const Node& node) { return Counts(node) && !node.pass.empty(); }
-  static bool IsShut(const Node& node) { return Counts(node) && node.pass.empty(); }
 
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   milliseconds QuarantineOf(int node) const;
@@ -210,20 +130,11 @@ class Admission {
   bool GetsNoRequest(int node) const;
   bool HasRivals() const;
   bool HasWitnesses() const { return AreHere(options_.witnesses); }
-  // An engine without locks on these seats knows no safe floor for them.
-  bool OpensNodes() const { return options_.witnesses != Witnesses::kOnly; }
   bool WaitsForWitnesses() const {
     return options_.witnesses == Witnesses::kElsewhere && !witnesses_.agreed;
   }
   void CountWitnesses();
-  void StartSurvey(TimePoint now);
   Request Choose(int node, TimePoint now) const;
-  bool AnyPending() const;
-  bool Surveyed() const;
-  bool IsToBeOpened(int node) const;
-  bool CanOpen(int node) const;
-  bool EnoughGrown(int node) const;
-  std::int64_t Floor() const;
   void Read(Node& node, ReplyView answer, TimePoint now);
   void WriteAdmit(int node, bool install, std::int64_t unix_ms, TimePoint now,
                   ScriptCall& call) const;
@@ -239,12 +150,10 @@ class Admission {
   // Clients of another configuration have a quorum of their own among the nodes. So no node may
   // grant locks to this client, although some have its configuration.
   bool rivals_ = false;
-  milliseconds replaced_ttl_{
-      0};  // The longest lease under a configuration that Install() replaces.
+  // The longest lease under a configuration that Install() replaces.
+  milliseconds replaced_ttl_{0};
   std::uint32_t incarnations_seen_ = 0;
-  // The start of the last survey. A survey reads all guards again before a node is opened, because
-  // only counters that were read after the end of its quarantine make a safe floor.
-  TimePoint survey_ = kLongAgo;
+  Survey survey_{options_, nodes_, rivals_};
 };
 
 }  // namespace holdfast::core

@@ -139,7 +139,7 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
 
 std::optional<milliseconds> Admission::VotesIn(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!IsShut(node) || node.till <= now) return std::nullopt;
+  if (!node.shut() || node.till <= now) return std::nullopt;
   return std::chrono::ceil<milliseconds>(node.till - now);
 }
 

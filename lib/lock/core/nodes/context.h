@@ -11,7 +11,8 @@
 #include "base/timer_heap.h"
 #include "holdfast/observer.h"
 #include "holdfast/stats.h"
-#include "lock/core/nodes/admission.h"
+#include "lock/core/nodes/guard_state.h"
+#include "lock/core/nodes/quorum.h"
 
 namespace holdfast::core {
 

@@ -16,6 +16,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "holdfast/nodes.h"
+#include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/backlog.h"
 #include "lock/core/nodes/context.h"
 #include "lock/core/nodes/gate.h"

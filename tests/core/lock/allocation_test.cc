@@ -20,15 +20,15 @@ namespace {
 
 std::size_t allocations = 0;
 
-void* Allocate(std::size_t size) {
+}  // namespace
+
+// With these replacements, the static analyzer reports leaks in the matchers of other tests.
+#ifndef __clang_analyzer__
+void* operator new(std::size_t size) {
   ++allocations;
   if (void* memory = std::malloc(size)) return memory;
   throw std::bad_alloc();
 }
-
-}  // namespace
-
-void* operator new(std::size_t size) { return Allocate(size); }
 // A sanitizer supplies its own nothrow operator new, which would bypass the replacement above.
 void* operator new(std::size_t size, const std::nothrow_t&) noexcept {
   ++allocations;
@@ -44,6 +44,7 @@ void operator delete(void* memory, std::align_val_t) noexcept { std::free(memory
 void operator delete(void* memory, std::size_t, std::align_val_t) noexcept { std::free(memory); }
 void operator delete(void* memory) noexcept { std::free(memory); }
 void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
+#endif
 
 namespace holdfast::core::allocation_test {
 namespace {

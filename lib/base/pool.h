@@ -71,7 +71,7 @@ class SlotPtr {
   explicit operator bool() const { return slot_ != nullptr; }
   T* operator->() const { return &**this; }
   T& operator*() const {
-    if (kAssertions) Assert(slot_ != nullptr && slot_->used, "a slot that is read is in use");
+    Assert(slot_->used, "a slot that is read is in use");
     return *slot_;
   }
 

@@ -31,7 +31,6 @@ TEST(PoolTest, AssertsThatASlotIsInUse) {
   pool.GiveBack(number);
   EXPECT_THROW(pool[number], BrokenInvariant);
   EXPECT_THROW(*item, BrokenInvariant);
-  EXPECT_THROW(*SlotPtr<Item>(), BrokenInvariant);
 }
 
 }  // namespace

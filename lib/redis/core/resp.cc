@@ -83,8 +83,23 @@ struct ReplyReader::Builder {
     return reinterpret_cast<std::size_t>(task->parent->obj) - 1;
   }
 
+  // Since version 1.0, hiredis also reads RESP3, and arrays of any depth.
+  static bool IsResp2(const redisReadTask* task) {
+    return task->type <= REDIS_REPLY_ERROR && task->type != REDIS_REPLY_NIL;
+  }
+  static void* Refuse(const redisReadTask* task) {
+    constexpr std::string_view kTypeBytes = "?$*:_+-,#%~|>(=?";  // By hiredis' numbers of types.
+    const char type = kTypeBytes[std::min<std::size_t>(task->type, kTypeBytes.size() - 1)];
+    Of(task).problem = std::string("a reply of the type \"") + type + "\", which is not RESP2";
+    return nullptr;
+  }
+  static int Depth(const redisReadTask* task) {
+    return task->parent == nullptr ? 0 : 1 + Depth(task->parent);
+  }
+
   static void* Text(const redisReadTask* task, char* bytes, std::size_t size) {
     Builder& self = Of(task);
+    if (!IsResp2(task)) return Refuse(task);
     if (self.reply.text_bytes() + size > self.limits.bytes) return self.TooLong();
     // hiredis awaits two bytes behind a bulk string, and passes over whatever they are.
     if (task->type == REDIS_REPLY_STRING && std::string_view(bytes + size, 2) != "\r\n") {
@@ -104,6 +119,11 @@ struct ReplyReader::Builder {
 #endif
   static void* Array(const redisReadTask* task, ElementCount count) {
     Builder& self = Of(task);
+    if (!IsResp2(task)) return Refuse(task);
+    if (Depth(task) > ReplyLimits::kDepth) {
+      self.problem = "arrays nested more than " + std::to_string(ReplyLimits::kDepth) + " deep";
+      return nullptr;
+    }
     // Arrays within arrays announce more together than each of them.
     self.announced += static_cast<std::size_t>(count);
     if (self.announced > self.limits.elements) {
@@ -119,7 +139,7 @@ struct ReplyReader::Builder {
   }
 
   static void* Nil(const redisReadTask* task) {
-    return Object(Of(task).reply.AddNil(Parent(task)));
+    return IsResp2(task) ? Object(Of(task).reply.AddNil(Parent(task))) : Refuse(task);
   }
 
   void Start() {
@@ -148,6 +168,12 @@ ReplyReader::ReplyReader(ReplyLimits limits)
     f.createArray = &Builder::Array;
     f.createInteger = &Builder::Integer;
     f.createNil = &Builder::Nil;
+#if defined(HIREDIS_MAJOR) && HIREDIS_MAJOR >= 1
+    f.createDouble = [](const redisReadTask* task, double, char*, std::size_t) {
+      return Builder::Refuse(task);
+    };
+    f.createBool = [](const redisReadTask* task, int) { return Builder::Refuse(task); };
+#endif
     f.freeObject = [](void*) {};
     return f;
   }();

@@ -78,7 +78,7 @@ class WrittenArguments {
 struct ReplyLimits {
   std::size_t bytes = 64 * 1024;    // Of the texts in one reply.
   std::size_t elements = 1024;      // Of one reply, in all its arrays.
-  static constexpr int kDepth = 7;  // Arrays within arrays; fixed by hiredis.
+  static constexpr int kDepth = 7;  // Arrays within arrays; the limit of hiredis 0.14.
 };
 
 // Splits a stream of bytes into replies. Partial and malformed replies go to the reader of hiredis.

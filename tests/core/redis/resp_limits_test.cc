@@ -101,7 +101,7 @@ TEST(ReplyErrorTest, NumbersOutOfRangeAreErrors) {
   EXPECT_THAT(ReadPieces({":\r\n"}), BrokenBecause("integer"));
   EXPECT_THAT(ReadPieces({"$-2\r\n"}), BrokenBecause("out of range"));
   EXPECT_THAT(ReadPieces({"*-2\r\n"}), BrokenBecause("out of range"));
-  EXPECT_THAT(ReadPieces({"*2147483648\r\n"}), BrokenBecause("out of range"));
+  EXPECT_THAT(ReadPieces({"*2147483648\r\n"}), BrokenBecause("protocol error"));
   EXPECT_THAT(ReadPieces({"$99999999999999999999\r\n"}), BrokenBecause("length"));
 }
 
@@ -114,8 +114,13 @@ TEST(ReplyErrorTest, TextThatGoesOnBehindItsLengthIsAnError) {
 
 TEST(ReplyErrorTest, UnknownTypeByteIsNamed) {
   EXPECT_THAT(ReadPieces({"?what\r\n"}), BrokenBecause("not a Redis server: it sent \"?what\""));
-  EXPECT_THAT(ReadPieces({"+OK\r\n%1\r\n"}),
-              ElementsAre("+OK", AllOf(HasSubstr("protocol error"), HasSubstr("\"%\""))));
+  for (const std::string resp3 :
+       {"%1", "%-1", "~1", ">1", "_", "#t", ",1.5", "(12", "=7\r\ntxt:abc"}) {
+    const auto named =
+        AllOf(HasSubstr("protocol error"), HasSubstr('"' + resp3.substr(0, 1) + '"'));
+    EXPECT_THAT(ReadPieces({"+OK\r\n" + resp3 + "\r\n"}), ElementsAre("+OK", named));
+    EXPECT_THAT(ReadPieces({"*1\r\n" + resp3 + "\r\n"}), ElementsAre(named));
+  }
 }
 
 TEST(ReplyErrorTest, PeerThatSpeaksHttpIsNamed) {

@@ -140,7 +140,11 @@ void TlsSession::Judge(int result) {
   if (error == SSL_ERROR_ZERO_RETURN) {
     return End(State::kClosed, "the server closed the connection");
   }
-  const unsigned long cause = ERR_peek_last_error();
+  unsigned long cause = ERR_peek_last_error();
+#ifdef SSL_R_RECORD_LAYER_FAILURE
+  // Since OpenSSL 3.2, this general error follows the one that names the cause.
+  if (ERR_GET_REASON(cause) == SSL_R_RECORD_LAYER_FAILURE) cause = ERR_peek_error();
+#endif
   const bool refused =
       !verification_.empty() && ERR_GET_REASON(cause) == SSL_R_CERTIFICATE_VERIFY_FAILED;
   End(State::kFailed, refused ? verification_ : DescribeTlsError(cause));

@@ -42,7 +42,7 @@ const char* const kScripts[] = {
     "return type(redis.call('MGET', KEYS[1])[1])",
     "redis.call('SET', 's', 'x') return redis.call('MGET', 's', KEYS[1], 's')",
     "return redis.call('SET', 's', 12345678901234567)",
-    "redis.call('SET', 's', 0.1) return redis.call('GET', 's')",
+    "redis.call('SET', 's', 0.375) return redis.call('GET', 's')",
     "redis.call('SET', 's', -17) return redis.call('GET', 's')",
     "return redis.call('SET', 's', 'x', 'PX', 100000)",
     "return redis.call('SET', 's', 'x', 'PX', 5.5)",

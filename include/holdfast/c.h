@@ -1,0 +1,212 @@
+// The C interface (C99), in libholdfast_c. docs/c.md has examples.
+//
+// Each client has a thread that renews its locks, whatever the program does. The library never
+// calls back into the program: results are events in a queue, which has a file descriptor for event
+// loops. holdfast_acquire, holdfast_extend and holdfast_release block instead.
+//
+// Errors: a function that returns holdfast_error* returns NULL on success. Free each error with
+//   holdfast_error_free.
+// Arguments: are copied before a call returns. Pointers must not be NULL unless a comment says so.
+// Threads: any thread may call any function, but not at the same time as the function that frees
+//   the same object. No function may be called from a signal handler.
+// fork(2): the parent keeps its locks. In the child, calls on the parent's clients and queues fail
+//   with HOLDFAST_OTHER, and the child may free them. The child must open its own client.
+// Compatibility: later versions may add functions, error codes, event types, and fields at the end
+//   of holdfast_options. Ignore unknown events, and treat unknown codes as HOLDFAST_OTHER.
+#ifndef HOLDFAST_C_H_
+#define HOLDFAST_C_H_
+
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// NOLINTBEGIN(readability-identifier-naming)
+
+// Returns the version of the library, such as "0.1.0".
+const char* holdfast_version(void);
+
+// --- Errors -------------------------------------------------------------------------------------
+
+typedef struct holdfast_error holdfast_error;
+
+typedef enum holdfast_code {
+  HOLDFAST_OK = 0,
+  HOLDFAST_HELD = 1,               // The lock is held, or is reserved for callers in its queue.
+  HOLDFAST_UNDECIDED = 2,          // The time was over before the votes decided.
+  HOLDFAST_NO_QUORUM = 3,          // Too few servers could be reached, or may vote.
+  HOLDFAST_LOST = 4,               // The lock was lost or released.
+  HOLDFAST_MISCONFIGURED = 5,      // The servers have another configuration or `max_holders`.
+  HOLDFAST_ALREADY_RUN = 6,        // The job was started for this time, or is paused.
+  HOLDFAST_CANCELLED = 7,          // The call was cancelled, or the client was closed.
+  HOLDFAST_INVALID_ARGUMENT = 8,   // A name, an option or the configuration is invalid.
+  HOLDFAST_PERMISSION_DENIED = 9,  // The servers refuse the login, or the user lacks permissions.
+  HOLDFAST_OTHER = 10              // For example a missing file, or no memory.
+} holdfast_code;
+
+// These functions accept NULL, which is HOLDFAST_OK. Texts are valid until the error is freed. They
+// are never NULL, and may contain bytes that are not UTF-8.
+holdfast_code holdfast_error_code(const holdfast_error* error);
+// Returns a text for people, which may change between versions.
+const char* holdfast_error_message(const holdfast_error* error);
+// Returns who holds the lock or has run the job, such as "web-1:4711", or "" if that is unknown.
+const char* holdfast_error_holder(const holdfast_error* error);
+// Returns the time that the holder's lease had left, or -1 if that is unknown.
+int64_t holdfast_error_remaining_ms(const holdfast_error* error);
+void holdfast_error_free(holdfast_error* error);
+
+// --- Clients ------------------------------------------------------------------------------------
+
+typedef struct holdfast_client holdfast_client;
+
+// Starts to connect, without waiting for the servers. `config` is YAML or JSON as in
+// docs/configuration.md, such as "nodes: [redis://a, redis://b, redis://c]". If `config` is NULL,
+// the environment variables apply: HOLDFAST_NODES, HOLDFAST_CONFIG and so on.
+holdfast_error* holdfast_open(const char* config, holdfast_client** client);
+// Reads the configuration from a file. Only a file may have a `passwordCommand`.
+holdfast_error* holdfast_open_file(const char* path, holdfast_client** client);
+
+// Cancels all waiting calls, releases all locks, and ends the client's thread. Finish the work
+// under the locks first. When this function returns, all events are in their queues, including
+// HOLDFAST_EVENT_LOST for each lock that was held. Later acquires fail with HOLDFAST_CANCELLED.
+// Time: a round trip, or about a second if servers do not answer.
+void holdfast_close(holdfast_client* client);
+// Closes the client if it is open, and frees it. Accepts NULL.
+void holdfast_free(holdfast_client* client);
+
+// --- Locks --------------------------------------------------------------------------------------
+
+// A lock of one client. A number is never 0 and never used again, so a call with the number of a
+// released lock is safe, and fails with HOLDFAST_LOST. Release each lock that you have acquired,
+// even if it was lost: the client keeps it in memory until then. Locks are not re-entrant.
+typedef uint64_t holdfast_lock;
+
+enum { HOLDFAST_DEFAULT = -1 };
+enum { HOLDFAST_OVERLAP_SKIP = 0, HOLDFAST_OVERLAP_QUEUE = 1, HOLDFAST_OVERLAP_ALLOW = 2 };
+// A year. In practice it means no limit.
+#define HOLDFAST_WAIT_FOREVER INT64_C(31536000000)
+
+// Initialise the options with HOLDFAST_OPTIONS_INIT, which sets each field to HOLDFAST_DEFAULT.
+// The `lock` section of the configuration changes the defaults, except that of `auto_extend`.
+typedef struct holdfast_options {
+  int64_t size;  // sizeof(holdfast_options).
+  // How long the lock lasts unless it is extended: 10 ms to `maxTtl` (30 s). Default: 10 s.
+  int64_t ttl_ms;
+  // How long to wait for the lock. Default: 0, a single attempt; for a job, 10 s.
+  int64_t wait_ms;
+  // 1, the default: the client extends the lock after each third of the ttl. 0: it does not.
+  int64_t auto_extend;
+  // When automatic extension ends, so that a process that hangs loses its lock. At least the ttl,
+  // or 0 for no limit. Default: 1 hour, or the ttl if that is longer.
+  int64_t max_hold_ms;
+  // 1, the default: waiting callers are served in order of arrival. 0: this caller polls.
+  int64_t fair;
+  // 1: the caller is a reader of a read-write lock.
+  int64_t shared;
+  // 1 to 1,000: the caller takes one of this many permits of a semaphore.
+  int64_t max_holders;
+
+  // With one of the next two fields, the lock is that of a job. Only one caller gets it for each
+  // scheduled time, and the others fail with HOLDFAST_ALREADY_RUN.
+  // The scheduled time, in ms since 1970: at most 31 days ago and 1 s ahead. Default: now.
+  int64_t once_at_ms;
+  // The job's period. Runs that are less than half a period apart count as the same run.
+  int64_t once_per_ms;
+  // If the job's previous run is still in progress, the call fails with HOLDFAST_HELD (SKIP, the
+  // default), waits for up to `wait_ms` (QUEUE), or succeeds (ALLOW).
+  int64_t overlap;
+} holdfast_options;
+
+#define HOLDFAST_OPTIONS_INIT \
+  { sizeof(holdfast_options), -1, -1, -1, -1, -1, -1, -1, -1, -1, -1 }
+
+// Locks `count` names together, all or none: 1 to 16 names of 1 to 1,024 bytes. `lengths` is NULL
+// if the names end with a null byte. `options` may be NULL. Blocks for up to `wait_ms`, and writes
+// notices (see HOLDFAST_EVENT_NOTICE) to stderr. To cancel a wait, use holdfast_start_acquire.
+holdfast_error* holdfast_acquire(holdfast_client* client, const char* const* names,
+                                 const size_t* lengths, size_t count,
+                                 const holdfast_options* options, holdfast_lock* lock);
+
+// Makes the lock last for `ttl_ms` from now. Never shortens it. After any error but HOLDFAST_LOST,
+// the lock is still held for holdfast_valid_ms. Blocks for up to `commandTimeout`.
+holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms);
+
+// Releases the lock, and frees it whatever the result. HOLDFAST_LOST: the lock was lost before, so
+// another holder may have worked at the same time. After other errors, the lock expires by its ttl
+// at the latest. Blocks for up to `commandTimeout`.
+// `outcome` tells `holdfast jobs` how a job has ended: NULL or "ok", or up to 64 bytes on a
+// failure. Other locks ignore it.
+holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome);
+
+// The next three functions send nothing. They return 0 for a lock that is not acquired yet, or is
+// released.
+
+// Returns how long the lock is certain to be held, by the local clock. 0 if it is lost.
+int64_t holdfast_valid_ms(holdfast_client* client, holdfast_lock lock);
+// Returns the fencing token of one of the lock's names: a number below 2^53 that is larger than
+// those of all earlier holders. If `name` is NULL, returns that of the first name in byte order.
+uint64_t holdfast_fence(holdfast_client* client, holdfast_lock lock, const char* name,
+                        size_t length);
+// Returns the number of a permit, from 1 to `max_holders`, or 0 for other locks.
+int holdfast_slot(holdfast_client* client, holdfast_lock lock);
+
+// --- Without blocking ---------------------------------------------------------------------------
+
+// A queue of events. It may serve several clients, and a client may use several queues: for example
+// one for each thread or event loop.
+typedef struct holdfast_queue holdfast_queue;
+
+typedef enum holdfast_event_type {
+  HOLDFAST_EVENT_NONE = 0,
+  // The call with this `tag` has ended. `error` is NULL on success.
+  HOLDFAST_EVENT_DONE = 1,
+  // The lock that was acquired with this queue and `tag` is lost, or is about to expire: stop the
+  // work, then release the lock. `error` says why. At most once, and after its HOLDFAST_EVENT_DONE.
+  HOLDFAST_EVENT_LOST = 2,
+  // The message of `error` is a line for the log, such as why a call has to wait for the servers.
+  // Each notice goes to the queue of one acquire of the client, now or later. `tag` is 0.
+  HOLDFAST_EVENT_NOTICE = 3
+} holdfast_event_type;
+
+typedef struct holdfast_event {
+  holdfast_event_type type;
+  uint64_t tag;
+  holdfast_error* error;  // You must free it.
+} holdfast_event;
+
+holdfast_error* holdfast_queue_new(holdfast_queue** queue);
+// Returns a descriptor that is readable while the queue has events. Do not read or close it.
+int holdfast_queue_fd(const holdfast_queue* queue);
+// Takes the next event. Waits for up to `timeout_ms`: 0 does not wait, and -1 has no limit. The
+// type is HOLDFAST_EVENT_NONE if the time is over, or if a signal handler has run.
+holdfast_error* holdfast_queue_next(holdfast_queue* queue, int timeout_ms, holdfast_event* event);
+// Discards present and future events. Calls and locks are not affected. Accepts NULL.
+void holdfast_queue_free(holdfast_queue* queue);
+
+// These functions start the calls above. Each either returns an error, or leads to exactly one
+// HOLDFAST_EVENT_DONE with `tag`, which is any number of yours.
+
+// Sets `*lock` at once. The lock is held when the event reports success, and is freed otherwise.
+holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* const* names,
+                                       const size_t* lengths, size_t count,
+                                       const holdfast_options* options, holdfast_queue* queue,
+                                       uint64_t tag, holdfast_lock* lock);
+holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms,
+                                      holdfast_queue* queue, uint64_t tag);
+holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lock,
+                                       const char* outcome, holdfast_queue* queue, uint64_t tag);
+
+// Gives up an acquire whose lock you have not used, and frees the lock. If the lock was granted
+// meanwhile, it is released in the background, and another caller may run its job. The event of the
+// acquire still comes: HOLDFAST_CANCELLED, or an earlier result, which you must ignore.
+void holdfast_cancel(holdfast_client* client, holdfast_lock lock);
+
+// NOLINTEND(readability-identifier-naming)
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif  // HOLDFAST_C_H_

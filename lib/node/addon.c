@@ -1,0 +1,206 @@
+// The C interface as a Node-API addon. Only channel.ts calls it, with arguments that are checked
+// already. Texts arrive as Buffers. A failure is returned as [code, message, holder, remaining].
+#include <holdfast/c.h>
+#include <math.h>
+#include <node_api.h>
+#include <stdlib.h>
+#include <uv.h>
+
+#pragma GCC diagnostic ignored "-Wunused-parameter"  // Node and libuv dictate the callbacks.
+// NOLINTBEGIN(misc-unused-parameters)
+
+// A client with its own queue, which the event loop of its thread polls.
+typedef struct {
+  napi_env env;
+  holdfast_client* client;
+  holdfast_queue* queue;
+  uv_poll_t poll;
+  napi_ref on_events;
+  napi_async_cleanup_hook_handle cleanup;
+  napi_async_work closing;
+} Channel;
+
+static void* Allocate(size_t size) {
+  void* memory = calloc(1, size + 1);  // A size of 0 may give NULL.
+  if (!memory) napi_fatal_error("holdfast", NAPI_AUTO_LENGTH, "out of memory", NAPI_AUTO_LENGTH);
+  return memory;
+}
+
+// Returns NULL for undefined. `length` may be NULL.
+static const char* ReadBytes(napi_env env, napi_value value, size_t* length) {
+  void* data = NULL;
+  napi_get_typedarray_info(env, value, NULL, length, &data, NULL, NULL);
+  return data;
+}
+
+static napi_value Number(napi_env env, int64_t number) {
+  napi_value value = NULL;
+  napi_create_int64(env, number, &value);
+  return value;
+}
+
+static napi_value Text(napi_env env, const char* text) {
+  napi_value value = NULL;
+  napi_create_string_utf8(env, text, NAPI_AUTO_LENGTH, &value);
+  return value;
+}
+
+// Frees the error. JavaScript sees the NULL of a success as undefined.
+static napi_value Failure(napi_env env, holdfast_error* error) {
+  if (!error) return NULL;
+  napi_value failure = NULL;
+  napi_create_array(env, &failure);
+  napi_set_element(env, failure, 0, Number(env, holdfast_error_code(error)));
+  napi_set_element(env, failure, 1, Text(env, holdfast_error_message(error)));
+  napi_set_element(env, failure, 2, Text(env, holdfast_error_holder(error)));
+  napi_set_element(env, failure, 3, Number(env, holdfast_error_remaining_ms(error)));
+  holdfast_error_free(error);
+  return failure;
+}
+
+// Passes all events to JavaScript in one call, as a flat list of type, tag and failure.
+static void Deliver(uv_poll_t* poll, int status, int ready) {
+  const Channel* channel = poll->data;
+  napi_env env = channel->env;
+  napi_handle_scope scope = NULL;
+  napi_value events = NULL, callback = NULL, thrown = NULL;
+  napi_open_handle_scope(env, &scope);
+  napi_create_array(env, &events);
+  for (uint32_t i = 0;; i += 3) {
+    holdfast_event event;
+    holdfast_error_free(holdfast_queue_next(channel->queue, 0, &event));
+    if (event.type == HOLDFAST_EVENT_NONE) break;
+    napi_set_element(env, events, i, Number(env, event.type));
+    napi_set_element(env, events, i + 1, Number(env, (int64_t)event.tag));
+    if (event.error) napi_set_element(env, events, i + 2, Failure(env, event.error));
+  }
+  napi_get_reference_value(env, channel->on_events, &callback);
+  if (napi_make_callback(env, NULL, events, callback, 1, &events, NULL) != napi_ok) {
+    napi_get_and_clear_last_exception(env, &thrown);
+    napi_fatal_exception(env, thrown);
+  }
+  napi_close_handle_scope(env, scope);
+}
+
+static void OnPollClosed(uv_handle_t* poll) {
+  Channel* channel = poll->data;
+  holdfast_queue_free(channel->queue);
+  napi_remove_async_cleanup_hook(channel->cleanup);
+  free(channel);
+}
+
+// Runs after Close, or when the thread ends. A terminated worker releases its locks here.
+static void Destroy(napi_async_cleanup_hook_handle hook, void* data) {
+  Channel* channel = data;
+  if (uv_is_closing((uv_handle_t*)&channel->poll)) return;
+  holdfast_free(channel->client);
+  napi_delete_reference(channel->env, channel->on_events);
+  uv_close((uv_handle_t*)&channel->poll, OnPollClosed);
+}
+
+// open(config, path, onEvents) returns a channel. `config` and `path` end with a null byte.
+static napi_value Open(napi_env env, napi_callback_info info) {
+  napi_value args[3], handle = NULL;
+  napi_get_cb_info(env, info, &(size_t){3}, args, NULL, NULL);
+  const char *config = ReadBytes(env, args[0], NULL), *path = ReadBytes(env, args[1], NULL);
+  Channel* channel = Allocate(sizeof *channel);
+  holdfast_error* error =
+      path ? holdfast_open_file(path, &channel->client) : holdfast_open(config, &channel->client);
+  if (!error) error = holdfast_queue_new(&channel->queue);
+  if (error) {
+    holdfast_free(channel->client);
+    free(channel);
+    return Failure(env, error);
+  }
+  uv_loop_t* loop = NULL;
+  napi_get_uv_event_loop(env, &loop);
+  uv_poll_init(loop, &channel->poll, holdfast_queue_fd(channel->queue));
+  channel->env = env;
+  channel->poll.data = channel;
+  uv_poll_start(&channel->poll, UV_READABLE, Deliver);
+  uv_unref((uv_handle_t*)&channel->poll);
+  napi_create_reference(env, args[2], 1, &channel->on_events);
+  napi_add_async_cleanup_hook(env, Destroy, channel, &channel->cleanup);
+  napi_create_external(env, channel, NULL, NULL, &handle);
+  return handle;
+}
+
+// Runs on the thread pool, because servers that do not answer cost a second.
+static void Close(napi_env env, void* data) { holdfast_close(((Channel*)data)->client); }
+
+// Delivers the last events, and then no list at all, which tells that the channel is freed.
+static void OnClosed(napi_env env, napi_status status, void* data) {
+  Channel* channel = data;
+  napi_value callback = NULL;
+  Deliver(&channel->poll, 0, 0);
+  napi_get_reference_value(env, channel->on_events, &callback);
+  napi_call_function(env, callback, callback, 0, NULL, NULL);
+  napi_delete_async_work(env, channel->closing);
+  Destroy(channel->cleanup, channel);
+}
+
+// `f` has the fields of holdfast_options after `size`. Returns a lock.
+static napi_value Acquire(napi_env env, Channel* channel, napi_value list, const double* f,
+                          int64_t tag) {
+  const int64_t wait = isinf(f[1]) ? HOLDFAST_WAIT_FOREVER : (int64_t)f[1];
+  const holdfast_options how = {sizeof how, f[0], wait, f[2], f[3], f[4],
+                                f[5],       f[6], f[7], f[8], f[9]};
+  uint32_t count = 0;
+  napi_get_array_length(env, list, &count);
+  const char** names = Allocate(count * sizeof *names);
+  size_t* lengths = Allocate(count * sizeof *lengths);
+  napi_value name = NULL, result = NULL;
+  for (uint32_t i = 0; i < count && napi_get_element(env, list, i, &name) == napi_ok; ++i) {
+    names[i] = ReadBytes(env, name, &lengths[i]);
+  }
+  holdfast_lock lock = 0;
+  holdfast_error* error = holdfast_start_acquire(channel->client, names, lengths, count, &how,
+                                                 channel->queue, tag, &lock);
+  free(names);
+  free(lengths);
+  napi_create_bigint_uint64(env, lock, &result);
+  return error ? Failure(env, error) : result;
+}
+
+// The same as Op in channel.ts.
+enum { kAcquire, kExtend, kRelease, kValidMs, kFence, kSlot, kCancel, kKeepAlive, kClose, kExit };
+
+// call(channel, op, lock or names, argument, tag). The argument is a number or bytes.
+static napi_value Call(napi_env env, napi_callback_info info) {
+  napi_value args[5];
+  Channel* channel = NULL;
+  int64_t op = 0, number = 0, tag = 0;
+  holdfast_lock lock = 0;
+  size_t length = 0;
+  napi_get_cb_info(env, info, &(size_t){5}, args, NULL, NULL);
+  if (napi_get_value_external(env, args[0], (void**)&channel) != napi_ok) return Number(env, 0);
+  napi_get_value_int64(env, args[1], &op);
+  napi_get_value_bigint_uint64(env, args[2], &lock, &(bool){false});
+  napi_get_value_int64(env, args[3], &number);
+  napi_get_value_int64(env, args[4], &tag);
+  const void* bytes = ReadBytes(env, args[3], &length);
+  holdfast_client* client = channel->client;
+  holdfast_queue* queue = channel->queue;
+  if (op == kAcquire && bytes) return Acquire(env, channel, args[2], bytes, tag);
+  if (op == kExtend) return Failure(env, holdfast_start_extend(client, lock, number, queue, tag));
+  if (op == kRelease) return Failure(env, holdfast_start_release(client, lock, bytes, queue, tag));
+  if (op == kValidMs) return Number(env, holdfast_valid_ms(client, lock));
+  if (op == kFence) return Number(env, (int64_t)holdfast_fence(client, lock, bytes, length));
+  if (op == kSlot) return Number(env, holdfast_slot(client, lock));
+  if (op == kCancel) holdfast_cancel(client, lock);
+  if (op == kKeepAlive) (number ? uv_ref : uv_unref)((uv_handle_t*)&channel->poll);
+  if (op == kExit) holdfast_close(client);
+  if (op == kClose) {
+    napi_create_async_work(env, NULL, Text(env, "holdfast"), Close, OnClosed, channel,
+                           &channel->closing);
+    napi_queue_async_work(env, channel->closing);
+  }
+  return NULL;
+}
+
+NAPI_MODULE_INIT() {
+  const napi_property_descriptor functions[] = {{"open", .method = Open}, {"call", .method = Call}};
+  napi_define_properties(env, exports, 2, functions);
+  return exports;
+}
+// NOLINTEND(misc-unused-parameters)

@@ -1,0 +1,68 @@
+// Checks the types of arguments, and converts them for the addon. The library checks the bounds.
+import { InvalidArgumentError } from './errors';
+
+export function demand(condition: unknown, message: string): asserts condition {
+  if (!condition) throw new InvalidArgumentError(message);
+}
+
+type Kind = [expected: string, convert: (value: unknown) => number | false];
+const OVERLAPS: unknown[] = ['skip', 'queue', 'allow'];
+const toMs = (ms: unknown) => typeof ms === 'number' && ms >= 0 && ms < 2 ** 53 && Math.ceil(ms);
+const TIME: Kind = ['a number of milliseconds, 0 or more', toMs];
+const FLAG: Kind = ['true or false', (value) => typeof value === 'boolean' && Number(value)];
+// The first ten are the fields of holdfast_options, in their order.
+const KINDS: Record<string, Kind> = {
+  ttl: TIME,
+  wait: [TIME[0], (value) => (value === Infinity ? Infinity : toMs(value))],
+  autoExtend: FLAG,
+  maxHold: [TIME[0], (value) => (value === Infinity ? 0 : toMs(value))],
+  fair: FLAG,
+  shared: FLAG,
+  maxHolders: ['a whole number, 1 or more', (n) => (Number.isInteger(n) && toMs(n)) || false],
+  at: ['a Date, or milliseconds since 1970', (at) => toMs(at instanceof Date ? +at : at)],
+  per: TIME,
+  overlap: ["'skip', 'queue' or 'allow'", (v) => OVERLAPS.includes(v) && OVERLAPS.indexOf(v)],
+  signal: ['an AbortSignal', (value) => value instanceof AbortSignal && 0],
+  detached: FLAG,
+  log: ['a function', (value) => typeof value === 'function' && 0],
+};
+const KEYS = Object.keys(KINDS);
+const fields = new Float64Array(KEYS.length);
+
+export function toField(key: string, value: unknown) {
+  const field = KINDS[key][1](value);
+  if (field === false) throw new InvalidArgumentError(`${key} must be ${KINDS[key][0]}`);
+  return field;
+}
+
+/** The result is valid until the next call. */
+export function toFields(options: unknown, known: string[]) {
+  demand(options && typeof options === 'object', 'the options must be an object');
+  const given = Object.entries(options);
+  fields.fill(-1); // HOLDFAST_DEFAULT
+  for (const [key, value] of given) {
+    if (!known.includes(key)) demand(false, `unknown option ${key}; use ${known.join(', ')}`);
+    if (value !== undefined) fields[KEYS.indexOf(key)] = toField(key, value);
+  }
+  return fields;
+}
+
+export function toNames(names: unknown): string[] {
+  const list = Array.isArray(names) ? [...names] : [names];
+  // UTF-8 has no lone surrogates, so different names would become the same.
+  demand(list.every((name) => typeof name === 'string' && !/\p{Surrogate}/u.test(name)),
+    'the name of a lock must be a string of well-formed Unicode, or an array of such strings');
+  return list;
+}
+
+export function toCString(text: unknown, what: string): Uint8Array {
+  demand(typeof text === 'string' && !text.includes('\0'), `${what} must be text without \\0`);
+  return Buffer.from(`${text}\0`);
+}
+
+/** JSON.stringify alone would drop or change some values in silence. */
+export const toJson = (config: object) => JSON.stringify(config, function (key, value) {
+  const plain = !['function', 'symbol', 'bigint', 'number'].includes(typeof value);
+  demand(plain || Number.isFinite(value), `${key} in the configuration must be a JSON value`);
+  return Buffer.isBuffer(this[key]) ? this[key].toString() : value;
+});

@@ -1,0 +1,84 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { type Channel, type Failure, Op, toError } from './channel';
+import { LostError } from './errors';
+import { toField } from './input';
+
+export class Lock {
+  /** The fencing token. With several names, it is that of the first name in byte order. */
+  readonly fence: number;
+  /** The fencing token of each of `names`. */
+  readonly fences: readonly number[];
+  /** The number of a permit, from 1 to `maxHolders`. For other locks it is 0. */
+  readonly slot: number;
+  #channel: Channel;
+  #id: bigint;
+  #tag: number;
+  #controller?: AbortController; // Made on demand, because that is slow.
+  #error?: LostError;
+  #released?: Promise<void>;
+
+  /** @internal */
+  constructor(channel: Channel, id: bigint, tag: number, readonly names: readonly string[]) {
+    [this.#channel, this.#id, this.#tag] = [channel, id, tag];
+    this.fence = channel.call(Op.Fence, id);
+    this.fences = names.length === 1 ? [this.fence] :
+      names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
+    this.slot = channel.call(Op.Slot, id);
+    channel.watchers.set(tag, (failure) => {
+      this.#error = toError(failure);
+      this.#controller?.abort(this.#error);
+    });
+  }
+
+  /** For how many milliseconds the lock is certain to be held, by the local clock. */
+  get validFor() { return this.#channel.call(Op.ValidMs, this.#id); }
+  /** Unlike `signal`, this is also correct while the event loop is blocked. */
+  get held() { return this.validFor > 0; }
+  /** The opposite of `held`, for routines that were written for node-redlock. */
+  get aborted() { return !this.held; }
+  /** Why the lock is not held. */
+  get error() { return this.held ? undefined : this.#whyNotHeld(); }
+  /** Throws a LostError unless the lock is held. */
+  check() { if (!this.held) throw this.#whyNotHeld(); }
+
+  /** Aborts with a LostError when the lock is lost or about to expire. */
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#error) this.#controller.abort(this.#error);
+    return this.#controller.signal;
+  }
+
+  /** Makes the lock last for at least `ttl` milliseconds from now. */
+  async extend(ttl: number) { return this.#send(Op.Extend, toField('ttl', ttl)).then(() => this); }
+  /** Rejects with a LostError if the lock was lost. Later calls return the first result. */
+  release() { return this.#release(); }
+  /** Releases the lock. Only a loss is an error; other failures go to the log. */
+  [Symbol.asyncDispose]() { return this.finish(); }
+
+  /** @internal Ends a block. `thrown` is the name of the block's own error. */
+  async finish(thrown?: string) {
+    try {
+      await this.#release(thrown && Buffer.from(`${thrown}\0`));
+    } catch (error) {
+      if (error instanceof LostError && !thrown) throw error;
+      this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
+    }
+  }
+
+  #release(outcome?: unknown) {
+    return this.#released ??= this.#send(Op.Release, outcome)
+      .finally(() => this.#channel.watchers.delete(this.#tag));
+  }
+
+  async #send(op: Op, argument: unknown) {
+    if (this.#channel.closed || this.#released) throw this.#whyNotHeld();
+    const failure = await new Promise<Failure | undefined>((done) =>
+      this.#channel.start(op, this.#id, argument, done));
+    if (failure) throw toError(failure);
+  }
+
+  #whyNotHeld() {
+    const why = this.#released ? 'released' : this.#channel.closed ? 'released by close()' : 'lost';
+    return this.#error ?? new LostError(`the lock ${JSON.stringify(this.names)} was ${why}`);
+  }
+}

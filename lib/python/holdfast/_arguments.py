@@ -1,0 +1,80 @@
+"""Converts arguments for the C interface, which has the defaults and the bounds."""
+from __future__ import annotations
+
+import ctypes
+import math
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from typing import Union
+
+from ._errors import InvalidArgumentError
+from ._native import DEFAULT, OVERLAP, WAIT_FOREVER, Options
+
+Time = Union[float, timedelta]
+Names = Union[str, Sequence[str]]
+_LARGEST = 2**63 - 1  # ctypes would silently drop the high bits of a larger number.
+
+
+def _expect(option: str, value: object, expected: str, *types: type) -> None:
+    if not isinstance(value, types) or (isinstance(value, bool) and bool not in types):
+        raise TypeError(f"{option} must be {expected}, not {type(value).__name__}")
+
+
+def encode(option: str, value: str, *, terminated: bool = True) -> bytes:
+    _expect(option, value, "a str", str)
+    if terminated and "\0" in value:
+        raise InvalidArgumentError(f"{option} must not contain a null character")
+    return value.encode(errors="surrogateescape")  # As in file names and sys.argv.
+
+
+def names(value: Names) -> dict[str, bytes]:
+    _expect("name", value, "a str or a list of str", Sequence)
+    listed = [value] if isinstance(value, (str, bytes)) else value
+    return {name: encode("name", name, terminated=False) for name in listed}
+
+
+def milliseconds(option: str, value: Time | None, infinite: int = _LARGEST,
+                 default: int = DEFAULT) -> int:
+    if value is None:
+        return default
+    _expect(option, value, "a number of seconds or a timedelta", int, float, timedelta)
+    seconds = value.total_seconds() if isinstance(value, timedelta) else value
+    if not seconds >= 0:
+        raise InvalidArgumentError(f"{option} must be 0 or more seconds, not {seconds}")
+    if seconds == math.inf:
+        return infinite
+    # A short time must not become 0, which has a meaning of its own.
+    return max(round(min(seconds * 1000, _LARGEST)), int(seconds > 0))
+
+
+def _flag(option: str, value: bool | None) -> int:
+    _expect(option, value, "True or False", bool, type(None))
+    return DEFAULT if value is None else int(value)
+
+
+def options(ttl: Time | None, wait: Time | None, max_hold: Time | None,
+            auto_extend: bool | None = None, fair: bool | None = None, shared: bool | None = None,
+            max_holders: int | None = None) -> Options:
+    _expect("max_holders", max_holders, "an int", int, type(None))
+    if max_holders is not None and max_holders < 1:
+        raise InvalidArgumentError(f"max_holders must be 1 or more, not {max_holders}")
+    return Options(
+        ctypes.sizeof(Options), milliseconds("ttl", ttl), milliseconds("wait", wait, WAIT_FOREVER),
+        _flag("auto_extend", auto_extend), milliseconds("max_hold", max_hold, 0),
+        _flag("fair", fair), _flag("shared", shared), min(max_holders or DEFAULT, _LARGEST),
+        DEFAULT, DEFAULT, DEFAULT)
+
+
+def add_job(to: Options, at: datetime | float | None, per: Time | None,
+            overlap: str | None) -> Options:
+    if at is None and per is None:
+        raise TypeError("run_once needs `at`, the scheduled time, or `per`, the job's period")
+    _expect("at", at, "a datetime or seconds since 1970", datetime, int, float, type(None))
+    if isinstance(at, datetime) and at.utcoffset() is None:
+        raise InvalidArgumentError("at needs a time zone, because those of the hosts may differ")
+    if overlap not in (None, *OVERLAP):
+        raise InvalidArgumentError(f"overlap must be one of {list(OVERLAP)}, not {overlap!r}")
+    to.once_at_ms = milliseconds("at", at.timestamp() if isinstance(at, datetime) else at)
+    to.once_per_ms = milliseconds("per", per)
+    to.overlap = DEFAULT if overlap is None else OVERLAP[overlap]
+    return to

@@ -1,0 +1,53 @@
+class Error(Exception):
+    """The base of all errors. `holder` and `remaining` (seconds) are None if unknown."""
+
+    holder: "str | None" = None
+    remaining: "float | None" = None
+
+
+class HeldError(Error):
+    """The lock is held, or is reserved for callers in its queue."""
+
+
+class DeadlockError(HeldError):
+    """The calling thread or task holds the lock itself."""
+
+
+class UndecidedError(Error):
+    """The time was over before the votes of the servers decided."""
+
+
+class NoQuorumError(Error):
+    """Too few servers could be reached, or may vote."""
+
+
+class LostError(Error):
+    """The lock is no longer held, so another holder may work at the same time."""
+
+
+class MisconfiguredError(Error):
+    """The servers have another configuration or `max_holders`."""
+
+
+class AlreadyRunError(Error):
+    """The job was started for this time, or is paused."""
+
+
+class CancelledError(Error):
+    """The client was closed."""
+
+
+class InvalidArgumentError(Error, ValueError):
+    """A name, an option or the configuration is invalid."""
+
+
+class PermissionDeniedError(Error):
+    """The servers refuse the login, or the user lacks ACL permissions."""
+
+
+class OtherError(Error):
+    """Any other failure, such as a missing file."""
+
+
+BY_CODE = {1: HeldError, 2: UndecidedError, 3: NoQuorumError, 4: LostError, 5: MisconfiguredError,
+           6: AlreadyRunError, 7: CancelledError, 8: InvalidArgumentError, 9: PermissionDeniedError}

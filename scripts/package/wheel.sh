@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# Makes BUILD/bindings/holdfast-VERSION-py3-none-manylinux_X_Y_ARCH.whl from lib/python and
+# BUILD/bindings/native. Needs python3-setuptools and python3-wheel, and no network.
+set -euo pipefail
+(( $# == 1 )) || { echo 'usage: scripts/package/wheel.sh BUILD' >&2; exit 64; }
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+build=$(realpath -- "$1")
+if [[ ! -f $build/bindings/native/libholdfast_c.so.1 ]]; then
+  echo "scripts/package/wheel.sh: $build/bindings/native has no library: build it first" >&2
+  exit 1
+fi
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+mkdir "$work/holdfast"
+cp "$root"/lib/python/holdfast/{*.py,py.typed} "$work/holdfast"
+cp -RL "$build/bindings/native" "$work/holdfast/native"
+cp "$root/lib/python/pyproject.toml" "$root/LICENSE" "$work"
+cp "$root/docs/python.md" "$work/README.md"
+"$build/bin/holdfast" --version | cut -d ' ' -f 2 >"$work/VERSION"
+glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2 | cut -d . -f 1,2)
+printf '[bdist_wheel]\nplat_name = manylinux_%s_%s\n' "${glibc/./_}" "$(uname -m)" \
+  >"$work/setup.cfg"
+
+cd "$work"
+/usr/bin/python3 -I -c 'from setuptools import build_meta; build_meta.build_wheel("dist")' \
+  >log 2>&1 || { cat log >&2; exit 1; }
+rm -f "$build"/bindings/holdfast-*.whl
+mv dist/*.whl "$build/bindings"
+echo "$build"/bindings/holdfast-*.whl

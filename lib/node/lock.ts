@@ -3,6 +3,8 @@ import { type Channel, type Failure, Op, toError } from './channel';
 import { LostError } from './errors';
 import { toField } from './input';
 
+const OK = Buffer.from('ok\0');
+
 export class Lock {
   /** The fencing token. With several names, it is that of the first name in byte order. */
   readonly fence: number;
@@ -51,21 +53,21 @@ export class Lock {
   /** Makes the lock last for at least `ttl` milliseconds from now. */
   async extend(ttl: number) { return this.#send(Op.Extend, toField('ttl', ttl)).then(() => this); }
   /** Rejects with a LostError if the lock was lost. Later calls return the first result. */
-  release() { return this.#release(); }
+  release() { return this.#release(OK); }
   /** Releases the lock. Only a loss is an error; other failures go to the log. */
   [Symbol.asyncDispose]() { return this.finish(); }
 
   /** @internal Ends a block. `thrown` is the name of the block's own error. */
   async finish(thrown?: string) {
     try {
-      await this.#release(thrown && Buffer.from(`${thrown}\0`));
+      await this.#release(thrown ? Buffer.from(`${thrown}\0`) : OK);
     } catch (error) {
       if (error instanceof LostError && !thrown) throw error;
       this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
     }
   }
 
-  #release(outcome?: unknown) {
+  #release(outcome: Uint8Array) {
     return this.#released ??= this.#send(Op.Release, outcome)
       .finally(() => this.#channel.watchers.delete(this.#tag));
   }

@@ -1,0 +1,76 @@
+// Runs each code block of docs/node.md as it stands, between what its reader has and a check.
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { node, startServers } from './support.mjs';
+
+const { config, nodes } = await startServers();
+const READER = `
+  const urls = ${JSON.stringify(nodes)}, seen = [], see = (value) => void seen.push(value);
+  const logger = { info: see, warn() {} };`;
+const LOCKS = `
+  const locks = (await import('holdfast')).open(${JSON.stringify(config)}, { log() {} });`;
+
+// By a text that the block contains: [the code before it, a condition that holds after it].
+const EXAMPLES = {
+  'oauth:refresh': [`let saved = { expiresAt: 0, refreshToken: 'r' };
+    const store = { read: () => saved, write(token, fence) { saved = token; see(fence); } };
+    const provider = { refresh: () => ({ accessToken: 'a', expiresAt: Infinity }) };`,
+  'accessToken === "a" && await getToken() === saved && seen.length === 1 && seen[0] > 0'],
+  'openFile': [`const require = (await import('node:module')).createRequire(import.meta.url);`,
+    `(await Promise.all([fromEnvironment, fromObject, fromText, fromFile].map((locks) =>
+      locks.using('open', { wait: 60_000 }, (lock) => lock.held)))).every(Boolean)`],
+  'await using': [`${LOCKS} const order = 1, store = { write: (...all) => see(all[1]) };`,
+    'seen[0] > 0'],
+  'account:1': [`${LOCKS} const request = new AbortController();
+    const transfer = see, readCatalog = see, render = see, ship = see;`, 'seen.length === 4'],
+  'lock.check()': [`${LOCKS} const rows = [1, 2], compute = see;`, 'seen.length === 2'],
+  'runOnce': [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
+  'HeldError': [`${LOCKS} const runImport = see; await locks.acquire('import');`,
+    '/^\\S+ is importing/.test(seen[0])'],
+  'SIGTERM': ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
+  'alovaLocker': [`${LOCKS} const cache = { get() {}, set() {}, remove() {}, clear() {} };
+    const server = (await import('node:http')).createServer((_, reply) =>
+      locks.acquire('orders').catch((error) => reply.end(error.name))).listen(0, '127.0.0.1');
+    await new Promise((resolve) => server.once('listening', resolve));
+    const baseURL = 'http://127.0.0.1:' + server.address().port;`,
+  'await response.text() === "HeldError"'],
+  'redlock.acquire': ['', '!lock.held && lock.fence > 0'],
+};
+
+async function run(...args) {
+  const env = { ...process.env, HOLDFAST_NODES: nodes.join() };
+  const child = node(args, { env }), output = [];
+  for await (const line of child.lines) output.push(line);
+  assert.deepEqual(await child.ended, [0, null], output.join('\n'));
+}
+
+/** Also checks types.mts, because each start of the compiler is slow. */
+async function compile(code) {
+  writeFileSync('example.mts', `declare const locks: import('holdfast').Client, order: number;
+    declare const store: { write(order: number, fence: number): Promise<void> };\n${code}`);
+  const compilerOptions = { strict: true, module: 'node16', target: 'es2022', types: [],
+    skipDefaultLibCheck: true, outDir: 'compiled' };
+  writeFileSync('tsconfig.json', JSON.stringify({ compilerOptions, include: ['*.mts'] }));
+  await run('../node_modules/typescript/bin/tsc');
+  return readFileSync('compiled/example.mjs', 'utf8');
+}
+
+writeFileSync('holdfast.yaml', JSON.stringify(config));
+const unused = new Set(Object.keys(EXAMPLES));
+const page = readFileSync('node.md', 'utf8');
+for (const [, language, code] of page.matchAll(/^```(.*)\n([^]*?)^```/gm)) {
+  if (language === 'sh' && /^scripts\/build .*\nnpm install .*\n$/.test(code)) continue;
+  const key = [...unused].find((text) => code.includes(text));
+  unused.delete(key);
+  test(`the example with ${key}`, async () => {
+    assert.ok(key, `no test knows this block:\n${code}`);
+    const [before, condition] = EXAMPLES[key];
+    const native = language === 'js' || parseInt(process.versions.node) >= 24;
+    const compiled = language === 'ts' && await compile(code);
+    writeFileSync('example.mjs', `${READER}\n${before}\n${native ? code : compiled}
+      process.exit(${condition} ? 0 : 9);`);
+    await run('example.mjs');
+  });
+}
+test('the page has all examples', () => assert.deepEqual([...unused], []));

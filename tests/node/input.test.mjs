@@ -1,0 +1,95 @@
+// Configuration, bad arguments, and the package itself.
+import assert from 'node:assert/strict';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { test } from 'node:test';
+import * as holdfast from 'holdfast';
+import { PATIENCE, client, freePort, startServer, startServers, until } from './support.mjs';
+
+const require = createRequire(import.meta.url);
+const { config, nodes } = await startServers();
+const invalid = (message) => ({ name: 'InvalidArgumentError', message });
+
+test('import and require share one copy of the classes', () => {
+  const required = Object.entries(require('holdfast'));
+  assert.ok(required.length >= 15);
+  for (const [name, value] of required) assert.equal(holdfast[name], value, name);
+});
+
+test('the package has a license, and neither dependencies nor install scripts', () => {
+  const { scripts, dependencies } = require('holdfast/package.json');
+  assert.deepEqual([scripts, dependencies], [undefined, undefined]);
+  assert.match(readFileSync('node_modules/holdfast/LICENSE', 'utf8'), /MIT/);
+});
+
+test('other systems get a clear error', (t) => {
+  cpSync('node_modules/holdfast', 'foreign', { recursive: true });
+  rmSync('foreign/native/holdfast.node');
+  writeFileSync('foreign/native/holdfast.node', 'for another processor');
+  assert.throws(() => require('./foreign'), /needs Linux with glibc.*holdfast\.node/);
+  t.after(() => Object.defineProperty(process, 'platform', { value: 'linux' }));
+  Object.defineProperty(process, 'platform', { value: 'darwin' });
+  assert.throws(() => require('./foreign'), /needs Linux with glibc.*darwin/);
+});
+
+test('the configuration sets the defaults', async (t) => {
+  const lock = await client(t, { ...config, lock: { ttl: '25s' } }).acquire('configured');
+  assert.ok(lock.validFor > 10_000);
+});
+
+test('a bad configuration is refused', () => {
+  for (const [bad, message] of [
+    [{ nodes, nods: 1 }, /nods/], [{ nodes, maxTtl: NaN }, /maxTtl/], [null, /configuration/],
+    [{ nodes, owner() {} }, /owner/], [5, /configuration/], [`nodes: [${nodes}]\0x`, /\\0/],
+    [undefined, /node|server/i], ['', /./],
+  ]) assert.throws(() => holdfast.open(bad), invalid(message));
+  assert.throws(() => holdfast.open(config, { logger: 1 }), invalid(/logger/));
+  assert.throws(() => holdfast.open(config, { log: 1 }), invalid(/log must/));
+  assert.throws(() => holdfast.openFile('a\0b'), invalid(/path/));
+  assert.throws(() => holdfast.openFile('absent.yaml'), { name: 'OtherError', message: /absent/ });
+});
+
+test('bad options are refused by name', async (t) => {
+  const locks = client(t, config);
+  const times = [-1, -0.5, NaN, '5', null, 5n, 1e300];
+  for (const [key, values] of Object.entries({
+    ttl: [...times, Infinity, 1, 31_000], wait: times, maxHold: times, shared: [1], fair: ['no'],
+    autoExtend: [0], maxHolders: [0, -1, 1.5], signal: [{}], retryCount: [3], at: [1],
+  })) {
+    for (const value of values) {
+      await assert.rejects(locks.acquire('a', { [key]: value }), invalid(new RegExp(key)));
+    }
+  }
+  await assert.rejects(locks.acquire('a', 'soon'), invalid(/options/));
+  await assert.rejects(locks.acquire('a', 5000, { ttl: 5000 }), invalid(/ttl/));
+  await assert.rejects(locks.using('a', {}), invalid(/function/));
+  await assert.rejects(locks.runOnce('a', {}, Object), invalid(/at or per/));
+  await assert.rejects(locks.runOnce('a', { at: new Date(NaN) }, Object), invalid(/at must/));
+  await assert.rejects(locks.runOnce('a', { per: 9, overlap: 1 }, Object), invalid(/overlap/));
+  const lock = await locks.acquire('a', { ttl: 9000.5, wait: undefined, maxHold: Infinity });
+  await assert.rejects(lock.extend(-1), invalid(/ttl/));
+});
+
+test('bad names are refused', async (t) => {
+  const locks = client(t, config), many = Array.from({ length: 1000 }, (_, i) => `${i}`);
+  for (const names of ['', [], 5, undefined, [null], Array(2), '\ud800', 'x'.repeat(1e6), many]) {
+    await assert.rejects(locks.acquire(names), invalid(/name/));
+  }
+});
+
+test('unreachable servers and a wrong password have their own errors', async (t) => {
+  const absent = client(t, { nodes: [`redis://127.0.0.1:${await freePort()}`] });
+  await assert.rejects(absent.acquire('a'), holdfast.NoQuorumError);
+  const { port } = await startServer(() => ['--requirepass', 'right']);
+  const refused = client(t, { ...config, nodes: [`redis://:hunter2@127.0.0.1:${port}`] });
+  await assert.rejects(refused.acquire('a', { wait: PATIENCE }), (error) =>
+    error instanceof holdfast.PermissionDeniedError && !error.stack.includes('hunter2'));
+});
+
+test('the wait for new servers is explained once', async (t) => {
+  const locks = client(t, { ...config, nodes: [(await startServer()).url], maxTtl: '2s' });
+  await Promise.all(['a', 'b'].map((name) => locks.acquire(name, { ttl: 2000, wait: PATIENCE })));
+  const explained = () => locks.logged.filter((line) => /new server/i.test(line));
+  await until(() => explained().length > 0);
+  assert.equal(explained().length, 1);
+});

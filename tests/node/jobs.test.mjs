@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AlreadyRunError, HeldError } from 'holdfast';
+import { PATIENCE, client, runProgram, startServers, until } from './support.mjs';
+
+const { config, nodes } = await startServers();
+
+test('one of several clients runs a job for each scheduled time', async (t) => {
+  const clients = [1, 2, 3].map(() => client(t, config));
+  for (const at of [Date.now() - 5000, new Date()]) {
+    const results = await Promise.all(clients.map((c) => c.runOnce('tick', { at }, () => 42)));
+    assert.deepEqual(results.filter(({ ran }) => ran), [{ ran: true, value: 42 }]);
+  }
+});
+
+test('runs within half a period count as the same run', async (t) => {
+  const locks = client(t, config), options = { per: 3_600_000 };
+  assert.ok((await locks.runOnce('hourly', options, () => {})).ran);
+  const { reason } = await locks.runOnce('hourly', options, assert.fail);
+  assert.ok(reason instanceof AlreadyRunError);
+});
+
+test('overlap skips, allows or queues a run', async (t) => {
+  const locks = client(t, config), other = client(t, config), at = Date.now() - 60_000;
+  let queued;
+  await locks.runOnce('slow', { at }, async () => {
+    const skipped = await other.runOnce('slow', { at: at + 1000 }, assert.fail);
+    assert.ok(skipped.reason instanceof HeldError);
+    await until(() => other.logged.some((line) => line.startsWith('a run is skipped')));
+    queued = other.runOnce('slow', { at: at + 2000, overlap: 'queue', wait: PATIENCE }, Object);
+  });
+  assert.ok((await queued).ran);
+  const allow = (at, body) => locks.runOnce('free', { at, overlap: 'allow' }, body);
+  assert.ok((await allow(at, () => allow(at + 1000, Object))).value.ran);
+});
+
+test("a job's error rejects, and its class is the outcome", async (t) => {
+  const locks = client(t, config);
+  const body = () => { throw new HeldError('from another lock'); };
+  await assert.rejects(locks.runOnce('bad', { at: Date.now() }, body), HeldError);
+  await locks.runOnce('good', { at: Date.now() }, () => {});
+  assert.match(runProgram(nodes, 'jobs', 'history', 'bad'), /HeldError/);
+  assert.match(runProgram(nodes, 'jobs', 'history', 'good'), /\bok\b/);
+});

@@ -1,0 +1,198 @@
+// Acquiring, waiting, cancelling, losing and releasing.
+import assert from 'node:assert/strict';
+import { getEventListeners, once } from 'node:events';
+import { test } from 'node:test';
+import * as holdfast from 'holdfast';
+import {
+  PATIENCE, block, client, startServers, until, untilQueued, withRedis,
+} from './support.mjs';
+
+const { CancelledError, DeadlockError, HeldError, LostError } = holdfast;
+const { config, nodes, servers } = await startServers();
+const wait = PATIENCE;
+const brief = { ttl: 1000, autoExtend: false, wait };
+
+test('a lock excludes others, names its holder, and has rising fencing tokens', async (t) => {
+  const first = client(t, { ...config, owner: 'web-1' }), second = client(t, config);
+  const lock = await first.acquire('order', { ttl: 20_000 });
+  assert.ok(lock.held && lock.validFor <= 20_000 && lock.fence > 0);
+  assert.deepEqual([lock.names, lock.fences, lock.slot], [['order'], [lock.fence], 0]);
+  await assert.rejects(second.acquire('order'), (error) => {
+    assert.ok(error instanceof HeldError && error instanceof holdfast.HoldfastError);
+    assert.deepEqual([error.name, error.holder], ['HeldError', 'web-1']);
+    assert.ok(error.remaining > 0 && error.remaining <= 20_000);
+    return true;
+  });
+  const next = second.using('order', { wait: Infinity }, ({ fence }) => fence);
+  await lock.release();
+  assert.ok(await next > lock.fence);
+  await lock.release();
+  assert.deepEqual([lock.held, lock.signal.aborted], [false, false]);
+  assert.throws(() => lock.check(), /was released/);
+  await assert.rejects(lock.extend(1000), LostError);
+});
+
+test('the stack of an error has the caller', async (t) => {
+  const locks = client(t, config);
+  await locks.acquire('stack');
+  async function theCaller() { await locks.acquire('stack'); }
+  await assert.rejects(theCaller(), { stack: /theCaller/ });
+});
+
+test('several names are locked together, each with its fencing token', async (t) => {
+  const locks = client(t, config);
+  const before = await locks.using('z', ({ fence }) => fence);
+  const lock = await locks.acquire(['z', 'é\0x', 'b'], { wait });
+  assert.equal(lock.fence, lock.fences[2]);
+  assert.ok(lock.fences[0] > before && lock.fences[1] > 0);
+  await assert.rejects(locks.acquire('é\0x'), HeldError);
+  await locks.using('é', () => {});
+});
+
+test('readers share a lock, and a semaphore has permits', async (t) => {
+  const locks = client(t, config);
+  await Promise.all([1, 2].map(() => locks.acquire('read', { shared: true, wait })));
+  await assert.rejects(locks.acquire('read'), HeldError);
+  const takePermit = () => locks.acquire('two', { maxHolders: 2, wait });
+  const permits = await Promise.all([takePermit(), takePermit()]);
+  assert.deepEqual(permits.map(({ slot }) => slot).sort(), [1, 2]);
+  await assert.rejects(locks.acquire('two', { maxHolders: 2 }), HeldError);
+  await assert.rejects(locks.acquire('two', { maxHolders: 3 }), holdfast.MisconfiguredError);
+});
+
+test('a caller that is not fair polls without a queue', async (t) => {
+  const locks = client(t, config);
+  await locks.acquire('poll');
+  await assert.rejects(locks.acquire('poll', { fair: false, wait: 300 }), HeldError);
+  assert.equal(await withRedis(nodes[0], (redis) => redis.exists('holdfast:wait:lock:poll')), 0);
+});
+
+test('extend prolongs a lock, also with the arguments of node-redlock', async (t) => {
+  const locks = client(t, config);
+  const lock = await locks.acquire(['extend'], 5000, { autoExtend: false });
+  assert.ok(lock.validFor <= 5000);
+  assert.equal(await locks.extend(lock, 30_000), lock);
+  assert.ok(lock.validFor > 5000);
+  await locks.release(lock);
+  assert.equal(await locks.using(['extend'], 5000, { wait }, (signal) => signal.aborted), false);
+});
+
+test('a block releases its lock when it throws', async (t) => {
+  const locks = client(t, config);
+  await assert.rejects(locks.using('throw', () => { throw new RangeError(); }), RangeError);
+  await assert.rejects(locks.using('throw', { wait }, () => Promise.reject(null)), (e) => !e);
+  await locks.acquire('throw', { wait: 5000 });
+});
+
+test('a signal cancels a wait, and leaves no listener', async (t) => {
+  const locks = client(t, config), controller = new AbortController(), { signal } = controller;
+  const lock = await locks.acquire('cancel', { signal });
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
+  const waiting = locks.using('cancel', { wait: Infinity, signal }, assert.fail);
+  await untilQueued(nodes, 'cancel');
+  controller.abort(new RangeError());
+  await assert.rejects(waiting, RangeError);
+  await assert.rejects(locks.acquire('other', { signal }), RangeError);
+  assert.ok(lock.held);
+});
+
+test('a cancelled wait that was granted is released', async (t) => {
+  const locks = client(t, config), controller = new AbortController();
+  const waiting = locks.acquire('granted', { wait, signal: controller.signal });
+  block(300); // The grant arrives, but JavaScript does not see it.
+  controller.abort();
+  await assert.rejects(waiting, { name: 'AbortError' });
+  await locks.acquire('granted', { wait: 9000 });
+});
+
+test('renewal ends at maxHold, and the signal and the block report the loss', async (t) => {
+  const locks = client(t, config);
+  await assert.rejects(locks.using('hung', { ttl: 1000, maxHold: 1000, wait }, async (lock) => {
+    await once(lock.signal, 'abort');
+    assert.ok(lock.signal.reason instanceof LostError && lock.aborted);
+    assert.equal(lock.error, lock.signal.reason);
+  }), LostError);
+});
+
+test('a blocked event loop sees the loss in held and check', async (t) => {
+  const locks = client(t, config);
+  let lost;
+  await assert.rejects(locks.using('blocked', brief, (lock) => {
+    block(1100);
+    assert.equal(lock.held, false);
+    assert.throws(() => lock.check(), LostError);
+    lost = lock;
+  }), LostError);
+  assert.ok(lost.signal.aborted);
+});
+
+test("the body's own error wins over the loss", async (t) => {
+  await assert.rejects(client(t, config).using('own', brief, async (lock) => {
+    await once(lock.signal, 'abort');
+    throw new RangeError();
+  }), RangeError);
+});
+
+test('a release that gets no answer is logged, and does not fail the block', async (t) => {
+  const locks = client(t, { ...config, commandTimeout: 500 });
+  t.after(() => servers.forEach((server) => server.kill('SIGCONT')));
+  const stopServers = () => servers.map((server) => server.kill('SIGSTOP')).length;
+  assert.equal(await locks.using('silent', { ttl: 30_000, wait }, stopServers), 3);
+  await until(() => locks.logged.some((line) => line.includes('release of ["silent"] failed')));
+});
+
+test('close cancels waits, reports losses and releases locks', async (t) => {
+  const locks = client(t, config);
+  const lock = await locks.acquire('close', { ttl: 30_000, wait });
+  const waiting = assert.rejects(locks.acquire('close', { wait }), CancelledError);
+  await Promise.all([locks.close(), locks[Symbol.asyncDispose](), waiting]);
+  assert.deepEqual([lock.held, lock.signal.aborted], [false, true]);
+  await assert.rejects(lock.release(), LostError);
+  await assert.rejects(locks.acquire('close'), CancelledError);
+  await client(t, config).acquire('close', { wait: 15_000 });
+});
+
+test('a block that waits for its own lock gets an error', async (t) => {
+  const locks = client(t, config);
+  await locks.using(['outer', 'x'], () => locks.using('middle', () =>
+    assert.rejects(locks.acquire(['y', 'outer'], { wait: Infinity }), DeadlockError)));
+});
+
+test('work that outlives a block, and other callers, may wait for its lock', async (t) => {
+  const locks = client(t, config), entered = [];
+  const enter = (name, more) => locks.using(name, { wait, ...more }, () => entered.push(name));
+  await locks.using('short', () => { enter('short'); });
+  await until(() => entered.length === 1);
+
+  let end;
+  const held = locks.using('long', () => new Promise((resolve) => {
+    enter('long', { detached: true });
+    end = resolve;
+  }));
+  await until(() => end);
+  enter('long');
+  // This wait starts later, so the check for deadlocks has passed when it ends.
+  await assert.rejects(locks.acquire('long', { wait: 1200 }), HeldError);
+  end();
+  await held;
+  await until(() => entered.length === 3);
+});
+
+test('a block may take a second permit, or read again', async (t) => {
+  const locks = client(t, config);
+  const other = await locks.acquire('permits', { maxHolders: 2 });
+  await locks.using('permits', { maxHolders: 2, wait }, async () => {
+    await assert.rejects(locks.acquire('permits', { maxHolders: 2, wait: 1200 }), HeldError);
+    await other.release();
+    await locks.using('permits', { maxHolders: 2, wait }, () => {});
+  });
+  const read = (body) => locks.using('again', { shared: true }, body);
+  await read(() => read(() => {}));
+});
+
+test('1,000 calls may be in flight', async (t) => {
+  const locks = client(t, config);
+  const results = await Promise.all(Array.from({ length: 1000 }, (_, i) =>
+    locks.using(`many:${i}`, { wait }, () => i)));
+  assert.equal(new Set(results).size, 1000);
+});

@@ -1,0 +1,109 @@
+// Servers, clients and child processes for the tests. All of them end with the test's process.
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { open } from 'holdfast';
+import { Redis } from 'ioredis';
+
+/** Longer than anything takes on a slow machine. */
+export const PATIENCE = 60_000;
+const processes = new Set();
+process.on('exit', () => processes.forEach((process) => process.kill('SIGKILL')));
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+function start(program, args, options) {
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'], ...options });
+  processes.add(child);
+  child.ended = once(child, 'close').finally(() => processes.delete(child));
+  child.lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return child;
+}
+
+export async function freePort() {
+  const listener = createServer().listen(0, '127.0.0.1');
+  await once(listener, 'listening');
+  const { port } = listener.address();
+  await once(listener.close(), 'close');
+  return port;
+}
+
+/** `args(port)` has more arguments for the server. */
+export async function startServer(args = () => []) {
+  for (let tries = 0; tries < 5; ++tries) { // Another process may take the port first.
+    const port = await freePort();
+    const server = start(process.env.HOLDFAST_TEST_SERVER || 'redis-server',
+      ['--bind', '127.0.0.1', '--port', port, '--save', '', ...args(port)]);
+    for await (const line of server.lines) {
+      if (!/ready to accept/i.test(line)) continue;
+      for (const handle of [server, server.stdin, server.stdout.resume()]) handle.unref();
+      return Object.assign(server, { port, url: `redis://127.0.0.1:${port}` });
+    }
+  }
+  throw new Error('the server does not start');
+}
+
+export async function withRedis(url, use) {
+  const redis = new Redis(url);
+  return use(redis).finally(() => redis.disconnect());
+}
+
+/** Starts three servers that grant locks at once. */
+export async function startServers() {
+  const servers = await Promise.all([startServer(), startServer(), startServer()]);
+  const nodes = servers.map(({ url }) => url);
+  await Promise.all(nodes.map((url) => withRedis(url, async (redis) =>
+    redis.hset('holdfast:guard', 'new', (await redis.info('server')).match(/run_id:(\w+)/)[1]))));
+  // Long timeouts, for a busy machine.
+  const config = { nodes, connectTimeout: '20s', commandTimeout: '5s' };
+  const first = open(config, { log() {} });
+  await first.using('first', { wait: PATIENCE }, () => {});
+  await first.close();
+  return { servers, nodes, config };
+}
+
+/** Opens a client that ends with the test `t`. Its log is in `client.logged`. */
+export function client(t, config) {
+  const logged = [];
+  const locks = open(config, { log: (line) => logged.push(line) });
+  t.after(() => locks.close());
+  return Object.assign(locks, { logged });
+}
+
+export async function until(condition) {
+  for (const end = Date.now() + PATIENCE; !await condition(); await sleep(10)) {
+    assert.ok(Date.now() < end, `never true: ${condition}`);
+  }
+}
+
+/** Waits until a server has the queue of `name`. */
+export const untilQueued = (nodes, name) => withRedis(nodes[0], (redis) =>
+  until(() => redis.exists(`holdfast:wait:lock:${name}`)));
+
+/** Blocks the event loop without using the processor. */
+export const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+/** `child.next()` returns the next line of its output, which is JSON. */
+export function node(args, options) {
+  const child = start(process.execPath, args, options);
+  child.next = async () => {
+    const { value, done } = await child.lines.next();
+    assert.ok(!done, 'the child process has ended');
+    return JSON.parse(value);
+  };
+  return child;
+}
+
+/** The text of a CommonJS program that calls `main`, which cannot use variables around it. */
+export const programOf = (main, input) => `(${main})({
+  ...${JSON.stringify(input)}, block: ${block},
+  say: (value) => require('fs').writeSync(1, JSON.stringify(value) + '\\n'),
+  hear: () => require('events').once(process.stdin, 'data').then(() => process.stdin.destroy()),
+})`;
+
+export const child = (main, input, options) => node(['-e', programOf(main, input)], options);
+
+export const runProgram = (nodes, ...args) => execFileSync(process.env.HOLDFAST_TEST_PROGRAM, args,
+  { env: { ...process.env, HOLDFAST_NODES: nodes.join() }, encoding: 'utf8' });

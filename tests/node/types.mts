@@ -1,0 +1,18 @@
+// Uses the installed declarations. docs.test.mjs compiles this file, and does not run it.
+import { HeldError, type Client, type Lock, alovaLocker, open } from 'holdfast';
+import type { AlovaStorageAdapterLocker } from 'alova';
+
+const locks: Client = open({ nodes: [] }, { log: (line: string) => console.log(line) });
+export const fence: number = await locks.using(['a'], { wait: 1 }, async (lock) => lock.fence);
+export const signal: AbortSignal = await locks.using('a', 5000, (lock: Lock) => lock.signal);
+export const locker: AlovaStorageAdapterLocker = alovaLocker(locks, { wait: 1 });
+export const holder: string | undefined = new HeldError().holder;
+const result = await locks.runOnce('a', { at: new Date() }, () => 'text');
+export const text: string = result.ran ? result.value : result.reason.message;
+
+// @ts-expect-error The option is misspelt.
+await locks.acquire('a', { wiat: 1 });
+// @ts-expect-error A job needs a time or a period.
+await locks.runOnce('a', {}, () => {});
+// @ts-expect-error The fencing token is read-only.
+(await locks.acquire('a')).fence = 1;

@@ -6,6 +6,8 @@
 
 #include "base/assert.h"
 #include "lock/core/failure.h"
+#include "lock/core/limits.h"
+#include "lock/core/validity.h"
 
 namespace holdfast::core {
 namespace {
@@ -201,6 +203,17 @@ void Leases::NotifyHolder(Lease& lease) {
   const TimePoint lost_at = lease.valid_until() - lease.state_.margin;
   if (lease.state_.observer->OnValidity(lease.valid_until(), lost_at)) return;
   Lose(lease, "its holder was told by the clock before this was read");
+}
+
+void Leases::Expire(Lease& lease) {
+  const TimePoint end = lease.renewal.hold_until;
+  // The last automatic extension ends a little before max_hold.
+  const bool at_limit =
+      end != kNever && lease.valid_until() + kMinTtl >= CertainUntil(end - lease.ttl(), lease.ttl(),
+                                                                     context_.options.drift_factor);
+  Lose(lease, at_limit || lease.state_.unlocked
+                  ? "it was held for its max_hold: raise that limit if the work needs longer"
+                  : "it was not extended in time");
 }
 
 void Leases::Lose(Lease& lease, const char* why) {

@@ -88,7 +88,7 @@ class Leases {
   void SetMargin(Lease& lease, milliseconds ttl);
   // Reports the loss now if it is due, because the timer may be late.
   void CheckExpiry(Lease& lease, TimePoint now);
-  void Expire(Lease& lease) { Lose(lease, "it was not extended in time"); }
+  void Expire(Lease& lease);
   void Observe(LeaseId id, LeaseObserver* observer);
   void Abandon();
 

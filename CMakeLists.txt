@@ -3,6 +3,7 @@ project(holdfast VERSION 0.1.0 DESCRIPTION "Distributed locks on Redis" LANGUAGE
 
 option(HOLDFAST_DEVELOPER "Warnings are errors" OFF)
 option(HOLDFAST_BUILD_PROGRAM "Build the program" ${PROJECT_IS_TOP_LEVEL})
+option(HOLDFAST_BUILD_C "Build the C interface, a shared library" ${PROJECT_IS_TOP_LEVEL})
 option(HOLDFAST_BUILD_TESTS "Build the tests" OFF)
 option(HOLDFAST_BUILD_BENCH "Build the benchmarks" OFF)
 option(HOLDFAST_INSTALL "Install what is built" ${PROJECT_IS_TOP_LEVEL})
@@ -28,6 +29,8 @@ find_library(HIREDIS_LIBRARY NAMES hiredis hiredisd REQUIRED)  # The second one 
 find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(yaml-cpp REQUIRED)
+# yaml-cpp 0.7 has the short name alone, and later versions may have the long one alone.
+set(yaml_cpp $<IF:$<TARGET_EXISTS:yaml-cpp::yaml-cpp>,yaml-cpp::yaml-cpp,yaml-cpp>)
 if(HOLDFAST_PORTABLE OR PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS)
   include(scripts/package/static_libraries.cmake)
 endif()
@@ -157,8 +160,7 @@ target_link_libraries(holdfast PUBLIC absl::status absl::statusor absl::any_invo
   absl::inlined_vector absl::time
   Threads::Threads
   PRIVATE $<BUILD_INTERFACE:holdfast_flags> $<BUILD_INTERFACE:${HIREDIS_LIBRARY}> OpenSSL::SSL OpenSSL::Crypto
-  # yaml-cpp 0.7 has the short name alone, and later versions may have the long one alone.
-  $<IF:$<TARGET_EXISTS:yaml-cpp::yaml-cpp>,yaml-cpp::yaml-cpp,yaml-cpp>)
+  ${yaml_cpp})
 # A user's shared library may contain the static one. The compiler may then inline our functions only if
 # other libraries cannot replace them.
 if(BUILD_SHARED_LIBS OR NOT DEFINED CMAKE_POSITION_INDEPENDENT_CODE)
@@ -169,6 +171,11 @@ foreach(target holdfast_core holdfast)
 endforeach()
 set_target_properties(holdfast PROPERTIES VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+
+get_target_property(position_independent holdfast POSITION_INDEPENDENT_CODE)
+if(HOLDFAST_BUILD_C AND position_independent AND NOT HOLDFAST_PORTABLE)
+  add_subdirectory(lib/c)
+endif()
 
 # Only holdfast::testing and the tests need Lua.
 set(LUA_MATH_LIBRARY m)  # The linker finds it, also in a compiler's sysroot where CMake does not look.

@@ -41,6 +41,16 @@ if(TARGET holdfast_testing)
     COMPONENT dev)
 endif()
 
+if(TARGET holdfast_c)
+  # A CMake package of its own, because its users need neither a C++ compiler nor Abseil.
+  install(TARGETS holdfast_c EXPORT holdfast_c LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev OPTIONAL)
+  install(EXPORT holdfast_c NAMESPACE holdfast:: FILE holdfast-cConfig.cmake DESTINATION ${cmake_dir}-c COMPONENT dev)
+  install(FILES ${PROJECT_BINARY_DIR}/holdfastConfigVersion.cmake RENAME holdfast-cConfigVersion.cmake
+    DESTINATION ${cmake_dir}-c COMPONENT dev)
+  configure_file(${CMAKE_CURRENT_LIST_DIR}/holdfast-c.pc.in ${PROJECT_BINARY_DIR}/holdfast-c.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/holdfast-c.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
+endif()
+
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-dev RENAME copyright
   COMPONENT dev)
 
@@ -71,7 +81,7 @@ set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
   "libasio-dev, libhiredis-dev, libabsl-dev, libssl-dev, libyaml-cpp-dev")
 set(CPACK_DEBIAN_DEV_PACKAGE_RECOMMENDS "liblua5.1-0-dev")  # For holdfast::testing.
-set(CPACK_COMPONENT_DEV_DESCRIPTION "The C++ library.")
+set(CPACK_COMPONENT_DEV_DESCRIPTION "The C++ and C libraries.")
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME holdfast)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SHLIBDEPS ON)

@@ -11,9 +11,11 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import builds
+import c
 import cmake
 import cpp
 import mentions
@@ -30,6 +32,9 @@ UNSHARE = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-pro
 OWN_NETWORK = ["--user", "--map-root-user", "--net"]
 # The first process collects those that others leave behind.
 FIRST_PROCESS = ["sh", "-c", '"$@" & wait $!', "sh"]
+
+# tests/node and tests/python run the blocks of these pages, with the installed packages.
+RUN_ELSEWHERE = ("docs/node.md", "docs/python.md")
 
 Runner = Callable[[World, Block], None]
 
@@ -102,7 +107,10 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World) -> bool:
     world.await_group()
     # What is compiled comes last: the compiler works meanwhile.
     blocks.sort(key=lambda block: (block.language in cpp.LANGUAGES, block is program.command))
-    tests = [(block, runner_of(block, program)) for block in blocks if not is_build(block)]
+    cc = next(filter(c.is_command, blocks))
+    tests = [(block, partial(c.run, command=cc) if block.language == "c"
+              else runner_of(block, program))
+             for block in blocks if not is_build(block) and block is not cc]
     tests += [(span, look) for span in spans if (look := mentions.runner_of(span, ROOT))]
 
     def run(block: Block, runner: Runner) -> None:
@@ -116,6 +124,7 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World) -> bool:
             return False
     shell.CHECKS.expect_used()
     cpp.CHECKS.expect_used()
+    c.CHECKS.expect_used()
     return all(passed)
 
 
@@ -141,6 +150,7 @@ def main() -> None:
     mount("-t", "tmpfs", "tmpfs", scratch)
     try:
         blocks, spans = read(ROOT)
+        blocks = [block for block in blocks if block.page not in RUN_ELSEWHERE]
         if options.builds:
             passed = run_builds(blocks, scratch)
         else:

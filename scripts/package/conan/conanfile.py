@@ -58,6 +58,7 @@ class Holdfast(ConanFile):
         toolchain = CMakeToolchain(self)
         toolchain.user_presets_path = False  # It would be in the top folder of the checkout.
         toolchain.cache_variables["HOLDFAST_BUILD_PROGRAM"] = False
+        toolchain.cache_variables["HOLDFAST_BUILD_C"] = False
         toolchain.generate()
         CMakeDeps(self).generate()
 

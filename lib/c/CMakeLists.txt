@@ -1,0 +1,41 @@
+# libholdfast_c: the C interface. It contains the C++ library, and exports none of it.
+add_library(holdfast_c_objects OBJECT api.cc locks.cc options.cc queue.cc)
+compile_in_units(holdfast_c_objects)
+set_target_properties(holdfast_c_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
+target_include_directories(holdfast_c_objects PRIVATE ..)
+target_compile_definitions(holdfast_c_objects PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
+target_compile_options(holdfast_c_objects PRIVATE $<$<CONFIG:Release>:-O1>)
+target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags OpenSSL::Crypto)
+
+# The target `holdfast` may link a static Abseil, and that of Debian cannot be part of a shared library.
+get_property(shared_abseil GLOBAL PROPERTY HOLDFAST_REPLACED_LIBRARIES)
+set(dependencies holdfast)
+if(shared_abseil)
+  set(dependencies ${shared_abseil} ${HIREDIS_LIBRARY} ${yaml_cpp} Threads::Threads ${CMAKE_DL_LIBS})
+endif()
+
+# add_c_library(TARGET OPENSSL-LIBRARY...)
+function(add_c_library target)
+  set(exports ${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+  add_library(${target} SHARED $<TARGET_OBJECTS:holdfast_c_objects>)
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME holdfast_c SOVERSION 1 LINK_DEPENDS ${exports})
+  target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
+    $<INSTALL_INTERFACE:include>)
+  # One thread of the library lives as long as the process, so the library must never be unloaded.
+  target_link_options(${target} PRIVATE LINKER:--version-script=${exports},-z,nodelete,--as-needed)
+  target_link_libraries(${target} PRIVATE holdfast_flags $<TARGET_LINKER_FILE:holdfast> ${ARGN} ${dependencies})
+  add_dependencies(${target} holdfast)
+endfunction()
+
+add_c_library(holdfast_c OpenSSL::SSL OpenSSL::Crypto)
+add_library(holdfast::c ALIAS holdfast_c)
+set_target_properties(holdfast_c PROPERTIES EXPORT_NAME c INSTALL_RPATH_USE_LINK_PATH ON)
+
+# The copy for the Node and Python packages, which scripts/package/native.sh completes. Its OpenSSL is linked
+# statically, because the executable of Node exports another one.
+string(REGEX REPLACE "\\.so[.0-9]*(;|$)" ".a\\1" openssl "${OPENSSL_SSL_LIBRARY};${OPENSSL_CRYPTO_LIBRARY}")
+set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bundled)
+add_c_library(holdfast_c_bundled ${openssl})
+# Unlike RUNPATH, RPATH also applies to the libraries that the dependencies need.
+set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN")
+target_link_options(holdfast_c_bundled PRIVATE LINKER:--disable-new-dtags,--strip-all)

@@ -1,0 +1,88 @@
+// The client behind holdfast_client: it keeps the locks by number, and turns results into events.
+#ifndef HOLDFAST_C_LOCKS_H_
+#define HOLDFAST_C_LOCKS_H_
+
+#include <asio/cancellation_signal.hpp>
+#include <chrono>
+#include <deque>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "c/log.h"
+#include "c/queue.h"
+#include "holdfast/client.h"
+#include "holdfast/sync/config.h"
+#include "net/io_thread.h"
+
+namespace holdfast::c {
+
+// The members are described in holdfast/c.h. Any thread may call them, but not in a forked child.
+class Locks final : private Log {
+ public:
+  ~Locks() override { Close(); }
+
+  absl::Status Open(Config config);
+  void Close();
+
+  absl::StatusOr<holdfast_lock> Acquire(Names names, const holdfast_options* given, Caller caller);
+  absl::Status Extend(holdfast_lock number, std::chrono::milliseconds ttl, Caller caller);
+  absl::Status Release(holdfast_lock number, const char* outcome, Caller caller);
+  void Cancel(holdfast_lock number);
+
+  // Returns `read(lock)`, or 0 if the lock is not held.
+  template <class Read>
+  std::int64_t ReadLock(holdfast_lock number, Read read) {
+    const std::lock_guard guard(mutex_);
+    const Lock* const lock = Find(number);
+    return lock == nullptr ? 0 : read(*lock);
+  }
+
+ private:
+  struct Call;
+  using ByName = std::multimap<std::string_view, Call*>;
+
+  // An acquire, and then its lock. The call is cancelled once it is no longer in `calls_`.
+  struct Call {
+    holdfast_lock number = 0;
+    Caller caller = {};
+    asio::cancellation_signal cancel = {};  // Only used on the client's thread.
+    std::optional<Lock> lock = {};
+    std::optional<ByName::iterator> watched = {};  // Until the loss is reported.
+  };
+  using CallPtr = std::shared_ptr<Call>;
+
+  // These run on the client's thread. It must not call the library while it holds the mutex,
+  // because the library may call the observer.
+  void Begin(const CallPtr& call, Names names, const AcquireOptions& options);
+  void Send(const CallPtr& call, Names names, const AcquireOptions& options);
+  void OnResult(Call& call, absl::StatusOr<Lock> result);
+  void OnLost(const LockEvent& event, std::string_view why) override;
+  void Write(std::string line) override;
+
+  // These need the mutex.
+  Lock* Find(holdfast_lock number);
+  void Unwatch(Call& call);
+  void ReportLoss(Call& call, std::string_view why);
+  void Remove(holdfast_lock number);
+  void DeliverNotices(const Call& call);
+
+  AcquireOptions configured_;
+  std::optional<Client> client_;  // Only used on the client's thread.
+  std::once_flag closed_;
+
+  std::mutex mutex_;                          // Guards the members below, and the calls.
+  std::shared_ptr<detail::IoThread> thread_;  // Null once the client is closed.
+  holdfast_lock last_number_ = 0;
+  std::unordered_map<holdfast_lock, CallPtr> calls_;
+  ByName watched_;
+  std::deque<std::string> notices_;  // They wait for the next acquire.
+};
+
+}  // namespace holdfast::c
+
+#endif  // HOLDFAST_C_LOCKS_H_

@@ -1,0 +1,93 @@
+#include "c/options.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "holdfast/sync/run_once.h"
+
+namespace holdfast::c {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kDefaultMaxHold = std::chrono::hours(1);
+
+static_assert(HOLDFAST_WAIT_FOREVER == kWaitForever.count());
+static_assert(HOLDFAST_OVERLAP_SKIP == static_cast<int>(Overlap::kSkip) &&
+              HOLDFAST_OVERLAP_QUEUE == static_cast<int>(Overlap::kQueue) &&
+              HOLDFAST_OVERLAP_ALLOW == static_cast<int>(Overlap::kAllow));
+
+// A program that was built with a later header may run if it sets none of the later fields.
+absl::Status CheckSize(const holdfast_options& given) {
+  constexpr std::int64_t kSize = sizeof given;
+  if (given.size < kSize || given.size > 16 * kSize) {
+    return absl::InvalidArgumentError("the options were not set up with HOLDFAST_OPTIONS_INIT");
+  }
+  const auto* bytes = reinterpret_cast<const signed char*>(&given);
+  if (std::all_of(bytes + kSize, bytes + given.size, [](int byte) { return byte == -1; })) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError("an option needs a later version of libholdfast_c");
+}
+
+// Sets the options whose fields are not HOLDFAST_DEFAULT, and keeps the first error.
+struct Fields {
+  template <class Option, class... Most>
+  void Read(const char* name, std::int64_t field, Option& option, Most... most) {
+    if (field == HOLDFAST_DEFAULT || !status.ok()) return;
+    status = CheckNumber(name, field, most...);
+    if (status.ok()) option = static_cast<Option>(field);
+  }
+
+  absl::Status status;
+};
+
+Firing FiringOf(const holdfast_options& given, Fields& fields) {
+  milliseconds at =
+      std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  milliseconds period{0};
+  Overlap overlap = RunOnceOptions{}.overlap;
+  fields.Read("once_at_ms", given.once_at_ms, at);
+  fields.Read("once_per_ms", given.once_per_ms, period);
+  fields.Read("overlap", given.overlap, overlap, HOLDFAST_OVERLAP_ALLOW);
+  return {.instant = Firing::Time(at), .apart = period / 2, .overlap = overlap};
+}
+
+}  // namespace
+
+absl::Status CheckNumber(const char* name, std::int64_t value, std::int64_t most) {
+  if (value >= 0 && value <= most) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat(name, " of ", value, value < 0 ? " is negative" : " is too large"));
+}
+
+absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
+                                                const AcquireOptions& configured) {
+  static constexpr holdfast_options kDefaults = HOLDFAST_OPTIONS_INIT;
+  if (given == nullptr) given = &kDefaults;
+  Fields fields = {CheckSize(*given)};
+  if (!fields.status.ok()) return fields.status;
+  AcquireOptions options = configured;
+  if (given->once_at_ms != HOLDFAST_DEFAULT || given->once_per_ms != HOLDFAST_DEFAULT) {
+    options.firing = FiringOf(*given, fields);
+    options.wait = RunOnceOptions{}.wait;
+  } else if (given->overlap != HOLDFAST_DEFAULT) {
+    return absl::InvalidArgumentError("overlap is for jobs: set once_at_ms or once_per_ms, too");
+  }
+  options.auto_extend = true;
+  fields.Read("ttl_ms", given->ttl_ms, options.ttl);
+  fields.Read("wait_ms", given->wait_ms, options.wait);
+  fields.Read("auto_extend", given->auto_extend, options.auto_extend, 1);
+  fields.Read("fair", given->fair, options.fair, 1);
+  fields.Read("shared", given->shared, options.shared, 1);
+  fields.Read("max_holders", given->max_holders, options.max_holders, INT32_MAX);
+  if (options.max_hold.count() == 0) options.max_hold = kDefaultMaxHold;
+  options.max_hold = options.auto_extend ? std::max(options.max_hold, options.ttl) : milliseconds();
+  fields.Read("max_hold_ms", given->max_hold_ms, options.max_hold);
+  if (!fields.status.ok()) return fields.status;
+  return options;
+}
+
+}  // namespace holdfast::c

@@ -1,0 +1,300 @@
+// The C interface, through its shared library, on real servers.
+#include <gmock/gmock.h>
+#include <poll.h>
+#include <sys/wait.h>
+
+#include <cstdlib>
+#include <fstream>
+#include <regex>
+#include <set>
+
+#include "absl/strings/str_join.h"
+#include "holdfast/c.h"
+#include "support/clients.h"
+#include "support/process.h"
+
+namespace holdfast::testing::c_test {
+namespace {
+
+using ::testing::HasSubstr;
+using Words = std::vector<const char*>;
+using Settings = std::vector<std::pair<int64_t holdfast_options::*, int64_t>>;
+using O = holdfast_options;
+
+struct Result {
+  explicit Result(holdfast_error* error)
+      : code(holdfast_error_code(error)),
+        message(holdfast_error_message(error)),
+        holder(holdfast_error_holder(error)),
+        remaining_ms(holdfast_error_remaining_ms(error)) {
+    holdfast_error_free(error);
+  }
+  friend std::ostream& operator<<(std::ostream& os, const Result& result) {
+    return os << result.code << ": " << result.message;
+  }
+
+  holdfast_code code;
+  std::string message;
+  std::string holder;
+  int64_t remaining_ms;
+};
+
+MATCHER_P(Is, code, "") { return arg.code == code; }
+MATCHER_P2(Says, code, text, "") {
+  return arg.code == code && arg.message.find(text) != std::string::npos;
+}
+
+O OptionsOf(const Settings& settings) {
+  O options = HOLDFAST_OPTIONS_INIT;
+  for (const auto& [field, value] : settings) options.*field = value;
+  return options;
+}
+
+class CInterfaceTest : public ::testing::Test {
+ protected:
+  CInterfaceTest() {
+    Open(nodes_, "owner: alice");
+    holdfast_queue_new(&queue_);
+  }
+  ~CInterfaceTest() override {
+    holdfast_free(client_);
+    holdfast_queue_free(queue_);
+  }
+
+  static std::string ConfigOf(const Nodes& nodes, const std::string& more = "") {
+    return "nodes: [" + absl::StrJoin(nodes.urls(), ", ") + "]\n" + more;
+  }
+  void Open(const Nodes& nodes, const std::string& more) {
+    holdfast_free(client_);
+    ASSERT_THAT(Result(holdfast_open(ConfigOf(nodes, more).c_str(), &client_)), Is(HOLDFAST_OK));
+  }
+
+  // These set `lock_`.
+  Result Acquire(const Words& names, const Settings& settings = {}) {
+    const O options = OptionsOf(settings);
+    return Result(holdfast_acquire(client_, names.data(), nullptr, names.size(), &options, &lock_));
+  }
+  Result Start(const char* name, uint64_t tag, const Settings& settings = {}) {
+    const O options = OptionsOf(settings);
+    return Result(
+        holdfast_start_acquire(client_, &name, nullptr, 1, &options, queue_, tag, &lock_));
+  }
+  Result Release(holdfast_lock lock, const char* outcome = nullptr) {
+    return Result(holdfast_release(client_, lock, outcome));
+  }
+
+  // Passes over notices that it does not wait for.
+  Result Next(holdfast_event_type type, uint64_t tag) {
+    while (true) {
+      holdfast_event event;
+      EXPECT_EQ(holdfast_queue_next(queue_, kPatience.count(), &event), nullptr);
+      Result result(event.error);
+      if (event.type == HOLDFAST_EVENT_NOTICE && type != event.type) continue;
+      EXPECT_EQ(std::pair(event.type, event.tag), std::pair(type, tag)) << result;
+      return result;
+    }
+  }
+  bool HasEvent(int timeout_ms) const {
+    pollfd readable = {holdfast_queue_fd(queue_), POLLIN, 0};
+    return poll(&readable, 1, timeout_ms) == 1;
+  }
+
+  Nodes nodes_{3};
+  holdfast_client* client_ = nullptr;
+  holdfast_queue* queue_ = nullptr;
+  holdfast_lock lock_ = 0;
+};
+
+TEST_F(CInterfaceTest, ExcludesNamesTheHolderAndRaisesTheFence) {
+  ASSERT_THAT(Acquire({"b", "a"}), Is(HOLDFAST_OK));
+  const holdfast_lock first = lock_;
+  const uint64_t fence = holdfast_fence(client_, first, "b", 1);
+  EXPECT_EQ(holdfast_fence(client_, first, nullptr, 0), holdfast_fence(client_, first, "a", 1));
+  EXPECT_EQ(holdfast_fence(client_, first, "c", 1), 0U);
+  EXPECT_THAT(Result(holdfast_extend(client_, first, 30'000)), Is(HOLDFAST_OK));
+  EXPECT_GT(holdfast_valid_ms(client_, first), 10'000);
+  const Result refused = Acquire({"b"});
+  EXPECT_THAT(refused, Is(HOLDFAST_HELD));
+  EXPECT_EQ(refused.holder, "alice");
+  EXPECT_GT(refused.remaining_ms, 0);
+  EXPECT_THAT(Release(first), Is(HOLDFAST_OK));
+  EXPECT_THAT(Release(first), Says(HOLDFAST_LOST, "released before"));
+  ASSERT_THAT(Acquire({"b"}, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}}), Is(HOLDFAST_OK));
+  EXPECT_GT(holdfast_fence(client_, lock_, nullptr, 0), fence);
+}
+
+TEST_F(CInterfaceTest, NamesMayHaveAnyBytes) {
+  const char* name = "a\0\xff";
+  const size_t length = 3;
+  ASSERT_EQ(holdfast_acquire(client_, &name, &length, 1, nullptr, &lock_), nullptr);
+  EXPECT_GT(holdfast_fence(client_, lock_, name, length), 0U);
+  EXPECT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+}
+
+TEST_F(CInterfaceTest, HasReadersAndPermits) {
+  std::set<int> slots;
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_THAT(Acquire({"r"}, {{&O::shared, 1}}), Is(HOLDFAST_OK));
+    EXPECT_THAT(Acquire({"p"}, {{&O::max_holders, 2}, {&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+    slots.insert(holdfast_slot(client_, lock_));
+  }
+  EXPECT_EQ(slots, std::set({1, 2}));
+  EXPECT_THAT(Acquire({"r"}), Is(HOLDFAST_HELD));
+  EXPECT_THAT(Acquire({"p"}, {{&O::max_holders, 3}}), Is(HOLDFAST_MISCONFIGURED));
+}
+
+TEST_F(CInterfaceTest, JobRunsOnceUnlessItIsCancelled) {
+  const Settings hourly = {{&O::once_per_ms, 3'600'000}};
+  ASSERT_THAT(Acquire({"job"}, hourly), Is(HOLDFAST_OK));
+  holdfast_cancel(client_, lock_);
+  ASSERT_TRUE(Eventually([&] { return Acquire({"job"}, hourly).code == HOLDFAST_OK; }));
+  EXPECT_THAT(Release(lock_, "exit 3"), Is(HOLDFAST_OK));
+  EXPECT_THAT(Acquire({"job"}, hourly), Is(HOLDFAST_ALREADY_RUN));
+  EXPECT_EQ(NewClient(nodes_).InspectJob("job").value().job.runs.at(0).outcome, "exit 3");
+}
+
+TEST_F(CInterfaceTest, CancelledWaitEndsAndLeavesNoLock) {
+  ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+  const holdfast_lock held = lock_;
+  ASSERT_THAT(Start("a", 7, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}}), Is(HOLDFAST_OK));
+  holdfast_cancel(client_, lock_);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 7), Is(HOLDFAST_CANCELLED));
+  EXPECT_FALSE(HasEvent(0));
+  ASSERT_THAT(Start("a", 8, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}}), Is(HOLDFAST_OK));
+  EXPECT_THAT(Release(held), Is(HOLDFAST_OK));
+  EXPECT_TRUE(Eventually([&] { return holdfast_valid_ms(client_, lock_) > 0; }));
+  EXPECT_TRUE(HasEvent(0));
+  holdfast_cancel(client_, lock_);
+  EXPECT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+}
+
+TEST_F(CInterfaceTest, RenewsUntilMaxHoldAndReportsOnlyTheLostReader) {
+  ASSERT_THAT(Start("a", 1, {{&O::shared, 1}}), Is(HOLDFAST_OK));
+  const holdfast_lock other = lock_;
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  const auto held_for = TimeOf([&] {
+    Start("a", 2, {{&O::shared, 1}, {&O::ttl_ms, 2'000}, {&O::max_hold_ms, 3'500}});
+    EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_OK));
+    EXPECT_THAT(Next(HOLDFAST_EVENT_LOST, 2), Says(HOLDFAST_LOST, "max_hold"));
+  });
+  EXPECT_GT(held_for.count(), 2'000);
+  EXPECT_EQ(holdfast_valid_ms(client_, lock_), 0);
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_LOST));
+  EXPECT_THAT(Release(other), Is(HOLDFAST_OK));
+  EXPECT_FALSE(HasEvent(0));
+}
+
+TEST_F(CInterfaceTest, CloseEndsAllCallsAndReleases) {
+  Start("a", 1);
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  Start("a", 2, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}});
+  holdfast_close(client_);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_LOST, 1), Says(HOLDFAST_LOST, "closed"));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_CANCELLED));
+  EXPECT_LT(nodes_.CountWith("lock:a"), 2);
+  EXPECT_THAT(Acquire({"a"}), Says(HOLDFAST_CANCELLED, "closed"));
+}
+
+TEST_F(CInterfaceTest, SaysWhyNewServersWait) {
+  const Nodes fresh(3, Durability::kNone);
+  Open(fresh, "");
+  Start("a", 1, {{&O::wait_ms, 20'000}});
+  EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message, HasSubstr("one-time safety wait"));
+  EXPECT_FALSE(HasEvent(1'000)) << "once";
+  EXPECT_THAT(Acquire({"b"}), Is(HOLDFAST_NO_QUORUM));
+}
+
+TEST_F(CInterfaceTest, ReportsAServerThatIsDown) {
+  nodes_[0].Kill();
+  nodes_[1].Kill();
+  Start("a", 1, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}});
+  while (!HasFailure() &&
+         Next(HOLDFAST_EVENT_NOTICE, 0).message.find(nodes_[0].address() + " is down") != 0) {
+  }
+}
+
+TEST_F(CInterfaceTest, TakesDefaultsFromTheConfiguration) {
+  Open(nodes_, "lock: {ttl: 25s}");
+  ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+  EXPECT_GT(holdfast_valid_ms(client_, lock_), 10'000);
+}
+
+TEST_F(CInterfaceTest, NamesBadInput) {
+  const std::vector<std::pair<Settings, const char*>> cases = {
+      {{{&O::ttl_ms, 31'000}}, "max_ttl"},
+      {{{&O::wait_ms, -2}}, "wait_ms of -2 is negative"},
+      {{{&O::max_hold_ms, INT64_MAX}}, "max_hold_ms"},
+      {{{&O::max_hold_ms, 20'000}, {&O::auto_extend, 0}}, "automatic extension"},
+      {{{&O::max_holders, (1LL << 32) + 1}}, "max_holders"},
+      {{{&O::shared, 2}}, "shared"},
+      {{{&O::overlap, 1}}, "overlap is for jobs"},
+      {{{&O::overlap, 3}, {&O::once_per_ms, 1'000}}, "overlap of 3"},
+      {{{&O::size, 0}}, "HOLDFAST_OPTIONS_INIT"}};
+  for (const auto& [settings, text] : cases) {
+    EXPECT_THAT(Acquire({"a"}, settings), Says(HOLDFAST_INVALID_ARGUMENT, text));
+  }
+  EXPECT_THAT(Acquire({}, {{&O::once_per_ms, 1'000}}), Is(HOLDFAST_INVALID_ARGUMENT));
+  holdfast_client* none = nullptr;
+  EXPECT_THAT(Result(holdfast_open("nodez: [redis://a]", &none)),
+              Says(HOLDFAST_INVALID_ARGUMENT, "nodez"));
+  EXPECT_THAT(Result(holdfast_open_file("absent.yaml", &none)), Says(HOLDFAST_OTHER, "absent"));
+}
+
+TEST_F(CInterfaceTest, OptionsOfALaterHeaderWorkUnlessTheyAreSet) {
+  struct {
+    O options = HOLDFAST_OPTIONS_INIT;
+    int64_t later = HOLDFAST_DEFAULT;
+  } longer;
+  longer.options.size = sizeof longer;
+  const char* name = "a";
+  const auto acquire = [&] {
+    return Result(holdfast_acquire(client_, &name, nullptr, 1, &longer.options, &lock_));
+  };
+  EXPECT_THAT(acquire(), Is(HOLDFAST_OK));
+  longer.later = 0;
+  EXPECT_THAT(acquire(), Says(HOLDFAST_INVALID_ARGUMENT, "later version"));
+}
+
+TEST_F(CInterfaceTest, ForkedChildLeavesTheParentsLocksAndEvents) {
+  Start("a", 1);
+  ASSERT_TRUE(Eventually([&] { return holdfast_valid_ms(client_, lock_) > 0; }));
+  const pid_t child = fork();
+  if (child == 0) {
+    holdfast_event event;
+    const bool refused = holdfast_valid_ms(client_, lock_) == 0 &&
+                         Release(lock_).code == HOLDFAST_OTHER &&
+                         Result(holdfast_queue_next(queue_, 0, &event)).code == HOLDFAST_OTHER;
+    holdfast_free(client_);
+    holdfast_queue_free(queue_);
+    _exit(refused ? 0 : 1);
+  }
+  int status = -1;
+  waitpid(child, &status, 0);
+  EXPECT_EQ(status, 0);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+}
+
+TEST_F(CInterfaceTest, WithstandsStress) {
+  const char* const seed = std::getenv("HOLDFAST_TEST_SEED");
+  const char* const rounds = std::getenv("HOLDFAST_TEST_LONG") ? "40000" : "2000";
+  Process stress({HOLDFAST_C_STRESS, ConfigOf(nodes_), rounds, seed ? seed : "1"});
+  const Finished end = stress.Wait(30 * kPatience);
+  EXPECT_EQ(end.exit_status, 0) << end;
+}
+
+std::set<std::string> Matches(const std::string& text, const std::regex& pattern) {
+  return {std::sregex_token_iterator(text.begin(), text.end(), pattern, 1), {}};
+}
+
+TEST(CLibraryTest, ExportsExactlyTheFunctionsOfItsHeader) {
+  std::string header;
+  std::getline(std::ifstream(HOLDFAST_C_HEADER), header, '\0');
+  Process nm({"nm", "--dynamic", "--defined-only", HOLDFAST_C_LIBRARY});
+  // "A" is the name of the symbols' version.
+  EXPECT_EQ(Matches(nm.Wait().out, std::regex(R"( [^A] ([^@\n]+))")),
+            Matches(header, std::regex(R"((holdfast_\w+)\()")));
+}
+
+}  // namespace
+}  // namespace holdfast::testing::c_test

@@ -150,7 +150,7 @@ class Lock:
 
     def _refuse_deadlock(self) -> None:
         wanted = self._options
-        if max(wanted.once_at_ms, wanted.once_per_ms) >= 0 and wanted.overlap != OVERLAP["queue"]:
+        if max(wanted.once_at_ms, wanted.once_per_ms) >= 0 and wanted.overlap <= OVERLAP["skip"]:
             return  # Such a job does not wait for its previous run.
         for name in self.names:
             own = [lock._capacity for lock in self._session.held.get((self._caller, name), ())

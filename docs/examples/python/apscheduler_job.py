@@ -1,0 +1,31 @@
+"""Start this scheduler on several hosts. Only one of them runs each scheduled time.
+
+    HOLDFAST_NODES=redis://a,redis://b,redis://c python3 apscheduler_job.py
+"""
+import os
+import time
+from datetime import datetime, timezone
+
+import holdfast
+from apscheduler.schedulers.blocking import BlockingScheduler
+
+PERIOD = int(os.environ.get("REPORT_PERIOD", "60"))  # Seconds.
+locks = holdfast.Client()
+
+
+def report() -> None:
+    # APScheduler does not pass the scheduled time, so round the clock down to it.
+    due = int(time.time()) // PERIOD * PERIOD
+    try:
+        with locks.run_once("report", at=due, wait=60):
+            print(f"report {due}: running", flush=True)
+    except (holdfast.AlreadyRunError, holdfast.HeldError) as error:
+        print(f"report {due}: skipped: {error}", flush=True)
+
+
+if __name__ == "__main__":
+    scheduler = BlockingScheduler(timezone="UTC")
+    # With the same start date, all hosts have the same scheduled times.
+    scheduler.add_job(report, "interval", seconds=PERIOD, misfire_grace_time=PERIOD,
+                      start_date=datetime.fromtimestamp(0, timezone.utc))
+    scheduler.start()

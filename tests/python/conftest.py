@@ -1,0 +1,81 @@
+import os
+import uuid
+from contextlib import ExitStack
+
+import holdfast
+import pytest
+from support import PATIENCE, Child, Server, script
+
+
+@pytest.fixture(scope="session", autouse=True)
+def nodes(tmp_path_factory):
+    """Three servers, which HOLDFAST_NODES names."""
+    for variable in list(os.environ):
+        if variable.startswith(("HOLDFAST_", "CELERY_")) and "_TEST_" not in variable:
+            del os.environ[variable]
+    with ExitStack() as cleanup:
+        servers = []
+        for _ in range(3):
+            servers.append(Server(tmp_path_factory.mktemp("node")))
+            cleanup.callback(servers[-1].stop)
+        os.environ["HOLDFAST_NODES"] = ",".join(server.url for server in servers)
+        yield servers
+
+
+@pytest.fixture
+def server(tmp_path_factory):
+    """Starts a server for this test alone."""
+    with ExitStack() as cleanup:
+        def start(*arguments, **options):
+            started = Server(tmp_path_factory.mktemp("server"), *arguments, **options)
+            cleanup.callback(started.stop)
+            return started
+        yield start
+
+
+@pytest.fixture
+def name():
+    return uuid.uuid4().hex
+
+
+@pytest.fixture
+def locks():
+    with holdfast.Client() as client:
+        with client.lock(uuid.uuid4().hex, wait=PATIENCE):  # Until it is connected.
+            pass
+        yield client
+
+
+@pytest.fixture
+def other():
+    """A client whose calls are never taken for those of the holder."""
+    with holdfast.Client() as client:
+        yield client
+
+
+@pytest.fixture
+def python():
+    """Starts Python with these arguments."""
+    with ExitStack() as cleanup:
+        def start(*arguments, **options):
+            child = Child(*arguments, **options)
+            cleanup.callback(child.stop)
+            return child
+        yield start
+
+
+@pytest.fixture
+def spawn(python, name):
+    return lambda code, **environment: python(*script(code, name), **environment)
+
+
+@pytest.fixture
+def queued(nodes):
+    """Says whether a caller waits in the queue of a name."""
+    return lambda name: any(node.redis.keys(f"holdfast:wait:*{name}*") for node in nodes)
+
+
+@pytest.fixture
+def taken(nodes):
+    """Says whether a quorum has the key of an exclusive lock."""
+    return lambda name: sum(node.redis.exists(f"lock:{name}") for node in nodes) >= 2

@@ -1,0 +1,122 @@
+"""Servers, child processes and waiting."""
+import json
+import os
+import queue
+import signal
+import socket
+import subprocess
+import sys
+import textwrap
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import redis
+
+ROOT = Path(__file__).resolve().parents[2]
+PATIENCE = 60  # Seconds. Only a test that fails waits this long.
+
+
+def until(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not (result := condition()):
+        assert time.monotonic() < deadline, "the condition did not come true in time"
+        time.sleep(0.02)
+    return result
+
+
+def descriptors():
+    return len(os.listdir("/proc/self/fd"))
+
+
+def program(*arguments):
+    """Returns what the program `holdfast` prints."""
+    return subprocess.run(["holdfast", *arguments], stdout=subprocess.PIPE, text=True,
+                          timeout=PATIENCE, check=True).stdout
+
+
+def free_port():
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return probe.getsockname()[1]
+
+
+class Server:
+    def __init__(self, folder, *arguments, tls=False, ready=True):
+        for _ in range(5):  # Another process may take the port first.
+            if self._start(folder, arguments, tls):
+                break
+        else:
+            raise AssertionError((folder / "log").read_text())
+        if ready:  # It grants locks without the wait of a new server.
+            self.redis.hset("holdfast:guard", "new", self.redis.info("server")["run_id"])
+
+    def _start(self, folder, arguments, tls):
+        port = str(free_port())
+        self.url = f"{'rediss' if tls else 'redis'}://127.0.0.1:{port}"
+        self.process = subprocess.Popen(
+            [os.environ.get("HOLDFAST_TEST_SERVER") or "redis-server", "--bind", "127.0.0.1",
+             *(["--port", "0", "--tls-port", port] if tls else ["--port", port]), "--save", "",
+             "--unixsocket", "socket", "--logfile", "log", *arguments], cwd=folder)
+        # The path of a socket must be short.
+        self._folder = os.open(folder, os.O_RDONLY)
+        self.redis = redis.Redis(unix_socket_path=f"/proc/self/fd/{self._folder}/socket")
+        until(lambda: self.process.poll() is not None or self._answers())
+        return self.process.poll() is None
+
+    def _answers(self):
+        with suppress(redis.ConnectionError):
+            return self.redis.ping()
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
+
+
+class Child:
+    """A Python process in its own process group. Its stdout and stderr are read as lines."""
+
+    def __init__(self, *arguments, cwd=None, **environment):
+        self.process = subprocess.Popen(
+            [sys.executable, "-u", *arguments], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, text=True, cwd=cwd, env={**os.environ, **environment},
+            start_new_session=True)
+        self.lines, self._unread = [], queue.Queue()
+        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._reader.start()
+
+    def _read(self):
+        for line in self.process.stdout:
+            self.lines.append(line.rstrip("\n"))
+            self._unread.put(self.lines[-1])
+        self._unread.put(None)
+
+    def expect(self, word):
+        """Returns the rest of the next line that begins with `word`."""
+        while (line := self._unread.get(timeout=PATIENCE)) is not None:
+            if line.startswith(word):
+                return line[len(word):].strip()
+        raise AssertionError("\n".join([f"no line begins with {word!r}:", *self.lines]))
+
+    def finish(self, status=0, timeout=PATIENCE):
+        self.process.stdin.close()
+        self.process.wait(timeout)
+        self._reader.join(PATIENCE)
+        assert self.process.returncode == status, "\n".join(self.lines)
+
+    def stop(self):
+        if self.process.returncode is None or self._reader.is_alive():
+            with suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+        self.process.stdin.close()
+        self._reader.join(PATIENCE)
+        self.process.stdout.close()
+
+
+def script(code, name):
+    """Returns the arguments that run `code` with a client `locks` and the test's `name`."""
+    return "-c", ("import asyncio, os, signal, sys, threading, time, holdfast\n"
+                  "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+                  f"locks, name = holdfast.Client(), {json.dumps(name)}\n" + textwrap.dedent(code))

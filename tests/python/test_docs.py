@@ -1,0 +1,115 @@
+"""Runs the code of docs/python.md and docs/examples/python."""
+import asyncio
+import re
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
+
+import holdfast
+import pytest
+from support import PATIENCE, ROOT, until
+
+EXAMPLES = ROOT / "docs/examples/python"
+BLOCKS = re.findall(r"^ *```(\w*)\n(.*?)^ *```$", (ROOT / "docs/python.md").read_text("utf-8"),
+                    re.MULTILINE | re.DOTALL)
+
+
+class Store(dict):
+    read = dict.__getitem__
+
+    def write(self, key, value, fence=1):
+        assert fence > 0
+        self[key] = value
+
+
+def check_token(page):
+    used = []
+
+    def refresh(refresh_token):
+        used.append(refresh_token)
+        time.sleep(0.05)
+        return SimpleNamespace(access_token="new", refresh_token=2, expires_at=time.time() + 3600)
+
+    page.oauth.refresh = refresh
+    page.store["token"] = SimpleNamespace(access_token="old", refresh_token=1, expires_at=0)
+    with page.locks, ThreadPoolExecutor(8) as pool:
+        assert set(pool.map(lambda _: page.access_token(), range(8))) == {"new"}
+    assert used == [1]
+
+
+def check_transfer(page):
+    asyncio.run(page.transfer())
+    assert page.store == {"account:1": 90, "account:2": 110}
+
+
+def check_permit(page):
+    assert page.store == {f"encoder:{page.permit.slot}": "busy"} and not page.permit.held
+
+
+def check_leader(page):
+    async def work():
+        page.locks.close()
+        await asyncio.sleep(PATIENCE)
+        page.store["went on"] = True
+
+    asyncio.run(page.lead(lambda: asyncio.sleep(0)))
+    with pytest.raises(holdfast.LostError):
+        asyncio.run(page.lead(work))
+    assert not page.store
+
+
+def check_atomize(page):
+    page.store["stock"] = 1
+    page.restock(2)
+    asyncio.run(page.ship(7, express=True))
+    assert page.store == {"stock": 3, "order:7": "express"}
+
+
+def check_job(page):
+    page.nightly_report()
+    assert page.store.pop("report") == "done"
+    page.nightly_report()
+    assert not page.store
+
+
+CHECKS = {"def access_token": check_token, "def transfer": check_transfer, "permit =": check_permit,
+          "def lead": check_leader, "def restock": check_atomize, "def nightly_report": check_job}
+
+
+def test_each_block_is_known():
+    install = [code for language, code in BLOCKS if language != "python"]
+    assert len(install) == 1 and re.fullmatch(r"scripts/build .*\npip install .*\n", install[0])
+    assert [[mark for mark in CHECKS if mark in code] for language, code in BLOCKS
+            if language == "python"] == [[mark] for mark in CHECKS]
+
+
+@pytest.mark.parametrize("mark", CHECKS)
+def test_block(locks, mark):
+    page = SimpleNamespace(holdfast=holdfast, locks=locks, store=Store(), oauth=SimpleNamespace())
+    exec(next(code for _, code in BLOCKS if mark in code), vars(page))
+    CHECKS[mark](page)
+
+
+def check_schedulers(children):
+    def times(state):
+        text = "\n".join(line for child in children for line in child.lines)
+        assert all(child.process.poll() is None for child in children), text
+        return Counter(re.findall(rf"report (\d+): {state}", text))
+
+    until(lambda: len(times("running") & times("skipped")) >= 3)
+    assert set(times("running").values()) == {1}
+
+
+def test_apscheduler(python, server):
+    environment = {"HOLDFAST_NODES": server().url, "REPORT_PERIOD": "1"}
+    check_schedulers([python(EXAMPLES / "apscheduler_job.py", **environment) for _ in range(3)])
+
+
+def test_celery(python, server, tmp_path):
+    environment = {"HOLDFAST_NODES": server().url, "CELERY_BROKER_URL": server().url,
+                   "REPORT_PERIOD": "1"}
+    check_schedulers([
+        python("-m", "celery", "--app", "celery_job", "worker", "--beat", "--concurrency=2",
+               f"--hostname={host}", f"--schedule={tmp_path / host}", "--without-mingle",
+               cwd=EXAMPLES, **environment) for host in "ab"])

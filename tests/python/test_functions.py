@@ -1,0 +1,120 @@
+"""atomize and run_once."""
+import asyncio
+import inspect
+import json
+import time
+from datetime import datetime, timedelta, timezone
+
+import holdfast
+import pytest
+from support import PATIENCE, program, until
+
+
+def test_atomize_locks_a_fixed_name(locks, name, taken):
+    @locks.atomize(name)
+    def add(a: int, b: int = 1) -> int:
+        """Adds."""
+        assert taken(name)
+        return a + b
+
+    assert add(1, b=2) == 3 and not taken(name)
+    assert (add.__name__, add.__doc__) == ("add", "Adds.")
+    assert str(inspect.signature(add)) == "(a: int, b: int = 1) -> int"
+
+
+def test_atomize_computes_the_name_for_an_async_method(locks, name, taken):
+    class Shop:
+        @locks.atomize(lambda self, order: f"{name}:{order}")
+        async def ship(self, order):
+            return taken(f"{name}:{order}")
+
+    assert inspect.iscoroutinefunction(Shop.ship)
+    assert asyncio.run(Shop().ship(order=7)) and not taken(f"{name}:7")
+
+
+def test_atomize_waits_by_default(locks, other, name, queued):
+    async def main():
+        @locks.atomize(name)
+        async def work():
+            return "done"
+
+        async with other.lock(name, wait=PATIENCE):
+            call = asyncio.create_task(work())
+            await asyncio.to_thread(until, lambda: queued(name))
+        assert await call == "done"
+
+    asyncio.run(main())
+    assert inspect.signature(locks.atomize).parameters["wait"].default == 5
+
+
+def test_atomize_refuses_work_that_would_run_after_the_release(locks, name):
+    def generator():
+        yield
+
+    async def async_generator():
+        yield
+
+    for function in generator, async_generator:
+        with pytest.raises(TypeError, match="generator"):
+            locks.atomize(name)(function)
+    with pytest.raises(TypeError, match="async def"):
+        locks.atomize(name)(lambda: asyncio.sleep(0))()
+    with pytest.raises(TypeError, match="needs a name"):
+        locks.atomize(lambda order: None)(42)  # As after @locks.atomize without a name.
+
+
+def test_type_checkers_see_the_signatures(python, tmp_path):
+    (tmp_path / "user.py").write_text("""if True:
+        import holdfast
+        locks = holdfast.Client()
+        @locks.atomize(lambda order: f"order:{order}")
+        async def ship(order: int) -> str:
+            async with locks.lock("a") as lock:
+                return lock.fence
+        ship("7").close()
+        locks.lock("a", wiat=5)
+    """)
+    mypy = python("-m", "mypy", "--strict", "--cache-dir=/dev/null", "user.py", cwd=tmp_path)
+    mypy.finish(1, timeout=4 * PATIENCE)
+    errors = [(line.split(":")[1], line.split()[-1]) for line in mypy.lines if ": error:" in line]
+    assert errors == [("7", "[return-value]"), ("8", "[arg-type]"), ("9", "[call-arg]")]
+
+
+def outcome_of(job):
+    return program("jobs", "history", "--json", job)
+
+
+def test_run_once_runs_each_time_once_and_records_the_outcome(locks, other, name):
+    due = datetime.now(timezone.utc).replace(microsecond=0) - timedelta(minutes=1)
+    with locks.run_once(name, at=due, wait=PATIENCE) as run:
+        assert run.fence > 0
+    assert json.dumps("ok") in outcome_of(name)
+    with pytest.raises(holdfast.AlreadyRunError) as refused:
+        other.run_once(name, at=due.timestamp(), wait=PATIENCE).acquire()
+    assert refused.value.holder
+    with pytest.raises(ZeroDivisionError), locks.run_once(name, at=time.time(), wait=PATIENCE):
+        1 / 0
+    assert "ZeroDivisionError" in outcome_of(name)
+
+
+def test_run_once_per_period_in_asyncio(locks, name):
+    async def main():
+        async with locks.run_once(name, per=timedelta(hours=1), wait=PATIENCE):
+            pass
+
+    asyncio.run(main())
+    with pytest.raises(holdfast.AlreadyRunError):
+        asyncio.run(main())
+
+
+def test_overlap(locks, name):
+    now = time.time()
+    with locks.run_once(name, at=now - 30, wait=PATIENCE):
+        with pytest.raises(holdfast.HeldError) as refused:
+            locks.run_once(name, at=now - 20, wait=PATIENCE).acquire()
+        assert type(refused.value) is holdfast.HeldError
+        with pytest.raises(holdfast.DeadlockError):
+            locks.run_once(name, at=now - 10, overlap="queue", wait=PATIENCE).acquire()
+    with locks.run_once(name, at=now - 5, overlap="allow", wait=PATIENCE) as first:
+        with locks.run_once(name, at=now, overlap="allow", wait=PATIENCE) as second:
+            assert first.held and second.held

@@ -1,0 +1,182 @@
+"""Signals, exits, forks and gevent."""
+import signal
+import time
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from support import PATIENCE, until
+
+
+@pytest.mark.parametrize("wait", ["request.acquire()", "asyncio.run(request.acquire_async())"])
+def test_ctrl_c_ends_a_wait(spawn, locks, name, queued, wait):
+    with locks.lock(name, wait=PATIENCE):
+        child = spawn(f"""
+            request = locks.lock(name, wait=600)
+            try:
+                {wait}
+            except KeyboardInterrupt:
+                print("interrupted", time.monotonic())
+            sys.stdin.read()
+        """)
+        until(lambda: queued(name))
+        sent = time.monotonic()
+        child.process.send_signal(signal.SIGINT)
+        delay = float(child.expect("interrupted")) - sent
+    print(f"Ctrl-C ended {wait} after {delay * 1000:.1f} ms")
+    assert delay < 2
+    with locks.lock(name, wait=PATIENCE):  # The child is alive, and no longer waits.
+        child.finish()
+
+
+def test_a_signal_handler_may_release_a_lock(spawn, name, taken):
+    spawn("""
+        lock = locks.lock(name, wait=60).acquire()
+        signal.signal(signal.SIGALRM, lambda *_: lock.release())
+        signal.setitimer(signal.ITIMER_REAL, 0.05)
+        assert not lock.wait_lost() and not lock.held
+    """).finish()
+    assert not taken(name)
+
+
+@pytest.mark.parametrize("end, status", [("pass", 0), ("raise KeyError", 1)])
+def test_an_exit_releases_locks(spawn, name, taken, end, status):
+    spawn(f"""
+        holdfast.Client().lock(name, ttl=30, wait=60).acquire()
+        import gc; gc.collect()
+        try:
+            locks.lock(name, wait=0.3).acquire()
+            os._exit(9)
+        except holdfast.Error:
+            {end}
+    """).finish(status)
+    assert not taken(name)
+
+
+def test_an_exit_leaves_the_locks_of_running_daemon_threads(spawn, name, taken):
+    child = spawn("""
+        def work():
+            with locks.lock(name + "running", ttl=30, wait=60):
+                entered.set()
+                time.sleep(600)
+
+        entered = threading.Event()
+        threading.Thread(target=work, daemon=True).start()
+        request = locks.lock(name + "ended", ttl=30, wait=60)
+        (ended := threading.Thread(target=request.acquire, daemon=True)).start()
+        locks.lock(name + "main", ttl=30, wait=60).acquire()
+        entered.wait(), ended.join()
+    """)
+    child.finish()
+    assert [kind for kind in ("running", "ended", "main") if taken(name + kind)] == ["running"]
+    assert not any("Traceback" in line for line in child.lines)
+
+
+def test_a_forked_child_neither_holds_nor_releases_the_locks_of_its_parent(spawn):
+    spawn("""
+        def raises(error, function, *arguments):
+            try:
+                function(*arguments)
+            except error as raised:
+                return type(raised) is error and str(raised)
+
+        with locks.lock(name, wait=60) as lock:
+            if os.fork() == 0:
+                assert not lock.held and lock.wait_lost() and asyncio.run(lock.wait_lost_async())
+                for call in [lock.check], [lock.release], [lock.extend, 5]:
+                    assert "parent" in raises(holdfast.LostError, *call)
+                locks.lock(name + "child", wait=60).acquire()
+                assert raises(holdfast.HeldError, locks.lock(name, wait=0.5).acquire)
+                sys.exit()  # Through the end of the block, and the exit hook.
+            assert os.wait()[1] == 0
+            lock.extend(20)
+            locks.lock(name + "child", wait=5).acquire()
+        locks.close()
+        if os.fork() == 0:
+            sys.exit(not raises(holdfast.CancelledError, locks.lock(name).acquire))
+        assert os.wait()[1] == 0
+    """).finish()
+
+
+def test_forks_while_other_threads_lock(spawn):
+    spawn("""
+        from concurrent.futures import ThreadPoolExecutor
+
+        def work(number):
+            while not stop.wait(0.001):
+                with locks.lock(f"{name}:{number % 2}", wait=60):
+                    pass
+
+        stop = threading.Event()
+        with ThreadPoolExecutor(4) as pool:
+            workers = pool.map(work, range(4))
+            try:
+                for number in range(30):
+                    if os.fork() == 0:
+                        try:
+                            with locks.lock(f"{name}:{number % 2}", wait=60):
+                                pass
+                            os._exit(0)
+                        finally:
+                            os._exit(1)
+                    assert os.wait()[1] == 0
+            finally:
+                stop.set()
+            list(workers)
+    """).finish()
+
+
+APPLICATION = """
+import os, pathlib, time, holdfast
+locks, counter = holdfast.Client(), pathlib.Path("counter")
+with locks.lock(os.environ["NAME"], wait=60):
+    counter.write_text("0")
+kept = locks.lock(os.environ["NAME"] + "master", wait=60).acquire()
+
+def application(environment, respond):
+    with locks.lock(os.environ["NAME"], wait=60) as lock:
+        count = int(counter.read_text()) + 1
+        time.sleep(0.001)
+        counter.write_text(str(count))
+    respond("200 OK", [])
+    return [f"{count} {lock.fence} {os.getpid()} {int(kept.held)}".encode()]
+"""
+
+
+def test_forked_gunicorn_workers_lock_under_load(python, tmp_path, name, taken):
+    (tmp_path / "web.py").write_text(APPLICATION)
+    master = python("-m", "gunicorn", "--preload", "--workers=4", "--max-requests=40",
+                    "--timeout=120", "--bind=127.0.0.1:0", "web", cwd=tmp_path, NAME=name)
+    url = until(lambda: [line.split()[-2] for line in master.lines if "Listening at" in line])[0]
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def get(_):
+        with opener.open(url, timeout=PATIENCE) as response:
+            return tuple(map(int, response.read().split()))
+
+    with ThreadPoolExecutor(8) as pool:
+        counts, fences, pids, held = zip(*sorted(pool.map(get, range(300))))
+    print(f"gunicorn: {counts[-1]} of 300 increments by {len(set(pids))} workers")
+    assert list(counts) == list(range(1, 301)) and list(fences) == sorted(set(fences))
+    assert len(set(pids)) > 4 and not any(held) and taken(name + "master")
+    master.process.terminate()
+    master.finish()
+    assert not taken(name + "master")
+
+
+def test_greenlets_wait_for_each_other(python, name):
+    python("-c", """if True:
+        from gevent import monkey; monkey.patch_all()
+        import sys, gevent, holdfast
+        locks, fences = holdfast.Client(), []
+
+        def append():
+            with locks.lock(sys.argv[1], wait=60) as lock:
+                watcher, before = gevent.spawn(lock.wait_lost), fences.copy()
+                gevent.sleep(0.001)
+                fences[:] = [*before, lock.fence]
+            assert watcher.get() is False
+
+        gevent.joinall([gevent.spawn(append) for _ in range(30)], raise_error=True)
+        assert len(fences) == 30 and fences == sorted(set(fences))
+    """, name).finish()

@@ -38,19 +38,21 @@ def name():
     return uuid.uuid4().hex
 
 
+def connected_client():
+    with holdfast.Client() as client:
+        client.lock(uuid.uuid4().hex, wait=PATIENCE).acquire().release()
+        yield client
+
+
 @pytest.fixture
 def locks():
-    with holdfast.Client() as client:
-        with client.lock(uuid.uuid4().hex, wait=PATIENCE):  # Until it is connected.
-            pass
-        yield client
+    yield from connected_client()
 
 
 @pytest.fixture
 def other():
     """A client whose calls are never taken for those of the holder."""
-    with holdfast.Client() as client:
-        yield client
+    yield from connected_client()
 
 
 @pytest.fixture

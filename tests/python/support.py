@@ -1,4 +1,5 @@
 """Servers, child processes and waiting."""
+import gc
 import json
 import os
 import queue
@@ -27,6 +28,7 @@ def until(condition):
 
 
 def descriptors():
+    gc.collect()  # Otherwise the garbage of earlier tests may go between two counts.
     return len(os.listdir("/proc/self/fd"))
 
 

@@ -52,5 +52,5 @@ def test_locks_leak_nothing(spawn):
     before, after = (json.loads(child.expect("figures")) for _ in range(2))
     growth = {key: after[key] - before[key] for key in before}
     print(f"growth over {COUNT} locks: {growth}")
-    assert growth["descriptors"] <= 3  # A client connects again when a caller first has to wait.
+    assert growth["descriptors"] <= 3  # A connection to each server, once a caller has to wait.
     assert growth["objects"] < 100 and growth["rss_kib"] < 3000

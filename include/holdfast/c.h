@@ -113,6 +113,7 @@ typedef struct holdfast_options {
   // The scheduled time, in ms since 1970: at most 31 days ago and 1 s ahead. Default: now.
   int64_t once_at_ms;
   // The job's period. Runs that are less than half a period apart count as the same run.
+  // Without `once_at_ms`, at least 2 s.
   int64_t once_per_ms;
   // If the job's previous run is still in progress, the call fails with HOLDFAST_HELD (SKIP, the
   // default), waits for up to `wait_ms` (QUEUE), or succeeds (ALLOW).
@@ -136,8 +137,8 @@ holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int
 // Releases the lock, and frees it whatever the result. HOLDFAST_LOST: the lock was lost before, so
 // another holder may have worked at the same time. After other errors, the lock expires by its ttl
 // at the latest. Blocks for up to `commandTimeout`.
-// `outcome` tells `holdfast jobs` how a job has ended: NULL or "ok", or up to 64 bytes on a
-// failure. Other locks ignore it.
+// `outcome` tells `holdfast jobs` how a job has ended: "ok", or up to 64 bytes on a failure. NULL
+// records only that the job has ended, which counts as a success. Other locks ignore the outcome.
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome);
 
 // The next three functions send nothing. They return 0 for a lock that is not acquired yet, or is

@@ -44,15 +44,26 @@ struct Fields {
   absl::Status status;
 };
 
-Firing FiringOf(const holdfast_options& given, Fields& fields) {
-  milliseconds at =
+absl::StatusOr<Firing> FiringOf(const holdfast_options& given) {
+  const auto now =
       std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  milliseconds at = now;
   milliseconds period{0};
   Overlap overlap = RunOnceOptions{}.overlap;
+  Fields fields;
   fields.Read("once_at_ms", given.once_at_ms, at);
   fields.Read("once_per_ms", given.once_per_ms, period);
   fields.Read("overlap", given.overlap, overlap, HOLDFAST_OVERLAP_ALLOW);
-  return {.instant = Firing::Time(at), .apart = period / 2, .overlap = overlap};
+  if (!fields.status.ok()) return fields.status;
+  // Both are usually a wrong unit, with which the job would never run, or run on every host.
+  if (at < now - std::chrono::days(31)) {
+    return absl::InvalidArgumentError("the job's time is more than 31 days ago: check its unit");
+  }
+  if (given.once_at_ms == HOLDFAST_DEFAULT && period < std::chrono::seconds(2)) {
+    return absl::InvalidArgumentError(
+        "the job's period must be at least 2 s, more than clocks differ: check its unit");
+  }
+  return Firing{.instant = Firing::Time(at), .apart = period / 2, .overlap = overlap};
 }
 
 }  // namespace
@@ -71,7 +82,9 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
   if (!fields.status.ok()) return fields.status;
   AcquireOptions options = configured;
   if (given->once_at_ms != HOLDFAST_DEFAULT || given->once_per_ms != HOLDFAST_DEFAULT) {
-    options.firing = FiringOf(*given, fields);
+    const absl::StatusOr<Firing> firing = FiringOf(*given);
+    if (!firing.ok()) return firing.status();
+    options.firing = *firing;
     options.wait = RunOnceOptions{}.wait;
   } else if (given->overlap != HOLDFAST_DEFAULT) {
     return absl::InvalidArgumentError("overlap is for jobs: set once_at_ms or once_per_ms, too");

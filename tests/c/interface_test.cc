@@ -229,11 +229,13 @@ TEST_F(CInterfaceTest, NamesBadInput) {
       {{{&O::shared, 2}}, "shared"},
       {{{&O::overlap, 1}}, "overlap is for jobs"},
       {{{&O::overlap, 3}, {&O::once_per_ms, 1'000}}, "overlap of 3"},
+      {{{&O::once_at_ms, 1'800'000'000}}, "31 days ago"},
+      {{{&O::once_per_ms, 60}}, "at least 2 s"},
       {{{&O::size, 0}}, "HOLDFAST_OPTIONS_INIT"}};
   for (const auto& [settings, text] : cases) {
     EXPECT_THAT(Acquire({"a"}, settings), Says(HOLDFAST_INVALID_ARGUMENT, text));
   }
-  EXPECT_THAT(Acquire({}, {{&O::once_per_ms, 1'000}}), Is(HOLDFAST_INVALID_ARGUMENT));
+  EXPECT_THAT(Acquire({}, {{&O::once_per_ms, 5'000}}), Is(HOLDFAST_INVALID_ARGUMENT));
   holdfast_client* none = nullptr;
   EXPECT_THAT(Result(holdfast_open("nodez: [redis://a]", &none)),
               Says(HOLDFAST_INVALID_ARGUMENT, "nodez"));

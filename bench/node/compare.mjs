@@ -1,6 +1,7 @@
 // Acquire/release pairs per second: each library in its own process, in interleaved rounds.
 //   node compare.mjs PACKAGE MODULES OUTPUT-OF-NODES-UP
 import { spawn } from 'node:child_process';
+import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
@@ -8,6 +9,13 @@ const [IN_FLIGHT, ROUNDS, SECONDS, GOAL] = [64, 5, 0.6, 2];
 const PEERS = ['redlock-5', 'sesamecare', 'redis-semaphore', 'redlock-universal'];
 const [folder, modules, nodes] = process.argv.slice(2);
 const urls = JSON.parse(nodes).nodes.map(({ url }) => url);
+
+// Without persistence, as in `scripts/bench --only peers`. Otherwise the disk sets the limit.
+const { Redis } = createRequire(`${modules}/package.json`)('ioredis');
+for (const server of urls.map((url) => new Redis(url))) {
+  await server.config('SET', 'appendonly', 'no');
+  server.disconnect();
+}
 
 async function start(name, script, ...args) {
   const path = fileURLToPath(new URL(script, import.meta.url));
@@ -45,8 +53,8 @@ for (let round = -2; round < ROUNDS; ++round) { // Two rounds warm up.
   }
 }
 
-console.log(`Pairs per second, ${IN_FLIGHT} in flight, ${urls.length} servers, ` +
-  `Node ${process.version}: median (range) of ${ROUNDS} rounds`);
+console.log(`Pairs per second, ${IN_FLIGHT} in flight, ${urls.length} servers without ` +
+  `persistence, Node ${process.version}: median (range) of ${ROUNDS} rounds`);
 const [ours, ...theirs] = workers.map(({ name, child, rates, failed }) => {
   child.stdin.end();
   const median = rates.sort((a, b) => a - b)[ROUNDS >> 1];

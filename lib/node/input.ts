@@ -38,9 +38,9 @@ export function toField(key: string, value: unknown) {
 /** The result is valid until the next call. */
 export function toFields(options: unknown, known: string[]) {
   demand(options && typeof options === 'object', 'the options must be an object');
-  const given = Object.entries(options);
   fields.fill(-1); // HOLDFAST_DEFAULT
-  for (const [key, value] of given) {
+  for (const key in options) {
+    const value = options[key as keyof object];
     if (!known.includes(key)) demand(false, `unknown option ${key}; use ${known.join(', ')}`);
     if (value !== undefined) fields[KEYS.indexOf(key)] = toField(key, value);
   }
@@ -64,5 +64,7 @@ export function toCString(text: unknown, what: string): Uint8Array {
 export const toJson = (config: object) => JSON.stringify(config, function (key, value) {
   const plain = !['function', 'symbol', 'bigint', 'number'].includes(typeof value);
   demand(plain || Number.isFinite(value), `${key} in the configuration must be a JSON value`);
-  return Buffer.isBuffer(this[key]) ? this[key].toString() : value;
+  const result = Buffer.isBuffer(this[key]) ? this[key].toString() : value;
+  if (typeof result === 'string') toCString(result, `${key} in the configuration`);
+  return result;
 });

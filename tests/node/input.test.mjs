@@ -41,7 +41,7 @@ test('a bad configuration is refused', () => {
   for (const [bad, message] of [
     [{ nodes, nods: 1 }, /nods/], [{ nodes, maxTtl: NaN }, /maxTtl/], [null, /configuration/],
     [{ nodes, owner() {} }, /owner/], [5, /configuration/], [`nodes: [${nodes}]\0x`, /\\0/],
-    [undefined, /node|server/i], ['', /./],
+    [undefined, /node|server/i], ['', /./], [{ nodes, tls: { caFile: 'a\0b' } }, /caFile.*\\0/],
   ]) assert.throws(() => holdfast.open(bad), invalid(message));
   assert.throws(() => holdfast.open(config, { logger: 1 }), invalid(/logger/));
   assert.throws(() => holdfast.open(config, { log: 1 }), invalid(/log must/));
@@ -61,6 +61,7 @@ test('bad options are refused by name', async (t) => {
     }
   }
   await assert.rejects(locks.acquire('a', 'soon'), invalid(/options/));
+  await assert.rejects(locks.acquire('a', new AbortController().signal), invalid(/unknown/));
   await assert.rejects(locks.acquire('a', 5000, { ttl: 5000 }), invalid(/ttl/));
   await assert.rejects(locks.using('a', {}), invalid(/function/));
   await assert.rejects(locks.runOnce('a', {}, Object), invalid(/at or per/));

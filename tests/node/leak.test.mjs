@@ -2,52 +2,50 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { open } from 'holdfast';
-import { PATIENCE, client, startServers, until } from './support.mjs';
+import { PATIENCE, node, programOf, startServers, until } from './support.mjs';
 
 const { config } = await startServers();
-const COUNT = process.env.HOLDFAST_TEST_LONG === '1' ? 100_000 : 10_000;
-const descriptors = () => readdirSync('/dev/fd').length;
+// After a short warm-up, the compiler and the allocator still take more memory.
+const [COUNT, MOST_RSS] = process.env.HOLDFAST_TEST_LONG === '1' ? [100_000, 8] : [5000, 24];
 
-async function measure() {
-  for (let i = 0; i < 3; ++i) {
-    await new Promise(setImmediate); // The test runner forgets collected promises in a later turn.
-    globalThis.gc();
+// Runs in its own process, because the test runner keeps track of every promise.
+async function measureGrowth({ config, count, wait, say }) {
+  const locks = require('holdfast').open(config, { log() {} });
+
+  async function refuseAndCancel(lock) {
+    const controller = new AbortController();
+    const calls = [lock, controller].map(({ signal }) => locks.acquire(lock.names, { signal }));
+    controller.abort();
+    await Promise.all(calls.map((call) => require('assert').rejects(call)));
   }
-  const { heapUsed, rss } = process.memoryUsage();
-  return { descriptors: descriptors(), heap: heapUsed, rss };
-}
 
-/** Every tenth lock also has a refusal and a cancelled call. */
-function takeLocks(locks, count) {
-  return Promise.all(Array.from({ length: 32 }, async (_, lane) => {
-    for (let i = 0; i < count / 32; ++i) {
-      await locks.using(`leak:${lane}`, { wait: PATIENCE }, async (lock) => {
-        if (i % 10 !== 0) return;
-        const controller = new AbortController();
-        const refused = locks.acquire(lock.names, { signal: lock.signal });
-        const cancelled = locks.acquire(lock.names, { signal: controller.signal });
-        controller.abort();
-        await Promise.all([assert.rejects(refused), assert.rejects(cancelled)]);
-      });
-    }
-  }));
+  for (const total of [count / 4, count]) {
+    await Promise.all(Array.from({ length: 50 }, async (_, lane) => {
+      for (let i = 0; i < total / 50; ++i) {
+        await locks.using(`leak:${lane}`, { wait }, (lock) => i % 10 || refuseAndCancel(lock));
+      }
+    }));
+    await new Promise(setImmediate);
+    globalThis.gc();
+    say({ ...process.memoryUsage(), descriptors: require('fs').readdirSync('/proc/self/fd') });
+  }
 }
 
 test(`${COUNT} locks leak no descriptors and no memory`, async (t) => {
-  const locks = client(t, config);
-  await takeLocks(locks, COUNT / 4);
-  const before = await measure();
-  await takeLocks(locks, COUNT);
-  const after = await measure();
-  const [heap, rss] = [after.heap - before.heap, after.rss - before.rss];
+  // A growing young generation and the memory of the compiler's threads would look like a leak.
+  const child = node(['--expose-gc', '--max-semi-space-size=2', '--single-threaded', '-e',
+    programOf(measureGrowth, { config, count: COUNT, wait: PATIENCE })]);
+  const before = await child.next(), after = await child.next();
+  const [heap, rss] = [after.heapUsed - before.heapUsed, after.rss - before.rss];
   t.diagnostic(`growth: heap ${heap >> 10} KiB, RSS ${rss >> 10} KiB`);
-  assert.equal(after.descriptors, before.descriptors);
+  assert.equal(after.descriptors.length, before.descriptors.length);
   assert.ok(heap < 1 << 20, 'the heap has grown');
-  assert.ok(rss < 16 << 20, 'the RSS has grown');
+  assert.ok(rss < MOST_RSS << 20, 'the RSS has grown');
+  assert.deepEqual(await child.ended, [0, null]);
 });
 
 test('closed clients leave no descriptors', async () => {
-  const before = descriptors();
+  const descriptors = () => readdirSync('/proc/self/fd').length, before = descriptors();
   for (let i = 0; i < 20; ++i) {
     const locks = open(config, { log() {} });
     await locks.acquire(`client:${i}`, { wait: PATIENCE });

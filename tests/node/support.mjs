@@ -106,4 +106,4 @@ export const programOf = (main, input) => `(${main})({
 export const child = (main, input, options) => node(['-e', programOf(main, input)], options);
 
 export const runProgram = (nodes, ...args) => execFileSync(process.env.HOLDFAST_TEST_PROGRAM, args,
-  { env: { ...process.env, HOLDFAST_NODES: nodes.join() }, encoding: 'utf8' });
+  { env: { ...process.env, HOLDFAST_NODES: nodes.join() }, encoding: 'utf8', stdio: 'pipe' });

@@ -2,6 +2,10 @@
 import { HeldError, type Client, type Lock, alovaLocker, open } from 'holdfast';
 import type { AlovaStorageAdapterLocker } from 'alova';
 
+// alova's declarations need this type. Those of holdfast need nothing of @types/node.
+// eslint-disable-next-line @typescript-eslint/no-namespace
+declare global { namespace NodeJS { type Timeout = number } }
+
 const locks: Client = open({ nodes: [] }, { log: (line: string) => console.log(line) });
 export const fence: number = await locks.using(['a'], { wait: 1 }, async (lock) => lock.fence);
 export const signal: AbortSignal = await locks.using('a', 5000, (lock: Lock) => lock.signal);

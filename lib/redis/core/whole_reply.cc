@@ -1,8 +1,8 @@
 #include "redis/core/whole_reply.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
-#include <cstring>
 
 namespace holdfast::core {
 namespace {
@@ -88,9 +88,9 @@ class Parser {
   }
 
   const char* Line(const char* at, ReplyType type) {
-    const void* const found = std::memchr(at, '\r', static_cast<std::size_t>(end_ - at));
-    if (found == nullptr) return nullptr;
-    const auto* const line_end = static_cast<const char*>(found);
+    // The versions of hiredis differ on a lone line feed, so such a line is left to hiredis.
+    const char* const line_end =
+        std::find_if(at, end_, [](char c) { return c == '\r' || c == '\n'; });
     Add(at, type, static_cast<std::size_t>(line_end - at));
     return LineEnd(line_end);
   }

@@ -15,7 +15,8 @@ packages_for() {
     libboost-dev openssl python3 tzdata universal-ctags zsh
   ! has_bench "$2" || echo libbenchmark-dev
   [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev
-  ! has_interop "$1" "$2" || echo ca-certificates python3-redis nodejs npm
+  ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm libuv1-dev python3-{setuptools,wheel}
+  ! has_interop "$1" "$2" || echo python3-{redis,pip,pytest,apscheduler,celery,gunicorn,gevent} mypy
 }
 
 # need PACKAGE...: installs those that are missing, or names them and exits; silent when none is.

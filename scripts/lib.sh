@@ -16,14 +16,15 @@ usage_error() { say "$script: $*"; say "$usage"; exit 64; }
 source "$root/scripts/dependencies.sh"
 
 # --- Building ---------------------------------------------------------------------------------
-# PART is program (the program alone), package (Debian packages of it and of the library), tests, folders of tests/ with a comma between them, bench or
-# all; fuzz goes with the configuration of that name, which has nothing else.
+# PART is program (the program alone), package (Debian packages of it and of the libraries), bindings (the Node and
+# Python packages), tests, folders of tests/ with a comma between them, bench or all; fuzz goes with the configuration of that name, which has nothing else.
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|clang)$ ]]; }
-is_folders() { [[ $1, =~ ^((core|net|config|schedule|server|in_memory|cli|sim),)+$ ]]; }
+is_folders() { [[ $1, =~ ^((core|net|config|schedule|server|in_memory|c|cli|sim),)+$ ]]; }
 has_tests() { [[ $1 =~ ^(tests|all)$ ]] || is_folders "$1"; }
 has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
 has_interop() { [[ $1 =~ ^(release|debug|clang)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
+has_bindings() { [[ $2 == bindings ]] || has_interop "$@"; }  # CONFIG PART
 build_dir() { echo "$root/build/$1"; }
 
 # options_for CONFIG
@@ -63,7 +64,8 @@ parts_for() {
 targets_for() {
   case $1 in
     program) echo holdfast_program ;;
-    package) echo holdfast_program holdfast_testing ;;
+    package) echo holdfast_program holdfast_testing holdfast_c ;;
+    bindings) echo holdfast_program ;;
     bench) echo holdfast_bench holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
@@ -93,6 +95,18 @@ build() {
   configure "$1" "$2"
   # shellcheck disable=SC2046
   cmake --build "$dir" --target $(targets_for "$2") >&2 || die "the $1 build failed"
+  ! has_bindings "$1" "$2" || make_bindings "$dir"
+}
+
+# make_bindings DIR: the npm tarball and the wheel, in DIR/bindings.
+make_bindings() {
+  local step
+  cmake --build "$1" --target holdfast_c_bundled >&2 ||
+    die "the library of the Node and Python packages could not be built; it needs OpenSSL's static libraries"
+  install_modules "$root/tests/node" "$1/node"
+  for step in native npm wheel; do
+    "$root/scripts/package/$step.sh" "$1" >&2 || die "scripts/package/$step.sh failed"
+  done
 }
 
 # make_packages CONFIG: Debian packages of what was built, in build/packages.
@@ -111,7 +125,7 @@ install_modules() {
   ! cmp -s "$1/package-lock.json" "$2/installed.json" || return 0
   mkdir -p "$2"
   cp "$1/package.json" "$1/package-lock.json" "$2"
-  say "Installing Node's lock libraries, for ${1#"$root/"}"
+  say "Installing modules of Node, for ${1#"$root/"}"
   npm ci --prefix "$2" --ignore-scripts --no-audit --no-fund --loglevel=error >&2 ||
     die "npm could not install the modules that ${1#"$root/"}/package-lock.json names"
   cp "$1/package-lock.json" "$2/installed.json"

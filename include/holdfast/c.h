@@ -116,7 +116,8 @@ typedef struct holdfast_options {
   // Without `once_at_ms`, at least 2 s.
   int64_t once_per_ms;
   // If the job's previous run is still in progress, the call fails with HOLDFAST_HELD (SKIP, the
-  // default), waits for up to `wait_ms` (QUEUE), or succeeds (ALLOW).
+  // default), waits for up to `wait_ms` (QUEUE), or runs beside it (ALLOW). All callers of a job
+  // should have the same value.
   int64_t overlap;
 } holdfast_options;
 

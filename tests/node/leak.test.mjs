@@ -26,7 +26,7 @@ async function measureGrowth({ config, count, wait, say }) {
       }
     }));
     await new Promise(setImmediate);
-    globalThis.gc();
+    globalThis.gc({ type: 'major', flavor: 'last-resort' }); // Also returns V8's spare pages.
     say({ ...process.memoryUsage(), descriptors: require('fs').readdirSync('/proc/self/fd') });
   }
 }

@@ -94,7 +94,8 @@ typedef struct holdfast_options {
   int64_t size;  // sizeof(holdfast_options).
   // How long the lock lasts unless it is extended: 10 ms to `maxTtl` (30 s). Default: 10 s.
   int64_t ttl_ms;
-  // How long to wait for the lock. Default: 0, a single attempt; for a job, 10 s.
+  // How long to wait for the lock. Default: 0, a single attempt; for a job, 10 s. A job first
+  // reads its record, which adds up to `commandTimeout` if servers do not answer.
   int64_t wait_ms;
   // 1, the default: the client extends the lock after each third of the ttl. 0: it does not.
   int64_t auto_extend;
@@ -139,7 +140,8 @@ holdfast_error* holdfast_extend(holdfast_client* client, holdfast_lock lock, int
 // another holder may have worked at the same time. After other errors, the lock expires by its ttl
 // at the latest. Blocks for up to `commandTimeout`.
 // `outcome` tells `holdfast jobs` how a job has ended: "ok", or up to 64 bytes on a failure. NULL
-// records only that the job has ended, which counts as a success. Other locks ignore the outcome.
+// records only that the job has ended, which counts as a success. If the lock was lost, "lock lost"
+// replaces a success. Other locks ignore the outcome.
 holdfast_error* holdfast_release(holdfast_client* client, holdfast_lock lock, const char* outcome);
 
 // The next three functions send nothing. They return 0 for a lock that is not acquired yet, or is
@@ -167,8 +169,9 @@ typedef enum holdfast_event_type {
   // The lock that was acquired with this queue and `tag` is lost, or is about to expire: stop the
   // work, then release the lock. `error` says why. At most once, and after its HOLDFAST_EVENT_DONE.
   HOLDFAST_EVENT_LOST = 2,
-  // The message of `error` is a line for the log, such as why a call has to wait for the servers.
-  // Each notice goes to the queue of one acquire of the client, now or later. `tag` is 0.
+  // The message of `error` is a line for the log, about a server or a lost lock. `tag` is 0.
+  // The notice comes once, in the queue of a call that waits or holds a lock. If there is no such
+  // call, the client keeps up to 32 notices for its next acquire.
   HOLDFAST_EVENT_NOTICE = 3
 } holdfast_event_type;
 
@@ -190,7 +193,8 @@ void holdfast_queue_free(holdfast_queue* queue);
 // These functions start the calls above. Each either returns an error, or leads to exactly one
 // HOLDFAST_EVENT_DONE with `tag`, which is any number of yours.
 
-// Sets `*lock` at once. The lock is held when the event reports success, and is freed otherwise.
+// Sets `*lock` at once. The lock is yours when you take an event that reports success, and is freed
+// otherwise. If it was lost while that event was in the queue, the error is HOLDFAST_UNDECIDED.
 holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* const* names,
                                        const size_t* lengths, size_t count,
                                        const holdfast_options* options, holdfast_queue* queue,
@@ -202,7 +206,7 @@ holdfast_error* holdfast_start_release(holdfast_client* client, holdfast_lock lo
 
 // Gives up an acquire whose lock you have not used, and frees the lock. If the lock was granted
 // meanwhile, it is released in the background, and another caller may run its job. The event of the
-// acquire still comes: HOLDFAST_CANCELLED, or an earlier result, which you must ignore.
+// acquire still comes, unless you have taken it: HOLDFAST_CANCELLED, or an earlier failure.
 void holdfast_cancel(holdfast_client* client, holdfast_lock lock);
 
 // NOLINTEND(readability-identifier-naming)

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "c/locks.h"
 #include "c/options.h"
 #include "c/queue.h"
@@ -23,10 +24,11 @@ struct holdfast_error {
 };
 
 struct holdfast_client {
+  ~holdfast_client() { locks->Close(); }
   bool forked() const { return holdfast::net::ForkGeneration() != fork_generation; }
 
   const int fork_generation = holdfast::net::ForkGeneration();
-  holdfast::c::Locks locks;
+  const std::shared_ptr<holdfast::c::Locks> locks = std::make_shared<holdfast::c::Locks>();
 };
 
 struct holdfast_queue {
@@ -64,7 +66,10 @@ holdfast_error* Call(Function function) noexcept try {
   }
   if (status.ok()) return nullptr;
   const Failure failure = GetFailure(status).value_or(Failure());
-  return new holdfast_error{CodeOf(status), std::string(status.message()), failure.holder,
+  // Here the option has only the name that configuration files give it.
+  std::string message = absl::StrReplaceAll(
+      status.message(), {{"--new-installation (`new_installation`)", "`newInstallation: true`"}});
+  return new holdfast_error{CodeOf(status), std::move(message), failure.holder,
                             failure.remaining ? failure.remaining->count() : -1};
 } catch (...) {
   return &no_memory;
@@ -72,19 +77,19 @@ holdfast_error* Call(Function function) noexcept try {
 
 template <class Function>
 holdfast_error* CallClient(holdfast_client* client, Function function) noexcept {
-  return Call([&] { return client->forked() ? net::ForkedError() : function(client->locks); });
+  return Call([&] { return client->forked() ? net::ForkedError() : function(*client->locks); });
 }
 
 // For functions that return no error. They do nothing in a forked child.
 template <class Function>
 void Try(holdfast_client* client, Function function) noexcept {
   if (client->forked()) return;
-  holdfast_error_free(Call([&] { return function(client->locks), absl::OkStatus(); }));
+  holdfast_error_free(Call([&] { return function(*client->locks), absl::OkStatus(); }));
 }
 
 template <class Read>
 std::int64_t ReadLock(holdfast_client* client, holdfast_lock lock, Read read) noexcept {
-  return client->forked() ? 0 : client->locks.ReadLock(lock, read);
+  return client->forked() ? 0 : client->locks->ReadLock(lock, read);
 }
 
 absl::Status Open(absl::StatusOr<Config> config, holdfast_client** client) {
@@ -96,7 +101,7 @@ absl::Status Open(absl::StatusOr<Config> config, holdfast_client** client) {
   // A program may exit while the client's thread still uses TLS.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   auto opened = std::make_unique<holdfast_client>();
-  const absl::Status status = opened->locks.Open(*std::move(config));
+  const absl::Status status = opened->locks->Open(*std::move(config));
   if (status.ok()) *client = opened.release();
   return status;
 }

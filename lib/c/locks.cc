@@ -24,9 +24,10 @@ absl::Status NotHeld(holdfast_lock number) {
 
 absl::Status Cancelled() { return absl::CancelledError("the wait for the lock was cancelled"); }
 
-auto TellDone(Caller caller) {
-  return [caller = std::move(caller)](absl::Status status) {
-    caller.Tell(HOLDFAST_EVENT_DONE, std::move(status));
+// The first report of a loss has the precise reason.
+auto TellDone(Caller caller, absl::Status loss) {
+  return [caller = std::move(caller), loss = std::move(loss)](const absl::Status& status) {
+    caller.Tell(HOLDFAST_EVENT_DONE, loss.ok() ? status : loss);
   };
 }
 
@@ -54,7 +55,7 @@ void Locks::Close() {
     if (thread_ == nullptr) return;
     while (!calls_.empty()) {
       Call& call = *calls_.begin()->second;
-      if (call.lock) call.lock->SetOutcome(kClosed);
+      if (call.taken) call.lock->SetOutcome(kClosed);
       if (call.watched) ReportLoss(call, kClosed);
       Remove(call.number);
     }
@@ -102,25 +103,47 @@ void Locks::Send(const CallPtr& call, Names names, const AcquireOptions& options
 }
 
 void Locks::OnResult(Call& call, absl::StatusOr<Lock> result) {
-  absl::Status status = result.status();
+  Event event = {HOLDFAST_EVENT_DONE, call.caller.tag, result.status()};
   const std::lock_guard guard(mutex_);
   if (!result.ok()) {
     calls_.erase(call.number);
   } else if (calls_.contains(call.number)) {
     call.lock = *std::move(result);
-    call.watched = watched_.emplace(call.lock->name(), &call);
+    event.on_take = [weak = weak_from_this(), number = call.number] {
+      const std::shared_ptr<Locks> self = weak.lock();
+      return self == nullptr ? Cancelled() : self->HandOver(number);
+    };
   } else {
     result->NotRun();  // The destructor of `result` releases the lock.
-    status = Cancelled();
+    event.status = Cancelled();
   }
-  call.caller.Tell(HOLDFAST_EVENT_DONE, std::move(status));
+  call.caller.queue->Push(std::move(event));
+}
+
+// A program that was blocked or stopped takes its grant late, and must not enter with a lost lock.
+absl::Status Locks::HandOver(holdfast_lock number) {
+  const std::lock_guard guard(mutex_);
+  const auto found = calls_.find(number);
+  if (found == calls_.end()) return Cancelled();
+  Call& call = *found->second;
+  if (call.lock->valid_for().count() > 0) {
+    call.taken = true;
+    call.watched = watched_.emplace(call.lock->name(), &call);
+    return absl::OkStatus();
+  }
+  const Failure failure = {
+      .kind = Failure::Kind::kUndecided,
+      .summary = "it was granted, but lost before the program read the result"};
+  const absl::Status status = MakeError(call.lock->name(), failure);
+  Remove(number);
+  return status;
 }
 
 absl::Status Locks::Extend(holdfast_lock number, std::chrono::milliseconds ttl, Caller caller) {
   const std::lock_guard guard(mutex_);
   Lock* const lock = Find(number);
   if (lock == nullptr) return NotHeld(number);
-  lock->Extend(ttl, TellDone(std::move(caller)));
+  lock->Extend(ttl, TellDone(std::move(caller), calls_.at(number)->loss));
   return absl::OkStatus();
 }
 
@@ -128,8 +151,10 @@ absl::Status Locks::Release(holdfast_lock number, const char* outcome, Caller ca
   const std::lock_guard guard(mutex_);
   Lock* const lock = Find(number);
   if (lock != nullptr) {
+    const bool succeeded = outcome == nullptr || std::string_view(outcome) == "ok";
+    if (succeeded && lock->valid_for().count() == 0) outcome = "lock lost";
     if (outcome != nullptr) lock->SetOutcome(outcome);
-    lock->Release(TellDone(std::move(caller)));
+    lock->Release(TellDone(std::move(caller), calls_.at(number)->loss));
   }
   Remove(number);
   return lock == nullptr ? NotHeld(number) : absl::OkStatus();
@@ -146,22 +171,27 @@ void Locks::OnLost(const LockEvent& event, std::string_view why) {
   const std::lock_guard guard(mutex_);
   for (auto [next, end] = watched_.equal_range(event.name); next != end;) {
     Call& call = *(next++)->second;
-    if (call.lock->valid_for().count() == 0) ReportLoss(call, why);
+    if (call.lock->valid_for().count() > 0) continue;
+    call.caller.Notify("lost the lock " + std::string(Lost(event.name, why).message()));
+    ReportLoss(call, why);
   }
 }
 
 void Locks::Write(std::string line) {
   const std::lock_guard guard(mutex_);
-  if (notices_.size() >= kMostNotices) notices_.pop_front();
   notices_.push_back(std::move(line));
-  for (const auto& [number, call] : calls_) {
-    if (!call->lock) return DeliverNotices(*call);
+  // A caller that waits is sure to read its queue soon. A holder is not.
+  for (const bool holds : {false, true}) {
+    for (const auto& [number, call] : calls_) {
+      if (call->taken == holds && DeliverNotices(*call)) return;
+    }
   }
+  if (notices_.size() > kMostNotices) notices_.pop_front();
 }
 
 Lock* Locks::Find(holdfast_lock number) {
   const auto found = calls_.find(number);
-  return found != calls_.end() && found->second->lock ? &*found->second->lock : nullptr;
+  return found != calls_.end() && found->second->taken ? &*found->second->lock : nullptr;
 }
 
 void Locks::Unwatch(Call& call) {
@@ -170,7 +200,8 @@ void Locks::Unwatch(Call& call) {
 
 void Locks::ReportLoss(Call& call, std::string_view why) {
   Unwatch(call);
-  call.caller.Tell(HOLDFAST_EVENT_LOST, Lost(call.lock->name(), why));
+  call.loss = Lost(call.lock->name(), why);
+  call.caller.Tell(HOLDFAST_EVENT_LOST, call.loss);
 }
 
 // Releases the lock in the background, or cancels the wait for it.
@@ -179,14 +210,14 @@ void Locks::Remove(holdfast_lock number) {
   if (removed.empty()) return;
   const CallPtr& call = removed.mapped();
   Unwatch(*call);
+  if (call->lock && !call->taken) call->lock->NotRun();
   if (call->lock) return call->lock.reset();
   asio::post(thread_->io(), [call] { call->cancel.emit(asio::cancellation_type::terminal); });
 }
 
-void Locks::DeliverNotices(const Call& call) {
-  for (; !notices_.empty(); notices_.pop_front()) {
-    call.caller.queue->Push({HOLDFAST_EVENT_NOTICE, 0, absl::UnknownError(notices_.front())});
-  }
+bool Locks::DeliverNotices(const Call& call) {
+  while (!notices_.empty() && call.caller.Notify(notices_.front())) notices_.pop_front();
+  return notices_.empty();
 }
 
 }  // namespace holdfast::c

@@ -22,11 +22,10 @@
 namespace holdfast::c {
 
 // The members are described in holdfast/c.h. Any thread may call them, but not in a forked child.
-class Locks final : private Log {
+class Locks final : public std::enable_shared_from_this<Locks>, private Log {
  public:
-  ~Locks() override { Close(); }
-
   absl::Status Open(Config config);
+  // Must be called before the destructor.
   void Close();
 
   absl::StatusOr<holdfast_lock> Acquire(Names names, const holdfast_options* given, Caller caller);
@@ -52,7 +51,9 @@ class Locks final : private Log {
     Caller caller = {};
     asio::cancellation_signal cancel = {};  // Only used on the client's thread.
     std::optional<Lock> lock = {};
-    std::optional<ByName::iterator> watched = {};  // Until the loss is reported.
+    bool taken = false;                            // The program has taken the event of the grant.
+    std::optional<ByName::iterator> watched = {};  // From then until the loss is reported.
+    absl::Status loss = {};
   };
   using CallPtr = std::shared_ptr<Call>;
 
@@ -64,12 +65,14 @@ class Locks final : private Log {
   void OnLost(const LockEvent& event, std::string_view why) override;
   void Write(std::string line) override;
 
+  absl::Status HandOver(holdfast_lock number);
+
   // These need the mutex.
   Lock* Find(holdfast_lock number);
   void Unwatch(Call& call);
   void ReportLoss(Call& call, std::string_view why);
   void Remove(holdfast_lock number);
-  void DeliverNotices(const Call& call);
+  bool DeliverNotices(const Call& call);
 
   AcquireOptions configured_;
   std::optional<Client> client_;  // Only used on the client's thread.
@@ -80,7 +83,7 @@ class Locks final : private Log {
   holdfast_lock last_number_ = 0;
   std::unordered_map<holdfast_lock, CallPtr> calls_;
   ByName watched_;
-  std::deque<std::string> notices_;  // They wait for the next acquire.
+  std::deque<std::string> notices_;  // They wait for a call whose queue is open.
 };
 
 }  // namespace holdfast::c

@@ -25,7 +25,7 @@ class Log : public Observer {
     if (missing_.erase(std::string(node)) > 0) WriteAbout(node, " votes again", "");
   }
   void OnNodeDown(std::string_view node, std::string_view why) override {
-    if (missing_.emplace(node).second) WriteAbout(node, " is down: ", why);
+    if (missing_.emplace(node).second) WriteAbout(node, " cannot be used: ", why);
   }
   void OnNodeRefused(std::string_view node, std::string_view why) override {
     if (missing_.emplace(node).second) WriteAbout(node, " must not vote: ", why);

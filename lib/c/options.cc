@@ -90,6 +90,8 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
     return absl::InvalidArgumentError("overlap is for jobs: set once_at_ms or once_per_ms, too");
   }
   options.auto_extend = true;
+  // The caller has no field that would lift the configured limit.
+  if (options.firing || given->wait_ms != HOLDFAST_DEFAULT) options.max_attempts = 0;
   fields.Read("ttl_ms", given->ttl_ms, options.ttl);
   fields.Read("wait_ms", given->wait_ms, options.wait);
   fields.Read("auto_extend", given->auto_extend, options.auto_extend, 1);

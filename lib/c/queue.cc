@@ -16,11 +16,12 @@ absl::StatusOr<std::shared_ptr<Queue>> Queue::Create() {
   return std::make_shared<Queue>(std::move(fd));
 }
 
-void Queue::Push(Event event) {
+bool Queue::Push(Event event) {
   const std::lock_guard lock(mutex_);
-  if (!fd_) return;
+  if (!fd_) return false;
   events_.push_back(std::move(event));
   if (events_.size() == 1) eventfd_write(fd(), 1);
+  return true;
 }
 
 Event Queue::Pop() {
@@ -39,6 +40,7 @@ absl::StatusOr<Event> Queue::Next(int timeout_ms) {
   const core::TimePoint end = net::Now() + milliseconds(timeout_ms);
   while (true) {
     Event event = Pop();
+    if (event.on_take) event.status = event.on_take();
     if (event.type != HOLDFAST_EVENT_NONE || timeout_ms == 0) return event;
     pollfd readable = {.fd = fd(), .events = POLLIN, .revents = 0};
     if (poll(&readable, 1, timeout_ms) <= 0) return event;

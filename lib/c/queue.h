@@ -4,8 +4,11 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 #include "holdfast/c.h"
@@ -18,6 +21,8 @@ struct Event {
   holdfast_event_type type = HOLDFAST_EVENT_NONE;
   std::uint64_t tag = 0;
   absl::Status status = {};
+  // If set, decides the status when the program takes the event.
+  std::function<absl::Status()> on_take = {};
 };
 
 // Any thread may call the members.
@@ -27,7 +32,8 @@ class Queue {
   explicit Queue(net::UniqueFd fd) : fd_(std::move(fd)) {}
 
   int fd() const { return fd_.get(); }
-  void Push(Event event);
+  // Returns false if the queue is closed.
+  bool Push(Event event);
   // See holdfast_queue_next.
   absl::StatusOr<Event> Next(int timeout_ms);
   // Discards present and future events. Closes the descriptor at once, because locks keep the queue
@@ -48,6 +54,9 @@ class Queue {
 struct Caller {
   void Tell(holdfast_event_type type, absl::Status status) const {
     if (queue != nullptr) queue->Push({type, tag, std::move(status)});
+  }
+  bool Notify(const std::string& line) const {
+    return queue->Push({HOLDFAST_EVENT_NOTICE, 0, absl::UnknownError(line)});
   }
 
   std::shared_ptr<Queue> queue;

@@ -162,9 +162,9 @@ TEST_F(CInterfaceTest, CancelledWaitEndsAndLeavesNoLock) {
   EXPECT_FALSE(HasEvent(0));
   ASSERT_THAT(Start("a", 8, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}}), Is(HOLDFAST_OK));
   EXPECT_THAT(Release(held), Is(HOLDFAST_OK));
-  EXPECT_TRUE(Eventually([&] { return holdfast_valid_ms(client_, lock_) > 0; }));
-  EXPECT_TRUE(HasEvent(0));
+  EXPECT_TRUE(HasEvent(kPatience.count()));
   holdfast_cancel(client_, lock_);
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 8), Is(HOLDFAST_CANCELLED));
   EXPECT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
 }
 
@@ -179,9 +179,26 @@ TEST_F(CInterfaceTest, RenewsUntilMaxHoldAndReportsOnlyTheLostReader) {
   });
   EXPECT_GT(held_for.count(), 2'000);
   EXPECT_EQ(holdfast_valid_ms(client_, lock_), 0);
-  EXPECT_THAT(Release(lock_), Is(HOLDFAST_LOST));
+  EXPECT_THAT(Release(lock_), Says(HOLDFAST_LOST, "max_hold"));
   EXPECT_THAT(Release(other), Is(HOLDFAST_OK));
   EXPECT_FALSE(HasEvent(0));
+}
+
+TEST_F(CInterfaceTest, LockThatIsLostInTheQueueIsNotHandedOver) {
+  Start("a", 1, {{&O::ttl_ms, 1'000}, {&O::auto_extend, 0}, {&O::wait_ms, 20'000}});
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  ASSERT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_UNDECIDED));
+  EXPECT_FALSE(HasEvent(0));
+}
+
+TEST_F(CInterfaceTest, JobWhoseGrantWasNotTakenMayRunElsewhere) {
+  const Settings hourly = {{&O::once_per_ms, 3'600'000}, {&O::overlap, HOLDFAST_OVERLAP_QUEUE}};
+  Start("job", 1, hourly);
+  ASSERT_TRUE(HasEvent(kPatience.count()));
+  Open(nodes_, "");
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_CANCELLED));
+  EXPECT_THAT(Acquire({"job"}, hourly), Is(HOLDFAST_OK));
 }
 
 TEST_F(CInterfaceTest, CloseEndsAllCallsAndReleases) {
@@ -199,24 +216,35 @@ TEST_F(CInterfaceTest, SaysWhyNewServersWait) {
   const Nodes fresh(3, Durability::kNone);
   Open(fresh, "");
   Start("a", 1, {{&O::wait_ms, 20'000}});
-  EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message, HasSubstr("one-time safety wait"));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message,
+              HasSubstr("skip it with `newInstallation: true`"));
   EXPECT_FALSE(HasEvent(1'000)) << "once";
   EXPECT_THAT(Acquire({"b"}), Is(HOLDFAST_NO_QUORUM));
 }
 
-TEST_F(CInterfaceTest, ReportsAServerThatIsDown) {
+TEST_F(CInterfaceTest, TellsAHolderOfAServerThatIsDown) {
+  Start("a", 1);
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
   nodes_[0].Kill();
-  nodes_[1].Kill();
-  Start("a", 1, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}});
-  while (!HasFailure() &&
-         Next(HOLDFAST_EVENT_NOTICE, 0).message.find(nodes_[0].address() + " is down") != 0) {
-  }
+  EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message,
+              HasSubstr(nodes_[0].address() + " cannot be used"));
+}
+
+TEST_F(CInterfaceTest, JobThatLostItsLockIsNoSuccess) {
+  Start("job", 1, {{&O::once_per_ms, 60'000}, {&O::ttl_ms, 2'000}, {&O::auto_extend, 0}});
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message, HasSubstr("lost the lock job"));
+  EXPECT_THAT(Release(lock_, "ok"), Is(HOLDFAST_LOST));
+  const BlockingClient other = NewClient(nodes_);
+  EXPECT_TRUE(Eventually(
+      [&] { return other.InspectJob("job").value().job.runs.at(0).outcome == "lock lost"; }));
 }
 
 TEST_F(CInterfaceTest, TakesDefaultsFromTheConfiguration) {
-  Open(nodes_, "lock: {ttl: 25s}");
+  Open(nodes_, "lock: {ttl: 25s, maxAttempts: 1}");
   ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
   EXPECT_GT(holdfast_valid_ms(client_, lock_), 10'000);
+  EXPECT_GE(TimeOf([&] { Acquire({"a"}, {{&O::wait_ms, 1'000}}); }).count(), 500);
 }
 
 TEST_F(CInterfaceTest, NamesBadInput) {
@@ -259,12 +287,15 @@ TEST_F(CInterfaceTest, OptionsOfALaterHeaderWorkUnlessTheyAreSet) {
 
 TEST_F(CInterfaceTest, ForkedChildLeavesTheParentsLocksAndEvents) {
   Start("a", 1);
-  ASSERT_TRUE(Eventually([&] { return holdfast_valid_ms(client_, lock_) > 0; }));
+  ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
+  const holdfast_lock held = lock_;
+  Start("b", 2);
+  ASSERT_TRUE(HasEvent(kPatience.count()));
   const pid_t child = fork();
   if (child == 0) {
     holdfast_event event;
-    const bool refused = holdfast_valid_ms(client_, lock_) == 0 &&
-                         Release(lock_).code == HOLDFAST_OTHER &&
+    const bool refused = holdfast_valid_ms(client_, held) == 0 &&
+                         Release(held).code == HOLDFAST_OTHER &&
                          Result(holdfast_queue_next(queue_, 0, &event)).code == HOLDFAST_OTHER;
     holdfast_free(client_);
     holdfast_queue_free(queue_);
@@ -273,8 +304,8 @@ TEST_F(CInterfaceTest, ForkedChildLeavesTheParentsLocksAndEvents) {
   int status = -1;
   waitpid(child, &status, 0);
   EXPECT_EQ(status, 0);
-  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 1), Is(HOLDFAST_OK));
-  EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));
+  EXPECT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_OK));
+  EXPECT_THAT(Release(held), Is(HOLDFAST_OK));
 }
 
 TEST_F(CInterfaceTest, WithstandsStress) {

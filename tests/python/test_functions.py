@@ -1,5 +1,6 @@
 """atomize and run_once."""
 import asyncio
+import contextlib
 import inspect
 import json
 import time
@@ -54,7 +55,7 @@ def test_atomize_refuses_work_that_would_run_after_the_release(locks, name):
     async def async_generator():
         yield
 
-    for function in generator, async_generator:
+    for function in generator, async_generator, contextlib.contextmanager(generator):
         with pytest.raises(TypeError, match="generator"):
             locks.atomize(name)(function)
     with pytest.raises(TypeError, match="async def"):

@@ -5,6 +5,7 @@ import os
 import pickle
 import resource
 import socket
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
@@ -192,3 +193,18 @@ def test_a_lock_is_released_even_without_descriptors(locks, name, taken):
     with descriptor_limit(3), pytest.raises(holdfast.OtherError, match="descriptor"):
         lock.release()
     until(lambda: not taken(name))
+
+
+def test_a_shared_request_never_releases_the_lock_of_another_block(locks, name):
+    request, entered = locks.lock(name, max_holders=2, wait=PATIENCE), []
+    for _ in range(2):
+        thread = threading.Thread(target=lambda: entered.append(request.__enter__()))
+        thread.start()
+        thread.join()
+    with pytest.raises(holdfast.OtherError, match="for each block"):
+        request.__exit__(None)
+    assert [lock.held for lock in entered] == [True, True]
+    for lock in entered:
+        lock.release()
+    with request, pytest.raises(holdfast.DeadlockError, match="for each block"):
+        request.__enter__()

@@ -5,7 +5,7 @@ import os
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from functools import wraps
-from inspect import isasyncgenfunction, iscoroutine, iscoroutinefunction, isgeneratorfunction
+from inspect import isasyncgenfunction, iscoroutine, iscoroutinefunction, isgeneratorfunction, unwrap
 from typing import Any, Literal, TypeVar, cast
 
 from ._arguments import Names, Time, add_job, encode, names, options
@@ -94,7 +94,7 @@ def _json_path(value: object) -> str:
 def _atomized(function: _Function, request: Callable[..., LockRequest]) -> _Function:
     if not callable(function):
         raise TypeError('atomize needs a name, as in @locks.atomize("orders"), and a function')
-    if isgeneratorfunction(function) or isasyncgenfunction(function):
+    if isgeneratorfunction(unwrap(function)) or isasyncgenfunction(unwrap(function)):
         raise TypeError("atomize cannot lock a generator: use a `with` block inside it")
 
     def call(*args: Any, **kwargs: Any) -> Any:

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 
 from ._arguments import Time, encode, milliseconds
-from ._errors import CancelledError, DeadlockError, Error, LostError
+from ._errors import CancelledError, DeadlockError, Error, LostError, OtherError
 from ._events import Queue, Result, call, call_async, log, loop_queue, tags
 from ._native import DONE, LOST, OVERLAP, WAIT_FOREVER, Options, blocking, check, lib
 
@@ -160,6 +160,9 @@ class Lock:
                                     "locks are not re-entrant: release it first, or pass it on")
 
 
+_SHARED = "a lock object that is used several times at once: call locks.lock() for each block"
+
+
 class LockRequest:
     """Names and options, for `with`, `async with` or `acquire`. Each use is a separate holder."""
 
@@ -180,10 +183,12 @@ class LockRequest:
         return lock
 
     def __enter__(self) -> Lock:
+        self._refuse_nesting()
         self._entered.append(lock := self.acquire())
         return lock
 
     async def __aenter__(self) -> Lock:
+        self._refuse_nesting()
         self._entered.append(lock := await self.acquire_async())
         return lock
 
@@ -194,6 +199,11 @@ class LockRequest:
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
         with self._leaving(kind) as (lock, outcome):
             await lock.release_async(outcome)
+
+    def _refuse_nesting(self) -> None:
+        # The end of a block finds its lock by the caller, so each caller may have only one.
+        if any(lock._caller is _current_caller() for lock in self._entered.copy()):
+            raise DeadlockError(f"this thread or task is already in a block of {_SHARED}")
 
     @contextmanager
     def _acquiring(self, session: Session, queue: Queue) -> Iterator[Lock]:
@@ -228,7 +238,9 @@ class LockRequest:
     def _leaving(self, kind: type[BaseException] | None) -> Iterator[tuple[Lock, str]]:
         # Some frameworks leave a block in another thread or task than the one that entered it.
         caller, entered = _current_caller(), self._entered.copy()
-        lock = ([lock for lock in entered if lock._caller is caller] or entered)[-1]
+        lock, *others = [lock for lock in entered if lock._caller is caller] or entered
+        if others:
+            raise OtherError(f"another thread or task has entered this block of {_SHARED}")
         self._entered.remove(lock)
         try:
             yield lock, kind.__name__ if kind else "ok"

@@ -26,7 +26,8 @@ async function measureGrowth({ config, count, wait, say }) {
       }
     }));
     await new Promise(setImmediate);
-    globalThis.gc({ type: 'major', flavor: 'last-resort' }); // Also returns V8's spare pages.
+    globalThis.gc();
+    globalThis.gc({ type: 'major', flavor: 'last-resort' }); // Newer V8 keeps spare pages.
     say({ ...process.memoryUsage(), descriptors: require('fs').readdirSync('/proc/self/fd') });
   }
 }

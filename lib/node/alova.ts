@@ -19,6 +19,7 @@ export function alovaLocker(client: Client, options: LockerOptions = {}) {
         if (!(error instanceof HeldError)) client.log(`atomize cannot lock: ${error}`);
         throw error;
       });
+      lock.begin();
       const key = keyOf(names);
       if (!locks.has(key)) return void locks.set(key, lock);
       // An earlier caller has lost the lock, but still works. Its unlock would release this lock.

@@ -87,7 +87,7 @@ export class Client {
         clearTimeout(timer);
         signal?.removeEventListener('abort', onAbort);
         if (failure) resolve(failure);
-        else if (channel.closed) reject(new CancelledError('the client was closed'));
+        else if (channel.closed) cancel(new CancelledError('the client was closed'));
         else if (!cancelled) resolve(new Lock(channel, id, tag, names));
       });
       const tag = channel.lastTag;
@@ -116,9 +116,9 @@ export class Client {
   async #run<T>(lock: Lock, body: Body<T>) {
     const outer = enclosing.getStore()?.filter((block) => block.lock.held) ?? [];
     let thrown;
+    lock.begin();
     this.#channel.use(1);
     try {
-      lock.check();
       return await enclosing.run([...outer, { client: this, lock }], body, lock);
     } catch (error) {
       thrown = error?.constructor?.name || 'Error';

@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Channel, type Failure, Op, toError } from './channel';
-import { LostError } from './errors';
+import { LostError, UndecidedError } from './errors';
 import { toField } from './input';
 
 const OK = Buffer.from('ok\0');
@@ -56,6 +56,14 @@ export class Lock {
   release() { return this.#release(OK); }
   /** Releases the lock. Only a loss is an error; other failures go to the log. */
   [Symbol.asyncDispose]() { return this.finish(); }
+
+  /** @internal Begins a block. Other code may have blocked the event loop since the grant. */
+  begin() {
+    if (this.held) return;
+    this.#channel.call(Op.Cancel, this.#id); // Another caller may run the lock's job.
+    this.#channel.watchers.delete(this.#tag);
+    throw new UndecidedError(`the lock ${JSON.stringify(this.names)} ended before its work began`);
+  }
 
   /** @internal Ends a block. `thrown` is the name of the block's own error. */
   async finish(thrown?: string) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AlreadyRunError, HeldError } from 'holdfast';
-import { PATIENCE, client, runProgram, startServers, until } from './support.mjs';
+import { PATIENCE, block, client, runProgram, startServers, until } from './support.mjs';
 
 const { config, nodes } = await startServers();
 
@@ -41,4 +41,20 @@ test("a job's error rejects, and its class is the outcome", async (t) => {
   await locks.runOnce('good', { at: Date.now() }, () => {});
   assert.match(runProgram(nodes, 'jobs', 'history', 'bad'), /HeldError/);
   assert.match(runProgram(nodes, 'jobs', 'history', 'good'), /\bok\b/);
+});
+
+test('a job that another block delays beyond its ttl is left to other replicas', async (t) => {
+  const locks = client(t, config), options = { at: Date.now(), ttl: 1000, autoExtend: false };
+  await locks.using('connected', { wait: PATIENCE }, Object);
+  const beganHeld = new Map(), names = ['first', 'second'];
+  const runs = names.map((name) => locks.runOnce(name, options, (lock) => {
+    beganHeld.set(name, lock.held);
+    block(2000);
+  }));
+  block(200); // Usually both grants then arrive together.
+  await Promise.allSettled(runs);
+  for (const name of names) {
+    if (beganHeld.has(name)) assert.ok(beganHeld.get(name));
+    else await until(async () => (await locks.runOnce(name, { at: options.at }, Object)).ran);
+  }
 });

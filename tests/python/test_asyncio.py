@@ -1,4 +1,5 @@
 import asyncio
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import holdfast
@@ -124,3 +125,18 @@ def test_all_watchers_wake_up(locks, name, acquired_in, lost):
     earlier = {"this loop": lambda: None, "a thread": request.acquire,
                "a closed loop": lambda: asyncio.run(request.acquire_async())}
     asyncio.run(main(earlier[acquired_in]()))
+
+
+def test_no_block_begins_with_a_lock_that_ended_behind_another_task(locks, name):
+    began_held = []
+
+    async def work():
+        async with locks.lock(name, shared=True, ttl=1, auto_extend=False, wait=PATIENCE) as lock:
+            began_held.append(lock.held)
+            time.sleep(2)
+
+    async def main():
+        return await asyncio.gather(*(work() for _ in range(3)), return_exceptions=True)
+
+    errors = {type(error) for error in asyncio.run(main())}
+    assert all(began_held) and errors <= {holdfast.LostError, holdfast.UndecidedError}

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 
 from ._arguments import Time, encode, milliseconds
-from ._errors import CancelledError, DeadlockError, Error, LostError, OtherError
+from ._errors import CancelledError, DeadlockError, Error, LostError, OtherError, UndecidedError
 from ._events import Queue, Result, call, call_async, log, loop_queue, tags
 from ._native import DONE, LOST, OVERLAP, WAIT_FOREVER, Options, blocking, check, lib
 
@@ -227,6 +227,8 @@ class LockRequest:
             lock.slot = lib.holdfast_slot(client, number) or None
             if session.closed:  # The fencing tokens may be gone.
                 raise CancelledError("the client was closed")
+            if not lock.held:  # Another task has blocked the event loop since the grant.
+                raise UndecidedError(f"the lock {list(lock.names)} ended before its work began")
             for name in lock.names:
                 session.held.setdefault((lock._caller, name), []).append(lock)
         except BaseException:

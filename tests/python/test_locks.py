@@ -62,16 +62,24 @@ def test_several_names_are_never_cut(locks, other, name):
 
 
 def test_readers_and_permits(locks, other, name):
-    reader = locks.lock(name, shared=True, wait=PATIENCE)
-    with reader as first, reader as second:
+    readers = [locks.lock(name, shared=True, wait=PATIENCE) for _ in range(2)]
+    with readers[0] as first, readers[1] as second:
         assert first.held and second.held
         with pytest.raises(holdfast.HeldError):
             other.lock(name, wait=0.5).acquire()
-    permit = locks.lock(name + "s", max_holders=2, wait=PATIENCE)
-    with permit as first, permit as second:
+    permits = [locks.lock(name + "s", max_holders=2, wait=PATIENCE) for _ in range(2)]
+    with permits[0] as first, permits[1] as second:
         assert {first.slot, second.slot} == {1, 2}
         with pytest.raises(holdfast.MisconfiguredError):
             other.lock(name + "s", max_holders=3, wait=PATIENCE).acquire()
+
+
+def test_a_request_cannot_be_nested(locks, name):
+    reader = locks.lock(name, shared=True, wait=PATIENCE)
+    with reader as first:
+        with pytest.raises(holdfast.DeadlockError, match="for each block"), reader:
+            pass
+        assert first.held
 
 
 def test_threads_share_a_client_and_a_request(locks, name):

@@ -114,10 +114,13 @@ TEST_F(EventsTest, ExtensionsAndTheirFailuresAreTold) {
   EXPECT_EQ(stats().auto_extended, 0U);
 }
 
-TEST_F(EventsTest, LossNamesMaxHoldOnlyIfThatWasReached) {
+TEST_F(EventsTest, LossAtMaxHoldNamesTheLimit) {
   h_.Hold({.ttl = 1s, .auto_extend = true, .max_hold = 1s});
   h_.Advance(1s);
   EXPECT_THAT(log_.Take(), ::testing::Contains(::testing::HasSubstr("held for its max_hold")));
+}
+
+TEST_F(EventsTest, LossBeforeMaxHoldDoesNotNameTheLimit) {
   h_.Hold({.ttl = 1s, .auto_extend = true, .max_hold = 2s});
   h_.Advance(1s);
   EXPECT_THAT(log_.Take(), ::testing::Contains(::testing::HasSubstr("not extended in time")));

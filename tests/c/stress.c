@@ -2,7 +2,7 @@
 // them. Meant for the sanitizers. Exits with 1 if two threads held a lock together, a fencing token
 // fell, or a call did not end with exactly one event.
 //   holdfast_c_stress CONFIGURATION ROUNDS SEED
-#define _POSIX_C_SOURCE 200809L
+#define _POSIX_C_SOURCE 200809L  // NOLINT(bugprone-reserved-identifier)
 
 #include <holdfast/c.h>
 #include <pthread.h>

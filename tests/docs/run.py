@@ -108,8 +108,8 @@ def run_blocks(blocks: list[Block], spans: list[Block], world: World) -> bool:
     # What is compiled comes last: the compiler works meanwhile.
     blocks.sort(key=lambda block: (block.language in cpp.LANGUAGES, block is program.command))
     cc = next(filter(c.is_command, blocks))
-    tests = [(block, partial(c.run, command=cc) if block.language == "c"
-              else runner_of(block, program))
+    run_c: Runner = partial(c.run, command=cc)
+    tests = [(block, run_c if block.language == "c" else runner_of(block, program))
              for block in blocks if not is_build(block) and block is not cc]
     tests += [(span, look) for span in spans if (look := mentions.runner_of(span, ROOT))]
 

@@ -5,7 +5,8 @@ import os
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from functools import wraps
-from inspect import isasyncgenfunction, iscoroutine, iscoroutinefunction, isgeneratorfunction, unwrap
+from inspect import (isasyncgenfunction, iscoroutine, iscoroutinefunction, isgeneratorfunction,
+                     unwrap)
 from typing import Any, Literal, TypeVar, cast
 
 from ._arguments import Names, Time, add_job, encode, names, options

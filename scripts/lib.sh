@@ -17,7 +17,8 @@ source "$root/scripts/dependencies.sh"
 
 # --- Building ---------------------------------------------------------------------------------
 # PART is program (the program alone), package (Debian packages of it and of the libraries), bindings (the Node and
-# Python packages), tests, folders of tests/ with a comma between them, bench or all; fuzz goes with the configuration of that name, which has nothing else.
+# Python packages), tests, folders of tests/ with a comma between them, bench or all; fuzz goes with the
+# configuration of that name, which has nothing else.
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|clang)$ ]]; }
 is_folders() { [[ $1, =~ ^((core|net|config|schedule|server|in_memory|c|cli|sim),)+$ ]]; }

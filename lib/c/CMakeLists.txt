@@ -34,8 +34,15 @@ set_target_properties(holdfast_c PROPERTIES EXPORT_NAME c INSTALL_RPATH_USE_LINK
 # The copy for the Node and Python packages, which scripts/package/native.sh completes. Its OpenSSL is linked
 # statically, because the executable of Node exports another one.
 string(REGEX REPLACE "\\.so[.0-9]*(;|$)" ".a\\1" openssl "${OPENSSL_SSL_LIBRARY};${OPENSSL_CRYPTO_LIBRARY}")
+# A static OpenSSL may need these libraries. Unused ones are not linked.
+foreach(name z zstd)
+  find_library(HOLDFAST_LIB_${name} NAMES lib${name}.so.1)
+  if(HOLDFAST_LIB_${name})
+    list(APPEND openssl ${HOLDFAST_LIB_${name}})
+  endif()
+endforeach()
 set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bundled)
 add_c_library(holdfast_c_bundled ${openssl})
 # Unlike RUNPATH, RPATH also applies to the libraries that the dependencies need.
 set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN")
-target_link_options(holdfast_c_bundled PRIVATE LINKER:--disable-new-dtags,--strip-all)
+target_link_options(holdfast_c_bundled PRIVATE LINKER:--disable-new-dtags,--strip-all,--no-undefined)

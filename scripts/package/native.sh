@@ -13,9 +13,10 @@ needed=$(ldd "$library" | awk '$2 == "=>" && $1 !~ /^(lib(c|m|dl|rt|pthread|gcc_
 cp --dereference "$library" $needed "$native"
 
 shopt -s nullglob
-notices=(/usr/share/doc/lib{absl,asio,hiredis,ssl,yaml-cpp}-dev/[c]opyright /usr/share/common-licenses/[A]pache-2.0
-  /usr/share/licenses/{abseil-cpp,asio,hiredis,openssl,yaml-cpp}*/*)
+notices=(/usr/share/doc/{lib{absl,asio,hiredis,ssl,yaml-cpp}-dev,zlib1g,libzstd1}/[c]opyright
+  /usr/share/common-licenses/[A]pache-2.0 /usr/share/licenses/{abseil-cpp,asio,hiredis,openssl,yaml-cpp,zlib,*zstd}*/*)
 {
   echo 'These files contain Abseil and OpenSSL (Apache-2.0), Asio (BSL-1.0), hiredis (BSD-3-Clause) and yaml-cpp (MIT).'
+  echo 'If OpenSSL needs them, they also contain zlib (Zlib) and Zstandard (BSD-3-Clause).'
   for file in "${notices[@]}"; do printf '\n--- %s\n\n%s\n' "${file#/usr/share/*/}" "$(<"$file")"; done
 } >"$native/THIRD-PARTY-NOTICES"

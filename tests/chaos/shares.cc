@@ -62,7 +62,10 @@ class Run {
     StartClients();
     NodeFaults nodes(site_, options_.seed + 1, true);
     ClientFaults clients(crew_, options_.seed + 2);
-    const Period cut = Pass(40, {});
+    Period cut = Pass(40, {});
+    // A busy host needs longer for the same evidence.
+    const std::int64_t deadline = cut.until + std::chrono::nanoseconds(1min).count();
+    while (cut.until < deadline && !Shortfalls(cut).empty()) cut.until = Pass(5, {}).until;
     cuts.Heal();
     const Period calm = Pass(15, {});
     const Mischiefs all = {&cuts, &nodes, &clients};
@@ -71,9 +74,9 @@ class Run {
     PrintShareFigures("cuts", ledger_, cut);
     PrintShareFigures("no cuts", ledger_, calm);
     PrintShareFigures("cuts and faults", ledger_, {troubled, BootTime()});
-    bool proves = true;
-    for (int name = 0; name < std::ssize(kShareUses); ++name) proves &= Proves(name, cut);
-    return Judge() && proves;
+    const std::string shortfalls = Shortfalls(cut);
+    fputs(shortfalls.c_str(), stdout);
+    return Judge() && shortfalls.empty();
   }
 
  private:
@@ -107,20 +110,24 @@ class Run {
     }
   }
 
-  // Whether enough happened to the name that a fault could have shown.
-  bool Proves(int name, Period with_cuts) const {
+  // Returns a line for each thing that happened too rarely for a fault to show.
+  std::string Shortfalls(Period with_cuts) const {
+    std::string lines;
+    for (int name = 0; name < std::ssize(kShareUses); ++name) AddShortfalls(name, with_cuts, lines);
+    return lines;
+  }
+
+  void AddShortfalls(int name, Period with_cuts, std::string& lines) const {
     const ShareUse& use = kShareUses[name];
     const ShareFigures all = FiguresOf(HoldsOf(ledger_, name));
     const ShareFigures cut = FiguresOf(HoldsOf(ledger_, name, with_cuts));
-    bool good = true;
     const auto expect = [&](const char* what, int seen, int least) {
       if (seen >= least) return;
-      printf("FAILED: %s: only %d %s, which proves nothing: at least %d were to be\n",
-             LockName(name).c_str(), seen, what, least);
-      good = false;
+      lines += "FAILED: " + LockName(name) + ": only " + std::to_string(seen) + " " + what +
+               ", but the run needs " + std::to_string(least) + " to prove anything\n";
     };
     expect("holds", all.granted, options_.seconds / 2);
-    if (!use.queues) return good;  // Callers that poll are promised no turn.
+    if (!use.queues) return;  // Callers that poll are promised no turn.
     // On a busy machine, a short run may never have all of many permits out.
     const int permits = options_.seconds < 20 ? std::min(use.permits, 2) : use.permits;
     expect("holders at once", all.most_at_once, use.readers ? 2 : permits);
@@ -128,7 +135,6 @@ class Run {
     if (use.readers || use.permits > 0) expect("at once under the cuts", cut.most_at_once, 2);
     if (use.readers) expect("writers under the cuts", cut.writers, 1 + options_.seconds / 10);
     if (use.readers) expect("downgrades", all.downgrades, 1);
-    return good;
   }
 
   bool Judge() const {

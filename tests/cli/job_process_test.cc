@@ -169,9 +169,9 @@ TEST_F(JobProcessTest, ABackgroundProcessKeepsItsPrefixAndDoesNotDelayTheEnd) {
 TEST_F(JobProcessTest, ASlowReaderDoesNotCostTheLock) {
   WriteJob("touch up; mkdir once && exec yes",
            "ttl: 2s, timeout: 300ms, retries: 1, retryDelay: 3s");
-  Process& host =
-      StartHost({"--prefix-output"}, std::string("mkfifo pipe; (") + kAwaitGo +
-                                         "; exec grep -v ' | y') <pipe & exec \"$@\" >pipe 2>&1");
+  Process& host = StartHost({"--prefix-output"},
+                            std::string("mkfifo pipe; (") + kAwaitGo +
+                                "; grep -v ' | y'; echo EOF) <pipe & exec \"$@\" >pipe 2>&1");
   ASSERT_TRUE(Appears("up"));
   const std::string holder = server_.Command({"GET", "lock:job"});
   EXPECT_FALSE(Eventually(
@@ -181,7 +181,10 @@ TEST_F(JobProcessTest, ASlowReaderDoesNotCostTheLock) {
       std::chrono::milliseconds(2'500)));
   Go();
   ASSERT_TRUE(Eventually([&] { return FirstResult() == "exit 1"; }));
-  EXPECT_THAT(Stop(host).out, AllOf(HasSubstr("try 2 of 2"), Not(HasSubstr("lost"))));
+  Stop(host);
+  // The reader outlives the scheduler.
+  EXPECT_TRUE(Eventually([&] { return host.Wait().out.ends_with("EOF\n"); }));
+  EXPECT_THAT(host.out(), AllOf(HasSubstr("try 2 of 2"), Not(HasSubstr("lost"))));
 }
 
 }  // namespace

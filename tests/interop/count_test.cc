@@ -25,7 +25,7 @@ class CountTest : public ::testing::Test {
                 {"counter", store_.port()}});
   }
   void AwaitAll() {
-    for (const auto& peer : peers_) EXPECT_THAT(peer->Await(2 * kPatience), Succeeds());
+    for (const auto& peer : peers_) EXPECT_THAT(peer->Await(8 * kPatience), Succeeds());
   }
 
   int Total() { return std::stoi(store_.Command({"GET", "counter"})); }

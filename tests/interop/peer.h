@@ -40,7 +40,8 @@ class Peer {
   void Start(const Json& request) const;
 
   // Returns the answer to the oldest pending request. On timeout, the test fails.
-  PeerAnswer Await(std::chrono::milliseconds deadline = kPatience);
+  // The first answer includes the start of Node, which can take half a minute on a busy host.
+  PeerAnswer Await(std::chrono::milliseconds deadline = 4 * kPatience);
 
   PeerAnswer Ask(const Json& request);
 

@@ -66,14 +66,14 @@ class Pairs {
 
   // Returns the allocations per pair after a warm-up. Rounds live until the last node has answered,
   // so a node that lags on a busy machine causes one-off growth. The result is therefore the
-  // minimum of several tries.
-  double AllocationsOfEach(int in_flight) {
+  // minimum of up to 200 periods. An allocation in each pair would show in all of them.
+  double AllocationsOfEach(int in_flight, double expected) {
     locks_.resize(static_cast<std::size_t>(in_flight));
     for (int i = 0; i < in_flight; ++i) names_.push_back("a-name-" + std::to_string(i));
     Run(20 * in_flight);
     constexpr int kPairs = 400;
     std::size_t least = std::numeric_limits<std::size_t>::max();
-    for (int i = 0; i < 5; ++i) {
+    for (int i = 0; i < 200 && static_cast<double>(least) > expected * kPairs; ++i) {
       const std::size_t before = allocations;
       Run(kPairs);
       least = std::min(least, allocations - before);
@@ -129,7 +129,7 @@ class AllocationTest : public ::testing::TestWithParam<int> {};
 TEST_P(AllocationTest, AcquireAndReleaseTakeNoneOnceThereIsRoom) {
   Nodes nodes(3);
   Pairs pairs(nodes.urls());
-  const double allocated = pairs.AllocationsOfEach(GetParam());
+  const double allocated = pairs.AllocationsOfEach(GetParam(), kMost);
   const std::size_t before = allocations;
   const auto one = std::make_unique<std::string>(100, 'x');
   EXPECT_GE(allocations - before, 2U) << "counted at all";

@@ -6,9 +6,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdio>
-#include <random>
 
 namespace holdfast::testing {
 namespace {
@@ -67,10 +67,11 @@ bool Reserve(std::uint16_t port) {
 }  // namespace
 
 std::uint16_t FreePort() {
-  std::random_device random;
-  std::uniform_int_distribution<int> ports(20'000, 32'000);
-  for (;;) {
-    const auto port = static_cast<std::uint16_t>(ports(random));
+  // A detached client, such as a keeper, may outlive its test and the reservation. All tests
+  // therefore go through the ports by the clock, so that a port is not used again for two minutes.
+  const auto now = std::chrono::steady_clock::now().time_since_epoch();
+  for (auto tick = now / std::chrono::milliseconds(10);; ++tick) {
+    const auto port = static_cast<std::uint16_t>(20'000 + tick % 12'000);
     Fd probe = BindLoopback(port);
     // SO_REUSEADDR lets two sockets bind: only listening shows that the port is free.
     const bool free = probe.is_open() && listen(probe.get(), 1) == 0;

@@ -16,7 +16,6 @@
 #include "holdfast/client.h"
 #include "support/clients.h"
 #include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace {
 
@@ -61,7 +60,7 @@ class Pairs {
  public:
   explicit Pairs(const std::vector<std::string>& urls)
       : client_(Client::Create(io_.get_executor(), {.nodes = urls})) {
-    EXPECT_THAT(client_, IsOk());
+    EXPECT_TRUE(client_.ok()) << client_.status();
   }
 
   // Returns the allocations per pair after a warm-up. Rounds live until the last node has answered,

@@ -78,13 +78,17 @@ TEST_P(Behaviour, RefusesASecondHolderAndRaisesTheFence) {
 }
 
 TEST_P(Behaviour, ServesWaitersInOrder) {
+  const auto start = std::chrono::steady_clock::now();
   const BlockingClient alice = Connect("alice"), bob = Connect("bob");
+  // Tickets are only as exact as the handshake, which reads the nodes' clocks in whole ms.
+  const auto clock_error = std::chrono::steady_clock::now() - start + 2ms;
   BlockingLock first = alice.Acquire("a", {.auto_extend = true}).value();
   std::vector<std::future<std::uint64_t>> fences;
   for (std::uint64_t queued = 1; queued <= 2; ++queued) {
     fences.push_back(std::async(
         std::launch::async, [&] { return bob.Acquire("a", {.wait = kPatience}).value().fence(); }));
     ASSERT_TRUE(Eventually([&] { return bob.GetStats()->queued == queued; }));
+    std::this_thread::sleep_for(clock_error);
   }
   EXPECT_THAT(first.Release(), IsOk());
   EXPECT_LT(fences[0].get(), fences[1].get());

@@ -40,6 +40,13 @@ void AwaitNodes(const BlockingClient& client, int count) {
   abort();
 }
 
+bool TicketsHavePassed(RedisServer& node) {
+  constexpr char kCountFutureTickets[] =
+      "local now = redis.call('TIME') "
+      "return redis.call('ZCOUNT', KEYS[1], now[1] .. string.format('%06d', now[2]), '+inf')";
+  return node.Command({"EVAL", kCountFutureTickets, "1", "holdfast:wait:lock:a"}) == "0";
+}
+
 int ScriptCalls(RedisServer& node) { return node.CallsOf("evalsha") + node.CallsOf("eval"); }
 
 }  // namespace holdfast::testing

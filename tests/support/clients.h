@@ -19,6 +19,10 @@ BlockingClient NewClient(const Nodes& nodes, const std::string& owner = "alice")
 // Waits until the client is connected to exactly `count` nodes. Aborts the program on timeout.
 void AwaitNodes(const BlockingClient& client, int count);
 
+// Whether a new waiter for the lock "a" is sure to queue behind all others. A ticket can be in the
+// future, because a client's estimate of the node's clock can be ahead by a round trip.
+bool TicketsHavePassed(RedisServer& node);
+
 // How often `node` was asked to run a script.
 int ScriptCalls(RedisServer& node);
 

@@ -207,6 +207,7 @@ TEST(HandOverTest, WithinOneClientNeedsNoPubSubAndOvertakesNobody) {
     ASSERT_TRUE(Eventually([&] {
       return server.Command({"ZCARD", "holdfast:wait:lock:a"}) == std::to_string(fences.size());
     }));
+    ASSERT_TRUE(Eventually([&] { return TicketsHavePassed(server); }));
   }
   std::uint64_t last = lock->fence();
   EXPECT_THAT(lock->Release(), IsOk());

@@ -41,7 +41,7 @@ class QueueTest : public ::testing::Test {
       fences_.push_back(lock->fence());
       std::this_thread::sleep_for(hold);
     });
-    ASSERT_TRUE(Eventually([&] { return Queued() > before; }));
+    ASSERT_TRUE(Eventually([&] { return Queued() > before && TicketsHavePassed(nodes_[0]); }));
   }
   // The number of clients in the queue.
   std::size_t Queued() {
@@ -169,13 +169,13 @@ TEST_F(QueueTest, MutexAndAtomizeQueueAndAnErrorHasThePosition) {
     const std::lock_guard guard(mutex);
     note("mutex");
   });
-  ASSERT_TRUE(Eventually([&] { return Queued() == 1; }));
+  ASSERT_TRUE(Eventually([&] { return Queued() == 1 && TicketsHavePassed(nodes_[0]); }));
   threads_.emplace_back([this, note] {
     EXPECT_THAT(Atomize(NewClient(nodes_, "atomize"), {.channel = "a", .wait = 20s},
                         [&] { note("atomize"); })(),
                 IsOk());
   });
-  ASSERT_TRUE(Eventually([&] { return Queued() == 2; }));
+  ASSERT_TRUE(Eventually([&] { return Queued() == 2 && TicketsHavePassed(nodes_[0]); }));
   // On a slow host, the wait may end before the caller has a place.
   EXPECT_TRUE(Eventually([&] {
     const auto failure = GetFailure(holder_.Acquire("a", {.wait = 300ms}).status());

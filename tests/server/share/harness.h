@@ -53,6 +53,9 @@ class ShareTest : public ::testing::Test {
         "n";
     EXPECT_TRUE(
         OnAllNodes({"EVAL", kCountClients, "1", "holdfast:wait:lock:a"}, std::to_string(position)));
+    for (const auto& node : nodes_) {
+      EXPECT_TRUE(!node->runs() || Eventually([&] { return TicketsHavePassed(*node); }));
+    }
     return waiter;
   }
 

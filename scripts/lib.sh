@@ -4,7 +4,8 @@
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 readonly root
-script=scripts/$(basename "$0")
+script=$(cd "$(dirname "$0")" && pwd)/$(basename "$0")
+script=${script#"$root"/}
 readonly script
 
 say() { printf '%s\n' "$*" >&2; }
@@ -19,6 +20,9 @@ source "$root/scripts/dependencies.sh"
 # PART is program (the program alone), package (Debian packages of it and of the libraries), bindings (the Node and
 # Python packages), tests, folders of tests/ with a comma between them, bench or all; fuzz goes with the
 # configuration of that name, which has nothing else.
+
+# By default Ninja runs two compilers more than there are processors, which delays the largest unit.
+export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|clang)$ ]]; }
 is_folders() { [[ $1, =~ ^((core|net|config|schedule|server|in_memory|c|cli|sim),)+$ ]]; }

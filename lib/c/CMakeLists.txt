@@ -5,7 +5,7 @@ set_target_properties(holdfast_c_objects PROPERTIES POSITION_INDEPENDENT_CODE ON
 target_include_directories(holdfast_c_objects PRIVATE ..)
 target_compile_definitions(holdfast_c_objects PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 target_compile_options(holdfast_c_objects PRIVATE $<$<CONFIG:Release>:-O1>)
-target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags OpenSSL::Crypto)
+target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags)
 
 # The target `holdfast` may link a static Abseil, and that of Debian cannot be part of a shared library.
 get_property(shared_abseil GLOBAL PROPERTY HOLDFAST_REPLACED_LIBRARIES)

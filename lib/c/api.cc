@@ -1,6 +1,4 @@
 // The exported functions: they convert arguments and errors, and let no exception pass.
-#include <openssl/crypto.h>
-
 #include <algorithm>
 #include <cstdio>
 #include <exception>
@@ -98,8 +96,6 @@ absl::Status Open(absl::StatusOr<Config> config, holdfast_client** client) {
     return absl::UnknownError(config.status().message());
   }
   if (!config.ok()) return config.status();
-  // A program may exit while the client's thread still uses TLS.
-  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   auto opened = std::make_unique<holdfast_client>();
   const absl::Status status = opened->locks->Open(*std::move(config));
   if (status.ok()) *client = opened.release();

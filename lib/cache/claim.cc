@@ -55,7 +55,8 @@ std::string NewClaimToken() {
 // stale value, that value, and the arguments of SET. The value is compared, too, because older
 // versions and other programs do not revoke claims.
 const Script& EndClaimScript() {
-  static const Script script(R"(
+  // Never destroyed, because a client may still run while the process exits.
+  static const Script& script = *new Script(R"(
     local ours = {}
     for i = 2, #KEYS do
       if redis.call('GET', KEYS[i]) == ARGV[1] then ours[#ours + 1] = KEYS[i] end
@@ -73,7 +74,7 @@ const Script& EndClaimScript() {
 // KEYS: the claims. ARGV: the token and the ttl. A script, because a user without scripts must not
 // take a claim without the lock: StoreWithoutScript cannot tell whose claim it finds.
 const Script& TakeFreeClaimScript() {
-  static const Script script(R"(
+  static const Script& script = *new Script(R"(
     for _, claim in ipairs(KEYS) do
       if redis.call('GET', claim) then return 0 end
     end

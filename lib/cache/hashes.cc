@@ -18,7 +18,8 @@ using Fields = std::map<std::string, std::string>;
 // Sets fields and the expiry. After a MULTI, the expiry would also be set for a key that is not a
 // hash. Lua's stack has room for only some thousand arguments, so the script takes 1000 at a time.
 const Script& SetFieldsScript() {
-  static const Script script(R"(
+  // Never destroyed, because a client may still run while the process exits.
+  static const Script& script = *new Script(R"(
     local new = 0
     for i = 2, #ARGV, 1000 do
       new = new + redis.call('HSET', KEYS[1], unpack(ARGV, i, math.min(i + 999, #ARGV)))

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "net/files.h"
+#include "net/openssl_exit.h"
 #include "net/pem.h"
 #include "net/tls.h"
 #include "net/tls_errors.h"
@@ -144,6 +145,7 @@ absl::Status TlsContext::Build(const Pems& pems) const {
 }
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOptions& options) {
+  SkipOpenSslCleanup();
   std::shared_ptr<const TlsContext> context(new TlsContext(options));
   const absl::Status status = context->Load(options);  // Errors show the paths as they were given.
   if (!status.ok()) return status;

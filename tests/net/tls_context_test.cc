@@ -4,10 +4,13 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <cstdlib>
 #include <fstream>
 #include <string>
 
+#include "holdfast/script.h"
 #include "net/tls.h"
 #include "support/certificates.h"
 #include "support/status_matchers.h"
@@ -117,6 +120,28 @@ TEST_F(TlsContextTest, NeverAsksForAPassphrase) {
   EVP_PKEY_free(key);
   EXPECT_THAT(TlsContext::Create({.certificate = us_.certificate, .key = pem}),
               IsRefusedFor("key has a passphrase; it must have none"));
+}
+
+// In a new process, calls `works`, exits, and calls it again after all later exit handlers.
+void ExpectToWorkDuringExit(bool (*works)()) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  static bool (*at_exit)() = nullptr;
+  const auto run = [works] {
+    at_exit = works;
+    std::atexit([] { _exit(at_exit() ? 7 : 1); });
+    if (!works()) _exit(2);
+    std::exit(3);
+  };
+  EXPECT_EXIT(run(), ::testing::ExitedWithCode(7), "");
+}
+
+TEST(OpenSslExitTest, TlsWorksWhileTheProcessExits) {
+  ExpectToWorkDuringExit([] { return TlsContext::Create({}).ok(); });
+}
+
+TEST(OpenSslExitTest, ScriptsGetTheirDigestWhileTheProcessExits) {
+  ExpectToWorkDuringExit(
+      [] { return Script("return 1").sha1() == "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"; });
 }
 
 }  // namespace

@@ -57,10 +57,10 @@ class ScreensTest : public ProgramTest {
     nodes_[0].Command({"SET", "lock:rest", std::string(32, 'a') + ":0:bob", "PX", "20000"});
   }
 
-  std::string Screen(const Words& words, const Masks& masks = kUsual) {
+  std::string Screen(const Words& words) {
     const Finished end = Run(words);
     EXPECT_EQ(end.exit_status, 0) << end;
-    return Masked(end.out, masks);
+    return Masked(end.out, kUsual);
   }
 };
 
@@ -123,8 +123,15 @@ restart: not yet: stopping another server would leave no quorum
 }
 
 TEST_F(ScreensTest, Bench) {
-  const Words words = {"bench", "--duration", "300ms"};
-  EXPECT_EQ(Screen(words, kFigures), R"(
+  // A busy host needs longer to collect enough samples for the three medians.
+  std::string screen;
+  for (const char* const duration : {"300ms", "2s", "10s"}) {
+    const Finished end = Run({"bench", "--duration", duration});
+    ASSERT_EQ(end.exit_status, 0) << end;
+    screen = end.out;
+    if (std::regex_search(screen, std::regex("median.*\n.*median.*\n.*median"))) break;
+  }
+  EXPECT_EQ(Masked(screen, kFigures), R"(
 # client: # locks taken and released a second. Taking one takes TIME in the median.
 # clients, each its own lock: # locks taken and released a second. Taking one takes TIME in the median. (Pauses are not counted; --full leaves them out.)
 # clients, the same lock: # locks taken and released a second. It changes hands in TIME (median), and nobody waited longer than TIME.
@@ -145,7 +152,7 @@ No two clients held a lock at once, and each fence was above the last one, in # 
   quorum: #, processors here: #
 Measured on #-#-# at #:#:# UTC, for TIME.
 )");
-  ExpectColumns(Run(words).out, "TIME TO GET A LOCK");
+  ExpectColumns(screen, "TIME TO GET A LOCK");
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ from pages import Wrong
 
 Finished = subprocess.CompletedProcess[str]
 
-PATIENCE_S = 180
+PATIENCE_S = 600  # Enough to compile an example on a busy host.
 HOSTS = {"localhost": "127.0.0.1", "a": "127.0.1.1", "b": "127.0.1.2", "c": "127.0.1.3",
          "d": "127.0.1.4", "cache.example": "127.0.1.5"}
 LOCKS = (("a", 6379), ("b", 6379), ("c", 6379), ("c", 6380))

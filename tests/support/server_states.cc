@@ -11,6 +11,7 @@ namespace {
 // The server serves its clients after each 1024 commands that it loads: a short pause makes it
 // answer some ten times a second.
 constexpr int kCommands = 200'000;
+constexpr int kBatch = 10'000;  // Small enough for a busy host to answer within the timeout.
 constexpr int kPauseUs = 20;
 
 std::string Ping(RedisServer& server) { return server.Command({"PING"}); }
@@ -27,7 +28,9 @@ void Await(RedisServer& server, const std::string& answer) {
 Loading::Loading(RedisServer& server, const std::string& key) : server_(server) {
   const std::string fill =
       "for i = 1, ARGV[1] do redis.call('SET', KEYS[1], i) end redis.call('DEL', KEYS[1])";
-  server.Command({"EVAL", fill, "1", key, std::to_string(kCommands)});
+  for (int done = 0; done < kCommands; done += kBatch) {
+    server.Command({"EVAL", fill, "1", key, std::to_string(kBatch)});
+  }
   server.Kill();
   server.RestartLoading(kPauseUs);
   Await(server, "-LOADING");

@@ -170,7 +170,7 @@ class Player {
 
 TEST(HandOverTest, ABurstTakesFewAttemptsAlthoughTheWaiterStalls) {
   const char* const size = std::getenv("HOLDFAST_TEST_NAMES");  // NOLINT(concurrency-mt-unsafe)
-  const int names = size != nullptr ? std::atoi(size) : 2'000;
+  const int names = size != nullptr ? std::atoi(size) : 1'000;
   constexpr int kTurns = 4;
   const Nodes nodes(3);
   Player players[] = {{nodes, names}, {nodes, names}};

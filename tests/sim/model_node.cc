@@ -94,6 +94,8 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   CheckRepair(request, reply.root(), before, server);
   if (request.script == &kLeaveScript && reply.root().text().find(':') == kNonceDigits) {
     notices_.emplace_back(reply.root().text());
+    // The client cannot hear this reply, just as it may miss a published notice.
+    if (!connected) told_[notices_.back().substr(0, kNonceDigits)] = world_.now();
   }
   CheckNotices(request, server);
   if (opens && !IsClosed()) CheckOpening(request);

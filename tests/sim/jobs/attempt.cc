@@ -54,6 +54,18 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     world_.After(process_, delay, [self = shared_from_this(), next] { std::invoke(next, *self); });
   }
   bool Quorum(NodeSet nodes) const { return nodes.count() >= world_.quorum(); }
+  // The servers that may have executed a request although they have not answered.
+  NodeSet Silent(const QueryResult& result) const {
+    NodeSet nodes;
+    for (int i = 0; i < std::ssize(result.nodes); ++i) {
+      if (reached_.test(i) && result.nodes[i].reply.is_nil()) nodes.set(i);
+    }
+    return nodes;
+  }
+  // If a quorum has missed the release, others see a run in progress until the lock expires.
+  void Unclaim(const QueryResult& release) {
+    job_.Unclaimed(nonce_, world_.now() + (Quorum(Silent(release)) ? kLockTtl : 0ms));
+  }
   JobTime clock() const { return world_.now() + process_.skew; }
 
   void Fire(const std::string& fence, Step next) {
@@ -80,9 +92,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     const NodeSet voters = Saying(marks, "FIRED");
     last_try_ = Saying(marks, "FORGOT").count() > world_.size() - world_.quorum();
     over_.push_back(nonce_);
-    if (!Quorum(voters)) return Withdraw();
-    job_.Claimed(nonce_, plan_.planned);
-    if (world_.now() >= valid_till_) return Withdraw();
+    if (Quorum(voters | Silent(marks))) job_.Claimed(nonce_, plan_.planned);
+    if (!Quorum(voters) || world_.now() >= valid_till_) return Withdraw();
     last_try_ = true;
     if (!plan_.may_start()) return Withdraw();
     failed_start_ = plan_.hesitates > 0ms || world_.random.Chance(mishaps_.failed_starts);
@@ -119,16 +130,16 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     Ask(kReleaseScript, "holdfast:fence:", {nonce_, retention_, "0"}, next);
   }
 
-  void End(const QueryResult&) {
-    job_.Unclaimed(nonce_);
+  void End(const QueryResult& release) {
+    Unclaim(release);
     plan_.on_run(run_);
     plan_.on_over(false);
   }
 
   void Withdraw() { Ask(kWithdrawScript, kRunsPrefix, {nonce_, retention_}, &Attempt::Retry); }
 
-  void Retry(const QueryResult&) {
-    job_.Unclaimed(nonce_);
+  void Retry(const QueryResult& withdrawal) {
+    Unclaim(withdrawal);
     if (!last_try_ && world_.now() < began_ + plan_.wait) {
       return After(world_.Between(10ms, 300ms), &Attempt::Check);
     }

@@ -211,7 +211,10 @@ void Director::Crowd() {
   for (int more = 1 + Below(2); more > 0; --more) {
     AddJob(static_cast<Overlap>(Below(3)), AnyMissed(), Chance(50) ? world.Between(0s, 7s) : 0s);
   }
-  for (Ledger& ledger : jobs) ledger.Owe(Owed::kKnownOutcome, world.now() + 1s);
+  for (Ledger& ledger : jobs) {
+    ledger.Owe(Owed::kKnownOutcome, world.now() + 1s);
+    ledger.is_crowded = max_running > 0;
+  }
   job("job1").is_removed = true;
   mishaps.long_runs = 40;
   StartHosts(2);

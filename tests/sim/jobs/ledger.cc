@@ -29,8 +29,8 @@ void Ledger::Claimed(const std::string& nonce, JobTime planned) {
   claims_[nonce] = {planned, world_.now()};
 }
 
-void Ledger::Unclaimed(const std::string& nonce) {
-  if (claims_.contains(nonce)) claims_[nonce].to = world_.now();
+void Ledger::Unclaimed(const std::string& nonce, JobTime end) {
+  if (claims_.contains(nonce)) claims_[nonce].to = end;
 }
 
 void Ledger::Started(const Process& by, JobTime planned, JobTime attempt_began,
@@ -88,7 +88,12 @@ bool Ledger::WasBusy(JobTime planned) const {
   const JobTime due = planned + spec.delay;
   return std::any_of(claims_.begin(), claims_.end(), [&](const auto& entry) {
     const Claim& claim = entry.second;
-    return claim.planned < planned && claim.from <= due + kLeeway && due - kLeeway <= claim.to;
+    // The catch-up begins while a run waits for room. If that run then takes longer than a period,
+    // the times that became due meanwhile are skipped.
+    const bool overran =
+        is_crowded && spec.missed == Missed::kAll && claim.from + period_ <= claim.to;
+    return claim.planned < planned && (overran || claim.from <= due + kLeeway) &&
+           due - kLeeway <= claim.to;
   });
 }
 

@@ -24,9 +24,9 @@ class Ledger {
   Ledger(World& world, JobSpec job, milliseconds period)
       : spec(std::move(job)), world_(world), period_(period) {}
 
-  // An attempt has the marks of a quorum, or has given up the lock.
+  // An attempt may have the marks of a quorum, or has lost its lock by `end`.
   void Claimed(const std::string& nonce, JobTime planned);
-  void Unclaimed(const std::string& nonce);
+  void Unclaimed(const std::string& nonce, JobTime end);
   void Started(const Process& by, JobTime planned, JobTime attempt_began, milliseconds apart);
   bool HasRun(JobTime planned) const { return runs_.contains(planned); }
   std::size_t runs() const { return runs_.size(); }
@@ -48,6 +48,7 @@ class Ledger {
   bool deploys = false;     // The job has more than one schedule.
   bool keeps = true;        // The faults are such that the job's state must survive.
   bool is_removed = false;  // Hosts remove the job, and so forget what they have reported.
+  bool is_crowded = false;  // Runs may have to wait until a host has room.
   JobTime deployed{};       // From this time on, only the times of `spec` may run.
   std::optional<bool> paused = false;  // nullopt if the order of the commands is not promised.
   JobTime paused_from = kJobNever;

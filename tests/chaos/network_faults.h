@@ -13,7 +13,7 @@ namespace holdfast::testing {
 
 // Several faults can be active at once. Each fault affects one or all client hosts, and one or all
 // nodes.
-class NetworkFaults : public Mischief {
+class NetworkFaults final : public Mischief {
  public:
   NetworkFaults(Site& site, std::uint64_t seed);
 

@@ -121,8 +121,8 @@ TEST(CommandTest, WithoutWordsIsEmpty) {
 TEST(CommandTest, IsEmptyAfterItWasMovedFrom) {
   Command from("SET", "key", std::string(100, 'v'));
   Command to = std::move(from);
-  EXPECT_TRUE(from.empty());  // NOLINT(bugprone-use-after-move)
-  EXPECT_EQ(from.word(0), "");
+  EXPECT_TRUE(from.empty());    // NOLINT(bugprone-use-after-move,clang-analyzer-cplusplus.Move)
+  EXPECT_EQ(from.word(0), "");  // NOLINT(clang-analyzer-cplusplus.Move)
   EXPECT_EQ(to.size(), 3U);
   from = std::move(to);
   EXPECT_TRUE(to.empty());  // NOLINT(bugprone-use-after-move)

@@ -115,7 +115,7 @@ TEST(ReplyTest, CopiesAreTheSameAndWhatIsMovedFromIsNil) {
     const Reply moved = std::move(reply);
     EXPECT_EQ(copy.ToString(), text);
     EXPECT_EQ(moved.ToString(), text);
-    EXPECT_TRUE(reply.is_nil());  // NOLINT(bugprone-use-after-move)
+    EXPECT_TRUE(reply.is_nil());  // NOLINT(bugprone-use-after-move,clang-analyzer-cplusplus.Move)
     ExpectNothing(reply);
     reply = copy;
     EXPECT_EQ(reply.ToString(), text);

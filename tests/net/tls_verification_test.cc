@@ -12,7 +12,6 @@
 namespace holdfast::net::tls_verification_test {
 namespace {
 
-using ::testing::AnyOf;
 using ::testing::HasSubstr;
 using State = TlsSession::State;
 

@@ -30,6 +30,9 @@ void* Allocate(std::size_t size) noexcept {
 
 }  // namespace
 
+// The static analyzer would follow `new` into malloc(), and then report each `delete` as a
+// mismatch.
+#ifndef __clang_analyzer__
 void* operator new(std::size_t size) {
   if (void* memory = Allocate(size)) return memory;
   throw std::bad_alloc();
@@ -44,13 +47,15 @@ void* operator new(std::size_t size, std::align_val_t alignment) {
 }
 void operator delete(void* memory, std::align_val_t) noexcept { std::free(memory); }
 void operator delete(void* memory, std::size_t, std::align_val_t) noexcept { std::free(memory); }
+void operator delete(void* memory) noexcept { std::free(memory); }
+void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
+#endif
+
 // Asio allocates through this function.
 extern "C" void* aligned_alloc(std::size_t alignment, std::size_t size) noexcept {
   EXPECT_LE(alignment, alignof(std::max_align_t));
   return Allocate(size);
 }
-void operator delete(void* memory) noexcept { std::free(memory); }
-void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
 
 namespace holdfast::testing::allocation_test {
 namespace {

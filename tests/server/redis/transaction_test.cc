@@ -18,7 +18,6 @@ namespace {
 
 using ::testing::HasSubstr;
 using ::testing::Lt;
-using ::testing::Not;
 using ::testing::SizeIs;
 using namespace std::chrono_literals;
 

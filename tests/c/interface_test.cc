@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "holdfast/c.h"
 #include "support/clients.h"
+#include "support/eventually.h"
 #include "support/process.h"
 
 namespace holdfast::testing::c_test {
@@ -116,7 +117,8 @@ TEST_F(CInterfaceTest, ExcludesNamesTheHolderAndRaisesTheFence) {
   const Result refused = Acquire({"b"});
   EXPECT_THAT(refused, Is(HOLDFAST_HELD));
   EXPECT_EQ(refused.holder, "alice");
-  EXPECT_GT(refused.remaining_ms, 0);
+  // A client that is still connecting to a server may be refused without learning the time.
+  EXPECT_TRUE(Eventually([&] { return Acquire({"b"}).remaining_ms > 0; }));
   EXPECT_THAT(Release(first), Is(HOLDFAST_OK));
   EXPECT_THAT(Release(first), Says(HOLDFAST_LOST, "released before"));
   ASSERT_THAT(Acquire({"b"}, {{&O::wait_ms, HOLDFAST_WAIT_FOREVER}}), Is(HOLDFAST_OK));

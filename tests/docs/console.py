@@ -21,6 +21,8 @@ HERE_DOCUMENT = re.compile(r"(?<!<)<<-? *['\"]?(\w+)")
 VARYING = (
     (r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:[\d.]*\d)?Z?|\b\d\d:\d\d:\d\d(\.\d+)?", "TIME"),
     (r"\b(\d+ (h|min) )?\d+(\.\d+)? (ms|s|min)\b", "DURATION"),
+    # A client that is still connecting to a server may be refused without learning the time.
+    (r"^(holdfast: .*: held by .*), DURATION left$", r"\1"),
     (r"(?<=127\.0\.0\.1:)\d+", "PORT"),
     (r"\S*/holdfast-(nodes-\d+|tutorial)", "FOLDER"),
     (r"\b\d+(?= +(running|stopped)$)|(?<=process )\d+", "PID"),

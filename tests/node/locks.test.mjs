@@ -17,12 +17,15 @@ test('a lock excludes others, names its holder, and has rising fencing tokens', 
   const lock = await first.acquire('order', { ttl: 20_000 });
   assert.ok(lock.held && lock.validFor <= 20_000 && lock.fence > 0);
   assert.deepEqual([lock.names, lock.fences, lock.slot], [['order'], [lock.fence], 0]);
-  await assert.rejects(second.acquire('order'), (error) => {
+  // A client that is still connecting to a server may be refused without learning the time.
+  let error;
+  await until(async () => {
+    error = await second.acquire('order').catch((refusal) => refusal);
     assert.ok(error instanceof HeldError && error instanceof holdfast.HoldfastError);
-    assert.deepEqual([error.name, error.holder], ['HeldError', 'web-1']);
-    assert.ok(error.remaining > 0 && error.remaining <= 20_000);
-    return true;
+    return 'remaining' in error;
   });
+  assert.deepEqual([error.name, error.holder], ['HeldError', 'web-1']);
+  assert.ok(error.remaining > 0 && error.remaining <= 20_000);
   const next = second.using('order', { wait: Infinity }, ({ fence }) => fence);
   await lock.release();
   assert.ok(await next > lock.fence);

@@ -86,12 +86,15 @@ std::vector<JobTime> Ledger::TimesIn(const JobGap& gap) const {
 
 bool Ledger::WasBusy(JobTime planned) const {
   const JobTime due = planned + spec.delay;
+  const bool skips_after_overrun =
+      is_crowded && spec.overlap == Overlap::kSkip && spec.missed == Missed::kAll;
   return std::any_of(claims_.begin(), claims_.end(), [&](const auto& entry) {
     const Claim& claim = entry.second;
     // The catch-up begins while a run waits for room. If that run then takes longer than a period,
     // the times that became due meanwhile are skipped.
+    const bool is_last = runs_.upper_bound(claim.planned) == runs_.lower_bound(planned);
     const bool overran =
-        is_crowded && spec.missed == Missed::kAll && claim.from + period_ <= claim.to;
+        skips_after_overrun && is_last && claim.from + period_ <= std::min(claim.to, world_.now());
     return claim.planned < planned && (overran || claim.from <= due + kLeeway) &&
            due - kLeeway <= claim.to;
   });

@@ -5,7 +5,7 @@
 
 #include "base/checks.h"
 #include "base/text.h"
-#include "lock/core/limits.h"
+#include "lock/core/nodes/quorum.h"
 #include "lock/lease_term.h"
 #include "testing/memory_connector.h"
 

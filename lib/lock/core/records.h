@@ -275,6 +275,7 @@ struct QueuePlace {
   bool refreshed = false;  // The last attempt was granted late, and was repeated.
   bool in_line = false;    // The call is among this client's waiters for the name.
   bool overtaken = false;  // The holder has changed, and the call has not moved up.
+  bool denied = false;     // A node has denied permission: the call queues only once subscribed.
   int position = 0;        // As the nodes last reported it; 0 if the call never had a place.
   int length = 0;
   std::uint64_t holder_counter = 0;    // The holder's counter at that time.

@@ -56,7 +56,7 @@ bool WaitQueue::MayQueue(const Acquisition& call) const {
 bool WaitQueue::NextAttemptQueues(const Acquisition& call, TimePoint now) {
   const bool first = !std::exchange(has_attempted_, true);
   const bool subscribing = call.failed_as == Failure::Kind::kHeld && call.names.size() == 1 &&
-                           now < call.started + kSubscribing;
+                           !call.place.denied && now < call.started + kSubscribing;
   return MayQueue(call) && call.place.name >= 0 && (first || subscribing || IsListening());
 }
 
@@ -156,9 +156,11 @@ Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
   const int reported = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
   if (reported >= votes.quorum()) return {Next::Step::kRequeue};
   if (granted + pending + queued < votes.quorum()) {
-    // Without the ACL permissions for queues, the client polls.
-    if (votes.count(Vote::kDenied) > 0 && !IsListening()) return {Next::Step::kRequeue};
-    return Next::Fail(KindOf(votes));
+    if (votes.count(Vote::kDenied) == 0 || IsListening()) return Next::Fail(KindOf(votes));
+    // Without the ACL permissions for queues, the client polls. The next attempt follows without a
+    // pause, so it must not queue and be denied again.
+    call.place.denied = true;
+    return {Next::Step::kRequeue};
   }
   if (round.lease().share.pinned) {
     // A pinned attempt holds up the queue until its slot is free, so it must not last long.

@@ -219,5 +219,41 @@ TEST(SubscribingTest, ACallPollsOnlyIfItsSubscriptionsDoNotCome) {
   }
 }
 
+// The second attempt of a client that has found the lock held, and has no subscriptions yet.
+class DeniedQueueTest : public ::testing::Test {
+ protected:
+  DeniedQueueTest() {
+    for (int node = 0; node < 3; ++node) h_.Up(node);
+    h_.Acquire({.wait = 60s, .retry_delay = 200ms, .retry_jitter = 0ms});
+    for (int node = 0; node < 3; ++node) h_.Busy(node);
+    h_.AnswerAll("ABSENT");
+  }
+
+  EngineHarness h_{3};
+};
+
+TEST_F(DeniedQueueTest, TheNextAttemptDoesNotAskForAPlace) {
+  h_.Advance(200ms);
+  ASSERT_EQ(h_.Waiting(0), "wait");
+  h_.Error(0, "NOPERM this user has no permissions to run the 'zadd' command");
+  h_.Busy(1);
+  h_.Busy(2);
+  EXPECT_THAT(h_.Waiting(0), ::testing::StartsWith("acquire"));
+}
+
+// These attempts fail without any request, so no time passes between them.
+TEST_F(DeniedQueueTest, ARefusedLoginBesideADeadNodeLeadsToAPause) {
+  h_.engine()->OnNodeDown(0, {Vote::kDenied, "it refuses the password"}, h_.now());
+  h_.Down(1);
+  h_.Advance(200ms);
+  EXPECT_EQ(h_.engine()->GetStats().attempts, 3U);
+  EXPECT_FALSE(h_.done());
+  h_.Up(1);
+  h_.Advance(200ms);
+  h_.Grant(1);
+  h_.Grant(2);
+  EXPECT_TRUE(h_.acquired()) << h_.status();
+}
+
 }  // namespace
 }  // namespace holdfast::core::requeue_test

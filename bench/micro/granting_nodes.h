@@ -31,7 +31,7 @@ class GrantingNodes final : public core::Transport,
   int AnswerAll();
 
  private:
-  struct Link : core::Pipeline::Receiver {
+  struct Link final : core::Pipeline::Receiver {
     void OnReply(core::Tag tag, core::ReplyView reply) override {
       --nodes->unanswered_;
       nodes->engine_.OnNodeReply(node, tag, reply, nodes->now_);

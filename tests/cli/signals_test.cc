@@ -1,5 +1,6 @@
 #include "cli/signals.h"
 
+#include <gtest/gtest.h>
 #include <signal.h>
 
 #include <asio/io_context.hpp>

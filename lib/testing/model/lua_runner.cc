@@ -177,6 +177,7 @@ void LuaRunner::Run(const Script& given, Words keys, Words arguments, RedisModel
                     std::int64_t now_us, Reply& reply) {
   const Script& script = edition_(given);
   reply.Clear();
+  if (redis.Refuses("EVAL", keys, reply)) return;
   redis_ = &redis;
   now_us_ = now_us;
   lua_State* lua = lua_.get();

@@ -117,8 +117,15 @@ const RedisModel::Command* RedisModel::FindCommand(std::string_view name) {
   return found == std::end(kCommands) ? nullptr : found;
 }
 
+bool RedisModel::Refuses(std::string_view command, Words arguments, Reply& reply) const {
+  const std::string_view error = refuser_ ? refuser_(command, arguments) : "";
+  if (!error.empty()) reply.AddText(Reply::kNone, ReplyType::kError, error);
+  return !error.empty();
+}
+
 void RedisModel::Execute(Words argv, std::int64_t now_us, Reply& reply, Caller caller) {
   reply.Clear();
+  if (caller == Caller::kScript && Refuses(argv[0], argv.subspan(1), reply)) return;
   const Call call{argv, now_us, reply};
   const Command* command = FindCommand(argv[0]);
   if (command == nullptr) NotModelled(argv[0]);

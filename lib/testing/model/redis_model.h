@@ -49,6 +49,13 @@ class RedisModel {
   using Publisher = std::function<std::int64_t(std::string_view channel, std::string_view text)>;
   void SetPublisher(Publisher publisher) { publisher_ = std::move(publisher); }
 
+  // Returns the error with which the server refuses a command of a script, or "". The call of the
+  // script itself comes first, as the command EVAL with the declared keys.
+  using Refuser = std::function<std::string_view(std::string_view command, Words arguments)>;
+  void SetRefuser(Refuser refuser) { refuser_ = std::move(refuser); }
+  // Returns false unless `reply` now has such an error.
+  bool Refuses(std::string_view command, Words arguments, Reply& reply) const;
+
   void Flush();
   bool flushed() const { return flushes_ > 0; }  // Since the server started.
   void Restart();
@@ -131,6 +138,7 @@ class RedisModel {
   int flushes_ = 0;
   bool followed_ = false;
   Publisher publisher_;
+  Refuser refuser_;
   std::string run_id_;
 };
 

@@ -54,6 +54,9 @@ class Observer {
   // `why` names the nodes that failed. An automatic extension is tried again while there is time,
   // and is not reported if the holder releases or detaches the lock meanwhile.
   virtual void OnExtendFailed(const LockEvent&, const absl::Status& /*why*/, bool /*automatic*/) {}
+  // The lock is still held, but a node has lost its key without a restart. The client takes that
+  // for a deliberate removal, and no longer writes the lock back to any node.
+  virtual void OnRepairEnded(const LockEvent&, std::string_view /*why*/) {}
   // The lock was lost. The call comes at about the time when `lost()` fires, or later if the
   // executor was busy. OnLost is not called if the holder released or detached the lock.
   virtual void OnLost(const LockEvent&, std::string_view /*why*/) {}

@@ -12,6 +12,8 @@ namespace holdfast::core {
 class Randomness {
  public:
   virtual void Fill(std::span<std::byte> bytes) = 0;
+  // Forgets any bytes that were drawn ahead of their use.
+  virtual void Discard() {}
 
  protected:
   ~Randomness() = default;

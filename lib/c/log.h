@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/text.h"
 #include "holdfast/errors.h"
 #include "holdfast/observer.h"
 
@@ -19,6 +20,10 @@ class Log : public Observer {
     if (!IsNoQuorum(why) || waits_) return;
     waits_ = true;
     Write("waiting for the servers: " + std::string(why.message()));
+  }
+
+  void OnRepairEnded(const LockEvent& lock, std::string_view why) override {
+    WriteAbout(core::Printable(lock.name), ": ", why);
   }
 
   void OnNodeUp(std::string_view node) override {
@@ -36,8 +41,8 @@ class Log : public Observer {
 
  private:
   virtual void Write(std::string line) = 0;
-  void WriteAbout(std::string_view node, std::string_view state, std::string_view why) {
-    Write(std::string(node).append(state).append(why));
+  void WriteAbout(std::string_view subject, std::string_view state, std::string_view why) {
+    Write(std::string(subject).append(state).append(why));
   }
 
   bool waits_ = false;

@@ -68,6 +68,9 @@ class Events final : public Observer {
     Tell(lock.name, "not extended: " + Brief(why));
     if (on_extension_) on_extension_(why);
   }
+  void OnRepairEnded(const LockEvent& lock, std::string_view why) override {
+    OnNodeWarning(Printable(std::string(lock.name)), why);
+  }
   void OnLost(const LockEvent& lock, std::string_view why) override {
     Tell(lock.name, "lost: " + std::string(why));
   }

@@ -87,15 +87,15 @@ bool LockGroup::Send(int node, std::span<const core::Tag> tags, const core::Scri
 
 void LockGroup::Hurry(int node, core::TimePoint until) { connections_[node]->Hurry(until); }
 
-void LockGroup::Listen(const std::string& channel) {
-  std::vector<net::Notices::Source> nodes;
-  for (int node = 0; node < engine_->node_count(); ++node) {
-    const std::string tag = TagOf(node);
-    nodes.push_back({routes_[node].locator, tag + channel, !tag.empty(),
-                     connections_[node]->address(), routes_[node].logins});
+void LockGroup::Listen(int node, const std::string& channel) {
+  if (notices_ == nullptr) {
+    notices_ =
+        std::make_shared<net::Notices>(strand_, *this, engine_->node_count(),
+                                       connection_options_.link, connection_options_.client_name);
   }
-  notices_ = std::make_shared<net::Notices>(strand_, *this);
-  notices_->Start(std::move(nodes), connection_options_.link, connection_options_.client_name);
+  const std::string tag = TagOf(node);
+  notices_->Listen(node, {routes_[node].locator, tag + channel, !tag.empty(),
+                          connections_[node]->address(), routes_[node].logins});
 }
 
 void LockGroup::OnListening(int node, bool listening) {
@@ -116,7 +116,6 @@ void LockGroup::OnConnecting(int node, core::NodeProblem missing) {
 }
 
 void LockGroup::OnReady(int node, const core::Greeting& greeting) {
-  if (notices_ != nullptr) notices_->Renew(node, connections_[node]->address());
   Enter(
       [&](core::Engine& engine, core::TimePoint now) { engine.OnNodeReady(node, greeting, now); });
 }

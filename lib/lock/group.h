@@ -86,7 +86,7 @@ class LockGroup final : public core::Transport,
   bool Send(int node, std::span<const core::Tag> tags, const core::ScriptCall& call, bool urgent,
             core::TimePoint now) override;
   void Hurry(int node, core::TimePoint until) override;
-  void Listen(const std::string& channel) override;
+  void Listen(int node, const std::string& channel) override;
   void OnListening(int node, bool listening) override;
   void OnNotice(int node, std::string_view text, bool persisted) override;
   void OnConnecting(int node, core::NodeProblem missing) override;

@@ -17,61 +17,69 @@ constexpr std::size_t kCrowd = 8 * 1024;
 
 }  // namespace
 
-void Notices::Start(std::vector<Source> nodes, const LinkOptions& link,
-                    const std::string& client_name) {
-  options_ = {.link = link, .reconnect = ReconnectWithBackoff()};
+Notices::Notices(const asio::any_io_executor& executor, Owner& owner, int nodes,
+                 const LinkOptions& link, const std::string& client_name)
+    : executor_(executor),
+      owner_(&owner),
+      options_{.link = link, .reconnect = ReconnectWithBackoff()},
+      ears_(static_cast<std::size_t>(nodes)) {
   options_.login.client_name = client_name;
   options_.ping_interval = kPing;
-  sources_ = std::move(nodes);
-  ears_.resize(sources_.size());
-  asio::post(executor_, [self = shared_from_this()] {
-    for (std::size_t node = 0; node < self->ears_.size(); ++node) {
-      self->Listen(static_cast<int>(node));
-    }
-  });
 }
 
-void Notices::Renew(int node, std::string address) {
+void Notices::Listen(int node, Source source) {
   if (owner_ == nullptr) return;
-  sources_[static_cast<std::size_t>(node)].address = std::move(address);
   Ear& ear = ears_[static_cast<std::size_t>(node)];
-  if (ear.subscriber == nullptr) return;  // It is about to begin.
-  ear.listener->closed = true;
-  std::exchange(ear.subscriber, nullptr)
-      ->End(absl::CancelledError("another connection takes its place"));
-  asio::post(executor_, [self = shared_from_this(), node] {
-    self->Tell(node, false);
-    if (self->owner_ != nullptr) self->Listen(node);
+  if (std::exchange(ear.channel, source.channel) == source.channel) return;
+  const bool replaces = ear.subscriber != nullptr;
+  if (replaces) {
+    ear.listener->closed = true;
+    std::exchange(ear.subscriber, nullptr)
+        ->End(absl::CancelledError("another connection takes its place"));
+  }
+  asio::post(executor_, [self = shared_from_this(), node, replaces, source = std::move(source)] {
+    if (replaces) self->Tell(node, false);
+    if (self->owner_ != nullptr) self->Subscribe(node, source);
   });
 }
 
 // After a gap, the node may have skipped the client in its queues.
-void Notices::Listen(int node) {
-  const Source& source = sources_[static_cast<std::size_t>(node)];
+void Notices::Subscribe(int node, const Source& source) {
   Ear& ear = ears_[static_cast<std::size_t>(node)];
-  const auto tell = [weak = weak_from_this(), node](bool listening) {
-    if (const auto self = weak.lock()) self->Tell(node, listening);
-  };
+  if (ear.channel != source.channel) return;  // A later call of Listen() follows.
+  const std::weak_ptr<Notices> weak = weak_from_this();
   const SubscriptionHandler handler(
-      [weak = weak_from_this(), node](const Message& message) {
+      [weak, node](const Message& message) {
         if (const auto self = weak.lock()) self->Hear(node, message.payload);
       },
-      [tell] {
-        tell(false);
-        tell(true);
+      [weak, node] {
+        const auto self = weak.lock();
+        if (self) self->Tell(node, false);
+        if (self) self->Tell(node, true);
       },
-      [tell](const absl::Status& /*why*/) { tell(false); });
+      [weak, node](const absl::Status& /*why*/) {
+        if (const auto self = weak.lock()) self->OnEnd(node);
+      });
   SessionOptions options = options_;
   options.link.addresses.only = source.address;
   options.link.logins = source.logins;
-  // If the server refuses the subscription, the client waits without the queue.
   ear.subscriber =
       std::make_shared<Subscriber>(executor_, std::move(options), source.locator, source.sharded);
   ear.listener = std::make_shared<Listener>(handler);
   ear.subscriber->Subscribe(ear.listener, source.channel, core::kNever,
-                            [tell, listener = ear.listener](const absl::Status& status) {
-                              if (status.ok() && !listener->closed) tell(true);
+                            [weak, node, listener = ear.listener](const absl::Status& status) {
+                              const auto self = weak.lock();
+                              if (!self || listener->closed) return;
+                              status.ok() ? self->Tell(node, true) : self->OnEnd(node);
                             });
+}
+
+// The server has refused the subscription. The client waits without the queue, and asks again
+// later.
+void Notices::OnEnd(int node) {
+  if (owner_ == nullptr) return;
+  ears_[static_cast<std::size_t>(node)].channel.clear();
+  Tell(node, false);
 }
 
 void Notices::Hear(int node, std::string_view text) {

@@ -15,7 +15,7 @@
 
 namespace holdfast::net {
 
-// Keeps one subscription for each node, from Start() to Close(). For one strand, `executor`.
+// Keeps one subscription for each node, until Close(). For one strand, `executor`.
 class Notices final : public std::enable_shared_from_this<Notices> {
  public:
   class Owner {
@@ -29,8 +29,8 @@ class Notices final : public std::enable_shared_from_this<Notices> {
   };
 
   // `owner` must live until Close().
-  Notices(const asio::any_io_executor& executor, Owner& owner)
-      : executor_(executor), owner_(&owner) {}
+  Notices(const asio::any_io_executor& executor, Owner& owner, int nodes, const LinkOptions& link,
+          const std::string& client_name);
 
   struct Source {
     std::shared_ptr<Locator> locator;
@@ -41,22 +41,22 @@ class Notices final : public std::enable_shared_from_this<Notices> {
     std::shared_ptr<LoginSource> logins = {};
   };
 
-  // Subscribes to the channel of each node. The owner is not called inside this call.
-  void Start(std::vector<Source> nodes, const LinkOptions& link, const std::string& client_name);
-  // Subscribes to the node's channel on a new connection. The old one may lead to a server that is
-  // not the master any more, and has not noticed.
-  void Renew(int node, std::string address);
+  // See core::Transport::Listen(). Another channel gets a new connection, because the old one may
+  // lead to a server that is not the master any more, and has not noticed.
+  void Listen(int node, Source source);
   void Close();
 
  private:
   struct Ear {
+    std::string channel;  // Empty if the server has refused the subscription.
     std::shared_ptr<Subscriber> subscriber;
     std::shared_ptr<Listener> listener;
     std::size_t heard = 0;  // Bytes, in this turn of the loop.
     bool crowded = false;   // The last turn brought too many.
   };
 
-  void Listen(int node);
+  void Subscribe(int node, const Source& source);
+  void OnEnd(int node);
   void Hear(int node, std::string_view text);
   void EndTurn(int node);
   void Tell(int node, bool listening) const {
@@ -65,7 +65,6 @@ class Notices final : public std::enable_shared_from_this<Notices> {
 
   const asio::any_io_executor executor_;
   Owner* owner_;
-  std::vector<Source> sources_;
   SessionOptions options_;
   std::vector<Ear> ears_;
 };

@@ -21,6 +21,7 @@ core::TimePoint Now();
 class SystemRandomness final : public core::Randomness {
  public:
   void Fill(std::span<std::byte> bytes) override;
+  void Discard() override { used_ = sizeof buffer_; }
 
  private:
   std::array<std::byte, 4096> buffer_;

@@ -30,10 +30,11 @@ enum class Fault {
   kFailOver,
   kFallBack,
   kErrors,
+  kRefusal,
   kPowerCut,
   kReconfiguration,
 };
-inline constexpr int kFaults = 23;
+inline constexpr int kFaults = 24;
 
 constexpr std::string_view NameOf(Fault fault) {
   constexpr std::string_view kNames[kFaults] = {"slow message",
@@ -57,6 +58,7 @@ constexpr std::string_view NameOf(Fault fault) {
                                                 "fail-over",
                                                 "fail-over and back",
                                                 "node that answers errors",
+                                                "node that refuses commands",
                                                 "power cut",
                                                 "reconfiguration"};
   return kNames[static_cast<int>(fault)];

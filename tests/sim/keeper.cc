@@ -25,6 +25,9 @@ void Keeper::Acquire() {
   Say("wants to be " + Role::Of(options_).Text() + " of");
   const auto done = [this](Engine&, absl::StatusOr<LeaseId> id) {
     if (id.ok()) return Hold(*id);
+    if (stage_.shape.scene == Scene::kRefusals && !IsHeldByOther(id.status())) {
+      return stage_.world.After(milliseconds(300), [this] { Acquire(); });
+    }
     stage_.findings.Add(Checker::kLiveness, "a caller was never served: " + id.status().ToString());
   };
   client_.Do([this, done] { client_.engine().Acquire(0, names_, options_, done, client_.now()); });

@@ -24,6 +24,7 @@ class Keeper final : public LeaseObserver {
   void ExpectBreak();
 
   bool holds() const { return open_ && !lost_; }
+  bool served() const { return !nonce_.empty(); }
   const std::string& nonce() const { return nonce_; }
   std::string token() const;
   const std::vector<std::string>& names() const { return names_; }

@@ -130,7 +130,12 @@ void ModelClient::EndCall(std::uint64_t call) {
 }
 
 void ModelClient::OnConnected(int node, const Greeting& greeting) {
+  const auto channel = [&] { return listens() ? std::string(ears_[node]->channel()) : ""; };
+  const std::string old_channel = channel();
+  const int discards = discards_;
   engine_.OnNodeReady(node, greeting, now());
+  stage_.findings.Expect(discards_ > discards && (!listens() || channel() != old_channel),
+                         Checker::kExclusion, "a copy of this process would use the same names");
   engine_.SendPending(now());
   // The client may owe this server a release under the server's other name.
   if (!IsDoubled(node)) keys_.CheckNewConnection(*stage_.nodes[node], *links_[node]);
@@ -301,13 +306,13 @@ void ModelClient::NoteAsked(Tag tag, const std::string& nonce) {
   ++votes.pending;
 }
 
-void ModelClient::Listen(const std::string& channel) {
-  Record("listens", channel);
-  const int count = engine_.node_count();
-  for (int i = 0; i < count; ++i) {
-    ModelNode& node = *stage_.nodes[(doubled_ == i ? i + 1 : i) % count];
-    ears_.push_back(std::make_unique<ModelEar>(stage_, *this, node, i, node.tag() + channel));
+// The first calls are for all nodes, in their order.
+void ModelClient::Listen(int node, const std::string& channel) {
+  Record("listens", node, channel);
+  if (node == std::ssize(ears_)) {
+    ears_.push_back(std::make_unique<ModelEar>(stage_, *this, links_[node]->node(), node));
   }
+  ears_[static_cast<std::size_t>(node)]->Listen(channel);
 }
 
 // Delays the run's first open request, so that it arrives during a later quarantine of the node.

@@ -38,6 +38,8 @@ class ModelClient final : public Transport,
   const std::string& name() const override { return name_; }
   Engine& engine() override { return engine_; }
   ModelLink& link(int node) { return *links_[node]; }
+  // Whether an attempt has an unanswered request.
+  bool awaits_replies() const { return deciding_ > 0; }
   bool listens() const { return !ears_.empty(); }
   // The subscription to the node's messages breaks, if there is one.
   void BreakEar(int node) {
@@ -146,8 +148,9 @@ class ModelClient final : public Transport,
   void Hurry(int node, TimePoint until) override {
     Record("hurry", node, until.time_since_epoch());
   }
-  void Listen(const std::string& channel) override;
+  void Listen(int node, const std::string& channel) override;
   void Fill(std::span<std::byte> bytes) override { world_.random().Fill(bytes); }
+  void Discard() override { ++discards_; }
   std::int64_t UnixMicros() override { return BootMicros() + wall_offset_us_; }
 
   Stage& stage_;
@@ -174,10 +177,11 @@ class ModelClient final : public Transport,
   std::optional<Tag> attempt_;  // The latest attempt since the last call began.
   std::optional<int> doubled_;  // The node that is an alias of the next node.
   int deciding_ = 0;            // Unanswered requests of attempts.
-  bool asked_ = false;          // The last call has sent a request.
-  bool asking_ = false;         // AskSoon() was called.
-  bool others_ = false;         // Unsent requests may belong to a call that has ended.
-  std::multiset<Held> held_;    // Every lock held so far.
+  int discards_ = 0;
+  bool asked_ = false;        // The last call has sent a request.
+  bool asking_ = false;       // AskSoon() was called.
+  bool others_ = false;       // Unsent requests may belong to a call that has ended.
+  std::multiset<Held> held_;  // Every lock held so far.
   std::map<Held, TimePoint> keeper_failed_;
   KeyWatch keys_;
   Engine engine_;

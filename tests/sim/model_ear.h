@@ -17,18 +17,18 @@ namespace holdfast::core {
 
 class ModelEar final : public ModelNode::Subscriber {
  public:
-  ModelEar(Stage& stage, ModelLink::Host& host, ModelNode& node, int index, std::string channel)
-      : stage_(stage),
-        world_(stage.world),
-        host_(host),
-        node_(&node),
-        index_(index),
-        channel_(std::move(channel)) {
-    Connect();
-  }
+  ModelEar(Stage& stage, ModelLink::Host& host, ModelNode& node, int index)
+      : stage_(stage), world_(stage.world), host_(host), node_(&node), index_(index) {}
   ~ModelEar() { node_->Unsubscribe(*this); }
   ModelEar(const ModelEar&) = delete;
   ModelEar& operator=(const ModelEar&) = delete;
+
+  // As Transport::Listen().
+  void Listen(const std::string& channel) {
+    const std::string old = std::exchange(channel_, node_->tag() + channel);
+    if (old.empty()) Connect();
+    if (old != channel_) Break();
+  }
 
   std::string_view channel() const override { return channel_; }
 
@@ -70,6 +70,7 @@ class ModelEar final : public ModelNode::Subscriber {
     world_.After(world_.random().Between(milliseconds(1), milliseconds(60)), [this] {
       if (ended_ || open_) return;
       if (!node_->up() || !stage_.CanConnect()) return Connect();
+      if (channel_.empty() || node_->RefusesChannel(channel_)) return channel_.clear();
       open_ = true;
       node_->Subscribe(*this);
       world_.After(stage_.Delay(), [this, life = life_] {
@@ -85,7 +86,7 @@ class ModelEar final : public ModelNode::Subscriber {
   ModelLink::Host& host_;
   ModelNode* node_;
   const int index_;
-  const std::string channel_;
+  std::string channel_;  // Empty if the node has refused it.
   TimePoint last_arrival_;
   int life_ = 0;
   int heard_ = 0;

@@ -59,6 +59,8 @@ class ModelLink {
     Connect(Between(0, 20));
   }
 
+  ModelNode& node() const { return *node_; }
+
   // No connection is ever made.
   void LeaveOut() { left_out_ = true; }
   bool left_out() const { return left_out_; }
@@ -124,6 +126,15 @@ class ModelLink {
     Break({Vote::kDown, "Connection reset by peer"});
     c->to_node = to_node;
     c->held_up_until = world_.now() + pause;
+  }
+
+  // The connection stays open, but the node reads no new request for `pause`.
+  void StallRequests(nanoseconds pause) {
+    if (connection_) connection_->last_arrival = world_.now() + pause;
+  }
+  // The same for the client and new replies, which notifications may then overtake.
+  void StallReplies(nanoseconds pause) {
+    if (connection_) connection_->last_return = world_.now() + pause;
   }
 
   // The node's name resolves to another server from now on.

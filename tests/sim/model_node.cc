@@ -28,6 +28,51 @@ ModelNode::ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std:
   if (stage.shape.exact_clocks()) clock_rate_ = 1;
   node_.redis().SetPublisher(
       [this](std::string_view channel, std::string_view text) { return Publish(channel, text); });
+  node_.redis().SetRefuser(
+      [this](std::string_view command, Words arguments) { return RefusalOf(command, arguments); });
+}
+
+// A server drops the subscribers of a channel that the ACL no longer allows.
+void ModelNode::Refuse(const Refusal& refusal, nanoseconds pause) {
+  refusal_ = refusal;
+  refuses_until_ = world_.now() + pause;
+  for (Subscriber* const each : std::vector(subscribers_)) {
+    if (RefusesChannel(each->channel())) each->Break();
+  }
+}
+
+std::string_view ModelNode::RefusalOf(std::string_view command, Words arguments) {
+  if (command == "EVAL") refused_ = false;
+  const std::string_view error = IsRefusing() ? (*refusal_)(command, arguments) : "";
+  refused_ = refused_ || !error.empty();
+  ever_denied_ = ever_denied_ || error.starts_with("ERR");
+  return error;
+}
+
+void ModelNode::AddStrayPlaces() {
+  for (const auto& [key, entry] : node_.redis().Live(UnixUs())) {
+    const auto* const queue = std::get_if<RedisModel::SortedSet>(&entry.value);
+    if (queue == nullptr) continue;
+    const auto last =
+        *std::ranges::max_element(*queue, {}, [](const auto& place) { return place.second; });
+    Ask({"ZADD", key, std::to_string(last.second),
+         std::string(kNonceDigits, 'd') + last.first.substr(kNonceDigits)});
+  }
+}
+
+int ModelNode::CountLivePlaces() {
+  int count = 0;
+  const std::string pass = GuardField("pass");
+  for (const auto& [key, entry] : node_.redis().Live(UnixUs())) {
+    const auto* const queue = std::get_if<RedisModel::SortedSet>(&entry.value);
+    if (queue == nullptr) continue;
+    for (const auto& [place, ticket] : *queue) {
+      if (place.find(":" + pass) == place.npos || place.starts_with("way:")) continue;
+      const std::string client = place.substr(kNonceDigits + 1, 16);
+      count += Publish(tag_ + "holdfast:to:" + client, "") > 0 ? 1 : 0;
+    }
+  }
+  return count;
 }
 
 std::int64_t ModelNode::Publish(std::string_view channel, std::string_view text) {
@@ -79,6 +124,7 @@ Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
 
 Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) {
   LuaNode& server = ServerOf(life);
+  ++calls_;
   if (AnswersErrors()) return Error();
   const std::vector<std::string_view> keys(request.keys.begin(), request.keys.end());
   const std::vector<std::string_view> arguments(request.arguments.begin(), request.arguments.end());
@@ -106,6 +152,7 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
                                       unsigned life) {
   const Request& first = joined.front();
   if (joined.size() == 1) return {Execute(first, connected, life)};
+  ++calls_;
   if (AnswersErrors()) return std::vector<Reply>(joined.size(), Error());
   LuaNode& server = ServerOf(life);
   std::vector<std::string_view> keys(first.keys.begin(), first.keys.end());

@@ -17,6 +17,7 @@
 #include "lock/core/engine.h"
 #include "lock/core/key_set.h"
 #include "lock/core/nodes/handshake.h"
+#include "refusal.h"
 #include "request.h"
 #include "stage.h"
 #include "testing/model/lua_node.h"
@@ -94,6 +95,11 @@ class ModelNode {
     error_ = error;
     errors_until_ = world_.now() + pause;
   }
+  // For `pause`, the node refuses some commands, also inside scripts.
+  void Refuse(const Refusal& refusal, nanoseconds pause);
+  bool RefusesChannel(std::string_view channel) {
+    return IsRefusing() && !(*refusal_)("SUBSCRIBE", std::span(&channel, 1)).empty();
+  }
   // A node that is cut off accepts no new connections.
   void CutOff(bool cut_off) {
     cut_off_ = cut_off;
@@ -144,6 +150,12 @@ class ModelNode {
 
   // Views of what the node holds now.
   std::vector<Lock> locks();
+  // Counts the places in all queues that have the present pass, and a client that listens.
+  int CountLivePlaces();
+  // Adds a copy of the last place of each queue, for an attempt that its client does not know.
+  void AddStrayPlaces();
+  // The number of script calls so far.
+  int calls() const { return calls_; }
   // Whether the node gave this attempt its turn so recently that the client may not know yet.
   bool ToldLately(std::string_view nonce, milliseconds within = milliseconds(1'000)) const {
     const auto told = told_.find(nonce);
@@ -168,6 +180,8 @@ class ModelNode {
   LuaNode& ServerOf(unsigned life) { return old_ && life == old_->life ? old_->node : node_; }
   bool AnswersErrors() const { return world_.now() < errors_until_ && !world_.healed(); }
   Reply Error() const;
+  bool IsRefusing() const { return world_.now() < refuses_until_ && !world_.healed(); }
+  std::string_view RefusalOf(std::string_view command, Words arguments);
   void NextLife();
   std::int64_t Publish(std::string_view channel, std::string_view text);
   std::string Identity() const;
@@ -216,6 +230,11 @@ class ModelNode {
   bool forgot_ = false;  // The node has lost data, or was shut for another reason.
   std::string_view error_;
   TimePoint errors_until_;
+  std::optional<Refusal> refusal_;
+  TimePoint refuses_until_;
+  bool refused_ = false;      // The latest script call met a refusal.
+  bool ever_denied_ = false;  // The ACL has stopped a script, perhaps between two writes.
+  int calls_ = 0;
   unsigned life_ = 0;
   std::int64_t started_us_ = 0;
   RedisModel::Entries saved_;

@@ -134,7 +134,7 @@ void ModelNode::Fail(std::string_view what, const Request& request) const {
 
 void ModelNode::Check(const Request& request, ReplyView reply, bool connected, LuaNode& server) {
   if (reply.is_error()) {
-    if (!reply.text().starts_with("NOSCRIPT")) Fail(reply.text(), request);
+    if (!reply.text().starts_with("NOSCRIPT") && !refused_) Fail(reply.text(), request);
     return;
   }
   if (IsShareCall(request.script)) CheckHolders(request, reply, server);
@@ -291,8 +291,10 @@ void ModelNode::CheckHolders(const Request& request, ReplyView reply, LuaNode& s
     longest_ms = std::max(longest_ms, lock.rest_ms);
   }
   if (readers > 0 && readers < holders) Fail("readers and permits share a key", request);
-  stage_.findings.Expect(entry->second.expires_ms <= UnixUs() / 1000 + longest_ms + 1,
-                         Checker::kNothingLeft, "a key outlives its holders");
+  // An interrupted script may leave a summary that counts too many holders, until the key expires.
+  stage_.findings.Expect(
+      ever_denied_ || entry->second.expires_ms <= UnixUs() / 1000 + longest_ms + 1,
+      Checker::kNothingLeft, "a key outlives its holders");
   stage_.findings.Expect(reply.at(0).text() != "SLOT" || holders <= request.limit(),
                          Checker::kPermits, "a node grants a permit although all are out");
 }

@@ -51,6 +51,11 @@ class Refusal {
   }
 
   std::string_view operator()(std::string_view command, Words arguments) {
+    if (command == "ACL") {
+      if (kind_ != Kind::kDeniedCommand && kind_ != Kind::kDeniedKeys) return "";
+      command = arguments.front();
+      arguments = arguments.subspan(1);
+    }
     const bool starts = command == "EVAL";
     const bool allocates = command == "SET" || command == "HSET" || command == "ZADD";
     const bool writes = allocates || command == "DEL" || command == "HDEL" || command == "ZREM" ||

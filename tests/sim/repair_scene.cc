@@ -94,8 +94,33 @@ void RepairScene::AddStandbys() {
 }
 
 void RepairScene::Begin() {
-  WithholdNodes();
-  AddHolders();
+  if (!shape_.handed_over) {
+    WithholdNodes();
+    AddHolders();
+    return AwaitHolders();
+  }
+  predecessor_.emplace(*clients_.back(), std::vector<std::string>{"a"},
+                       AcquireOptions{.ttl = ttl_, .wait = ttl_}, false);
+  predecessor_->Acquire();
+  After(milliseconds(30), [this] { AddHolders(); });
+  After(milliseconds(200), [this] { HandOver(); });
+}
+
+// One node hands the lock over only after it has refused the first extension. Its notification
+// reaches the holders before that refusal.
+void RepairScene::HandOver() {
+  const int slow = random_.Below(shape_.nodes);
+  Say("stalls " + NodeAt(slow).name());
+  predecessor_->Release();
+  const nanoseconds early_extension = std::min(ttl_ / 20, milliseconds(500));
+  clients_.back()->link(slow).StallRequests(early_extension + milliseconds(15));
+  After(early_extension - milliseconds(15), [this, slow] {
+    for (int i = 0; i < shape_.holders; ++i) clients_[i]->link(slow).StallReplies(milliseconds(60));
+  });
+  AwaitHolders();
+}
+
+void RepairScene::AwaitHolders() {
   When([this] { return std::ranges::all_of(holders_, &Keeper::holds); },
        [this] {
          AddStandbys();
@@ -184,7 +209,8 @@ void RepairScene::Roll() {
   // After a quorum of restarts, no quorum has the original keys. Some runs go on.
   if (random_.Chance(70)) nodes.resize(shape_.quorum);
   // A node that refused the attempt, or granted another slot, is gained by a regular extension.
-  const bool contended = foreign_ || (shape_.cast == Cast::kPermits && shape_.holders > 1);
+  const bool contended =
+      foreign_ || shape_.handed_over || (shape_.cast == Cast::kPermits && shape_.holders > 1);
   const nanoseconds pause = contended ? std::max(ttl_ / 3, kLongestWithheld) : nanoseconds(0);
   After(pause, [this, nodes] { Restart(nodes); });
 }

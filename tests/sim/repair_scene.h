@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,8 @@ namespace holdfast::core {
 
 class RepairScene {
  public:
-  // Each holder and each standby has a client. The last client is left for breaks.
+  // Each holder and each standby has a client. The last client is left for breaks and for the
+  // holders' predecessor.
   RepairScene(Stage& stage, const ModelClients& clients);
 
  private:
@@ -33,6 +35,8 @@ class RepairScene {
   void AddHolders();
   void AddStandbys();
   void Begin();
+  void HandOver();
+  void AwaitHolders();
   void WithholdNodes();
   void Unfold();
   void End();
@@ -59,6 +63,7 @@ class RepairScene {
   milliseconds ttl_;
   const bool foreign_;         // Another program has the lock at first.
   std::vector<int> withheld_;  // Nodes that the holders lack at first.
+  std::optional<Keeper> predecessor_;
   std::deque<Keeper> holders_;
   std::deque<Keeper> standbys_;
   bool ended_ = false;

@@ -76,7 +76,8 @@ struct Request {
   // The place in a queue that the request gives up, or "".
   std::string_view place_left() const {
     if (script == &kShareReleaseScript) return arguments.at(kCommonShareArguments + 4);
-    return script == &kLeaveScript ? arguments.at(4) : std::string_view();
+    const bool has_place = script == &kLeaveScript && arguments.at(4).rfind(':') > 0;
+    return has_place ? arguments.at(4) : std::string_view();
   }
   bool repairs() const { return script == &kRepairScript; }
   // Whether the request makes keys last for its ttl. A repair counts like an extension.

@@ -16,6 +16,7 @@
 #include "model_user.h"
 #include "permit_probe.h"
 #include "probe.h"
+#include "refusal_scene.h"
 #include "repair_scene.h"
 #include "stage.h"
 #include "trouble.h"
@@ -60,6 +61,7 @@ class Schedule {
   std::optional<Trouble> trouble_;
   std::optional<WaitingLine> line_;
   std::optional<RepairScene> repairs_;
+  std::optional<RefusalScene> refusals_;
   std::optional<PermitProbe> permit_probe_;
 };
 
@@ -86,6 +88,7 @@ Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std
   if (shape_.stranger) AddStranger();
   if (shape_.scene == Scene::kWaitingLine) line_.emplace(stage_, clients_);
   if (shape_.scene == Scene::kRepairs) repairs_.emplace(stage_, clients_);
+  if (shape_.scene == Scene::kRefusals) refusals_.emplace(stage_, clients_);
   trouble_.emplace(stage_, clients_, plan_.without, [this] { AddClient(); });
   if (shape_.next_max_ttl.count() > 0) ReconfigureIn(milliseconds(600));
 }
@@ -147,6 +150,8 @@ void Schedule::CheckEnd() {
   }
   if (shape_.clocks_step) return;
   for (const auto& node : stage_.nodes) {
+    stage_.findings.Expect(node->CountLivePlaces() == 0, Checker::kNothingLeft,
+                           "an attempt has ended, and its client still has its place");
     for (const ModelNode::Lock& lock : node->locks()) {
       // A key copied from another server expires by that server's clock.
       stage_.findings.Expect(node->revived(lock.nonce), Checker::kNothingLeft,

@@ -90,6 +90,17 @@ void SetRepairs(Random& random, Shape& shape) {
   shape.trouble = (shape.nodes + 1) * (2 * shape.max_ttl + milliseconds(6'000));
 }
 
+// The holder's lease outlasts the refusal.
+void SetRefusals(Random& random, Shape& shape) {
+  SetPlainNodes(shape);
+  shape.queues = true;
+  shape.nodes = random.Chance(70) ? 3 : 1;
+  shape.quorum = QuorumSize(shape.nodes, 0);
+  shape.clients = 3 + random.Below(3);
+  shape.max_ttl = milliseconds(20'000);
+  shape.trouble = milliseconds(40'000);  // An upper bound.
+}
+
 }  // namespace
 
 Scene DrawScene(Random& random) {
@@ -145,6 +156,8 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       return SetWaitingLine(random, shape);
     case Scene::kRepairs:
       return SetRepairs(random, shape);
+    case Scene::kRefusals:
+      return SetRefusals(random, shape);
     case Scene::kLongHolds:
       shape.quiet = false;
       shape.max_ttl = milliseconds(500);

@@ -26,6 +26,7 @@ enum class Scene {
   kMastersFailOver,  // Replicas replace the masters of most nodes, and the old masters go on.
   kRepairs,          // Holders lack nodes, and must gain them (repair_scene.h).
   kLongHolds,        // Amid all usual faults, locks are held for long, miss nodes, and are broken.
+  kRefusals,         // Nodes refuse commands for a while, and callers wait (refusal_scene.h).
 };
 
 // What happens to the holders in Scene::kRepairs.

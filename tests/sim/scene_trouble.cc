@@ -58,6 +58,7 @@ bool Trouble::PlayScene() {
       return true;
     case Scene::kWaitingLine:
     case Scene::kRepairs:
+    case Scene::kRefusals:
       return true;
     case Scene::kLongHolds:
       Repeat(milliseconds(250), [this] { BlockALink(); });

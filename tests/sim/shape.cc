@@ -98,6 +98,18 @@ void DrawRepairs(std::uint64_t seed, Shape& shape) {
   }
   shape = {.wrong_wall_clocks = shape.wrong_wall_clocks, .no_hints = shape.no_hints};
   SetScene(Scene::kRepairs, random, shape);
+  shape.handed_over = shape.plot == Plot::kRollingRestart && !shape.jobs && random.Chance(40);
+}
+
+// In some runs, nodes refuse commands.
+void DrawRefusals(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 19);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 200) return;
+  shape.refusals = random.Next();
+  if (per_mille >= 8) return;
+  shape = {};
+  SetScene(Scene::kRefusals, random, shape);
 }
 
 }  // namespace
@@ -110,6 +122,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawQueues(seed, shape);
   DrawShares(seed, shape);
   DrawRepairs(seed, shape);
+  DrawRefusals(seed, shape);
   return shape;
 }
 

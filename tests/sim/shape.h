@@ -57,15 +57,20 @@ struct Shape {
   bool other_limits = false;  // Some callers are wrong about the number of permits.
   Plot plot = Plot::kRollingRestart;
   Cast cast = Cast::kWriter;
-  int holders = 0;  // The size of the cast.
+  int holders = 0;           // The size of the cast.
+  bool handed_over = false;  // The cast gets the lock from the queue, while one node is slow.
+  // The seed of the commands that nodes refuse amid the other faults; 0: they refuse none.
+  std::uint64_t refusals = 0;
 
   // Whether the scene has its own callers, a quick network, and no random faults.
-  bool scripted() const { return scene == Scene::kWaitingLine || scene == Scene::kRepairs; }
+  bool scripted() const {
+    return scene == Scene::kWaitingLine || scene == Scene::kRepairs || scene == Scene::kRefusals;
+  }
   // Tickets, instants of jobs and short deadlines need the nodes' clocks to run at one rate. So do
   // timely repairs of long leases: drift makes an extension late, and the next try comes 500 ms
   // later.
   bool exact_clocks() const {
-    if (scene != Scene::kRepairs) return scene == Scene::kWaitingLine;
+    if (scene != Scene::kRepairs) return scripted();
     return plot == Plot::kOvertaken || cast == Cast::kJob || max_ttl > milliseconds(3'000);
   }
   bool shares() const { return reader_percent + permit_percent > 0; }

@@ -18,6 +18,7 @@ Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& witho
   const bool calm = scene == Scene::kQuorumFailsOver || scene == Scene::kMastersFailOver ||
                     scene == Scene::kTokenForgotten;
   Repeat(milliseconds(calm ? 800 : 150), [this] { TroubleAClient(); });
+  if (stage_.shape.refusals != 0) RefuseAgain();
   const bool has_scene = PlayScene();
   const int pause = 1 + random_.Below(4);
   if (!has_scene) Repeat(stage_.shape.max_ttl * pause, [this] { TroubleANode(); });
@@ -213,6 +214,22 @@ void Trouble::AnswerErrors(int index) {
                                      "READONLY You can't write against a read only replica.",
                                      "BUSY Redis is busy running a script."};
   node.AnswerErrors(kErrors[kind], pause);
+}
+
+// An ACL or a full disk often affects several nodes at once.
+void Trouble::RefuseAgain() {
+  world_.After(refusals_.Between(milliseconds(0), milliseconds(300)), [this] {
+    if (world_.healed()) return;
+    const Refusal refusal = Refusal::Draw(refusals_);
+    const nanoseconds pause = refusals_.Between(milliseconds(10), milliseconds(900));
+    for (const auto& node : stage_.nodes) {
+      const bool hit = refusals_.Chance(60);
+      if (hit && Strikes(Fault::kRefusal, node->name() + ", " + refusal.Text())) {
+        node->Refuse(refusal, pause);
+      }
+    }
+    RefuseAgain();
+  });
 }
 
 void Trouble::BreakAll(int node, const char* why) {

@@ -52,6 +52,7 @@ class Trouble {
   void BecomeReplica(int node);
   void FallBack(int node);
   void AnswerErrors(int node);
+  void RefuseAgain();
   void BreakAll(int node, const char* why);
   void FlushSoon(int node);
   void Flush(int node);
@@ -87,6 +88,7 @@ class Trouble {
   const std::set<int>& without_;
   std::function<void()> add_client_;
   Random random_;
+  Random refusals_{stage_.shape.refusals};
   const ModelClient* idle_ = nullptr;  // A client without users, if there is one.
   int number_ = 0;
 };

@@ -134,6 +134,10 @@ void WaitingLine::Quit(Caller& caller) {
       caller.client.link(node).Block(milliseconds(1'500));
     }
   });
+  // As after a release that the nodes have refused for too long.
+  world_.After(milliseconds(1'000), [this] {
+    for (const auto& node : stage_.nodes) node->AddStrayPlaces();
+  });
 }
 
 void WaitingLine::BreakEars(Caller& caller) {

@@ -335,7 +335,7 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   const bool may_queue = queue_.MayQueue(call);
   const bool contended =
       call.failed_as == Failure::Kind::kHeld || call.failed_as == Failure::Kind::kUndecided;
-  if (contended && may_queue) nodes_.Subscribe();
+  if (contended && may_queue) nodes_.Subscribe(now);
   // A client subscribes after its first attempt, and then it will queue.
   permits_.BarReaders(call, may_queue && (call.attempts == 1 || queue_.IsListening()), next, now);
   const bool at_once = queue_.ChooseName(call);

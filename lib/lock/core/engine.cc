@@ -27,7 +27,8 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
 
 void Engine::OnNodeReady(int node, const Greeting& greeting, TimePoint now) {
   nodes_.OnReady(node, greeting, now);
-  rounds_.OnNodeReady(node, now);
+  // Rule 4: what the last connection may have left behind is released before any new request.
+  rounds_.ResendOwedTo(node, now);
   nodes_.Update(node, now);
   OnAdmission(now);
 }
@@ -57,7 +58,9 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   Round& round = rounds_.OnReply(node, tag, now);
   if (reply.is_error()) {
     rounds_.OnError(round, node, reply.text(), now);
+    queue_.OnError(round, node, reply.text());
   } else {
+    rounds_.OnExecuted(node);
     Count(round, node, RowOf(round).parse(round, reply), now);
   }
   Judge(round, now);
@@ -186,6 +189,8 @@ void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
       return queue_.OnPresenceTimer(now);
     case Timer::kAcquisition:
       return acquirer_.OnTimer(AcquisitionNo{number}, now);
+    case Timer::kRetry:
+      return rounds_.OnRetryTimer(static_cast<int>(number), now);
   }
 }
 

@@ -180,7 +180,7 @@ class Engine {
   Rounds rounds_{context_, nodes_};
   Leases leases_{context_, report_, nodes_};
   Extensions extensions_{context_, report_, nodes_, rounds_, leases_};
-  Repairs repairs_{context_, nodes_, rounds_, leases_, extensions_};
+  Repairs repairs_{context_, report_, nodes_, rounds_, leases_, extensions_};
   Releases releases_{context_, report_, nodes_, rounds_, leases_, extensions_};
   Queries queries_{context_, nodes_, rounds_, leases_};
   JobMarks jobs_{context_, rounds_, leases_, releases_};

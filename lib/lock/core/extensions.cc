@@ -26,6 +26,7 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
 Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) {
   Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
   round.ttl = ttl;
+  round.notified = lease.queue.late.notified;
   ++lease.renewal.pending;
   lease.renewal.latest = &round;
   return round;

@@ -139,8 +139,9 @@ void Leases::Confirm(const Round& round, int node) {
 }
 
 void Leases::CountLateGrant(Lease& lease, int node) {
-  const LateGrants& late = lease.queue.late;
+  LateGrants& late = lease.queue.late;
   if (!late.awaited.test(node)) return;
+  late.notified.set(node);
   const TimePoint until = CertainUntil(late.sent, lease.ttl(), context_.options.drift_factor);
   lease.validity_.Confirm(node, until, nodes_.admission().incarnation(node),
                           late.incarnations_seen);

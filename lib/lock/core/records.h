@@ -62,7 +62,7 @@ using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 // Where a lease may have left keys, and for how long. Rounds updates this with each request.
 struct Footprint {
   NodeSet may_have_keys;
-  NodeSet unanswered;                     // Nodes that lost a connection during a request.
+  NodeSet unanswered = {};                // Nodes that lost a connection during a request.
   bool extended = false;                  // An extension was sent.
   int rounds = 0;                         // Rounds that refer to the lease.
   TimePoint unanswered_until = kLongAgo;  // An unanswered request may be executed until then.
@@ -84,13 +84,19 @@ struct Renewal {
 
 // Written by Repairs.
 struct Upkeep {
-  bool removed = false;  // Somebody has removed a key on purpose, so no key is repaired.
+  int removed_on = -1;    // The node where somebody has removed a key. No key is repaired since.
+  bool reported = false;  // The observer knows of the removal.
 };
+
+// For each node, the client's name in the place that an attempt has requested there, or 0. Empty if
+// the attempt did not wait. The name changes with each connection.
+using Subscribers = absl::InlinedVector<std::uint64_t, 3>;
 
 // Identifies the place of an attempt, which the next attempt of the call replaces.
 struct PlaceId {
   std::array<char, kNonceDigits> nonce;
   int wish;  // See Share::signed_wish().
+  Subscribers subscribers = {};
 };
 
 // A request that a quorum has granted, and that further nodes may grant by a notification.
@@ -98,6 +104,7 @@ struct LateGrants {
   NodeSet awaited;  // A node leaves this set when it answers an extension.
   std::uint32_t incarnations_seen = 0;
   TimePoint sent;
+  NodeSet notified = {};  // Nodes that have granted the request since.
 };
 
 // A lease in the queue of its lock. Written by WaitQueue, and read for the release.
@@ -108,9 +115,14 @@ struct QueueEntry {
   NodeSet places;           // Nodes that may still queue the lease after its grant.
   std::int64_t ticket = 0;  // The smallest ticket is served first.
   TimePoint wanted_since = kNever;  // When the caller began to wait; kNever if attached.
+  Subscribers subscribers;          // Written by Rounds.
   std::optional<PlaceId> previous;
   LateGrants late;
   SlotPtr<Round> wait;  // The round that waits in the queue, while it is active.
+
+  bool has_requested_place(int node) const {
+    return !subscribers.empty() && subscribers[node] != 0;
+  }
 };
 
 // The scheduled run under a lease. Written by JobMarks.
@@ -182,6 +194,7 @@ struct RoundRequest {
   bool probe = false;      // Made by Engine::Probe().
   NodeSet skipped;         // Nodes that get no request.
   NodeSet alone;           // Nodes whose request must not be joined with others.
+  NodeSet notified;        // LateGrants::notified before an extension is sent.
   milliseconds ttl{0};
   std::int64_t hint = 0;         // See NodeTable::NextHint().
   std::int64_t way_us = 0;       // See Releases::PlanHandOver().
@@ -190,9 +203,10 @@ struct RoundRequest {
   SlotPtr<Acquisition> acquisition;  // Null once the round has ended.
 };
 
-// The places of a waiting attempt. Written by WaitQueue; Rounds writes `requested`.
+// The places of a waiting attempt. Written by WaitQueue; Rounds writes the first two.
 struct QueueVotes {
   NodeSet requested;      // Nodes that were sent a request for a place.
+  NodeSet denied;         // Nodes that deny or lack a command or key of the request.
   NodeSet queued;         // Nodes that have the attempt in the queue.
   NodeSet unproven;       // Nodes that have reported a grant which the client cannot count.
   bool notified = false;  // A grant has come later than the refusals, which may be outdated.
@@ -259,6 +273,8 @@ class Round : public RoundRequest {
     NodeSet in_flight;  // Nodes that have a request without an answer.
     NodeSet final;      // Nodes that got the release when no older request could run any more.
     NodeSet early;      // Nodes that got the release too early to hand the lock over.
+    NodeSet refused;    // Owing nodes that have answered with an error. See Rounds::OnRetryTimer().
+    TimePoint refused_at;
   };
 
   State state_;
@@ -275,12 +291,12 @@ struct QueuePlace {
   bool refreshed = false;  // The last attempt was granted late, and was repeated.
   bool in_line = false;    // The call is among this client's waiters for the name.
   bool overtaken = false;  // The holder has changed, and the call has not moved up.
-  bool denied = false;     // A node has denied permission: the call queues only once subscribed.
   int position = 0;        // As the nodes last reported it; 0 if the call never had a place.
   int length = 0;
   std::uint64_t holder_counter = 0;    // The holder's counter at that time.
   std::int64_t ticket = 0;             // 0 before the first attempt that queues.
   TimePoint poll_at = kNever;          // When the attempt is repeated if no grant comes.
+  TimePoint polls_until = kLongAgo;    // Set while the call polls because nodes deny it the queue.
   std::optional<PlaceId> latest = {};  // Of the latest attempt that queued.
 };
 

@@ -13,7 +13,15 @@ constexpr std::chrono::microseconds kSpacing{200};
 
 // R1: a lock that was taken over by its token lacks its fences, and its acquirer may release it.
 bool MayBeRepaired(const Lease& lease) {
-  return lease.held() && !lease.by_token() && !lease.upkeep.removed;
+  return lease.held() && !lease.by_token() && lease.upkeep.removed_on < 0;
+}
+
+// R4: whether the node is known to have had the key before it executed `round`. Replies arrive in
+// order, but the notification of a grant can overtake the reply to an earlier request.
+bool HadKeyBefore(const Round& round, int node, TimePoint now) {
+  const LateGrants& late = round.lease().queue.late;
+  const NodeSet overtaken = (late.awaited & late.notified) - round.notified;
+  return (round.lease().ConfirmedBeyond(now) - overtaken).test(node);
 }
 
 }  // namespace
@@ -21,9 +29,9 @@ bool MayBeRepaired(const Lease& lease) {
 void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint now) {
   Lease& lease = round.lease();
   // R4: a node that has lost a confirmed key by accident is still in quarantine.
-  const bool removed = !answer.has_lock && nodes_.admission().voters().test(node) &&
-                       lease.ConfirmedBeyond(now).test(node);
-  if (removed || answer.revoked) lease.upkeep.removed = true;
+  const bool removed =
+      !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
+  if ((removed || answer.revoked) && MayBeRepaired(lease)) lease.upkeep.removed_on = node;
   leases_.CountExtension(round, node, answer.has_lock, now);
 
   if (round.kind() == RequestKind::kRepair) {
@@ -34,6 +42,11 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   // R1: each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease.
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
+  // A removal from most nodes is reported as a loss instead.
+  Upkeep& upkeep = lease.upkeep;
+  if (upkeep.removed_on >= 0 && lease.held() && !std::exchange(upkeep.reported, true)) {
+    report_.RepairEnded(lease, context_.options.admission.nodes[upkeep.removed_on]);
+  }
   if (!answer.has_lock) return Start(round, NodeSet().set(node), now);
   if (votes.count(Vote::kGranted) == votes.quorum()) {
     Start(round, votes.nodes_with(Vote::kAbsent), now);

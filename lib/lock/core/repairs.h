@@ -13,9 +13,10 @@ namespace holdfast::core {
 
 class Repairs {
  public:
-  Repairs(Context& context, NodeTable& nodes, Rounds& rounds, Leases& leases,
+  Repairs(Context& context, Report& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
           Extensions& extensions)
       : context_(context),
+        report_(report),
         nodes_(nodes),
         rounds_(rounds),
         leases_(leases),
@@ -32,6 +33,7 @@ class Repairs {
   void Start(const Round& extension, NodeSet lacking, TimePoint now);
 
   Context& context_;
+  Report& report_;
   NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;

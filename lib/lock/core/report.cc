@@ -69,6 +69,16 @@ void Report::Released(const Lease& lease, const absl::Status& status) {
   observer_->OnReleased(EventOf(name, lease), status);
 }
 
+void Report::RepairEnded(const Lease& lease, std::string_view node) {
+  if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnRepairEnded(EventOf(name, lease), "its key was deleted or evicted on " +
+                                                     std::string(node) +
+                                                     ", so the lock is no longer repaired, and one "
+                                                     "more server failure may lose it; release it "
+                                                     "before you restart a server");
+}
+
 void Report::Lost(const Lease& lease, const char* why) {
   ++counters_.lost;
   if (observer_ == nullptr) return;

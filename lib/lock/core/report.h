@@ -49,6 +49,7 @@ class Report {
   void Extended(const Round& round, const absl::Status& status, TimePoint now);
   void Released(const Lease& lease, const absl::Status& status);
   void ReleaseTook(nanoseconds took) { release_times_.Record(took); }
+  void RepairEnded(const Lease& lease, std::string_view node);
   void Lost(const Lease& lease, const char* why);
 
   void AddTo(StatsSum& sum, const Stats& counters) const {

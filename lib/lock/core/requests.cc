@@ -23,9 +23,11 @@ std::int64_t RetentionOf(const Round& round) { return round.probe ? 1 : kRetenti
 
 std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
 
-// Returns the place of a lease in a queue, without the nonce (scripts/parts/hand_over.lua).
-std::string PlaceText(const Lease& lease, const Recipient& to, int wish) {
-  std::string place = absl::StrCat(":", ToAbsl(to.subscriber), ":", lease.ttl().count(), ":",
+// Returns a place in a queue, without the nonce (scripts/parts/hand_over.lua).
+std::string PlaceText(const Lease& lease, const Recipient& to, const Subscribers& subscribers,
+                      int wish) {
+  const std::uint64_t subscriber = subscribers.empty() ? 0 : subscribers[to.node];
+  std::string place = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
                                    ToAbsl(to.queue_pass));
   const Share& share = lease.share;
   if (share.shares && !share.downgraded) {
@@ -34,15 +36,18 @@ std::string PlaceText(const Lease& lease, const Recipient& to, int wish) {
   return place;
 }
 
+// The same for the place that `lease` may have on the node, or "".
 std::string PlaceText(const Lease& lease, const Recipient& to) {
-  return PlaceText(lease, to, lease.share.signed_wish());
+  if (!lease.queue.has_requested_place(to.node)) return "";
+  return PlaceText(lease, to, lease.queue.subscribers, lease.share.signed_wish());
 }
 
 // Returns the whole place of the attempt that `lease` replaces, or "".
 std::string PreviousPlace(const Lease& lease, const Recipient& to) {
   const std::optional<PlaceId>& previous = lease.queue.previous;
   if (!previous) return "";
-  return std::string(previous->nonce.data(), kNonceDigits) + PlaceText(lease, to, previous->wish);
+  return std::string(previous->nonce.data(), kNonceDigits) +
+         PlaceText(lease, to, previous->subscribers, previous->wish);
 }
 
 // Writes the guard, and for each name its lock and, if `counters`, its fencing counter.
@@ -104,7 +109,7 @@ void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteAcquire(rounds, to, call);
   DeclareQueues(rounds.front()->lease(), to, call);
-  call.Argument(to.notifies ? to.subscriber : "");
+  call.Argument(to.notifies ? SubscriberText(to.subscriber) : "");
   call.Argument(rounds.front()->lease().queue.ticket);
   call.Argument(PreviousPlace(rounds.front()->lease(), to));
   if (rounds.front()->expects_pollers) call.Argument("polled");
@@ -166,7 +171,8 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   DeclareQueues(lease, to, call);
   call.Argument(lease.queue.retaken ? "" : to.pass);
   call.Argument(round.hint);
-  call.Argument(PlaceText(lease, to));
+  const std::string place = PlaceText(lease, to);
+  call.Argument(place.empty() ? ":" + SubscriberText(to.subscriber) : place);
   if (round.kind() == RequestKind::kDrop) return call.Argument("keep");
   call.Argument(round.way_us == 0 ? "0" : WayText(round));
   WriteFences(lease, call);
@@ -174,7 +180,7 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 
 void WritePresent(CallRounds, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
-  call.Argument(to.subscriber);
+  call.Argument(SubscriberText(to.subscriber));
   call.Argument(to.owner);
 }
 
@@ -244,12 +250,11 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     const Share& share = lease.share;
     const bool leaves =
         round->kind() == RequestKind::kRelease || round->kind() == RequestKind::kRepair;
-    const bool has_place = to.notifies || (lease.queued() && leaves);
     call.Argument(lease.token());
     call.Argument(round->hint);
     call.Argument(share.limit);
     call.Argument(!share.shares ? -1 : acquires ? share.signed_wish() : share.slot);
-    call.Argument(has_place ? PlaceText(lease, to) : "");
+    call.Argument(to.notifies || leaves ? PlaceText(lease, to) : "");
     call.Argument(TimeOfShare(*round, to));
     if (acquires && lease.queue.previous) {
       call.Argument(PreviousPlace(lease, to));

@@ -9,8 +9,14 @@
 namespace holdfast::core {
 namespace {
 
-// How soon a release is sent again after an error.
+// How soon a release is sent again.
 constexpr milliseconds kReleaseRetry{500};
+
+// A queue that gets no new place expires after this time (scripts/parts/node.lua).
+constexpr milliseconds kQueueTime{610'000};
+
+// How often a joined call is split for a node that seems to deny everything.
+constexpr milliseconds kSplitInterval{1'000};
 
 // How long a release waits for nodes whose connections broke.
 constexpr milliseconds kReturnTime{1'000};
@@ -20,6 +26,14 @@ bool IsRelease(const Round& round) { return round.kind() == RequestKind::kReleas
 // Returns until when a release is repeated. The mark of a job outlives its lock.
 TimePoint OwedUntil(const Lease& lease) {
   return lease.footprint.gone_by + std::chrono::hours(lease.has_mark_to_undo() ? 1 : 0);
+}
+
+// Q4: a place outlives the keys of its attempt.
+bool MayKeepPlace(const Lease& lease, NodeSet nodes) {
+  for (const int node : nodes) {
+    if (lease.queue.has_requested_place(node)) return true;
+  }
+  return false;
 }
 
 // Whether the script was not executed because of one of its keys: the user may not access the key,
@@ -188,10 +202,16 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   if (--round.state_.pins > 0 || round.active()) return {};
   Lease& lease = round.lease();
   const NodeSet owed = round.debt_.owed;
-  if (owed.any() && now < OwedUntil(lease)) {
+  TimePoint owed_until = OwedUntil(lease);
+  if (owed.any() && now >= owed_until && MayKeepPlace(lease, owed & round.debt_.refused)) {
+    owed_until += kQueueTime;
+    round.state_.overdue = true;
+  }
+  if (owed.any() && now < owed_until) {
     // A node that is down needs no timer, because it gets the release when it is connected again.
-    const TimePoint retry = (owed & nodes_.connected()).any() ? now + kReleaseRetry : kNever;
-    context_.SetTimer(Timer::kRound, round.tag, std::min(retry, OwedUntil(lease)));
+    const bool repeats = ((owed & nodes_.connected()) - round.debt_.refused).any();
+    const TimePoint retry = repeats ? now + kReleaseRetry : kNever;
+    context_.SetTimer(Timer::kRound, round.tag, std::min(retry, owed_until));
     return {};
   }
   Assert(!round.done, "a round calls back before it is freed");
@@ -242,38 +262,74 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   return &Pin(round);
 }
 
-// Rule 4: what the last connection may have left behind is released before any new request.
-void Rounds::OnNodeReady(int node, TimePoint now) {
+void Rounds::ResendOwedTo(int node, TimePoint now) {
   pool_.ForEach([&](Tag, Round& round) {
+    round.debt_.refused.reset(node);
     if (round.debt_.owed.test(node)) ResendOwed(round, now);
   });
 }
 
+// Rule 12: the refused releases take turns, so that their number does not add to the node's load.
+// The first one that succeeds brings on all others (CountRelease).
+void Rounds::OnRetryTimer(int node, TimePoint now) {
+  Round* oldest = nullptr;
+  pool_.ForEach([&](Tag, Round& round) {
+    if (!round.debt_.refused.test(node)) return;
+    if (oldest == nullptr || round.debt_.refused_at < oldest->debt_.refused_at) oldest = &round;
+  });
+  if (oldest == nullptr || !nodes_.connected().test(node)) return void(retrying_.reset(node));
+  context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
+  if (oldest->debt_.in_flight.test(node)) return;
+  AddRequest(*oldest, NodeSet().set(node), false, now);
+}
+
+void Rounds::OnReleaseRefused(Round& round, int node, TimePoint now) {
+  Round::ReleaseDebt& debt = round.debt_;
+  if (!round.lease().footprint.may_have_keys.test(node)) debt.owed.reset(node);
+  debt.refused.Assign(NodeSet().set(node), debt.owed.test(node));
+  debt.refused_at = now;
+  if (retrying_.test(node)) return;
+  retrying_.set(node);
+  context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
+}
+
+// Rule 12: a node that denies all requests would get each joined call again in pieces. If the other
+// nodes are enough for a quorum, it gets only one such call in an interval.
+bool Rounds::MaySplit(int node, TimePoint now) {
+  const NodeSet others = nodes_.admission().voters() - denying_;
+  if (!denying_.test(node) || others.count() < context_.quorum()) return true;
+  if (now >= split_at_ + kSplitInterval) split_at_ = now;
+  return now == split_at_;
+}
+
 void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
+  const KindRow& row = RowOf(round);
   const bool resends = MayResend(round, node, now);
   const NodeSet this_node = NodeSet().set(node);
   if (error.starts_with("NOSCRIPT") && resends) {
     return AddRequest(round, this_node, outbox_.NeedsText(round, node), now);
   }
   NodeProblem problem = ProblemOf(error);
-  // The user may lack the ACL permissions for queues alone.
-  if (round.kind() == RequestKind::kWait && problem.vote == Vote::kDenied) {
-    nodes_.SetListening(node, false);
+  const bool lacks_command = problem.vote == Vote::kError && LacksCommand(error);
+  if (round.kind() == RequestKind::kWait) {
+    // Only the commands or keys of queues may be missing.
+    if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
+  } else if (lacks_command && row.judge == KindRow::kAcquirer) {
+    nodes_.OnLackOfCommand(node);
+    problem = LackOf(error);
   }
-  if (problem.vote == Vote::kError && LacksCommand(error)) {
-    // Only the commands for queues may be missing. The next attempt then does without them.
-    if (round.kind() == RequestKind::kWait) {
-      nodes_.SetListening(node, false);
-    } else if (RowOf(round).judge == KindRow::kAcquirer) {
-      nodes_.OnLackOfCommand(node);
-      problem = LackOf(error);
+  if (IsRefusedForKeys(error)) {
+    if (row.joined && !round.alone.test(node)) {
+      round.alone.set(node);
+      if (resends && MaySplit(node, now)) return AddRequest(round, this_node, false, now);
+      problem.vote = Vote::kError;  // Another request may have caused the error.
+    } else {
+      denying_.set(node);
     }
+    // Rule 4: the node has executed nothing, so it needs no release.
+    if (row.keys == KindRow::kCreates) round.lease().footprint.may_have_keys.reset(node);
   }
-  if (RowOf(round).joined && IsRefusedForKeys(error) && !round.alone.test(node)) {
-    round.alone.set(node);
-    if (resends) return AddRequest(round, this_node, false, now);
-    problem.vote = Vote::kError;  // Another request may have caused the error.
-  }
+  if (row.keys == KindRow::kDeletes) OnReleaseRefused(round, node, now);
   // The node will be connected again, perhaps to the server that has the lock.
   if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason));
@@ -305,6 +361,11 @@ void Rounds::CountRelease(Round& round, int node, answer::Released released, Tim
   Round::ReleaseDebt& debt = round.debt_;
   // If the lock is gone at a second release, the first one may have deleted it.
   if (released.had_lock) debt.had_lock.set(node);
+  if (debt.refused.test(node)) {
+    debt.in_flight.set(node);  // This release needs no repetition.
+    ResendOwedTo(node, now);
+    debt.in_flight.reset(node);
+  }
   if (released.others_wait) return AddRequest(round, NodeSet().set(node), false, now);
   round.votes.Cast(node, debt.had_lock.test(node) ? Vote::kGranted : Vote::kAbsent);
   if (debt.early.test(node)) {
@@ -337,7 +398,8 @@ void Rounds::CastUnanswered(Round& round, TimePoint now) {
 
 // Rule 4: a release is owed until the node confirms it, however often that takes.
 void Rounds::ResendOwed(Round& round, TimePoint now) {
-  const NodeSet due = (round.debt_.owed & nodes_.connected()) - round.debt_.in_flight;
+  const Round::ReleaseDebt& debt = round.debt_;
+  const NodeSet due = (debt.owed & nodes_.connected()) - debt.in_flight - debt.refused;
   if (due.any()) AddRequest(round, due, false, now);
 }
 
@@ -387,7 +449,11 @@ bool Rounds::SendTo(int node, TimePoint now) {
     return false;
   }
   const Recipient to = nodes_.PrepareRequest(node, first.kind() == RequestKind::kWait, now);
-  if (to.notifies) first.queue.requested.set(node);
+  if (to.notifies) {
+    first.queue.requested.set(node);
+    first.lease().queue.subscribers.resize(context_.nodes());
+    first.lease().queue.subscribers[node] = to.subscriber;
+  }
   // A release that directly follows a new connection has no pass yet, so the node hands nothing
   // over. Such a release stays owed, and is repeated after the admission.
   if (IsRelease(first) && to.pass.empty() && !nodes_.admission().settled(node)) {

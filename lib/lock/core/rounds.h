@@ -66,7 +66,11 @@ class Rounds {
   Freed Unpin(Round& round, TimePoint now);
   void JudgeLater(Round& round) { unjudged_.push_back(&Pin(round)); }
 
-  void OnNodeReady(int node, TimePoint now);
+  // Sends the node all releases that it has not confirmed.
+  void ResendOwedTo(int node, TimePoint now);
+  // Repeats one of the releases that the node has refused.
+  void OnRetryTimer(int node, TimePoint now);
+  void OnExecuted(int node) { denying_.reset(node); }
   void OnError(Round& round, int node, std::string_view error, TimePoint now);
   void OnShut(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
@@ -97,6 +101,8 @@ class Rounds {
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
   void CastProblem(Round& round, int node, TimePoint now);
   void ResendOwed(Round& round, TimePoint now);
+  void OnReleaseRefused(Round& round, int node, TimePoint now);
+  bool MaySplit(int node, TimePoint now);
   bool MayResend(const Round& round, int node, TimePoint now) const;
   bool AwaitsReturn(const Round& round, int node) const;
   void AwaitReturn(Round& round, TimePoint now);
@@ -107,7 +113,10 @@ class Rounds {
   NodeTable& nodes_;
   Pool<Round, Tag> pool_;
   Outbox outbox_;
-  std::vector<Round*> gated_;  // Null for those that have left.
+  NodeSet retrying_;  // Nodes whose Timer::kRetry is set.
+  NodeSet denying_;   // Nodes that have denied a single request, and have executed none since.
+  TimePoint split_at_ = kLongAgo;  // See MaySplit().
+  std::vector<Round*> gated_;      // Null for those that have left.
   std::vector<Round*> unjudged_;
   std::size_t judged_ = 0;  // The number of entries of `unjudged_` that are done.
 };

@@ -12,6 +12,9 @@ namespace {
 // For so long, a call expects its client's subscriptions, and overtakes no queue. Then it polls.
 constexpr milliseconds kSubscribing{1'000};
 
+// A call that the nodes deny the queue polls for this long, and then tries the queue again.
+constexpr milliseconds kDeniedTime{3'000};
+
 // How often in a row a call for several names queues at once for a name that a minority refused.
 constexpr int kMostMinorities = 3;
 
@@ -48,15 +51,16 @@ WaitQueue::WaitQueue(Context& context, Report& report, NodeTable& nodes, Rounds&
 bool WaitQueue::MayQueue(const Acquisition& call) const {
   const AcquireOptions& options = *call.options;
   return options.fair && options.wait.count() > 0 && options.max_attempts == 0 && !options.firing &&
-         !nodes_.any_needs_one_slot();
+         !nodes_.any_needs_one_slot() && call.place.polls_until == kLongAgo;
 }
 
 // A client's first call respects the queue, although it cannot be notified yet. Otherwise
 // short-lived programs that take one lock and exit would starve the queued callers.
-bool WaitQueue::NextAttemptQueues(const Acquisition& call, TimePoint now) {
+bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
+  if (now >= call.place.polls_until) call.place.polls_until = kLongAgo;
   const bool first = !std::exchange(has_attempted_, true);
   const bool subscribing = call.failed_as == Failure::Kind::kHeld && call.names.size() == 1 &&
-                           !call.place.denied && now < call.started + kSubscribing;
+                           now < call.started + kSubscribing;
   return MayQueue(call) && call.place.name >= 0 && (first || subscribing || IsListening());
 }
 
@@ -80,6 +84,11 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   call.round->expects_pollers = nodes_.any_has_earlier_release();
   lease.queue.previous = std::exchange(place.latest, {{{}, lease.share.signed_wish()}});
   lease.token().copy(place.latest->nonce.data(), kNonceDigits);
+  if (auto& previous = lease.queue.previous) {
+    const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
+    if (old != nullptr) previous->subscribers = old->queue.subscribers;
+  }
+  if (nodes_.has_subscribed()) nodes_.Subscribe(now);
   context_.SetTimer(Timer::kAcquisition, call.number, std::max(call.deadline, now));
   if (present_at_ != kLongAgo) return;
   present_at_ = now;
@@ -156,10 +165,11 @@ Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
   const int reported = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
   if (reported >= votes.quorum()) return {Next::Step::kRequeue};
   if (granted + pending + queued < votes.quorum()) {
-    if (votes.count(Vote::kDenied) == 0 || IsListening()) return Next::Fail(KindOf(votes));
-    // Without the ACL permissions for queues, the client polls. The next attempt follows without a
-    // pause, so it must not queue and be denied again.
-    call.place.denied = true;
+    const Failure::Kind kind = KindOf(votes);
+    const bool contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
+    if (round.queue.denied.none() || contended) return Next::Fail(kind);
+    // Rule 12: the denial may be about this name, or may end soon, so it affects only this call.
+    call.place.polls_until = now + kDeniedTime;
     return {Next::Step::kRequeue};
   }
   if (round.lease().share.pinned) {
@@ -311,7 +321,15 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
   // A release does not depend on the slot.
   const bool shares = notification.grant.find(',') != std::string_view::npos;
   const std::string token = std::string(notification.nonce) + (shares ? TokenSuffix(0) : "");
-  releases_.Start(leases_.NewOfToken(std::span(&name, 1), token, now), nullptr, now);
+  Lease& stray = leases_.NewOfToken(std::span(&name, 1), token, now);
+  // Rule 11: only the present connection proves that the grant is not for a copy of this process.
+  stray.footprint = {.may_have_keys = NodeSet().set(node)};
+  releases_.Start(stray, nullptr, now);
+}
+
+// A node that refuses the sign of life will soon skip this client's places.
+void WaitQueue::OnError(const Round& round, int node, std::string_view error) {
+  if (round.kind() == RequestKind::kPresent && !error.starts_with("NOSCRIPT")) ForgetPlaces(node);
 }
 
 void WaitQueue::ForgetPlaces(int node) {

@@ -31,7 +31,7 @@ class WaitQueue {
   // Whether the call has no place in the queue, and expects none.
   bool Polls(const Acquisition& call, TimePoint now) const;
 
-  bool NextAttemptQueues(const Acquisition& call, TimePoint now);
+  bool NextAttemptQueues(Acquisition& call, TimePoint now);
   // The call's new attempt requests a place, in exchange for that of the previous attempt.
   void Enqueue(Acquisition& call, TimePoint now);
   // Returns the ticket that a reader or a permit shows without a place: 0 if the call polls.
@@ -51,6 +51,7 @@ class WaitQueue {
     bool dropped = false;    // The round must be replaced. Otherwise it has a new grant.
   };
   Notified OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
+  void OnError(const Round& round, int node, std::string_view error);
   // The client no longer knows whether it has places on this node.
   void ForgetPlaces(int node);
   // Nodes skip clients that are silent for too long. Returns true if that may have happened.

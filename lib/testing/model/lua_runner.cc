@@ -126,6 +126,9 @@ void LuaRunner::AddRedis() {
   lua_pushlightuserdata(lua_.get(), this);
   lua_pushcclosure(lua_.get(), &LuaRunner::PCall, 1);
   lua_setfield(lua_.get(), -2, "pcall");
+  lua_pushlightuserdata(lua_.get(), this);
+  lua_pushcclosure(lua_.get(), &LuaRunner::AclCheckCmd, 1);
+  lua_setfield(lua_.get(), -2, "acl_check_cmd");
   lua_pushcfunction(lua_.get(), &MakeErrorReply);
   lua_setfield(lua_.get(), -2, "error_reply");
   lua_setglobal(lua_.get(), "redis");
@@ -198,6 +201,14 @@ int LuaRunner::Call(lua_State* lua) {
 
 int LuaRunner::PCall(lua_State* lua) {
   static_cast<LuaRunner*>(lua_touserdata(lua, lua_upvalueindex(1)))->Execute(lua);
+  return 1;
+}
+
+int LuaRunner::AclCheckCmd(lua_State* lua) {
+  auto* runner = static_cast<LuaRunner*>(lua_touserdata(lua, lua_upvalueindex(1)));
+  if (!runner->ReadArguments(lua)) return lua_error(lua);
+  runner->reply_.Clear();
+  lua_pushboolean(lua, runner->redis_->Refuses("ACL", runner->words_, runner->reply_) ? 0 : 1);
   return 1;
 }
 

@@ -55,6 +55,7 @@ class LuaRunner {
 
   static int Call(lua_State* lua);
   static int PCall(lua_State* lua);
+  static int AclCheckCmd(lua_State* lua);
   static int Sha1Hex(lua_State* lua);
   bool Execute(lua_State* lua);
   bool ReadArguments(lua_State* lua);

@@ -50,7 +50,8 @@ class RedisModel {
   void SetPublisher(Publisher publisher) { publisher_ = std::move(publisher); }
 
   // Returns the error with which the server refuses a command of a script, or "". The call of the
-  // script itself comes first, as the command EVAL with the declared keys.
+  // script itself comes first, as the command EVAL with the declared keys. redis.acl_check_cmd is
+  // the command ACL.
   using Refuser = std::function<std::string_view(std::string_view command, Words arguments)>;
   void SetRefuser(Refuser refuser) { refuser_ = std::move(refuser); }
   // Returns false unless `reply` now has such an error.

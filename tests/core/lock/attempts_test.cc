@@ -218,7 +218,7 @@ TEST(AttemptsTest, ForbiddenCallIsAskedAgainOnceWhileWanted) {
   h.Busy(2);
   ASSERT_TRUE(h.done());
   h.Error(1, kForbidden);
-  EXPECT_EQ(h.Waiting(0), "release");
+  EXPECT_EQ(h.Waiting(0), "") << "it is known to have executed nothing";
   EXPECT_EQ(h.Waiting(1), "release");
 }
 

@@ -232,8 +232,11 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
   void SetUnixMicros(std::int64_t unix_us) { unix_us_ = unix_us; }
   int losses() const { return losses_; }
   void FullUp(bool full) { full_ = full; }
-  // Where the nodes tell this client that its turn has come; empty before it listens.
-  const std::string& channel() const { return channel_; }
+  // Where `node` notifies this client that its turn has come; empty before the client listens.
+  const std::string& channel(int node = 0) const { return channels_[node]; }
+  // The nodes of all requests for a subscription.
+  std::vector<int>& subscribed() { return subscribed_; }
+  int discards() const { return discards_; }
   // Until when somebody waits for `node` to be connected again.
   TimePoint hurried_until(int node) const { return hurried_until_[node]; }
 
@@ -257,7 +260,11 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
   }
 
   void Hurry(int node, TimePoint until) override { hurried_until_[node] = until; }
-  void Listen(const std::string& channel) override { channel_ = channel; }
+  void Listen(int node, const std::string& channel) override {
+    channels_[node] = channel;
+    subscribed_.push_back(node);
+  }
+  void Discard() override { ++discards_; }
 
   void Fill(std::span<std::byte> bytes) override {
     for (std::byte& byte : bytes) byte = static_cast<std::byte>(++random_ * 37);
@@ -309,7 +316,9 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
   bool told_otherwise_ = false;
   std::int64_t unix_us_ = 1;
   int losses_ = 0;
-  std::string channel_;
+  std::vector<std::string> channels_ = std::vector<std::string>(kMaxNodes);
+  std::vector<int> subscribed_;
+  int discards_ = 0;
   std::vector<TimePoint> hurried_until_ = std::vector<TimePoint>(kMaxNodes, kLongAgo);
   Engine engine_;
 };

@@ -34,6 +34,9 @@ class EventLog : public Observer {
   void OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool automatic) override {
     Add("extend failed", lock, Summary(why) + (automatic ? ", automatic" : ""));
   }
+  void OnRepairEnded(const LockEvent& lock, std::string_view why) override {
+    Add("repair ended", lock, why);
+  }
   void OnLost(const LockEvent& lock, std::string_view why) override {
     Add("lost", lock, std::string(why));
   }

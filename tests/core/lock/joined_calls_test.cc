@@ -317,6 +317,8 @@ TEST_F(JoinedCallsTest, ReleasesThatWereRefusedForKeysStayAlone) {
   h_.AnswerAll(EngineHarness::kDeleted);  // The other nodes.
   h_.history().clear();
   InOneTurn([&] { h_.Advance(500ms); });
+  EXPECT_THAT(Calls(), ElementsAre(1));
+  h_.Deleted(0);
   EXPECT_THAT(Calls(), ElementsAre(1, 1));
 }
 

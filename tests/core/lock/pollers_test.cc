@@ -122,7 +122,8 @@ TEST(PollersTest, TheCheckForEarlierReleasesIsRareAndErrsOnTheirSide) {
   EXPECT_TRUE(read(check, "-BUSY a script runs\r\n"));
   EXPECT_TRUE(check.TakeTurn(start + 1s));
   EXPECT_TRUE(read(check, "-NOPERM no\r\n"));
-  EXPECT_FALSE(check.TakeTurn(start + 1h));
+  EXPECT_FALSE(check.TakeTurn(start + 1min));
+  EXPECT_TRUE(check.TakeTurn(start + 2min));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -504,6 +505,72 @@ TEST_F(QueueTest, WithoutTheRightsForQueuesACallTriesWithoutThem) {
   }
   EXPECT_FALSE(h_.done());
   EXPECT_THAT(h_.Waiting(0), HasSubstr("acquire"));
+}
+
+TEST_F(QueueTest, ADenialAffectsOneCallForAWhile) {
+  Queue();
+  h_.Acquire({.wait = 60s}, {"denied"});
+  for (int node = 0; node < kNodes; ++node) h_.Error(node, "NOPERM No permissions to access a key");
+  ASSERT_THAT(h_.Waiting(0), StartsWith("acquire"));
+  h_.AnswerAll("ABSENT");
+  h_.Acquire({.wait = 60s}, {"b"});
+  EXPECT_THAT(h_.history().back().script, "wait");
+  EXPECT_NE(h_.history().back().arguments.at(kClient), "");
+  h_.Advance(5s);
+  const auto queues = [](const Sent& sent) {
+    return sent.script == "wait" && sent.keys.at(1) == "lock:denied";
+  };
+  EXPECT_TRUE(std::ranges::any_of(h_.sent(), queues));
+}
+
+TEST_F(QueueTest, ARefusedSubscriptionIsTriedAgainFromTimeToTime) {
+  Queue();
+  h_.engine()->OnListening(2, false, h_.now());
+  h_.subscribed().clear();
+  CallsIn10s();
+  EXPECT_THAT(h_.subscribed(), AllOf(::testing::Each(2), ::testing::SizeIs(AnyOf(1, 2))));
+}
+
+TEST_F(QueueTest, ANewConnectionGetsNewRandomBytesAndANewNameInQueues) {
+  Queue();
+  const std::string old_name = h_.history().back().arguments.at(kClient);
+  const int discards = h_.discards();
+  h_.Down(0);
+  h_.Up(0);
+  EXPECT_GT(h_.discards(), discards);
+  EXPECT_NE(h_.channel(0), h_.channel(1));
+  h_.Advance(0ms);
+  const Sent& wait = h_.At(0);
+  EXPECT_EQ(h_.channel(0), "holdfast:to:" + wait.arguments.at(kClient));
+  EXPECT_THAT(wait.arguments.at(kTicket + 1), StartsWith(nonce_ + ":" + old_name + ":"))
+      << "the old place is replaced";
+}
+
+TEST_F(QueueTest, AGrantToAnUnknownAttemptIsNotReleasedOnALaterConnection) {
+  Queue();
+  nonce_ = std::string(32, 'c');
+  Tell(0);
+  EXPECT_EQ(h_.Waiting(0) + h_.Waiting(1) + h_.Waiting(2), "release");
+  h_.Down(0);
+  h_.Connect(0);
+  EXPECT_EQ(h_.Waiting(0), "admit");
+}
+
+// R4: the extension was executed before the hand-over if it was sent before the notification came.
+TEST_F(QueueTest, ARefusalThatANotificationHasOvertakenIsNoDeletion) {
+  for (const bool overtaken : {true, false}) {
+    Queue();
+    Tell(0);
+    Tell(1);
+    if (!overtaken) Tell(2);
+    h_.Extend(h_.id(), 10s);
+    if (overtaken) Tell(2);
+    h_.AnswerText(2, "FOREIGN");
+    h_.Extended(0);
+    h_.Extended(1);
+    EXPECT_EQ(h_.Waiting(2), overtaken ? "repair" : "");
+    h_.AnswerAll("EXTENDED");
+  }
 }
 
 TEST_F(QueueTest, UnfairCallsAndJobsTakeNoPlace) {

@@ -219,6 +219,26 @@ TEST(ReleaseTest, IsTriedAgainWhereItWasAnsweredWithAnError) {
   EXPECT_EQ(h.engine()->rounds_in_use(), 0U);
 }
 
+TEST(ReleaseTest, ThoseThatANodeRefusesTakeTurnsUntilOneSucceeds) {
+  constexpr std::string_view kRefusal = "NOREPLICAS Not enough good replicas to write.";
+  Connected h(3);
+  for (const char* const name : {"a", "b", "c"}) {
+    h.Release(h.Hold({}, {name}));
+    h.Error(0, kRefusal);
+    h.AnswerAll(EngineHarness::kDeleted);
+    h.Advance(1ms);
+  }
+  for (const char* const key : {"lock:a", "lock:b", "lock:c", "lock:a"}) {
+    h.Advance(500ms);
+    ASSERT_EQ(h.Waiting(0), "release");
+    EXPECT_EQ(h.At(0).keys.at(1), key);
+    h.Error(0, kRefusal);
+  }
+  h.Advance(500ms);
+  h.Deleted(0);
+  EXPECT_EQ(h.Waiting(0), "release release");
+}
+
 TEST(ReleaseTest, IsOwedAsLongAsALateExtensionCouldProlong) {
   Connected h(1);
   const LeaseId id = h.Hold({.ttl = 10s});

@@ -1,8 +1,10 @@
 // A holder puts its keys on nodes that lack them (docs/protocol.md, Repair).
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
+#include "core/lock/event_log.h"
 #include "core/lock/share_harness.h"
 
 namespace holdfast::core::repair_test {
@@ -219,6 +221,24 @@ TEST_F(RepairTest, ADowngradedLockIsRepairedAsAReader) {
   EXPECT_EQ(h_.Waiting(2), "") << "a downgrade has no ttl";
   ExtendOnTwo(id);
   EXPECT_EQ(h_.Asked(2, Arg::kSlot), "0");
+}
+
+TEST(RepairEndTest, IsReportedOnceUnlessTheLockIsLost) {
+  for (const bool everywhere : {false, true}) {
+    EventLog log;
+    EngineOptions options = EngineHarness::OptionsFor(3);
+    options.observer = &log;
+    Connected h(options);
+    const LeaseId id = h.Hold();
+    for (int extension = 0; extension < (everywhere ? 1 : 2); ++extension) {
+      h.Extend(id, 9s);
+      h.Absent(2);
+      h.AnswerAll(everywhere ? "ABSENT" : "EXTENDED");
+    }
+    const auto ended =
+        ::testing::StartsWith("repair ended a/1: its key was deleted or evicted on n2");
+    EXPECT_THAT(log.Take(), ::testing::Contains(ended).Times(everywhere ? 0 : 1));
+  }
 }
 
 }  // namespace

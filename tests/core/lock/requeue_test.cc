@@ -236,8 +236,7 @@ TEST_F(DeniedQueueTest, TheNextAttemptDoesNotAskForAPlace) {
   h_.Advance(200ms);
   ASSERT_EQ(h_.Waiting(0), "wait");
   h_.Error(0, "NOPERM this user has no permissions to run the 'zadd' command");
-  h_.Busy(1);
-  h_.Busy(2);
+  h_.Error(1, "NOPERM this user has no permissions to run the 'zadd' command");
   EXPECT_THAT(h_.Waiting(0), ::testing::StartsWith("acquire"));
 }
 
@@ -246,7 +245,7 @@ TEST_F(DeniedQueueTest, ARefusedLoginBesideADeadNodeLeadsToAPause) {
   h_.engine()->OnNodeDown(0, {Vote::kDenied, "it refuses the password"}, h_.now());
   h_.Down(1);
   h_.Advance(200ms);
-  EXPECT_EQ(h_.engine()->GetStats().attempts, 3U);
+  EXPECT_EQ(h_.engine()->GetStats().attempts, 2U);
   EXPECT_FALSE(h_.done());
   h_.Up(1);
   h_.Advance(200ms);

@@ -24,13 +24,17 @@ using namespace std::chrono_literals;
 class NoticesTest : public ::testing::Test, public net::Notices::Owner {
  protected:
   NoticesTest() {
-    notices_->Start({{std::make_shared<net::FixedLocator>(*ParseUrl(server_.url())), "c"}}, {}, "");
+    Listen("c");
     RunUntil([this] { return !said_.empty(); });
   }
   ~NoticesTest() override {
     notices_->Close();
     io_.run_for(10ms);
   }
+  void Listen(const std::string& channel) {
+    notices_->Listen(0, {std::make_shared<net::FixedLocator>(*ParseUrl(server_.url())), channel});
+  }
+  void SetAcl(const std::string& rule) { server_.Command({"ACL", "SETUSER", "default", rule}); }
   void RunUntil(const std::function<bool()>& done) {
     const auto end = std::chrono::steady_clock::now() + 10s;
     io_.restart();
@@ -56,13 +60,26 @@ class NoticesTest : public ::testing::Test, public net::Notices::Owner {
 
   RedisServer server_;
   std::shared_ptr<net::Notices> notices_ =
-      std::make_shared<net::Notices>(io_.get_executor(), *this);
+      std::make_shared<net::Notices>(io_.get_executor(), *this, 1, net::LinkOptions(), "");
 };
 
 TEST_F(NoticesTest, BringWhatIsPublished) {
   Publish(2, "turn");
   RunUntil([this] { return said_.size() == 3; });
   EXPECT_THAT(said_, ElementsAre("listens", "turn", "turn"));
+}
+
+TEST_F(NoticesTest, ARefusedSubscriptionCanBeRepeatedButNotDoubled) {
+  SetAcl("resetchannels");
+  RunUntil([this] { return said_.size() == 2; });
+  SetAcl("allchannels");
+  Listen("c");
+  Listen("c");
+  RunUntil([this] { return said_.back() == "listens"; });
+  Listen("c");
+  Publish(1, "turn");
+  RunUntil([this] { return said_.back() == "turn"; });
+  EXPECT_THAT(said_, ElementsAre("listens", "lost", "lost", "listens", "turn"));
 }
 
 // A durable server may have sent the notices before persisting the hand-over.

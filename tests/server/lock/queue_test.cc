@@ -257,6 +257,42 @@ INSTANTIATE_TEST_SUITE_P(Rights, QueueRightsTest,
                                            "-zrange", "-zrank", "-zrem", "-pubsub"),
                          [](const auto& right) { return "Lacks" + std::to_string(right.index); });
 
+TEST_F(QueueTest, AClientStillQueuesAfterOneNameWasDenied) {
+  for (const auto& node : nodes_) {
+    node->Command({"ACL", "SETUSER", "default", "resetkeys", "~lock:a", "~holdfast:*"});
+  }
+  const BlockingClient other = NewClient(nodes_, "other");
+  for (int turn = 0; turn < 2; ++turn) {
+    auto lock = holder_.Acquire("a", {.ttl = 20s, .wait = 20s});
+    ASSERT_THAT(lock, IsOk());
+    auto waits = std::async(std::launch::async, [&] { return other.Acquire("a", {.wait = 20s}); });
+    EXPECT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
+    ASSERT_THAT(lock->Release(), IsOk());
+    EXPECT_THAT(waits.get(), IsOk());
+    EXPECT_THAT(other.Acquire("b", {.wait = 20s}), StatusIs(absl::StatusCode::kPermissionDenied));
+    ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 0; }));
+  }
+}
+
+TEST_F(QueueTest, APlaceThatANodeRefusedToRemoveIsRemovedLater) {
+  auto lock = holder_.Acquire("a", {.ttl = 20s, .auto_extend = true});
+  ASSERT_THAT(lock, IsOk());
+  const BlockingClient other = NewClient(nodes_, "other");
+  auto waits = std::async(std::launch::async, [&] { return other.Acquire("a", {.wait = 20s}); });
+  ASSERT_TRUE(Eventually([&] { return nodes_.CountWith("holdfast:wait:lock:a") == 3; }));
+  nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+  const std::string place = nodes_[0].Command({"ZRANGE", "holdfast:wait:lock:a", "0", "0"});
+  const int calls = ScriptCalls(nodes_[0]);
+  ASSERT_TRUE(Eventually([&] { return ScriptCalls(nodes_[0]) > calls + 6; }));
+  nodes_[0].Command({"CONFIG", "SET", "min-replicas-to-write", "0"});
+  EXPECT_TRUE(Eventually([&] {
+    return nodes_[0].Command({"ZCARD", "holdfast:wait:lock:a"}) == "1" &&
+           nodes_[0].Command({"ZRANGE", "holdfast:wait:lock:a", "0", "0"}) != place;
+  }));
+  ASSERT_THAT(lock->Release(), IsOk());
+  EXPECT_THAT(waits.get(), IsOk());
+}
+
 // Someone may lack the rights while others queue.
 TEST_F(QueueTest, ALockIsReleasedWithoutTheRightsForQueues) {
   auto lock = holder_.Acquire("a", {.ttl = 20s});

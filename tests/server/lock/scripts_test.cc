@@ -278,6 +278,22 @@ TEST_F(ReleaseScriptTest, DeletesItsOwn) {
   EXPECT_EQ(node_.Release({"a", "b"}, {"0", "0"}), "ABSENT");
 }
 
+TEST_F(ReleaseScriptTest, LowersNoCounterThatItMayNotRead) {
+  node_.Acquire({.nonce = kBob, .hint = "70"});
+  for (const std::string command : {"get", "hget"}) {
+    node_.Command({"ACL", "SETUSER", "default", "-" + command});
+    EXPECT_EQ(node_.Release({"a", "b"}, {"5", "5"}), "FOREIGN");
+    node_.Command({"ACL", "SETUSER", "default", "+" + command});
+    EXPECT_EQ(node_.Counter("a"), "70") << command;
+    EXPECT_EQ(node_.Guard("hwm"), "70") << command;
+  }
+}
+
+TEST_F(ReleaseScriptTest, ByTokenFailsWhereItCanLeaveNoTombstone) {
+  node_.Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+  EXPECT_THAT(node_.Release({"a"}, {"-60000"}), ::testing::HasSubstr("NOREPLICAS"));
+}
+
 TEST_F(ReleaseScriptTest, LeavesTheLocksOfOthers) {
   node_.Acquire({.names = {"a"}, .nonce = kBob, .owner = "bob"});
   node_.Command({"RPUSH", "lock:b", "x"});

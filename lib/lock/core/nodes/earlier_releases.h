@@ -31,10 +31,10 @@ class EarlierReleaseCheck {
     return true;
   }
 
-  // Returns whether an earlier release may use the server. A server that denies the command is not
-  // asked again, because each refusal would be logged.
+  // Returns whether an earlier release may use the server. A server that denies the command is
+  // asked rarely, because it logs each refusal.
   bool Read(ReplyView reply) {
-    if (reply.is_error() && IsDenial(reply.text())) next_ = kNever;
+    if (reply.is_error() && IsDenial(reply.text())) next_ += kAfterDenial;
     bool found = reply.size() == 0;
     for (const ReplyView cached : reply) found = found || cached.integer() != 0;
     return found;
@@ -42,6 +42,7 @@ class EarlierReleaseCheck {
 
  private:
   static constexpr milliseconds kInterval{1'000};
+  static constexpr milliseconds kAfterDenial{60'000};
 
   TimePoint next_ = kLongAgo;
 };

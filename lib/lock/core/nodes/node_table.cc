@@ -18,6 +18,7 @@ using Standing = Admission::Standing;
 constexpr Tag kWithText = 16;
 
 constexpr char kChannelPrefix[] = "holdfast:to:";
+constexpr milliseconds kSubscribeAgain{5'000};
 
 // Returns how many nodes must be ready before the first operations start without the others. At a
 // first start these are all nodes, because a node that is not set up then would be quarantined
@@ -29,6 +30,10 @@ int ReadyNodes(const AdmissionOptions& options) {
 std::int64_t MicrosOf(TimePoint time) { return time.time_since_epoch().count() / 1'000; }
 
 }  // namespace
+
+std::string SubscriberText(std::uint64_t subscriber) {
+  return absl::StrCat(absl::Hex(subscriber, absl::kZeroPad16));
+}
 
 NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now)
     : context_(context),
@@ -43,6 +48,12 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
 }
 
 void NodeTable::OnReady(int node, const Greeting& greeting, TimePoint now) {
+  // Rule 11: this process may be one of several copies of a memory snapshot.
+  context_.randomness.Discard();
+  if (has_subscribed()) {
+    Rename(nodes_[node], context_.Random());
+    transport_.Listen(node, nodes_[node].channel);
+  }
   connected_.set(node);
   returning_.set(node);
   lacking_.reset(node);
@@ -288,7 +299,7 @@ Recipient NodeTable::PrepareRequest(int node, bool queues, TimePoint now) {
           .clock_offset_ms = nodes_[node].clock_offset_ms,
           .one_slot = one_slot_.test(node),
           .owner = context_.options.owner,
-          .subscriber = subscriber_,
+          .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,
           .now = now,
           .notifies = notifies};
@@ -301,10 +312,19 @@ bool NodeTable::Send(int node, std::span<const Tag> tags, const ScriptCall& call
   return true;
 }
 
-void NodeTable::Subscribe() {
-  if (!subscriber_.empty()) return;
-  subscriber_ = absl::StrCat(absl::Hex(context_.Random(), absl::kZeroPad16));
-  transport_.Listen(kChannelPrefix + subscriber_);
+void NodeTable::Subscribe(TimePoint now) {
+  if (has_subscribed() && now < subscribed_at_ + kSubscribeAgain) return;
+  if (std::exchange(subscribed_at_, now) == kLongAgo) {
+    const std::uint64_t subscriber = context_.Random();
+    for (Node& node : nodes_) Rename(node, subscriber);
+  }
+  for (const int node : context_.all_nodes() - listening_)
+    transport_.Listen(node, nodes_[node].channel);
+}
+
+void NodeTable::Rename(Node& node, std::uint64_t subscriber) {
+  node.subscriber = subscriber;
+  node.channel = kChannelPrefix + SubscriberText(subscriber);
 }
 
 std::int64_t NodeTable::NodeMicros(TimePoint time) const {

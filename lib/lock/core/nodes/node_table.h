@@ -29,6 +29,9 @@ using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 // Admission requests have tags from here on, and rounds have the smaller ones.
 inline constexpr Tag kGuardTag = 0x8000'0000;
 
+// Returns a client's name in queues as the nodes store it.
+std::string SubscriberText(std::uint64_t subscriber);
+
 // The arguments of a request that depend on its node or on this client.
 struct Recipient {
   int node = 0;
@@ -37,10 +40,10 @@ struct Recipient {
   std::string_view pass;  // Empty if the node does not vote.
   std::string_view config;
   std::int64_t clock_offset_ms = 0;
-  bool one_slot = false;        // The node needs all keys in one hash slot (one_slot.h).
-  std::string_view owner;       // This client's name for people.
-  std::string_view subscriber;  // This client's name in queues.
-  std::string_view queue_pass;  // The pass under which this client has queued on the node.
+  bool one_slot = false;         // The node needs all keys in one hash slot (one_slot.h).
+  std::string_view owner;        // This client's name for people.
+  std::uint64_t subscriber = 0;  // This client's name in the node's queues.
+  std::string_view queue_pass;   // The pass under which this client has queued on the node.
   TimePoint now;
   bool notifies = false;  // The request queues, and the node can send a notification.
 };
@@ -98,8 +101,10 @@ class NodeTable {
             TimePoint now);
   void Hurry(int node, TimePoint until) { transport_.Hurry(node, until); }
 
-  // Subscribes to this client's notifications on all nodes, at the first call.
-  void Subscribe();
+  // Subscribes to this client's notifications on all nodes. Later calls try again, from time to
+  // time, where a server has refused.
+  void Subscribe(TimePoint now);
+  bool has_subscribed() const { return subscribed_at_ != kLongAgo; }
   void SetListening(int node, bool on) { on ? listening_.set(node) : listening_.reset(node); }
   NodeSet listening() const { return listening_; }
   std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
@@ -127,6 +132,8 @@ class NodeTable {
     std::int64_t clock_offset_ms = 0;
     std::optional<std::int64_t> fine_offset_us;  // See RefineClock().
     std::string queue_pass;
+    std::uint64_t subscriber = 0;  // 0 before Subscribe().
+    std::string channel;
     TimePoint guard_sent;
     Admission::Standing reported = Admission::Standing::kUnknown;  // To the observer.
     NodeStats events;                                              // Only the counters are set.
@@ -134,6 +141,7 @@ class NodeTable {
                         "still connecting: no connection, or no answer to the handshake"};
   };
 
+  static void Rename(Node& node, std::uint64_t subscriber);
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
   void ReportStanding(int node, TimePoint now);
   void SettleNode(int node, TimePoint now);
@@ -156,8 +164,8 @@ class NodeTable {
   NodeSet one_slot_;
   NodeSet listening_;
   NodeSet earlier_release_;
-  NodeSet lacking_;         // The server of the present connection lacks a command.
-  std::string subscriber_;  // Empty before Subscribe().
+  NodeSet lacking_;  // The server of the present connection lacks a command.
+  TimePoint subscribed_at_ = kLongAgo;
   std::vector<StatusesDone> settle_waiters_;
   std::vector<StatusesDone> reconfigurers_;
   std::int64_t largest_counter_ = 0;  // On any node.

@@ -24,9 +24,11 @@ class Transport {
   // for the node.
   virtual void Hurry(int /*node*/, TimePoint /*until*/) {}
 
-  // Subscribes to `channel` on all nodes, for as long as the client lives. On a cluster, the seat's
-  // hash tag precedes the channel. Reports to Engine::OnListening() and Engine::OnNotice().
-  virtual void Listen(const std::string& /*channel*/) {}
+  // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
+  // broken connections, but ends if the server refuses it. Until then, a repeated call has no
+  // effect. On a cluster, the seat's hash tag precedes the channel. Reports to
+  // Engine::OnListening() and Engine::OnNotice(), but not inside this call.
+  virtual void Listen(int /*node*/, const std::string& /*channel*/) {}
 
  protected:
   ~Transport() = default;

@@ -22,7 +22,8 @@ if ttl and not whole(ttl) then
   return redis.error_reply('ERR the ttl is no whole number of milliseconds from 1 to 2^53-1')
 end
 
-local stored = redis.pcall('GET', KEYS[2])
+-- include peek
+local stored = peek('GET', KEYS[2])
 local newest = stored and type(stored) == 'string' and whole(stored)
 if stored and not newest then
   -- The newest fence is unknown, so no write is safe.

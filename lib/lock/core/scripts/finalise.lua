@@ -6,12 +6,13 @@
 -- grants could end up with the same fence.
 local nonce, retention = ARGV[1], ARGV[2]
 local count = (#KEYS - 1) / 2
+-- include peek
 
 for i = 1, count do
-  local held = redis.pcall('GET', KEYS[2 * i])
+  local held = peek('GET', KEYS[2 * i])
   if type(held) == 'table' then
     -- Readers and permits are fields of a hash (parts/holders.lua).
-    held = redis.pcall('HGET', KEYS[2 * i], nonce)
+    held = peek('HGET', KEYS[2 * i], nonce)
     held = type(held) == 'string' and nonce .. ':' .. held
   end
   local grant = nonce .. ':' .. ARGV[2 * i + 1] .. ':'
@@ -22,7 +23,7 @@ end
 
 -- Returns nil if the counter is missing or malformed.
 local function read_counter(key)
-  local text = redis.pcall('GET', key)
+  local text = peek('GET', key)
   local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
   return c and c < 2 ^ 53 and c or nil
 end

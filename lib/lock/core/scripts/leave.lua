@@ -1,7 +1,7 @@
 -- Releases locks, or an attempt to take them, and its places in queues. Hands the locks over.
 --   KEYS     the guard, then for each lock: the lock, its counter; then holdfast:guard:waits, and the queues
 --   ARGV     nonce, retention of the counters (ms), pass ('': hands nothing over), hint, the place without its
---            nonce, the way; then for each lock its fence (0: none)
+--            nonce (without a place, only :<client>), the way; then for each lock its fence (0: none)
 -- The way is '0' for a plain hand-over, 'keep' to give up only the places, or <ms>:<period>:<waited>. With that, the
 -- lock may be left to polling clients for <ms>. <period> is the start of the present period in µs. <waited> is 1 if
 -- the holder is known to have wanted the lock before then. A further :if-polled asks for evidence of such clients.
@@ -11,6 +11,7 @@
 -- include successor
 
 local nonce, retention, pass, hint, place, way = unpack(ARGV)
+local has_place = #place > 17
 
 if last == 3 and way == '0' and pass ~= '' and pass == guard[1] then
   local value, mine = redis.pcall('GET', lock), nonce .. ':' .. ARGV[7] .. ':'
@@ -47,12 +48,12 @@ end
 
 -- Returns -1 if the lock was ours.
 local function release(fence)
-  local held = redis.pcall('GET', lock)
+  local held = peek('GET', lock)
   local ours = type(held) == 'string' and string.sub(held, 1, 33) == nonce .. ':'
   if ours then
     redis.call('DEL', lock)
   else
-    local waited = redis.pcall('ZREM', queue, nonce .. place) == 1
+    local waited = has_place and leave_queue(nonce .. place)
     if fence ~= '0' then
       resume_hand_overs()
     end
@@ -77,12 +78,11 @@ end
 local answer = way == 'keep' and 'ABSENT' or -1
 for n = 1, (last - 1) / 2 do
   turn_to(n)
-  if way == 'keep' then
-    redis.pcall('ZREM', queue, nonce .. place)
-  else
+  if way ~= 'keep' then
     local released = release(ARGV[6 + n])
-    revoke(nonce, ARGV[6 + n])
-    answer = answer == -1 and released or answer
+    answer = revoke(nonce, ARGV[6 + n], released == -1) or answer == -1 and released or answer
+  elseif has_place then
+    leave_queue(nonce .. place)
   end
 end
 return answer

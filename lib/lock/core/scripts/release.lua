@@ -95,7 +95,7 @@ for l = 1, leases do
     end
 
     if not level and fence ~= '0' and fence ~= 'polls' then
-      behind[#behind + 1] = {KEYS[2 * n + 1], fence, nonce}
+      behind[#behind + 1] = {KEYS[2 * n + 1], fence, nonce, l, ours or false}
     end
   end
 end
@@ -105,27 +105,32 @@ if #deleted > 0 then
 end
 
 -- include revoke
+-- include peek
 
--- Counters that are level let the next holder's fence be final in one round trip. Raising one is
--- always safe, so it does not matter whose the lock is by now. But nothing depends on it, so a server
--- that is out of memory may refuse (pcall): the release itself must not fail for that.
-for _, one in ipairs(behind) do
-  local counter, fence = one[1], tonumber(one[2])
-  revoke(one[3], one[2])
-  local text = redis.pcall('GET', counter)
+local function raise_counter(counter, fence)
+  local text = peek('GET', counter)
   -- None where there is none, or rubbish.
   local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
   c = c and c < 2 ^ 53 and c
   if fence > (c or 0) then
-    local hwm = tonumber(redis.pcall('HGET', KEYS[1], 'hwm')) or 0
+    local hwm = tonumber(redis.call('HGET', KEYS[1], 'hwm')) or 0
     local digits = string.format('%.0f', fence)
+    if fence > hwm then
+      redis.call('HSET', KEYS[1], 'hwm', digits)
+    end
     -- An absent counter stands at the high-water mark: written, a smaller fence would lower it.
     if c or fence > hwm then
-      redis.pcall('SET', counter, digits, 'PX', retention)
-    end
-    if fence > hwm then
-      redis.pcall('HSET', KEYS[1], 'hwm', digits)
+      redis.call('SET', counter, digits, 'PX', retention)
     end
   end
+end
+
+-- Counters that are level let the next holder's fence be final in one round trip. Raising one is
+-- always safe, so it does not matter whose the lock is by now. But nothing depends on it, so the
+-- release must not fail if the server refuses.
+for _, one in ipairs(behind) do
+  local counter, fence, nonce, l, ours = unpack(one)
+  answers[l] = revoke(nonce, fence, ours) or answers[l]
+  pcall(raise_counter, counter, tonumber(fence))
 end
 return leases > 1 and answers or answers[1]

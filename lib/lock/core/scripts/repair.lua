@@ -39,7 +39,7 @@ end
 local function restore(lease, fence)
   -- R7: a release would hand the lock to the lease's own place.
   if lease.place then
-    redis.pcall('ZREM', queue, lease.place)
+    leave_queue(lease.place)
   end
   -- R5
   if tonumber(fence) > read_counter() then
@@ -67,6 +67,10 @@ local function repair(lease)
   end
   if redis.call('GET', KEYS[1] .. ':revoked:' .. lease.nonce) then
     return 'REVOKED'
+  end
+  local denial = lease.slot >= 0 and lacks_rights()
+  if denial then
+    return denial
   end
   local blocked = false
   for i = 1, names do

@@ -61,10 +61,9 @@ local function release(lease)
     turn_to(lease.locks + i)
     local c, fence = remove(lease.nonce), ARGV[lease.fences + i]
     if lease.place and not c then
-      redis.pcall('ZREM', queue, lease.place)
+      leave_queue(lease.place)
     end
-    answer = c and answer or 'ABSENT'
-    revoke(lease.nonce, fence)
+    answer = revoke(lease.nonce, fence, c) or c and answer or 'ABSENT'
     if not c and fence ~= '0' then
       resume_hand_overs()
     end

@@ -17,7 +17,7 @@ if pass == '' or guard[1] ~= pass then
 end
 
 local place = client ~= '' and nonce .. ':' .. client .. ':' .. ttl .. ':' .. pass
-local held = redis.pcall('GET', lock)
+local held = peek('GET', lock)
 local holder = type(held) == 'string' and string.sub(held, 1, 32)
 -- This attempt replaces the previous one. If it is the caller's turn, it gets the grant in the reply.
 if previous ~= '' then

@@ -11,6 +11,16 @@ local function first_place(before)
   return first[1] and (not before or first[2] + 0 < before) and first[1] or nil, first[2]
 end
 
+-- Q4: returns whether the place was in the queue. Raises an error if it may still be there, so that the client repeats
+-- its request.
+local function leave_queue(place)
+  local removed = redis.pcall('ZREM', queue, place)
+  if type(removed) == 'table' and redis.pcall('ZRANK', queue, place) then
+    removed = redis.call('ZREM', queue, place)
+  end
+  return removed == 1
+end
+
 -- The queue may have been empty, and has no expiry then.
 local function put(ticket, member)
   redis.call('ZADD', queue, ticket, member)

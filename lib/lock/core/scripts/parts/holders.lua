@@ -7,7 +7,7 @@
 -- The functions are made here, so that plain locks do not pay for them.
 local function read_holders(key)
   local all = {count = 0, limit = 0, soonest = 0, latest = 0, slots = ''}
-  local summary = redis.pcall('HGET', key, 'holders')
+  local summary = peek('HGET', key, 'holders')
   if type(summary) == 'string' then
     local count, limit, soonest, latest, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(%d*)$')
     if not count then

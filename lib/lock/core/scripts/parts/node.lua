@@ -17,6 +17,7 @@ local function turn_to(n)
   end
 end
 turn_to(1)
+-- include peek
 
 -- Sends a notice. Returns false if the user has no right to do so.
 local function tell(client, nonce, word)

@@ -1,5 +1,6 @@
 -- Reads the key of a lock for administration. The last argument of the script is the node's hash tag.
 local tag = ARGV[#ARGV]
+-- include peek
 
 -- A reply with more than 64 KiB of text or 1,024 elements would end the client's connection. So each element
 -- takes its length plus 64 from `room`.
@@ -15,7 +16,7 @@ end
 -- A holder is <nonce>:<c>:<pttl>:<slot>:<owner>. The holders are sorted, and `more` is 1 if further ones follow.
 -- Without the right to HGETALL, the holders are only counted.
 local function holders_of(key, quick, after)
-  local summary = redis.pcall('HGET', key, 'holders')
+  local summary = peek('HGET', key, 'holders')
   local count, limit = string.match(type(summary) == 'string' and summary or '', '^(%d+):(%d+):%d+:%d+:%d*$')
   if not count then
     return nil
@@ -54,7 +55,7 @@ end
 local function read_key(key, quick, after)
   local pttl, value = redis.call('PTTL', key), ''
   if pttl ~= -2 then
-    value = quick and redis.pcall('GETRANGE', key, '0', '319') or redis.pcall('GET', key)
+    value = quick and peek('GETRANGE', key, '0', '319') or peek('GET', key)
   end
   if type(value) == 'string' then
     value = #value > 320 and string.sub(value, 1, 320) or value

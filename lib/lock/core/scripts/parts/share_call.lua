@@ -21,11 +21,15 @@ local function each_lease(answer)
   return answers[2] and answers or answers[1]
 end
 
--- Returns an error if the user could add a holder, but not remove it. Servers before Redis 7.0 do not tell.
+-- Returns an error if the ACL would stop the script in the middle of a change of holders, or let the user add a holder
+-- but not remove it. Servers before Redis 7.0 do not tell.
 local function lacks_rights()
   local may = redis.acl_check_cmd
   if may and not (may('HDEL', lock, 'holders') and may('HGETALL', lock)) then
     return {err = 'ERR ACL failure in script: shared locks and permits need the rights +hdel and +hgetall'}
+  end
+  if may and not (may('HSET', lock, 'holders', '') and may('PEXPIRE', lock, '1')) then
+    return {err = 'ERR ACL failure in script: locks need the ACL permissions +hset and +pexpire'}
   end
 end
 
@@ -52,6 +56,6 @@ end
 
 -- Returns the counter and the owner if `nonce` holds the lock exclusively, as it does before a downgrade.
 local function exclusive_grant(nonce)
-  local held = redis.pcall('GET', lock)
+  local held = peek('GET', lock)
   return string.match(type(held) == 'string' and held or '', '^' .. nonce .. ':(%d+):(.*)$')
 end

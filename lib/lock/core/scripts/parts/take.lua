@@ -23,7 +23,8 @@ local function take(lock, i, nonce, hint, stored)
 
   -- If the lock is held, that says more than the error of a server that may not write.
   local held = redis.pcall('GET', lock)
-  if not held then
+  local unknown = set and type(held) == 'table' and not string.find(held.err, 'WRONGTYPE', 1, true)
+  if not held or unknown then
     return nil, nil, set or {err = 'ERR a fencing counter has reached the end of its range'}
   end
   local holder, fence, name = string.match(type(held) == 'string' and held or '', '^(%x+):(%d+):(.*)$')

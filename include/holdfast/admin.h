@@ -67,7 +67,7 @@ struct BreakPlan {
 };
 
 struct BreakResult {
-  bool removed = false;   // False if the keys of the plan were gone already.
+  bool removed = false;   // False if the keys of the plan were gone, or are in use.
   LockVerdict lock = {};  // The lock afterwards. Somebody else may hold it by now.
   std::vector<NodeVote> missing = {};
 };

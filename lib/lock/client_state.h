@@ -71,6 +71,18 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
       call(engine, now);
     });
   }
+  // The same, after `delay`.
+  template <class Call>
+  void RunStepAfter(core::nanoseconds delay, int group, Call call) {
+    ++pending_steps_;
+    const auto timer = std::make_shared<asio::steady_timer>(executor_, delay);
+    timer->async_wait([self = shared_from_this(), timer, group, call](asio::error_code) {
+      self->Run(group, [self, call](auto& engine, auto now) {
+        --self->pending_steps_;
+        call(engine, now);
+      });
+    });
+  }
   // The same, for a call that has its own memory and enters the group itself.
   void Run(net::CallQueue::Call& call) noexcept { polls_->Push(call); }
   LockGroup& group(int group) const { return *groups_[group]; }

@@ -80,6 +80,17 @@ TEST_F(BreakTest, RemovesKeysOfOtherProgramsAndOfAttempts) {
   }
 }
 
+TEST_F(BreakTest, DoesNotClaimToHaveRemovedAKeyThatWentByItself) {
+  nodes_[1].Command({"SET", "lock:a", std::string(kToken) + ":0:bob"});
+  const auto run = StartOnTerminal("a", "y");
+  ASSERT_TRUE(run->WaitForOutput("[y/N]"));
+  OnAll({"DEL", "lock:a"});
+  Go();
+  const Finished end = run->Wait();
+  EXPECT_EQ(end.exit_status, 0) << end;
+  EXPECT_THAT(end.out, HasSubstr("a: nothing was removed, it is free"));
+}
+
 TEST_F(BreakTest, AsksOnATerminal) {
   OnAll({"SET", "lock:a", "v"});
   Go();

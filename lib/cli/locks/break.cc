@@ -75,7 +75,8 @@ int ReportRemoved(const BreakCommand& command, const BreakResult& result) {
   const LockVerdict& now = result.lock;
   const std::string unreached = UnreachedText(result.missing);
   if (now.claims.empty() || now.state == LockVerdict::State::kFree) {
-    return Report(command, result.removed, "removed, it is free" + unreached, kExitOk);
+    const std::string what = result.removed ? "removed" : "nothing was removed";
+    return Report(command, result.removed, what + ", it is free" + unreached, kExitOk);
   }
   if (result.removed) {
     return Report(command, true, "removed; by now it is " + StateText(now) + unreached, kExitOk);
@@ -110,6 +111,9 @@ int Break(const BreakCommand& command) {
   std::cerr << HoldersTable(lock, "    ");
   if (!command.yes && !Confirm(lock.holders)) {
     return Report(command, false, "nothing was removed", kExitNotObtained);
+  }
+  if (lock.state != LockVerdict::State::kHeld && lock.state != LockVerdict::State::kForeign) {
+    Say(Printable(command.name) + ": waiting to see which keys belong to running clients");
   }
   const auto result = admin->client.Break(*plan);
   if (!result.ok()) return ReportError(About(command.name, result.status()), json);

@@ -1,4 +1,5 @@
-// Client::PrepareBreak and Client::Break. A break removes only the keys that the plan has seen.
+// Client::PrepareBreak and Client::Break. A break removes only the keys that the plan has seen,
+// and none that an attempt can still use (rule 10).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -10,6 +11,7 @@
 #include "lock/admin/judge.h"
 #include "lock/admin/operation.h"
 #include "lock/core/scripts/scripts.h"
+#include "net/clock.h"
 
 namespace holdfast::detail {
 
@@ -18,10 +20,11 @@ struct BreakTargets {
   using Values = std::map<std::string, core::NodeSet>;
 
   std::string name;
-  bool unheld = false;                 // The lock was free or split.
+  core::TimePoint read_at = {};
+  bool taken = false;                  // Holdfast or another program held the lock.
   Values tokens = {};                  // Of Holdfast's grants.
   Values digests = {};                 // Of the keys of other programs.
-  std::set<std::string> holders = {};  // Those of the tokens that held the lock.
+  std::set<std::string> holders = {};  // Those of the tokens and digests that held the lock.
 };
 
 }  // namespace holdfast::detail
@@ -33,7 +36,7 @@ using Values = detail::BreakTargets::Values;
 
 // Keeps the values that one of their nodes also has in `plan`. The keys of `holders` are kept on
 // any node, because a repair may have put them there.
-void KeepPlanned(Values& values, const Values& plan, const std::set<std::string>& holders = {}) {
+void KeepPlanned(Values& values, const Values& plan, const std::set<std::string>& holders) {
   std::erase_if(values, [&](const auto& value) {
     if (holders.contains(value.first)) return false;
     const auto planned = plan.find(value.first);
@@ -45,18 +48,29 @@ bool IsTaken(const LockVerdict& lock) {
   return lock.state == LockVerdict::State::kHeld || lock.state == LockVerdict::State::kForeign;
 }
 
-// Beside a holder, the keys on a minority of nodes may be those of a live waiter. That waiter
-// counts on them, and gets the lock when the holder is removed.
+// Beside a holder, the keys of attempts stay: they end with their attempts, or with a second break.
 void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& found) {
-  std::erase_if(found.tokens, [&](const auto& token) { return token.second.count() < quorum; });
-  if (lock.state == LockVerdict::State::kHeld) found.digests.clear();
   // An attempt at a permit may have a quorum of keys, but with different slots.
   std::set<std::uint64_t> leases;
   for (const LockVerdict::Lease& lease : lock.leases) leases.insert(lease.id);
-  for (const auto& [token, nodes] : found.tokens) {
-    const std::uint64_t id = GrantId(token.substr(0, core::kNonceDigits));
-    if (lock.holders == 0 || leases.contains(id)) found.holders.insert(token);
+  std::erase_if(found.tokens, [&](const auto& token) {
+    const std::uint64_t id = GrantId(token.first.substr(0, core::kNonceDigits));
+    return token.second.count() < quorum || (lock.holders > 0 && !leases.contains(id));
+  });
+  if (lock.state == LockVerdict::State::kHeld) found.digests.clear();
+  for (const Values* values : {&found.tokens, &found.digests}) {
+    for (const auto& [value, nodes] : *values) {
+      if (nodes.count() >= quorum) found.holders.insert(value);
+    }
   }
+}
+
+// Returns the time after which no node executes a request that was sent before. Most clients have
+// the default timeout, whatever this client has. No attempt outlasts its ttl.
+core::nanoseconds LongestAttempt(const ClientOptions& options) {
+  constexpr core::milliseconds kRoundTrip{500};  // A deadline may be late by this much (rule 4).
+  const auto timeout = std::max(options.command_timeout, ClientOptions().command_timeout);
+  return std::min(timeout, options.max_ttl) + kRoundTrip;
 }
 
 class Breaker final : public Operation {
@@ -67,29 +81,20 @@ class Breaker final : public Operation {
   void Prepare(detail::AdminCalls::Done<BreakPlan> done) {
     ReadAll("", [this, done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
       if (!lock.ok()) return done(lock.status());
-      found_.unheld = !IsTaken(*lock) && lock->state != LockVerdict::State::kUnknown;
-      if (IsTaken(*lock)) KeepHolders(*lock, quorum_, found_);
+      found_.read_at = net::Now();
+      found_.taken = IsTaken(*lock);
+      if (found_.taken) KeepHolders(*lock, quorum_, found_);
       done(BreakPlan{*std::move(lock), Missing(), std::make_shared<detail::BreakTargets>(found_)});
     });
   }
 
-  // Releases a holder again while a node has its key, since a live holder repairs its lock. Removes
-  // any other key only once, because a second time could hit a later holder: a waiter keeps its
-  // nonce, and other programs may always write the same value.
   void Remove(const detail::BreakTargets& plan, detail::AdminCalls::Done<BreakResult> done) {
     plan_ = plan;
     done_ = std::move(done);
-    ReadAll("", [this](absl::StatusOr<LockVerdict> lock) {
-      if (!lock.ok()) return done_(lock.status());
-      KeepPlanned(found_.tokens, plan_.tokens, plan_.holders);
-      KeepPlanned(found_.digests, plan_.digests);
-      const bool won_since = plan_.unheld && IsTaken(*lock);
-      if (won_since || (found_.tokens.empty() && found_.digests.empty())) {
-        return done_(BreakResult{false, *std::move(lock), Missing()});
-      }
-      plan_.tokens = found_.tokens;
-      Release(found_.tokens, found_.digests);
-    });
+    if (!plan_.taken) {
+      for (const auto& [token, nodes] : plan_.tokens) attempts_.push_back(token);
+    }
+    Examine();
   }
 
  private:
@@ -101,10 +106,42 @@ class Breaker final : public Operation {
     return {&core::kBreakScript, {prefix() + found_.name}, std::move(arguments)};
   }
 
+  // Removes the holders of the plan at once, and other keys when their attempts cannot win any
+  // more.
+  void Examine() {
+    const auto pause = plan_.read_at + LongestAttempt(client().options()) - net::Now();
+    ReadAll("", [this, pause](absl::StatusOr<LockVerdict> lock) {
+      if (!lock.ok()) return done_(lock.status());
+      KeepPlanned(found_.tokens, plan_.tokens, plan_.holders);
+      KeepPlanned(found_.digests, plan_.digests, {});
+      std::erase_if(found_.tokens, [&](const auto& each) { return waiting_.contains(each.first); });
+      const auto is_attempt = [&](const auto& each) { return !plan_.holders.contains(each.first); };
+      std::erase_if(found_.digests, [&](const auto& each) {
+        return is_attempt(each) && each.second.count() >= quorum_;
+      });
+      const bool won_since = !plan_.taken && IsTaken(*lock);
+      if (won_since || (found_.tokens.empty() && found_.digests.empty())) {
+        return done_(BreakResult{false, *std::move(lock), Missing()});
+      }
+      if (pause.count() > 0 && (!plan_.taken || std::ranges::any_of(found_.digests, is_attempt))) {
+        return client().RunStepAfter(pause, group_,
+                                     [this, self = shared_from_this()](auto&, auto) { Examine(); });
+      }
+      attempts_.clear();
+      plan_.tokens = found_.tokens;
+      Release(found_.tokens, found_.digests);
+    });
+  }
+
   // Reads the lock into `keys_` and `found_`, with the holders behind the nonce `after`. Many
   // holders take several pages.
   void ReadAll(const std::string& after, Verdict done) {
-    Send(group_, QueryWith({after}),
+    std::vector<std::string> arguments = {after};
+    if (after.empty()) {
+      waiting_.clear();
+      for (const auto& token : attempts_) arguments.push_back(token.substr(0, core::kNonceDigits));
+    }
+    Send(group_, QueryWith(std::move(arguments)),
          [this, after, done = std::move(done)](const core::QueryResult& result) mutable {
            if (after.empty()) found_ = {found_.name};
            const std::string next = AddPage(result, after.empty());
@@ -123,6 +160,10 @@ class Breaker final : public Operation {
       const LockKey& key = page[node];
       if (first && key.kind == LockKey::Kind::kForeign) {
         found_.digests[std::string(result.nodes[node].reply[2].text())].set(node);
+      }
+      const std::string_view waiting = result.nodes[node].reply[3].text();
+      for (std::size_t i = 0; i < std::min(waiting.size(), attempts_.size()); ++i) {
+        if (waiting[i] == '1') waiting_.insert(attempts_[i]);
       }
       std::vector<KeyHolder>& known = keys_[node].holders;
       for (const KeyHolder& holder : key.holders) {
@@ -177,6 +218,8 @@ class Breaker final : public Operation {
     if (--pending_ == 0) CheckRemoval();
   }
 
+  // Releases again while a node has a key, since a live holder repairs its lock. The key of another
+  // program is deleted only once, because its next holder may write the same value.
   void CheckRemoval() {
     ReadAll("", [this](absl::StatusOr<LockVerdict> lock) {
       if (!lock.ok()) return done_(lock.status());
@@ -184,7 +227,6 @@ class Breaker final : public Operation {
       KeepPlanned(left, plan_.tokens, plan_.holders);
       if (left.empty()) return done_(BreakResult{true, *std::move(lock), Missing()});
       if (rounds_ == kMostRounds) return done_(error_.ok() ? KeysRemain(left) : error_);
-      std::erase_if(left, [&](const auto& token) { return !plan_.holders.contains(token.first); });
       Release(left, {});
     });
   }
@@ -204,6 +246,8 @@ class Breaker final : public Operation {
   detail::BreakTargets found_;
   std::vector<LockKey> keys_;
   detail::BreakTargets plan_;
+  std::vector<std::string> attempts_;  // The tokens of the plan, if none of them held the lock.
+  std::set<std::string> waiting_;      // Those of them that a node may still hand the lock to.
   detail::AdminCalls::Done<BreakResult> done_;
   std::size_t pending_ = 0;
   int rounds_ = 0;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <asio/io_context.hpp>
+#include <future>
 #include <map>
 #include <string>
 #include <thread>
@@ -12,6 +13,8 @@
 #include "server/lock/cluster_locks.h"
 #include "support/clients.h"
 #include "support/eventually.h"
+#include "support/proxy.h"
+#include "support/redis_connection.h"
 #include "support/redis_server.h"
 #include "support/sharding_proxy.h"
 #include "support/status_matchers.h"
@@ -194,7 +197,9 @@ TEST_F(AdminTest, ManyReadersBreakNoConnection) {
   const BreakPlan plan = client_.PrepareBreak("a").value();
   EXPECT_EQ(plan.lock.leases.size(), 700U);
   EXPECT_EQ(client_.Break(plan).value().lock.state, State::kSplit);
-  EXPECT_EQ(client_.Break(client_.PrepareBreak("a").value()).value().lock.state, State::kFree);
+  const BlockingClient quick = NewClient({.nodes = nodes_.urls()});  // Break waits for the timeout.
+  AwaitNodes(quick, 3);
+  EXPECT_EQ(quick.Break(client_.PrepareBreak("a").value()).value().lock.state, State::kFree);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
   ExpectNoBrokenConnection();
 }
@@ -225,6 +230,68 @@ TEST_F(AdminTest, BreakSparesAnAttemptThatHasWonSinceThePlan) {
   Hold(2, kSecond);
   EXPECT_FALSE(client_.Break(plan).value().removed);
   EXPECT_EQ(nodes_.CountWith("lock:a"), 3);
+}
+
+TEST_F(AdminTest, BreakSparesAWaiterOfASplitLockAndEndsThePlacesOfDeadOnes) {
+  const std::string queue = "holdfast:wait:lock:a";
+  Hold(0, kFirst);
+  Hold(1, kSecond);
+  nodes_[1].Command({"ZADD", queue, "1", std::string(kFirst) + ":0123456789abcdef:30000:1"});
+  // A waiter that listens, but is too slow to repeat its attempt.
+  const std::string third(32, 'c');
+  Hold(2, third);
+  nodes_[0].Command({"ZADD", queue, "2", third + ":fedcba9876543210:30000:1"});
+  nodes_[0].Command({"SET", "holdfast:client:fedcba9876543210", "carol"});
+  RedisConnection listener = nodes_[0].Connect();
+  listener.Command({"SUBSCRIBE", "holdfast:to:fedcba9876543210"});
+  const BreakPlan plan = client_.PrepareBreak("a").value();
+  EXPECT_EQ(plan.lock.state, State::kSplit);
+  const BlockingClient quick = NewClient({.nodes = nodes_.urls()});
+  AwaitNodes(quick, 3);
+  EXPECT_TRUE(quick.Break(plan).value().removed);
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 1);
+  EXPECT_THAT(nodes_[2].Command({"GET", "lock:a"}), HasSubstr(third));
+  EXPECT_EQ(nodes_[1].Command({"EXISTS", queue}), "0");
+}
+
+TEST(Break, SparesAnAttemptWhoseRequestIsLate) {
+  Nodes nodes(3);
+  Proxy late(nodes[2].port());
+  ClientOptions options = {.nodes = nodes.urls()};
+  options.membership = "m";
+  options.command_timeout = 5s;
+  const BlockingClient breaker = NewClient(options);
+  options.nodes[2] = late.url();
+  const BlockingClient slow = NewClient(options);
+  AwaitNodes(breaker, 3);
+  AwaitNodes(slow, 3);
+  nodes[1].Command({"SET", "lock:a", std::string(kFirst) + ":0:bob"});
+  late.Freeze();
+  auto lock = std::async(std::launch::async, [&] { return slow.Acquire("a", {.ttl = 30s}); });
+  ASSERT_TRUE(Eventually([&] { return nodes.CountWith("lock:a") == 2; }));
+  const BreakPlan plan = breaker.PrepareBreak("a").value();
+  const int reads = nodes[2].CallsOf("pttl");
+  auto result = std::async(std::launch::async, [&] { return breaker.Break(plan); });
+  EXPECT_TRUE(Eventually([&] { return nodes[2].CallsOf("pttl") > reads; }));
+  late.Thaw();
+  EXPECT_FALSE(result.get().value().removed);
+  EXPECT_EQ(nodes.CountWith("lock:a"), 3);
+  EXPECT_THAT(lock.get(), IsOk());
+}
+
+TEST_F(AdminTest, BreakSparesAnAttemptWhosePermitsDiffer) {
+  for (int node = 0; node < 3; ++node) {
+    const std::string ends = "99999999999999";
+    nodes_[node].Command({"HSET", "lock:a", "holders",
+                          "2:4:" + ends + ":" + ends + ":1" + std::string(node, '0') + "1", kFirst,
+                          "0:" + ends + ":1:bob", kSecond,
+                          "0:" + ends + ":" + std::to_string(2 + node) + ":carol"});
+  }
+  EXPECT_TRUE(client_.Break(client_.PrepareBreak("a").value()).value().removed);
+  for (const auto& node : nodes_) {
+    EXPECT_EQ(node->Command({"HEXISTS", "lock:a", kFirst}), "0");
+    EXPECT_EQ(node->Command({"HEXISTS", "lock:a", kSecond}), "1");
+  }
 }
 
 TEST_F(AdminTest, BreakDeletesAKeyOfAnotherProgramOnlyOnce) {

@@ -3,14 +3,17 @@
 #include <holdfast/c.h>
 #include <math.h>
 #include <node_api.h>
+#include <pthread.h>
 #include <stdlib.h>
+#include <sys/queue.h>
 #include <uv.h>
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"  // Node and libuv dictate the callbacks.
 // NOLINTBEGIN(misc-unused-parameters)
 
 // A client with its own queue, which the event loop of its thread polls.
-typedef struct {
+typedef struct Channel {
+  LIST_ENTRY(Channel) link;
   napi_env env;
   holdfast_client* client;
   holdfast_queue* queue;
@@ -19,6 +22,20 @@ typedef struct {
   napi_async_cleanup_hook_handle cleanup;
   napi_async_work closing;
 } Channel;
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static LIST_HEAD(, Channel) channels;  // Of all threads.
+
+// process.exit() and uncaught exceptions skip Destroy. This runs after all JavaScript, so the
+// program's exit listeners still have their locks.
+static void CloseAll(void) {
+  Channel* channel = NULL;
+  pthread_mutex_lock(&mutex);
+  LIST_FOREACH(channel, &channels, link) holdfast_close(channel->client);
+  pthread_mutex_unlock(&mutex);
+}
+
+__attribute__((constructor)) static void CloseAllAtExit(void) { atexit(CloseAll); }
 
 static void* Allocate(size_t size) {
   void* memory = calloc(1, size + 1);  // A size of 0 may give NULL.
@@ -93,6 +110,9 @@ static void OnPollClosed(uv_handle_t* poll) {
 static void Destroy(napi_async_cleanup_hook_handle hook, void* data) {
   Channel* channel = data;
   if (uv_is_closing((uv_handle_t*)&channel->poll)) return;
+  pthread_mutex_lock(&mutex);
+  LIST_REMOVE(channel, link);
+  pthread_mutex_unlock(&mutex);
   holdfast_free(channel->client);
   napi_delete_reference(channel->env, channel->on_events);
   uv_close((uv_handle_t*)&channel->poll, OnPollClosed);
@@ -112,6 +132,9 @@ static napi_value Open(napi_env env, napi_callback_info info) {
     free(channel);
     return Failure(env, error);
   }
+  pthread_mutex_lock(&mutex);
+  LIST_INSERT_HEAD(&channels, channel, link);
+  pthread_mutex_unlock(&mutex);
   uv_loop_t* loop = NULL;
   napi_get_uv_event_loop(env, &loop);
   uv_poll_init(loop, &channel->poll, holdfast_queue_fd(channel->queue));
@@ -163,7 +186,7 @@ static napi_value Acquire(napi_env env, Channel* channel, napi_value list, const
 }
 
 // The same as Op in channel.ts.
-enum { kAcquire, kExtend, kRelease, kValidMs, kFence, kSlot, kCancel, kKeepAlive, kClose, kExit };
+enum { kAcquire, kExtend, kRelease, kValidMs, kFence, kSlot, kCancel, kKeepAlive, kClose };
 
 // call(channel, op, lock or names, argument, tag). The argument is a number or bytes.
 static napi_value Call(napi_env env, napi_callback_info info) {
@@ -189,7 +212,6 @@ static napi_value Call(napi_env env, napi_callback_info info) {
   if (op == kSlot) return Number(env, holdfast_slot(client, lock));
   if (op == kCancel) holdfast_cancel(client, lock);
   if (op == kKeepAlive) (number ? uv_ref : uv_unref)((uv_handle_t*)&channel->poll);
-  if (op == kExit) holdfast_close(client);
   if (op == kClose) {
     napi_create_async_work(env, NULL, Text(env, "holdfast"), Close, OnClosed, channel,
                            &channel->closing);

@@ -3,7 +3,7 @@ import * as errors from './errors';
 
 export type Failure = [code: number, message: string, holder: string, remaining: number];
 export type Log = (message: string) => void;
-export enum Op { Acquire, Extend, Release, ValidMs, Fence, Slot, Cancel, KeepAlive, Close, Exit }
+export enum Op { Acquire, Extend, Release, ValidMs, Fence, Slot, Cancel, KeepAlive, Close }
 const [DONE, LOST, NOTICE] = [1, 2, 3];
 // In the order of holdfast_code, from 1.
 const CLASSES = [errors.HeldError, errors.UndecidedError, errors.NoQuorumError, errors.LostError,
@@ -24,11 +24,19 @@ try {
     `was built for ${process.arch}: ${cause}`, { cause });
 }
 const channels = new Set<Channel>();
-process.on('exit', () => channels.forEach((channel) => channel.call(Op.Exit)));
+// A listener of our own could not be sure to be the last. The addon releases the locks afterwards.
+const emit = process.emit as (...args: unknown[]) => boolean;
+process.emit = function (this: unknown, ...args: unknown[]) {
+  try {
+    return emit.apply(this, args);
+  } finally {
+    if (args[0] === 'exit') channels.forEach((channel) => channel.announceEnd('the program exits'));
+  }
+} as typeof process.emit;
 
 export class Channel {
-  /** The handlers of losses, by the tag of the acquire. */
-  readonly watchers = new Map<number, (failure: Failure) => void>();
+  /** The handlers of losses, by the tag of the acquire. A text says why the lock will end. */
+  readonly watchers = new Map<number, (cause: Failure | string) => void>();
   readonly log: Log;
   closed?: Promise<void>;
   lastTag = 0;
@@ -66,9 +74,14 @@ export class Channel {
     return result as bigint;
   }
 
+  announceEnd(why: string) { this.watchers.forEach((watcher) => watcher(why)); }
+
   close() {
-    if (!this.closed) this.call(Op.Close);
-    return this.closed ??= new Promise((resolve) => { this.#onClosed = resolve; });
+    if (this.closed) return this.closed;
+    this.closed = new Promise((resolve) => { this.#onClosed = resolve; });
+    this.announceEnd('the client was closed');
+    this.call(Op.Close);
+    return this.closed;
   }
 
   #onEvents(events?: unknown[]) {

@@ -26,14 +26,16 @@ export class Lock {
     this.fences = names.length === 1 ? [this.fence] :
       names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
     this.slot = channel.call(Op.Slot, id);
-    channel.watchers.set(tag, (failure) => {
-      this.#error = toError(failure);
+    channel.watchers.set(tag, (cause) => {
+      if (typeof cause !== 'string') this.#error ??= toError(cause);
+      else if (this.#released) return;
+      else this.#error ??= new LostError(`${names.join(', ')}: ${cause}`);
       this.#controller?.abort(this.#error);
     });
   }
 
   /** For how many milliseconds the lock is certain to be held, by the local clock. */
-  get validFor() { return this.#channel.call(Op.ValidMs, this.#id); }
+  get validFor() { return this.#error ? 0 : this.#channel.call(Op.ValidMs, this.#id); }
   /** Unlike `signal`, this is also correct while the event loop is blocked. */
   get held() { return this.validFor > 0; }
   /** The opposite of `held`, for routines that were written for node-redlock. */
@@ -43,7 +45,7 @@ export class Lock {
   /** Throws a LostError unless the lock is held. */
   check() { if (!this.held) throw this.#whyNotHeld(); }
 
-  /** Aborts with a LostError when the lock is lost or about to expire. */
+  /** Aborts with a LostError when the lock is lost, or before it expires or the client ends. */
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     if (this.#error) this.#controller.abort(this.#error);
@@ -88,7 +90,7 @@ export class Lock {
   }
 
   #whyNotHeld() {
-    const why = this.#released ? 'released' : this.#channel.closed ? 'released by close()' : 'lost';
+    const why = this.#released ? 'released' : 'lost';
     return this.#error ?? new LostError(`the lock ${JSON.stringify(this.names)} was ${why}`);
   }
 }

@@ -4,7 +4,7 @@ import { getEventListeners, once } from 'node:events';
 import { test } from 'node:test';
 import * as holdfast from 'holdfast';
 import {
-  PATIENCE, block, client, startServers, until, untilQueued, withRedis,
+  PATIENCE, block, client, runProgram, startServers, until, untilQueued, withRedis,
 } from './support.mjs';
 
 const { CancelledError, DeadlockError, HeldError, LostError } = holdfast;
@@ -148,7 +148,11 @@ test('close cancels waits, reports losses and releases locks', async (t) => {
   const locks = client(t, config);
   const lock = await locks.acquire('close', { ttl: 30_000, wait });
   const waiting = assert.rejects(locks.acquire('close', { wait }), CancelledError);
-  await Promise.all([locks.close(), locks[Symbol.asyncDispose](), waiting]);
+  let seen;
+  lock.signal.addEventListener('abort', () => { seen = runProgram(nodes, 'list', '--names'); });
+  const closed = locks.close();
+  assert.match(seen, /^close$/m, 'the signal comes before the release');
+  await Promise.all([closed, locks[Symbol.asyncDispose](), waiting]);
   assert.deepEqual([lock.held, lock.signal.aborted], [false, true]);
   await assert.rejects(lock.release(), LostError);
   await assert.rejects(locks.acquire('close'), CancelledError);

@@ -17,20 +17,50 @@ const wait = PATIENCE;
 const assertReleased = (t, name) => client(t, config).using(name, { wait: 15_000 }, () => {});
 
 for (const [ending, code] of [['idle', 0], ['exit', 3], ['throw', 1], ['SIGTERM', 143]]) {
-  test(`a process ends and releases its lock: ${ending}`, { timeout: PATIENCE }, async (t) => {
+  test(`an exit releases after all listeners: ${ending}`, { timeout: PATIENCE }, async (t) => {
     const holder = child(async ({ config, ending, say }) => {
       require('holdfast').open(config); // This client is never used.
-      await require('holdfast').open(config).acquire(ending, { ttl: 30_000 });
-      say('held');
+      const lock = await require('holdfast').open(config).acquire(ending, { ttl: 30_000 });
+      // Each listener reports, and then waits for the test to look at the servers.
+      const report = (what) => { say([what, lock.held]); require('fs').readSync(0, Buffer.of(0)); };
+      lock.signal.addEventListener('abort', () => report('abort'));
+      process.on('exit', () => report('exit'));
       if (ending === 'exit') process.exit(3);
       if (ending === 'throw') throw new Error('uncaught');
       if (ending !== 'SIGTERM') return;
-      process.once('SIGTERM', () => process.exit(143)).stdin.resume();
+      process.once('SIGTERM', () => process.exit(143));
+      setInterval(() => {}, 1000);
       process.kill(process.pid);
     }, { config, ending }, { stdio: ['pipe', 'pipe', 'ignore'] });
-    await holder.next();
+    for (const step of [['exit', true], ['abort', false]]) {
+      assert.deepEqual(await holder.next(), step);
+      await assert.rejects(client(t, config).acquire(ending), { name: 'HeldError' });
+      holder.stdin.write('.');
+    }
     assert.deepEqual(await holder.ended, [code, null]);
     await assertReleased(t, ending);
+  });
+}
+
+for (const ending of ['exit', 'throw', 'worker']) {
+  test(`a slow exit listener keeps its lock until it ends by: ${ending}`, async (t) => {
+    const name = `slow:${ending}`;
+    const program = programOf(async ({ config, name, ending, wait, say, block }) => {
+      const lock = await require('holdfast').open(config).acquire(name, { ttl: 2000, wait });
+      await require('holdfast').open(config).acquire(`${name}:long`, { ttl: 30_000, wait });
+      process.on('exit', () => {
+        block(2500);
+        say(lock.held);
+        if (ending === 'exit') process.exit();
+        if (ending === 'throw') throw new Error('in a listener');
+      });
+      process.exit();
+    }, { config, name, ending, wait });
+    const holder = child(({ program, ending }) => (ending === 'worker' ?
+      new (require('worker_threads').Worker)(program, { eval: true }) : eval(program)),
+    { program, ending }, { stdio: ['pipe', 'pipe', 'ignore'] });
+    assert.equal(await holder.next(), true);
+    await assertReleased(t, `${name}:long`);
   });
 }
 

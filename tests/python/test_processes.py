@@ -53,6 +53,61 @@ def test_an_exit_releases_locks(spawn, name, taken, end, status):
     assert not taken(name)
 
 
+LEADER = """
+import atexit, os, signal, sys, threading, weakref
+
+def report(step, write=os.write, read=os.read):
+    write(1, b"step %b\\n" % step)
+    read(0, 1)  # Meanwhile the test looks at the servers.
+
+class Saver:
+    def __del__(self, report=report):
+        report(b"del")
+
+def early():
+    with locks.lock(sys.argv[1] + "other", wait=60):
+        lock.extend(30)
+    report(b"early")
+
+saver = Saver()
+weakref.finalize(saver, report, b"finalize")
+atexit.register(early)
+import holdfast
+atexit.register(report, b"late")
+locks = holdfast.Client()
+lock = locks.lock(sys.argv[1], ttl=30, wait=60).acquire()
+
+def watch(lock):
+    if lock.wait_lost():
+        os.write(1, b"step watcher\\n")
+
+threading.Thread(target=watch, args=[lock], daemon=True).start()
+threading.Thread(target=lambda: (threading.main_thread().join(), report(b"thread"))).start()
+"""
+
+
+@pytest.mark.parametrize("end, status", [("sys.exit(3)", 3), ("raise KeyboardInterrupt", -2)])
+def test_an_exit_releases_locks_after_all_handlers(python, name, taken, end, status):
+    child = python("-c", LEADER + end, name)
+    for step in "thread", "late", "early", "finalize", "watcher", "del":
+        assert child.expect("step") == step and taken(name)
+        if step != "watcher":
+            child.process.stdin.write(".")
+            child.process.stdin.flush()
+    child.finish(status)
+    assert not taken(name)
+
+
+def test_exit_handlers_that_python_code_runs_release_locks(spawn, name, taken):
+    spawn("""
+        import atexit
+        locks.lock(name, ttl=30, wait=60).acquire()
+        atexit._run_exitfuncs()
+        os._exit(0)
+    """).finish()
+    assert not taken(name)
+
+
 def test_an_exit_leaves_the_locks_of_running_daemon_threads(spawn, name, taken):
     child = spawn("""
         def work():

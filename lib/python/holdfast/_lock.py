@@ -6,11 +6,14 @@ import atexit
 import ctypes
 import math
 import os
+import sys
 import threading
+import time
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from functools import partial
 
 from ._arguments import Time, encode, milliseconds
 from ._errors import CancelledError, DeadlockError, Error, LostError, OtherError, UndecidedError
@@ -41,7 +44,8 @@ class Session:
         self.held: dict[tuple[object, str], list[Lock]] = {}  # By caller and name.
         function = blocking.holdfast_open_file if path else blocking.holdfast_open
         check(function(path or text, ctypes.byref(self.handle)))
-        weakref.finalize(self, blocking.holdfast_free, self.handle).atexit = False
+        self.free = weakref.finalize(self, blocking.holdfast_free, self.handle)
+        self.free.atexit = False
         _sessions.add(self)
 
     def close(self) -> None:
@@ -65,6 +69,7 @@ class Lock:
         self._queue: Queue | None = queue  # None after the release.
         self._done, self._lost = Result(queue, DONE, tag), Result(queue, LOST, tag)
         self._caller, self._thread = _current_caller(), threading.current_thread()
+        self._watchers: list[threading.Thread] = []  # Those in wait_lost or wait_lost_async.
         self._capacity = math.inf if options.shared == 1 else max(options.max_holders, 1)
 
     @property
@@ -85,11 +90,14 @@ class Lock:
     def wait_lost(self, timeout: Time | None = None) -> bool:
         """Returns True once the lock is lost, or False after its release or the timeout."""
         ms, queue = milliseconds("timeout", timeout, default=WAIT_FOREVER), self._watch()
-        return bool(self._lost.wait(queue, ms / 1000) if queue else self._lost.error)
+        with self._watching():
+            return bool(self._lost.wait(queue, ms / 1000) if queue else self._lost.error)
 
     async def wait_lost_async(self, timeout: Time | None = None) -> bool:
         ms, queue = milliseconds("timeout", timeout, default=WAIT_FOREVER), self._watch()
-        return bool(await self._lost.wait_async(queue, ms / 1000) if queue else self._lost.error)
+        with self._watching():
+            error = await self._lost.wait_async(queue, ms / 1000) if queue else self._lost.error
+        return bool(error)
 
     def extend(self, ttl: Time) -> None:
         """Makes the lock last for `ttl` from now. Never shortens it."""
@@ -119,6 +127,14 @@ class Lock:
         if queue := self._queue:
             queue.dispatch()
         return queue
+
+    @contextmanager
+    def _watching(self) -> Iterator[None]:
+        self._watchers.append(thread := threading.current_thread())
+        try:
+            yield
+        finally:
+            self._watchers.remove(thread)
 
     @contextmanager
     def _releasing(self, outcome: str) -> Iterator[tuple[object, ...] | None]:
@@ -252,17 +268,42 @@ class LockRequest:
             log.warning("releasing the lock %s: %s", list(lock.names), error)
 
 
-@atexit.register
-def _release_at_exit() -> None:
+class _Deferred(list[Callable[[], object]]):
+    """Calls that are made when the list is freed. By then, the module's globals may be gone."""
+
+    def __del__(self) -> None:
+        for function in self:
+            function()
+
+
+def _end_locks(interpreter_ends: bool) -> None:
     for session in (sessions := set(_sessions)):
         session.closed = True  # From now on, daemon threads get no more locks.
+        session.free.detach()
     # These threads run until the process is gone, so their locks must last until then.
     daemons = {t for t in threading.enumerate() if t.daemon} - {threading.current_thread()}
-    locks = _live_locks.copy()
+    locks = {lock for lock in _live_locks.copy() if lock._session.pid == os.getpid()}
     busy = {lock._session for lock in locks if lock._thread in daemons}
-    for lock in locks:
-        if lock._session in busy and lock._thread not in daemons:
-            with suppress(Error):
-                lock.release("SystemExit")
-    for session in sessions - busy:
-        session.close()
+    ending = [lock for lock in locks if lock._thread not in daemons]
+    releases = _Deferred(partial(blocking.holdfast_release, *lock._handles, b"SystemExit")
+                         for lock in ending if lock._session in busy)
+    releases.extend(partial(blocking.holdfast_close, each.handle) for each in sessions - busy)
+    if interpreter_ends:
+        # Python clears `sys` last, after it has flushed open files and run the other finalizers.
+        vars(sys)["_holdfast_releases"] = releases
+    watchers = {thread for lock in ending for thread in lock._watchers.copy()} & daemons
+    for lock in ending:
+        lock._lost.set(LostError(f"{', '.join(lock.names)}: the program exits"))
+    deadline = time.monotonic() + 1
+    for thread in watchers:
+        with suppress(AssertionError, RuntimeError):  # Python has not started that thread.
+            thread.join(max(deadline - time.monotonic(), 0))
+
+
+def _at_exit(last: _Deferred) -> None:
+    # If Python code has run the handlers, as multiprocessing does, os._exit may follow.
+    last.append(partial(_end_locks, interpreter_ends=sys._getframe().f_back is None))
+
+
+# Handlers that were registered earlier run later. But atexit frees its arguments after all of them.
+atexit.register(_at_exit, _Deferred())

@@ -57,7 +57,8 @@ class ClientHandle;
 //   or up to 1 s if a lock would stay taken otherwise. If the context is stopped or destroyed
 //   earlier, locks are not released, and expire with their ttl.
 // fork(2): in the child, operations of the parent's client fail with kFailedPrecondition. The child
-//   must create its own client.
+//   must create its own client. So that the child inherits no lock, fork() waits for Holdfast's
+//   calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS look-ups (1 s).
 // gcc 12: in an expression with a `co_await`, this compiler destroys a temporary twice if it is a
 //   braced struct or a lambda that owns memory, such as a captured string. Put it in a variable
 //   first. The library's own arguments are safe in braces: the options of single calls own no
@@ -171,12 +172,13 @@ class Client {
   }
 
   // Removes the holders that `plan` has seen: the exclusive holder, all readers or permits, or the
-  // key of another program. If nobody held the lock, removes all keys that `plan` has seen. Later
-  // holders, and the other names of a lock on several names, stay. First make sure that the holder
-  // is gone: a holder that still runs may continue its work until it finds its lock lost. Fences
-  // keep rising, and the number of permits stays. The release of a holder is repeated, up to 8
-  // times in all, until no node that answers has its key. A node in `BreakResult::missing` that did
-  // not answer may keep the key until it expires.
+  // key of another program. If nobody held the lock, removes the keys of dead attempts that `plan`
+  // has seen. To tell them from live ones, waits until the plan is 500 ms older than
+  // `command_timeout` or its default, whichever is longer. Later holders, and the other names of a
+  // lock on several names, stay. First make sure that the holder is gone: a holder that still runs
+  // may continue its work until it finds its lock lost. Fences keep rising, and the number of
+  // permits stays. A release is repeated, up to 8 times in all, until no node that answers has the
+  // key. A node in `BreakResult::missing` that did not answer may keep the key until it expires.
   // Limits: the servers' work grows with the square of the number of readers above 400.
   // Signature: void(absl::StatusOr<BreakResult>).
   // Errors: kUnavailable, or the error of a release, if a node that answers keeps its key.

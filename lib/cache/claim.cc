@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "holdfast/script.h"
+#include "net/fork.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::detail {
@@ -33,14 +34,16 @@ std::string SlotLetters(unsigned number) {
 // is below the cache's prefix, where ACLs allow it. A hash tag could not be added to every key.
 std::string ClaimOf(std::string_view key, std::string_view kind) {
   // A CRC is linear: other letters flip the same bits of the slot, whatever precedes them.
-  static const auto letters_that_flip = [] {
-    std::array<std::uint16_t, core::kSlots> table{};
+  using Table = std::array<std::uint16_t, core::kSlots>;
+  static constinit net::PerProcess<Table> kept;
+  const Table& letters_that_flip = kept.Get([] {
+    Table table{};
     const std::uint16_t first = core::SlotOf(SlotLetters(0));
     for (unsigned number = 1U << 16; number-- > 0;) {
       table[core::SlotOf(SlotLetters(number)) ^ first] = static_cast<std::uint16_t>(number);
     }
     return table;
-  }();
+  });
   std::string claim = std::string(key).append(kind).append(SlotLetters(0));
   const std::uint16_t number = letters_that_flip[core::SlotOf(claim) ^ core::SlotOf(key)];
   return claim.replace(claim.size() - kSlotLetters, kSlotLetters, SlotLetters(number));
@@ -55,8 +58,7 @@ std::string NewClaimToken() {
 // stale value, that value, and the arguments of SET. The value is compared, too, because older
 // versions and other programs do not revoke claims.
 const Script& EndClaimScript() {
-  // Never destroyed, because a client may still run while the process exits.
-  static const Script& script = *new Script(R"(
+  static constexpr char kText[] = R"(
     local ours = {}
     for i = 2, #KEYS do
       if redis.call('GET', KEYS[i]) == ARGV[1] then ours[#ours + 1] = KEYS[i] end
@@ -67,20 +69,22 @@ const Script& EndClaimScript() {
         redis.pcall('SET', KEYS[1], unpack(ARGV, 4))
       end
     end
-    if #ours > 0 then redis.pcall('DEL', unpack(ours)) end)");
-  return script;
+    if #ours > 0 then redis.pcall('DEL', unpack(ours)) end)";
+  static constinit net::PerProcess<Script> script;
+  return script.Get([] { return Script(kText); });
 }
 
 // KEYS: the claims. ARGV: the token and the ttl. A script, because a user without scripts must not
 // take a claim without the lock: StoreWithoutScript cannot tell whose claim it finds.
 const Script& TakeFreeClaimScript() {
-  static const Script& script = *new Script(R"(
+  static constexpr char kText[] = R"(
     for _, claim in ipairs(KEYS) do
       if redis.call('GET', claim) then return 0 end
     end
     for _, claim in ipairs(KEYS) do redis.call('SET', claim, ARGV[1], 'PX', ARGV[2]) end
-    return 1)");
-  return script;
+    return 1)";
+  static constinit net::PerProcess<Script> script;
+  return script.Get([] { return Script(kText); });
 }
 
 }  // namespace

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "net/clock.h"
-
 namespace holdfast::detail {
 
 void Flights::Lead(const std::shared_ptr<Flight>& flight) {
@@ -35,11 +33,13 @@ void Flights::End(const std::shared_ptr<Flight>& flight,
 }
 
 void Flights::Forget(const std::vector<std::string>& keys) {
+  if (fork_generation_ != net::ForkGeneration()) return;
   const std::lock_guard lock(mutex_);
   for (const std::string& key : keys) flights_.erase(key);
 }
 
 void Flights::ForgetAll() {
+  if (fork_generation_ != net::ForkGeneration()) return;
   const std::lock_guard lock(mutex_);
   flights_.clear();
 }

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "base/time.h"
+#include "net/clock.h"
 
 namespace holdfast::detail {
 
@@ -43,6 +44,8 @@ class Flights {
   void ForgetAll();
 
  private:
+  // In a forked child, writes fail after they have called Forget(), and the mutex may be locked.
+  const int fork_generation_ = net::ForkGeneration();
   std::mutex mutex_;  // Also for the followers of all flights.
   std::map<std::string, std::weak_ptr<Flight>> flights_;
 };

@@ -6,6 +6,7 @@
 #include "cache/state.h"
 #include "holdfast/cache.h"
 #include "holdfast/script.h"
+#include "net/fork.h"
 
 namespace holdfast {
 namespace {
@@ -18,8 +19,7 @@ using Fields = std::map<std::string, std::string>;
 // Sets fields and the expiry. After a MULTI, the expiry would also be set for a key that is not a
 // hash. Lua's stack has room for only some thousand arguments, so the script takes 1000 at a time.
 const Script& SetFieldsScript() {
-  // Never destroyed, because a client may still run while the process exits.
-  static const Script& script = *new Script(R"(
+  static constexpr char kText[] = R"(
     local new = 0
     for i = 2, #ARGV, 1000 do
       new = new + redis.call('HSET', KEYS[1], unpack(ARGV, i, math.min(i + 999, #ARGV)))
@@ -29,8 +29,9 @@ const Script& SetFieldsScript() {
     else
       redis.call('PEXPIRE', KEYS[1], ARGV[1])
     end
-    return new)");
-  return script;
+    return new)";
+  static constinit net::PerProcess<Script> script;
+  return script.Get([] { return Script(kText); });
 }
 
 // Names a field in messages.

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "config/servers.h"
+#include "net/fork.h"
 
 namespace holdfast::detail {
 namespace {
@@ -18,9 +19,10 @@ CredentialsProvider SharedCommand(const PasswordSource& source) {
     std::mutex mutex;
     std::map<std::pair<std::string, std::chrono::milliseconds>, CredentialsProvider> providers;
   };
-  static auto* const commands = new Commands;  // Providers may still run after main().
-  const std::lock_guard lock(commands->mutex);
-  CredentialsProvider& provider = commands->providers[{source.command, source.lifetime}];
+  static constinit net::PerProcess<Commands> all;
+  Commands& commands = all.Get([] { return Commands(); });
+  const std::lock_guard lock(commands.mutex);
+  CredentialsProvider& provider = commands.providers[{source.command, source.lifetime}];
   if (!provider) provider = PasswordFromCommand(source.command, source.lifetime);
   return provider;
 }

@@ -1,19 +1,15 @@
 #include "net/clock.h"
 
-#include <pthread.h>
 #include <sys/random.h>
 #include <time.h>
 
 #include <algorithm>
-#include <atomic>
 #include <bit>
 #include <cerrno>
 #include <cstdlib>
 
 namespace holdfast::net {
 namespace {
-
-std::atomic<int> fork_generation{0};
 
 void Refill(std::span<std::byte> buffer) {
   while (!buffer.empty()) {
@@ -53,13 +49,6 @@ std::int64_t SystemWallClock::UnixMicros() {
   timespec time;
   clock_gettime(CLOCK_REALTIME, &time);
   return std::int64_t{time.tv_sec} * 1'000'000 + time.tv_nsec / 1000;
-}
-
-int ForkGeneration() {
-  static const int registered =
-      pthread_atfork(nullptr, nullptr, [] { fork_generation.fetch_add(1); });
-  static_cast<void>(registered);
-  return fork_generation.load(std::memory_order_relaxed);
 }
 
 absl::Status ForkedError() {

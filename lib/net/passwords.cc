@@ -13,6 +13,7 @@
 #include "holdfast/credentials.h"
 #include "net/clock.h"
 #include "net/files.h"
+#include "net/fork.h"
 #include "net/password_command.h"
 
 namespace holdfast {
@@ -44,30 +45,36 @@ class PasswordCommand {
  public:
   PasswordCommand(std::string command, core::milliseconds lifetime)
       : command_(std::move(command)), lifetime_(lifetime) {}
+  ~PasswordCommand() { runs_.Destroy(); }
 
   absl::StatusOr<Credentials> Fetch(const Endpoint& server) {
-    const std::lock_guard lock(mutex_);
-    if (net::Now() < shared_until_ && served_.insert(server.name()).second) return result_;
+    auto& [mutex, result, shared_until, served] = runs_.Get([] { return LastRun(); });
+    const std::lock_guard lock(mutex);
+    if (net::Now() < shared_until && served.insert(server.name()).second) return result;
     const auto began = std::chrono::system_clock::now();
     const auto output = net::RunPasswordCommand(command_, directory_, kPasswordTimeout);
-    result_ =
+    result =
         output.ok() ? PasswordIn(*output, "the output of the password command") : output.status();
-    if (result_.ok()) result_->expiry = began + lifetime_;
+    if (result.ok()) result->expiry = began + lifetime_;
     // The first run may be ahead of the connections, so that these need not wait for it.
-    const core::milliseconds sharing = served_.empty() ? kPasswordTimeout : kPasswordSharing;
-    shared_until_ = net::Now() + std::min(result_.ok() ? sharing : kPasswordSharing, lifetime_ / 2);
-    served_ = {server.name()};
-    return result_;
+    const core::milliseconds sharing = served.empty() ? kPasswordTimeout : kPasswordSharing;
+    shared_until = net::Now() + std::min(result.ok() ? sharing : kPasswordSharing, lifetime_ / 2);
+    served = {server.name()};
+    return result;
   }
 
  private:
+  struct LastRun {
+    std::mutex mutex;  // Held while the command runs.
+    absl::StatusOr<Credentials> result;
+    core::TimePoint shared_until = core::kLongAgo;
+    std::set<std::string> served;
+  };
+
   const std::string command_;
   const std::string directory_ = net::AbsolutePath(".");
   const core::milliseconds lifetime_;
-  std::mutex mutex_;
-  absl::StatusOr<Credentials> result_;
-  core::TimePoint shared_until_ = core::kLongAgo;
-  std::set<std::string> served_;
+  net::PerProcess<LastRun> runs_;
 };
 
 }  // namespace

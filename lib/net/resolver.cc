@@ -12,6 +12,7 @@
 #include <system_error>
 #include <utility>
 
+#include "net/fork.h"
 #include "net/threads.h"
 
 namespace holdfast::net {
@@ -30,6 +31,7 @@ struct Resolver::Lookup {
   }
 
   void Run() {
+    const ForkGuard guard(ForkGuard::kLookup);
     addrinfo hints = {};
     hints.ai_socktype = SOCK_STREAM;
     hints.ai_flags = AI_ADDRCONFIG;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "net/openssl_call.h"
 #include "net/tls_errors.h"
 
 namespace holdfast::net {
@@ -36,6 +37,7 @@ TlsSession::TlsSession(const TlsContext& context, const std::string& host)
     : name_(CertificateName(context.options_.server_name.empty() ? host
                                                                  : context.options_.server_name)),
       ssl_(context.NewSession(files_problem_)) {
+  const OpenSslCall call;
   BIO* in = BIO_new(BIO_s_mem());
   BIO* out = BIO_new(BIO_s_mem());
   if (ssl_ == nullptr || in == nullptr || out == nullptr) {
@@ -82,6 +84,7 @@ void TlsSession::Feed(std::string_view ciphertext) {
   const char first = ciphertext.front();
   heard_ = heard_ || first == kHandshakeRecord || first == kAlertRecord;
   if (!heard_) return End(State::kFailed, "it does not speak TLS");
+  const OpenSslCall call;
   BIO_write(SSL_get_rbio(ssl_.get()), ciphertext.data(), static_cast<int>(ciphertext.size()));
 }
 
@@ -94,6 +97,7 @@ void TlsSession::FeedEnd() {
 std::size_t TlsSession::Read(std::span<char> buffer, std::string& outgoing) {
   if (state_ == State::kHandshaking) Advance(outgoing);
   if (state_ != State::kReady) return 0;
+  const OpenSslCall call;
   std::size_t size = 0;
   ERR_clear_error();
   const int result = SSL_read_ex(ssl_.get(), buffer.data(), buffer.size(), &size);
@@ -116,6 +120,7 @@ void TlsSession::Write(std::string_view plaintext, std::string& outgoing) {
 
 void TlsSession::Close(std::string& outgoing) {
   if (state_ == State::kReady) {
+    const OpenSslCall call;
     ERR_clear_error();
     SSL_shutdown(ssl_.get());
     Flush(outgoing);
@@ -160,6 +165,7 @@ void TlsSession::End(State state, std::string error) {
 
 void TlsSession::Advance(std::string& outgoing) {
   if (state_ != State::kHandshaking) return;
+  const OpenSslCall call;
   ERR_clear_error();
   const int result = SSL_do_handshake(ssl_.get());
   if (result <= 0) Judge(result);
@@ -170,6 +176,7 @@ void TlsSession::Advance(std::string& outgoing) {
 }
 
 std::size_t TlsSession::Encrypt(std::string_view plaintext, std::string& outgoing) {
+  const OpenSslCall call;
   std::size_t sent = 0;
   while (state_ == State::kReady && sent < plaintext.size()) {
     std::size_t size = 0;

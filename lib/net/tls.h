@@ -30,6 +30,7 @@ class TlsContext {
  public:
   // Reads and checks everything that `options` name.
   // Errors: kInvalidArgument names the option, the file and the problem.
+  //   kFailedPrecondition: see ForkGuard::WasOverrun.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Create(const TlsOptions& options);
 
   // The same, but returns null if no connection needs TLS and there are no options to check,

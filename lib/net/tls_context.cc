@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "net/files.h"
-#include "net/openssl_exit.h"
+#include "net/openssl_call.h"
 #include "net/pem.h"
 #include "net/tls.h"
 #include "net/tls_errors.h"
@@ -97,14 +97,22 @@ struct TlsContext::Pems {
   Pem key;
 };
 
-void TlsFree::operator()(ssl_ctx_st* context) const { SSL_CTX_free(context); }
-void TlsFree::operator()(ssl_st* session) const { SSL_free(session); }
+void TlsFree::operator()(ssl_ctx_st* context) const {
+  const OpenSslCall call;
+  SSL_CTX_free(context);
+}
+
+void TlsFree::operator()(ssl_st* session) const {
+  const OpenSslCall call;
+  SSL_free(session);
+}
 
 TlsContext::TlsContext(TlsOptions options) : options_(WithAbsolutePaths(std::move(options))) {}
 
 ssl_st* TlsContext::NewSession(std::string& problem) const {
   const std::lock_guard lock(mutex_);
   problem = std::string(Load(options_).message());
+  const OpenSslCall call;
   return SSL_new(context_.get());
 }
 
@@ -115,6 +123,10 @@ absl::Status TlsContext::Load(const TlsOptions& options) const {
       LoadPem("certificate", options.certificate_file, options.certificate, pems.certificate));
   status.Update(LoadPem("key", options.key_file, options.key, pems.key));
   if (!status.ok()) return status;
+  const OpenSslCall call;  // Not earlier, because a fork must not wait for a slow file system.
+  // By default, OpenSSL frees its state in an exit handler, which crashes our threads that still
+  // run. This has no effect if the application has used OpenSSL first.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   std::string contents = DigestOf(pems.ca) + DigestOf(pems.certificate) + DigestOf(pems.key);
   if (contents != contents_) built_ = Build(pems);
   contents_ = std::move(contents);
@@ -145,7 +157,11 @@ absl::Status TlsContext::Build(const Pems& pems) const {
 }
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Create(const TlsOptions& options) {
-  SkipOpenSslCleanup();
+  if (ForkGuard::WasOverrun()) {
+    return absl::FailedPreconditionError(
+        "TLS cannot be used: this process was forked while another thread was stuck, and OpenSSL "
+        "may be locked for ever. Start a new process");
+  }
   std::shared_ptr<const TlsContext> context(new TlsContext(options));
   const absl::Status status = context->Load(options);  // Errors show the paths as they were given.
   if (!status.ok()) return status;

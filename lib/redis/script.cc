@@ -5,16 +5,20 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "net/openssl_exit.h"
 
 namespace holdfast {
 
+// Unlike SHA1(), these functions take no lock, which a forked child could inherit.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 Script::Script(std::string text) : text_(std::move(text)) {
-  net::SkipOpenSslCleanup();
   std::string digest(SHA_DIGEST_LENGTH, '\0');
-  SHA1(reinterpret_cast<const unsigned char*>(text_.data()), text_.size(),
-       reinterpret_cast<unsigned char*>(digest.data()));
+  SHA_CTX state;
+  SHA1_Init(&state);
+  SHA1_Update(&state, text_.data(), text_.size());
+  SHA1_Final(reinterpret_cast<unsigned char*>(digest.data()), &state);
   sha1_ = absl::BytesToHexString(digest);
 }
+#pragma GCC diagnostic pop
 
 }  // namespace holdfast

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/text.h"
+#include "net/fork.h"
 #include "schedule/cron_rule.h"
 
 namespace holdfast::detail {
@@ -30,6 +31,7 @@ bool LoadNamedZone(std::string_view name, absl::TimeZone& zone) {
   const bool is_iana = std::all_of(name.begin(), name.end(), [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '/' || c == '_' || c == '-' || c == '+';
   });
+  const net::ForkGuard guard;  // Abseil's table of zones has a mutex.
   return is_iana && !name.empty() && name[0] != '/' && !IsZoneOfHost(name) &&
          absl::LoadTimeZone(core::ToAbsl(name), &zone);
 }

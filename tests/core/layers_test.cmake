@@ -23,7 +23,7 @@ set(folders
   "schedule: base net lock/core lock/core/jobs lock lock/admin"
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"
-  "config: base redis/core lock/core"
+  "config: base net redis/core lock/core"
   "c: net"
   "cli: base net lock/core lock/core/jobs config"
   "cli/locks: base lock/core cli"

@@ -162,7 +162,7 @@ struct ReplyReader::Builder {
 
 ReplyReader::ReplyReader(ReplyLimits limits)
     : limits_(limits), builder_(std::make_unique<Builder>(limits)) {
-  static redisReplyObjectFunctions functions = [] {
+  static constinit redisReplyObjectFunctions functions = [] {
     redisReplyObjectFunctions f = {};
     f.createString = &Builder::Text;
     f.createArray = &Builder::Array;

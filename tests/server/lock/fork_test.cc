@@ -1,4 +1,6 @@
 // A client in a forked child: it works in its parent only.
+#include "net/fork.h"
+
 #include <gmock/gmock.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -6,17 +8,26 @@
 
 #include <asio/io_context.hpp>
 #include <asio/use_future.hpp>
+#include <atomic>
+#include <filesystem>
+#include <fstream>
 #include <future>
+#include <latch>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "holdfast/blocking.h"
 #include "holdfast/client.h"
+#include "holdfast/credentials.h"
 #include "holdfast/errors.h"
+#include "net/tls.h"
+#include "support/certificates.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_server.h"
 #include "support/status_matchers.h"
+#include "support/temp_dir.h"
 
 // TSan cannot follow a child that was forked while other threads ran.
 #if !defined(HOLDFAST_TSAN)
@@ -124,6 +135,75 @@ TEST(ForkedFutures, AreFulfilledAlsoWhenTheParentUsedSome) {
   const pid_t child = fork();
   if (child == 0) _exit(AcquiresByFuture(node.url()) ? 0 : 1);
   EXPECT_EQ(StatusOf(child), 0);
+}
+
+template <class Check>
+bool HoldsInAChild(Check check) {
+  const pid_t child = fork();
+  if (child == 0) _exit(check() ? 0 : 1);
+  return StatusOf(child) == 0;
+}
+
+bool StartsAHandshake(const TlsOptions& options) {
+  const auto context = net::TlsContext::Create(options);
+  std::string hello;
+  if (context.ok()) net::TlsSession(**context, "localhost").Start(hello);
+  return !hello.empty();
+}
+
+TEST(ForkedTls, WorksWhateverOtherThreadsDoInOpenSsl) {
+  const TlsOptions options = {.ca = CertificateAuthority().pem()};
+  std::atomic<int> handshakes = 0;
+  const std::jthread busy([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) std::jthread([&] { handshakes += StartsAHandshake(options); });
+  });
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_TRUE(HoldsInAChild([&] { return StartsAHandshake(options); })) << i;
+  }
+  EXPECT_GT(handshakes, 0);
+}
+
+// Forks while another thread has a guard, which it keeps until the fork is over.
+template <class Check>
+bool HoldsBesideAStuckThread(net::ForkGuard::Kind kind, Check check) {
+  std::latch entered(1), forked(1);
+  const std::jthread stuck([&] {
+    const net::ForkGuard guard(kind);
+    entered.count_down();
+    forked.wait();
+  });
+  entered.wait();
+  const bool holds = HoldsInAChild(check);
+  forked.count_down();
+  return holds;
+}
+
+TEST(ForkedTls, IsRefusedIfTheForkGaveUpItsWait) {
+  const TlsOptions options = {.ca = CertificateAuthority().pem()};
+  const RedisServer node;
+  EXPECT_TRUE(HoldsBesideAStuckThread(net::ForkGuard::kWork, [&] {
+    return Refused(net::TlsContext::Create(options).status()) && AcquiresByFuture(node.url());
+  }));
+  EXPECT_TRUE(StartsAHandshake(options));
+}
+
+TEST(ForkedLookup, DelaysTheForkOnlyWhileItIsYoung) {
+  const core::TimePoint start = net::Now();
+  EXPECT_TRUE(HoldsBesideAStuckThread(net::ForkGuard::kLookup, [&] {
+    const net::ForkGuard own(net::ForkGuard::kLookup);
+    return net::Now() - start >= 500ms && !net::ForkGuard::WasOverrun();
+  }));
+}
+
+TEST(ForkedPasswordCommand, DoesNotWaitForTheRunOfTheParent) {
+  const TempDir dir;
+  const CredentialsProvider provider =
+      PasswordFromCommand("cd '" + dir.File("") + "'; if mkdir first; then " +
+                          "until [ -e go ]; do sleep 0.05; done; fi; echo secret");
+  const std::jthread parent([&] { EXPECT_THAT(provider({}), IsOk()); });
+  EXPECT_TRUE(Eventually([&] { return std::filesystem::exists(dir.File("first")); }));
+  EXPECT_TRUE(HoldsInAChild([&] { return provider({}).ok(); }));
+  std::ofstream(dir.File("go")) << "\n";
 }
 
 }  // namespace

@@ -44,8 +44,7 @@ std::string TakeTag(Texts& texts, int slot) {
 }  // namespace
 
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups) {
-  static const Texts kAll = FindTexts();
-  Texts free = kAll;
+  Texts free = FindTexts();  // A fork during the initialization of a static would block the child.
   std::vector<std::vector<std::string>> tags(static_cast<std::size_t>(groups));
   for (int group = 0; group < groups; ++group) {
     for (int seat = 0; seat < seats; ++seat) {

@@ -49,7 +49,7 @@ TEST(ClusterRootsTest, RootsThatAreAllDeadAreNamedInTime) {
                                HasSubstr(", 127.0.0.1:2: "), Not(HasSubstr("s3cr3t")))));
     EXPECT_TRUE(WasNotSent(reply.status()));
   });
-  EXPECT_THAT(took, Lt(kPatience));
+  EXPECT_THAT(took, Lt(RedisOptions().command_timeout));
   EXPECT_FALSE(redis.is_ready());
   EXPECT_THAT(redis.Nodes(), StatusIs(absl::StatusCode::kUnavailable));
   EXPECT_THAT(redis.WatchKeys({"a"}), StatusIs(absl::StatusCode::kUnavailable));
@@ -59,8 +59,12 @@ TEST(ClusterRootsTest, ARootThatIsSilentIsNamedInTime) {
   const BlackHole silent(Hole::kAnswering);
   RedisOptions options = ClusterOptions({"redis://" + silent.address()});
   options.command_timeout = 500ms;
-  EXPECT_THAT(NewRedis(options).Execute({"GET", "a"}),
-              StatusIs(absl::StatusCode::kUnavailable, HasSubstr(silent.address())));
+  absl::Status status;
+  EXPECT_THAT(TimeOf([&] {
+                status = NewRedis(options).Execute({"GET", "a"}).status();
+              }),
+              Lt(options.connect_timeout));
+  EXPECT_THAT(status, StatusIs(absl::StatusCode::kUnavailable, HasSubstr(silent.address())));
 }
 
 TEST(ClusterRootsTest, AClientThatWasFirstFindsTheClusterLater) {

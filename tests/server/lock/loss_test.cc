@@ -55,11 +55,19 @@ TEST_F(LossTest, IsToldBeforeTheLockExpires) {
   EXPECT_THAT(lock->Extend(2s), FailsAs(IsLost)) << "the loss is final";
 }
 
+// The extension neither succeeds nor times out, so only the client's own timer can tell.
 TEST_F(LossTest, IsToldInTimeWithEveryNodeStopped) {
-  auto lock = client_.Acquire("a", {.ttl = 1s});
+  using Clock = std::chrono::steady_clock;
+  const BlockingClient client = NewClient({.nodes = nodes_.urls(), .command_timeout = kPatience});
+  AwaitNodes(client, 3);
+  auto lock = client.Acquire("a", {.ttl = 6s, .auto_extend = true});
   ASSERT_THAT(lock, IsOk());
   for (const auto& node : nodes_) node->Stop();
-  EXPECT_TRUE(Eventually([&] { return lock->lost().stop_requested(); }));
+  const Clock::time_point end = Clock::now() + lock->valid_for();
+  std::atomic<Clock::time_point> told = Clock::time_point::max();
+  const std::stop_callback on_loss(lock->lost(), [&] { told = Clock::now(); });
+  EXPECT_TRUE(Eventually([&] { return told.load() != Clock::time_point::max(); }));
+  EXPECT_LT(told.load(), end);
   EXPECT_THAT(lock->Release(), FailsAs(IsLost));
   for (const auto& node : nodes_) node->Continue();
   EXPECT_TRUE(Freed());

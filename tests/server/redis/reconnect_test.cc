@@ -152,9 +152,9 @@ TEST(RedisReconnectTest, QueueBoundDoesNotHoldWhileReady) {
 
 TEST(RedisReconnectTest, QueuedCommandFailsAtItsDeadlineWithTheCause) {
   DrivenRedis redis(
-      {.url = NobodysUrl(), .command_timeout = 100ms, .reconnect = ReconnectAfter(20ms)});
+      {.url = NobodysUrl(), .command_timeout = 2s, .reconnect = ReconnectAfter(20ms)});
   absl::Status status;
-  EXPECT_THAT(TimeOf([&] { status = redis.Execute({"PING"}).status(); }), Lt(5s));
+  EXPECT_THAT(TimeOf([&] { status = redis.Execute({"PING"}).status(); }), AllOf(Ge(2s), Lt(4s)));
   EXPECT_THAT(status, StatusIs(absl::StatusCode::kUnavailable, HasSubstr("refused")));
   EXPECT_TRUE(WasNotSent(status));
   EXPECT_TRUE(IsUnreachable(status));
@@ -189,11 +189,12 @@ TEST(RedisReconnectTest, OfflineTimeoutIsNoTimeForTheAnswer) {
 
 TEST(RedisReconnectTest, QueuedCommandFailsAfterBothTimes) {
   DrivenRedis redis({.url = NobodysUrl(),
-                     .command_timeout = 50ms,
+                     .command_timeout = 1500ms,
                      .reconnect = ReconnectAfter(5ms),
-                     .offline_timeout = 150ms});
+                     .offline_timeout = 1500ms});
   absl::Status status;
-  EXPECT_THAT(TimeOf([&] { status = redis.Execute({"PING"}).status(); }), AllOf(Ge(200ms), Lt(5s)));
+  EXPECT_THAT(TimeOf([&] { status = redis.Execute({"PING"}).status(); }),
+              AllOf(Ge(3s), Lt(4500ms)));
   EXPECT_TRUE(WasNotSent(status)) << status;
 }
 

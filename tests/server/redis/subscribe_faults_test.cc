@@ -29,6 +29,9 @@ RedisOptions OptionsFor(const std::string& url) {
 }
 
 // These options detect a silent server quickly.
+// A call that takes this long has ignored the timeout of Impatient().
+const std::chrono::milliseconds kDefaultTimeout = RedisOptions().command_timeout;
+
 RedisOptions Impatient(const std::string& url) {
   RedisOptions options = OptionsFor(url);
   options.command_timeout = 500ms;
@@ -180,7 +183,7 @@ TEST_F(SubscribeFaultsTest, AnUnreachableServerFailsInTime) {
                             StatusIs(absl::StatusCode::kUnavailable,
                                      HasSubstr("SUBSCRIBE: " + server_.address())));
               }),
-              Lt(10s));
+              Lt(kDefaultTimeout));
   server_.Restart();
   const auto other = redis.Subscribe("b", ear.handler());
   ASSERT_THAT(other, IsOk());
@@ -193,7 +196,7 @@ TEST_F(SubscribeFaultsTest, APortThatSwallowsEverythingFailsInTime) {
     RedisOnThread redis(Impatient(hole.url()));
     EXPECT_THAT(
         TimeOf([&] { EXPECT_THAT(redis.Subscribe("a", Ear().handler()), FailsAs(IsUnreachable)); }),
-        Lt(10s));
+        Lt(kDefaultTimeout));
   }
 }
 

@@ -228,4 +228,61 @@ void Director::Crowd() {
   Finish(15s);
 }
 
+// J3, J4, J6: the limit up to which empty servers refuse lies within milliseconds of a scheduled
+// time. Another server may be of no use for long, so that later times need the empty ones.
+void Director::Brink() {
+  Ledger& ledger = Set(Chance(70) ? Missed::kAll : AnyMissed());
+  const bool is_new = Chance(25), one_is_out = world.size() > 1 && Chance(50);
+  if (!is_new) {
+    ledger.Owe(Owed::kOutcome, world.now());
+    StartHosts(2);
+  }
+  Until(T(1) + 1s);
+  int empty = one_is_out ? world.size() - world.quorum() : 1 + Below(world.size());
+  if (is_new) empty = world.size() - (one_is_out ? 1 : 0);
+  if (one_is_out && is_new) world.servers.back().down_till = T(5) + 3s;
+  if (one_is_out && !is_new) Disable(world.size() - 1, T(5) + 3s);
+  for (int node = 0; node < empty; ++node) {
+    // The last release stores no loss time, so the end of the quarantine counts.
+    Process& finder = NewProcess("client", Chance(25));
+    finder.skew = 0ms;
+    const milliseconds margin = finder.released ? world.max_ttl + 1s : 2s;
+    world.At(T(2) - world.Between(0ms, 2ms) - margin - world.servers[node].skew,
+             [this, &finder, node] {
+               world.RestartServer(node, Restart::kEmpty);
+               world.Admit(finder, node);
+             });
+  }
+  Until(T(2) - 1900ms);
+  if (is_new) StartHosts(2);
+  Until(T(5) + 2s);
+  CheckRunsSince(T(4));
+  if (is_new && !hosts.front().gaps.empty()) world.Fail("a new job has a gap");
+  Finish();
+}
+
+// The server cannot vote, although it may look as if it could.
+void Director::Disable(int node, JobTime till) {
+  Server& server = world.servers[node];
+  const auto execute = [&server](Words command) {
+    Reply ignored;
+    server.node.redis().Execute(command, 0, ignored);
+  };
+  switch (Below(4)) {
+    case 0:
+      server.down_till = till;
+      return world.Say("scene", "server ", node, " is down");
+    case 1:
+      return world.Refuse(node, {till, "OOM", {"SET", "HSET"}});
+    case 2:
+      server.skew -= 1h;
+      world.At(till, [&server] { server.skew += 1h; });
+      return world.Say("scene", "the clock of server ", node, " is an hour behind");
+    default:
+      execute({{"SET", "job0", "of another program"}});
+      world.At(till, [execute] { execute({{"DEL", "job0"}}); });
+      return world.Say("scene", "another program locks the job on server ", node);
+  }
+}
+
 }  // namespace holdfast::core::job_sim

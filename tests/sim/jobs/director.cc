@@ -1,5 +1,6 @@
 #include "sim/jobs/director.h"
 
+#include <algorithm>
 #include <array>
 
 #include "sim/jobs/scenes.h"
@@ -28,11 +29,14 @@ Result Play(std::uint64_t seed, LuaRunner& lua, std::FILE* trace) {
       {"upgrade", &Director::Upgrade},
       {"clocks ahead", &Director::ClocksAhead},
       {"crowd", &Director::Crowd},
+      {"brink", &Director::Brink},
+      {"refusals", &Director::Refusals},
   }};
   const Scene& scene = kAll[seed % kScenes];
   Director director(seed, lua, trace);
   director.world.Say("scene", scene.name);
   (director.*scene.play)();
+  director.CheckRequests();
   Result result = {director.world.finding()};
   if (!result.finding.empty()) absl::StrAppend(&result.finding, " (", scene.name, ")");
   for (const Ledger& job : director.jobs) result.runs += job.runs();
@@ -76,6 +80,14 @@ void Director::Snapshot() {
   for (Server& server : world.servers) server.snapshot = server.node.redis().entries();
 }
 
+Refusal Director::AnyRefusal(JobTime till) {
+  constexpr std::array kErrors = {"NOPERM", "NOREPLICAS", "OOM", "MISCONF", "READONLY"};
+  constexpr std::array kCommands = {"EVAL", "GET", "GET", "SET", "DEL", "HMGET", "TIME", "PTTL"};
+  if (Chance(40)) return {till, kErrors[Below(5)], {}, 2 + Below(20)};
+  if (Chance(40)) return {till, kErrors[1 + Below(4)], {"SET", "DEL", "HSET", "PEXPIRE"}};
+  return {till, "NOPERM", {kCommands[Below(8)]}, Chance(50) ? 100 : 40};
+}
+
 void Director::Order(JobChange change, bool released) {
   changed.reset();
   Command(change, released);
@@ -86,6 +98,7 @@ void Director::Order(JobChange change, bool released) {
 void Director::Finish(milliseconds rest) {
   mishaps = {};
   world.lost_percent = world.late_percent = 0;
+  for (Server& server : world.servers) server.refusal = {};
   Until(world.now() + rest);
   job().CheckPause();
   Order(JobChange::kResume);
@@ -97,8 +110,27 @@ void Director::Finish(milliseconds rest) {
   for (Host& host : hosts) host.calm_syncs = 0;
   const NextJobTime& after = job().spec.after;
   Until(after(after(calm_from)) + 4s);
+  CheckRunsSince(calm_from);
   for (Ledger& ledger : jobs) ledger.CheckEnd();
   for (Host& host : hosts) host.CheckEnd(calm_from);
+}
+
+void Director::CheckRunsSince(JobTime time) {
+  for (const Ledger& ledger : jobs) {
+    if (!ledger.HasRunSince(time)) world.Fail(ledger.spec.name + " does not run again");
+  }
+}
+
+// Whatever the faults, no process asks more than an attempt that is repeated all the time.
+void Director::CheckRequests() {
+  constexpr std::ptrdiff_t kMostPerServer = 600;
+  const std::ptrdiff_t most = kMostPerServer * world.size() * std::ssize(jobs);
+  for (const Process& process : processes) {
+    const std::vector<JobTime>& sent = process.requests;
+    for (std::ptrdiff_t i = most; i < std::ssize(sent); ++i) {
+      if (sent[i] - sent[i - most] < 10s) return world.Fail(process.name + " floods the servers");
+    }
+  }
 }
 
 }  // namespace holdfast::core::job_sim

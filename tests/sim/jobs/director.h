@@ -17,6 +17,7 @@ class Director : public Stage {
   void Callers();
   void Race();
   void Downgrade();
+  void Refusals();
 
   // What operators do, and little else, so that much is owed (calm_scenes.cc).
   void Outage();
@@ -30,6 +31,10 @@ class Director : public Stage {
   void Upgrade();
   void ClocksAhead();
   void Crowd();
+  void Brink();
+
+  // For the end of any scene.
+  void CheckRequests();
 
  private:
   bool Chance(int percent) { return world.random.Chance(percent); }
@@ -47,11 +52,15 @@ class Director : public Stage {
   void StallAll(milliseconds length);
   void RestartAll();
   void Snapshot();
+  Refusal AnyRefusal(JobTime till);
   // Waits for the result, which must be a success.
   void Order(JobChange change, bool released = false);
   // Ends the faults and waits for `rest`. Resumes the job, and checks that all is well again.
   void Finish(milliseconds rest = 3s);
 
+  void CheckRunsSince(JobTime time);
+
+  void Disable(int node, JobTime till);
   void WildFault();
   void LayAmbush(int percent, bool replaces_host);
   void SendLatecomers(int percent);

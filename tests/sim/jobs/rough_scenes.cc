@@ -1,5 +1,6 @@
 // Scenes in which much is lost. No time may run twice, and no outcome may be wrong.
 #include <array>
+#include <utility>
 
 #include "sim/jobs/director.h"
 
@@ -51,7 +52,7 @@ void Director::WildFault() {
                          ? hosts[hosts.size() - 1 - Below(std::min<int>(hosts.size(), 3))].process
                          : processes[Below(static_cast<int>(processes.size()))];
   const int node = Below(world.size());
-  switch (Below(8)) {
+  switch (Below(9)) {
     case 0:
       return Kill(process);
     case 1:
@@ -68,6 +69,8 @@ void Director::WildFault() {
     case 5:
       return Command(Chance(40) ? JobChange::kPause : JobChange::kResume, Chance(35));
     case 6:
+      return world.Refuse(node, AnyRefusal(world.now() + world.Between(0s, 10s)));
+    case 7:
       if (job().deploys) Deploy(std::array{"UTC all", "UTC even", "UTC odd"}[Below(3)]);
       [[fallthrough]];
     default:
@@ -137,7 +140,11 @@ void Director::Callers() {
       Call(job(), {apart > 0ms ? world.now() : T(k), 0s, apart}, Chance(20));
     }
   }
-  Until(T(5));
+  mishaps = {};
+  Until(T(6));
+  Call(job(), {T(6), 1s, period / 2});
+  Until(T(6) + 2s);
+  CheckRunsSince(T(6));
 }
 
 // J5: times are closed while a later mark is in place, which is then withdrawn.
@@ -185,6 +192,26 @@ void Director::Downgrade() {
   Until(T(last + 2) + 2s);
   StartHosts(2);
   Finish();
+}
+
+// Servers keep their data, but refuse commands. Late callers try times that have an outcome.
+void Director::Refusals() {
+  period = 5s;
+  Set(AnyMissed()).Owe(Owed::kOutcome, T(1) - 1s);
+  StartHosts(3);
+  Until(T(1) + 1s);
+  mishaps = {.bare_quorums = 20, .failed_starts = 20};
+  SendLatecomers(20);
+  for (bool pauses = true; world.now() < T(9); Wait(1s, 4s)) {
+    const Refusal refusal = AnyRefusal(world.now() + world.Between(0s, 8s));
+    const int percent = Chance(40) ? 100 : 40;
+    for (int node = 0; node < world.size(); ++node) {
+      if (Chance(percent)) world.Refuse(node, refusal);
+    }
+    if (Chance(25)) Command(std::exchange(pauses, !pauses) ? JobChange::kPause : JobChange::kResume);
+    if (Chance(60)) Call(job(), {job().spec.after(world.now() - (1 + Below(2)) * period), 1s});
+  }
+  Finish(25s);
 }
 
 }  // namespace holdfast::core::job_sim

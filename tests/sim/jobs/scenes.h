@@ -11,7 +11,7 @@
 namespace holdfast::core::job_sim {
 
 // A seed's remainder by this number chooses its scene.
-inline constexpr std::uint64_t kScenes = 16;
+inline constexpr std::uint64_t kScenes = 18;
 
 struct Result {
   std::string finding = {};  // Empty if all checks have passed.

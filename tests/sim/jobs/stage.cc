@@ -112,7 +112,10 @@ void Host::CheckEnd(JobTime calm_from) {
   // The periodic syncs, and some for each scheduled time.
   const milliseconds calm = world_.now() - calm_from;
   const auto enough = calm / (world_.max_ttl / 3) + 15 * (calm / stage_.period + 1);
-  if (calm_syncs > enough * stage_.jobs.size()) {
+  // A sync may write, and an attempt may lose against other hosts.
+  const auto requests = process.requests.end() - std::ranges::lower_bound(process.requests, calm_from);
+  if (calm_syncs > enough * stage_.jobs.size() ||
+      requests > 3 * enough * world_.size() * std::ssize(stage_.jobs)) {
     world_.Fail(process.name + " does not come to rest");
   }
   if (times_ != stage_.job().spec.times) return;

@@ -1,5 +1,6 @@
 #include "sim/jobs/world.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -40,6 +41,14 @@ void World::RestartServer(int node, Restart how) {
   if (how == Restart::kFlush) return server.node.redis().Flush();
   server.node.RestartFrom(server.snapshot);
   server.started = how == Restart::kOlderEmptyServer ? now_ - 1h : now_;
+}
+
+void World::Refuse(int node, Refusal refusal) {
+  std::string commands = refusal.commands.empty() ? " any command" : "";
+  for (const std::string_view command : refusal.commands) commands.append(" ").append(command);
+  Say(absl::StrCat("server ", node), "answers ", refusal.percent, " % of", commands, " with ",
+      std::string(refusal.error), " until ", Show(refusal.till));
+  servers[node].refusal = std::move(refusal);
 }
 
 JobState World::Record(const std::string& job) const {
@@ -95,6 +104,7 @@ void World::Send(Process& process, Query query, QueryDone done) {
         {.reason = "no answer", .status = {absl::StrCat("server ", i), "", true, {}, "", {}, ""}});
     if (!round->query.nodes.test(i)) continue;
     ++round->pending;
+    process.requests.push_back(now_);
     // A stalled process sends nothing.
     After(process, 0ms, [this, &process, round, finish, i] {
       After(process, kTimeout, finish);
@@ -114,7 +124,8 @@ void World::Send(Process& process, Query query, QueryDone done) {
 holdfast::Reply World::Serve(Process& process, int node, const Query& query, JobTime sent) {
   Process::Session& session = process.sessions[node];
   const bool restarted = session.run_id != servers[node].node.redis().run_id();
-  if (restarted || (session.pass.empty() && now_ >= session.opens)) Admit(process, node);
+  const bool admits = restarted || (session.pass.empty() && now_ >= session.opens);
+  if (admits && !Admit(process, node)) return {};
   std::vector<std::string> arguments = query.arguments;
   for (std::string& argument : arguments) {
     if (argument == "$pass") argument = session.pass;
@@ -122,12 +133,18 @@ holdfast::Reply World::Serve(Process& process, int node, const Query& query, Job
     if (argument == "$deadline") argument = Digits(sent + servers[node].skew + kTimeout);
   }
   if (query.script == &kJobScript) arguments.emplace_back();  // The hash tag.
-  holdfast::Reply reply = Eval(node, *query.script, query.keys, arguments);
+  holdfast::Reply reply = Eval(process, node, *query.script, query.keys, arguments);
   if (reply[0].text() == "SHUT") session.run_id.clear();
+  if (query.script == &kWithdrawScript && !reply.is_nil()) {
+    const std::string* marks = servers[node].node.redis().Peek(query.keys[2], 0);
+    if (marks != nullptr && marks->find(arguments[0]) != marks->npos) {
+      Fail("a withdrawal is confirmed, but its mark stays");
+    }
+  }
   return reply;
 }
 
-void World::Admit(Process& process, int node) {
+bool World::Admit(Process& process, int node) {
   const Server& server = servers[node];
   const std::string& run_id = server.node.redis().run_id();
   const std::vector<std::string> keys = {std::string(kGuardKey)};
@@ -135,29 +152,43 @@ void World::Admit(Process& process, int node) {
   const auto uptime =
       floor<std::chrono::seconds>(now_) - floor<std::chrono::seconds>(server.started);
   holdfast::Reply state =
-      Eval(node, process.released ? kReleasedAdmit : kAdmitScript, keys,
+      Eval(process, node, process.released ? kReleasedAdmit : kAdmitScript, keys,
            {run_id, "fingerprint", Digits(max_ttl), absl::StrCat(uptime.count()), "0", "0", "0",
             "0", "0", "0", Digits(now_ + process.skew), "", "0"});
-  if (state[1].text().empty() && state[2].integer() == 0) {
-    state = Eval(node, kOpenScript, keys,
+  if (!state.is_nil() && state[1].text().empty() && state[2].integer() == 0) {
+    state = Eval(process, node, kOpenScript, keys,
                  {run_id, "fingerprint", std::string(state[7].text()), "0", "0"});
-    Say(process.name, "opens server ", node);
+    if (!state.is_nil()) Say(process.name, "opens server ", node);
   }
+  if (state.is_nil()) return false;
   process.sessions[node] = {run_id, std::string(state[1].text()), std::string(state[6].text()),
                             now_ + milliseconds(state[2].integer())};
+  return true;
 }
 
-holdfast::Reply World::Eval(int node, const Script& script, const std::vector<std::string>& keys,
+holdfast::Reply World::Eval(const Process& process, int node, const Script& script, const std::vector<std::string>& keys,
                             const std::vector<std::string>& arguments) {
   Server& server = servers[node];
   const auto views = [](const std::vector<std::string>& words) {
     return std::vector<std::string_view>(words.begin(), words.end());
   };
+  const Refusal& refusal = server.refusal;
+  bool refused = false;
+  server.node.redis().SetRefuser([&](std::string_view command, Words) {
+    // The scripts of the last release take a refused GET for a missing key.
+    if (now_ >= refusal.till || (process.released && command == "GET")) return std::string_view();
+    const bool named = refusal.commands.empty() || std::ranges::count(refusal.commands, command) > 0;
+    if (!named || !random.Chance(refusal.percent)) return std::string_view();
+    refused = true;
+    return refusal.error;
+  });
   Reply reply;
   server.node.Eval(script, views(keys), views(arguments),
                    (now_ + server.skew).time_since_epoch().count() * 1000, reply);
-  if (reply.root().is_error()) Fail("a script failed: " + std::string(reply.root().text()));
-  return detail::ReplyAccess::Copy(reply.root());
+  server.node.redis().SetRefuser(nullptr);
+  if (!reply.root().is_error()) return detail::ReplyAccess::Copy(reply.root());
+  if (!refused) Fail("a script failed: " + std::string(reply.root().text()));
+  return {};
 }
 
 }  // namespace holdfast::core::job_sim

@@ -42,6 +42,15 @@ struct Process {
   bool alive = true;
   JobTime stalled_till{};
   std::map<int, Session> sessions = {};
+  std::vector<JobTime> requests = {};  // When it has asked a server, once for each server.
+};
+
+// For a while, a server answers commands with an error, also inside scripts.
+struct Refusal {
+  JobTime till{};
+  std::string_view error = {};
+  std::vector<std::string_view> commands = {};  // Empty: any command.
+  int percent = 100;
 };
 
 struct Server {
@@ -50,6 +59,7 @@ struct Server {
   JobTime started = kEpoch;
   JobTime down_till{};
   RedisModel::Entries snapshot = {};
+  Refusal refusal = {};
 };
 
 enum class Restart { kEmpty, kFromSnapshot, kOlderEmptyServer, kFlush };
@@ -67,6 +77,9 @@ class World {
   int size() const { return static_cast<int>(servers.size()); }
   int quorum() const { return size() / 2 + 1; }
   void RestartServer(int node, Restart how);
+  void Refuse(int node, Refusal refusal);
+  // Returns false if the server has refused. Send() admits servers as needed.
+  bool Admit(Process& process, int node);
   // Returns what the records of all servers say together.
   JobState Record(const std::string& job) const;
 
@@ -104,8 +117,9 @@ class World {
 
   void Transmit(Action arrive);
   holdfast::Reply Serve(Process& process, int node, const Query& query, JobTime sent);
-  void Admit(Process& process, int node);
-  holdfast::Reply Eval(int node, const Script& script, const std::vector<std::string>& keys,
+  // Returns nil if the server has refused.
+  holdfast::Reply Eval(const Process& process, int node, const Script& script,
+                       const std::vector<std::string>& keys,
                        const std::vector<std::string>& arguments);
 
   LuaRunner& lua_;

@@ -139,6 +139,21 @@ TEST_F(FiringScriptsTest, ANodeRefusesWhatItMayHaveForgotten) {
   EXPECT_EQ(Fire(kA, kNowMs), "SHUT");
 }
 
+TEST_F(FiringScriptsTest, ARefusedReadIsAnErrorAndChangesNoMark) {
+  Hold(kA);
+  ASSERT_EQ(Fire(kA, kNowMs), "FIRED");
+  const std::string runs = Runs();
+  Hold(kB);
+  node_.redis().SetRefuser([](std::string_view command, Words arguments) {
+    return command == "GET" && arguments[0] == kRuns ? "NOPERM no" : "";
+  });
+  for (const std::string& answer :
+       {Ask(kB, kNowMs), Fire(kB, kNowMs), End(kA, "ok"), Withdraw(kA)}) {
+    EXPECT_NE(answer.find("NOPERM"), answer.npos) << answer;
+  }
+  EXPECT_EQ(Runs(), runs);
+}
+
 TEST_F(FiringScriptsTest, ANodeRefusesWhatIsNotDueOrTooOld) {
   Hold(kA);
   SetGuard(1);

@@ -30,7 +30,7 @@ struct Client {
 class LostMarksTest : public ::testing::Test {
  protected:
   Reply Eval(const Script& script, const std::vector<std::string>& words) {
-    const std::vector<std::string_view> keys = {guard_, "job", "runs"};
+    const std::vector<std::string_view> keys = {guard_, "job", "runs", "record"};
     Reply reply;
     node_.Eval(script, keys, std::vector<std::string_view>(words.begin(), words.end()), now_ * 1000,
                reply);
@@ -67,6 +67,10 @@ class LostMarksTest : public ::testing::Test {
     const std::int64_t bound = old.root().at(1).integer();
     EXPECT_EQ(Fire(bound, apart).root().at(0).text(), "FORGOT");
     EXPECT_EQ(Fire(bound + 1, apart).root().text(), "FIRED");
+    if (apart == 0) {
+      EXPECT_EQ(Eval(kJobScript, {""}).root().at(7).text(), std::to_string(bound))
+          << "schedulers know the very same limit";
+    }
     now_ -= 60'000;
     return bound - kStart;
   }

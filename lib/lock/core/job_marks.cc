@@ -62,6 +62,12 @@ Next JobMarks::JudgeMark(const Round& round) {
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {Next::Step::kProceed};
   if (votes.count(Vote::kHeld) >= votes.quorum()) return {Next::Step::kRefuseJob};
+  // If a node is away, the first FORGOT decides each attempt. Only the other answers show that a
+  // retry cannot help. A node that is not that far yet accepts a later attempt.
+  const int forgot = round.job.forgot.count();
+  const bool is_final = votes.Blocks(forgot);
+  const bool may_be_final = forgot > 0 && votes.Blocks(forgot + votes.count(Vote::kPending));
+  if (!is_final && may_be_final && votes.count(Vote::kLate) == 0) return {};
   // Nodes that refused have no mark. If no node has a mark, the usual release is enough, and needs
   // fewer ACL permissions.
   const int refused = votes.count(Vote::kHeld) + votes.count(Vote::kAbsent) +
@@ -73,7 +79,7 @@ Next JobMarks::JudgeMark(const Round& round) {
     next = Next::Fail(Failure::Kind::kUndecided, "too few nodes marked that the job runs");
   }
   // A retry cannot help, because a node never recovers forgotten marks.
-  next.final = votes.Blocks(round.job.forgot.count());
+  next.final = is_final;
   if (next.final) {
     next.summary =
         "too many nodes may have forgotten whether the job has run; start it again after the time "

@@ -93,6 +93,46 @@ TEST_F(JobBoardTest, CatchUpIsLimitedTo31Days) {
   EXPECT_TRUE(stage_.job().HasRun(first + stage_.period));
 }
 
+TEST_F(JobBoardTest, The31DaysCountByTheClocksOfTheServers) {
+  stage_.period = 20 * 24h;
+  const JobTime first = AddJob(Missed::kAll).spec.after(world_.now());
+  Register();
+  Until(first + 31 * 24h + 1s);
+  Host& host = stage_.hosts.emplace_back(stage_, stage_.NewProcess("host"));
+  host.process.skew = -1h;
+  host.Load();
+  Until(world_.now() + 2s);
+  EXPECT_THAT(Gaps(), HasSubstr(" late"));
+  EXPECT_TRUE(stage_.job().HasRun(first + stage_.period));
+}
+
+TEST_F(JobBoardTest, LastTimeThatTheServersRefuseIsGivenUpAtOnce) {
+  for (const Missed missed : {Missed::kAll, Missed::kLatest, Missed::kNone}) {
+    AddJob(missed).Owe(Owed::kPunctualRun, T(1));
+  }
+  const Host& host = stage_.StartHost();
+  Until(T(1) - 1s);
+  const std::string till = Digits(T(1)), lost = Digits(T(1) - 2001ms) + ":" + till;
+  for (const int node : {0, 1}) {
+    Reply reply;
+    world_.servers[node].node.redis().Execute(
+        {{"HSET", "holdfast:guard", "till", till, "lost", lost}}, 0, reply);
+  }
+  Until(T(1) + 500ms);
+  EXPECT_EQ(host.gaps.size(), 3U);
+  Until(T(2) + 4s);
+  EXPECT_EQ(Gaps(), "10-10 forgotten");
+}
+
+TEST_F(JobBoardTest, ServersThatRefuseWritesForLongCostNoRun) {
+  AddJob(Missed::kAll).Owe(Owed::kRun, world_.now());
+  stage_.StartHost();
+  Until(T(1) - 1s);
+  for (const int node : {0, 1}) world_.Refuse(node, {T(4), "OOM", {"SET"}});
+  Until(T(7));
+  EXPECT_EQ(Gaps(), "");
+}
+
 TEST_F(JobBoardTest, ForeignLockIsNamedUntilTheTimeIsSuperseded) {
   AddJob();
   SetOnAll("job0", "of another program");

@@ -73,6 +73,19 @@ TEST(JobNodesTest, RefusedNodeDoesNotCount) {
   EXPECT_EQ(nodes.RememberedAfter(), JobTime());
 }
 
+TEST(JobNodesTest, NodeWhoseAdmissionHasFailedNeitherVotesNorRemembers) {
+  QueryResult result = Answers({{.marks = "10000:::1::closed:"}});
+  EXPECT_EQ(JobNodes(result).RememberedAfter(), At(10'000));
+  result.nodes[0].status.vote = Vote::kError;
+  EXPECT_GT(JobNodes(result).RememberedAfter(), At(25'000));
+  EXPECT_EQ(JobNodes(result).Count(&JobNode::open), 0);
+}
+
+TEST(JobNodesTest, NodeRefusesWhatIs31DaysBehindItsOwnClock) {
+  const std::string now = std::to_string((kOldestJobTime + milliseconds(20'000)).count());
+  EXPECT_EQ(JobNodes(Answers({{.now = now}})).RefusedUpTo(), At(20'000));
+}
+
 TEST(JobNodesTest, NodeWithOnlyAPauseLineRefusesAndRemembersNothing) {
   const JobNodes nodes(Answers({{.marks = "9007199254740991::1:5::paused:me"}}));
   EXPECT_EQ(nodes.RefusedUpTo(), JobTime());

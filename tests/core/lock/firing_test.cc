@@ -141,6 +141,15 @@ TEST_F(FiringTest, NodesThatForgotEndTheWaitSinceTheyWillNotRemember) {
   EXPECT_THAT(GetFailure(nodes_.status())->summary, ::testing::HasSubstr("may have forgotten"));
 }
 
+TEST_F(FiringTest, SoTheyDoWhileAnotherNodeIsDown) {
+  nodes_.Down(2);
+  nodes_.Acquire(kJob);
+  for (int node = 0; node < 2; ++node) GrantFree(node);
+  for (int node = 0; node < 2; ++node) nodes_.Answer(node, {"FORGOT"});
+  ASSERT_TRUE(nodes_.done());
+  EXPECT_THAT(GetFailure(nodes_.status())->summary, ::testing::HasSubstr("may have forgotten"));
+}
+
 TEST_F(FiringTest, MarksThatCameInBetweenCountToo) {
   nodes_.Acquire(kJob);
   for (int node = 0; node < 3; ++node) GrantFree(node);

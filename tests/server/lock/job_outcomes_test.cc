@@ -105,6 +105,14 @@ class JobOutcomesTest : public ::testing::Test {
     });
   }
 
+  // Makes a node look as if it had lost its data, so that `time` is the last that it refuses.
+  void RefuseUpTo(int node, sys_seconds time) {
+    const auto limit = std::chrono::milliseconds(time.time_since_epoch()).count();
+    const std::string till = absl::StrCat(limit - 1'000);
+    nodes_[node].Command(
+        {"HSET", "holdfast:guard", "till", till, "lost", absl::StrCat(limit - 2'001, ":", till)});
+  }
+
   // With a lower max_ttl, idle schedulers sync more often.
   BlockingClient Connect() { return NewClient({.nodes = nodes_.urls(), .max_ttl = 10s}); }
 
@@ -196,6 +204,44 @@ TEST_F(JobOutcomesTest, AMarkOnAMinorityDoesNotCountAsTheLastRun) {
   Host host(client_);
   host.Add("job", period_);
   EXPECT_TRUE(host.Logs("job: ran"));
+}
+
+TEST_F(JobOutcomesTest, TheLastTimeThatAQuorumRefusesDoesNotHoldUpTheNext) {
+  AwaitNodes(client_, 3);
+  RunAt("job", last_ - 2 * period_);
+  for (const int node : {0, 1}) RefuseUpTo(node, last_ - period_);
+  Host host(client_);
+  host.Add("job", period_, {.missed = Missed::kAll});
+  ASSERT_TRUE(host.Logs("job: ran"));
+  EXPECT_THAT(host.ran(), ElementsAre(last_));
+  EXPECT_EQ(Record("job").gaps.at(0).kind, GapKind::kUnknown);
+}
+
+TEST_F(JobOutcomesTest, ATimeThatOneServerRefusesDoesNotWaitForAFullServer) {
+  AwaitNodes(client_, 3);
+  RunAt("job", last_ - 2 * period_);
+  // The foreign locks keep the job waiting until all servers have its record.
+  for (const auto& node : nodes_) {
+    ASSERT_TRUE(Eventually([&] { return node->Command({"SET", "lock:job", "x", "NX"}) == "OK"; }));
+  }
+  Host host(client_);
+  host.Add("job", period_, {.missed = Missed::kAll});
+  ASSERT_TRUE(host.Logs("its lock is held by another program"));
+  RefuseUpTo(0, last_ - period_);
+  nodes_[2].Command({"CONFIG", "SET", "maxmemory", "1"});
+  for (const int node : {2, 1, 0}) nodes_[node].Command({"DEL", "lock:job"});
+  ASSERT_TRUE(host.Logs("job: ran"));
+  EXPECT_THAT(host.ran(), ElementsAre(last_));
+}
+
+TEST_F(JobOutcomesTest, ServersThatDenyGetKeepTheRecord) {
+  AwaitNodes(client_, 3);
+  RunAt("job", last_);
+  for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "-get"});
+  EXPECT_THAT(client_.InspectJob("job"), Not(IsOk()));
+  EXPECT_THAT(client_.PauseJob("job", "operator"), Not(IsOk()));
+  for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "+get"});
+  EXPECT_EQ(Record("job").runs.size(), 1U);
 }
 
 TEST_F(JobOutcomesTest, ARunThatItsHostReportsSurvivesAnEarlierReset) {

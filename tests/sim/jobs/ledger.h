@@ -29,7 +29,9 @@ class Ledger {
   void Unclaimed(const std::string& nonce, JobTime end);
   void Started(const Process& by, JobTime planned, JobTime attempt_began, milliseconds apart);
   bool HasRun(JobTime planned) const { return runs_.contains(planned); }
-  bool HasRunSince(JobTime time) const { return runs_.lower_bound(time - spec.delay) != runs_.end(); }
+  bool HasRunSince(JobTime time) const {
+    return runs_.lower_bound(time - spec.delay) != runs_.end();
+  }
   std::size_t runs() const { return runs_.size(); }
 
   // What a scheduler reports to its listener.

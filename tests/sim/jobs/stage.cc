@@ -113,7 +113,8 @@ void Host::CheckEnd(JobTime calm_from) {
   const milliseconds calm = world_.now() - calm_from;
   const auto enough = calm / (world_.max_ttl / 3) + 15 * (calm / stage_.period + 1);
   // A sync may write, and an attempt may lose against other hosts.
-  const auto requests = process.requests.end() - std::ranges::lower_bound(process.requests, calm_from);
+  const auto requests =
+      process.requests.end() - std::ranges::lower_bound(process.requests, calm_from);
   if (calm_syncs > enough * stage_.jobs.size() ||
       requests > 3 * enough * world_.size() * std::ssize(stage_.jobs)) {
     world_.Fail(process.name + " does not come to rest");

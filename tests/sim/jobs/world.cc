@@ -110,9 +110,11 @@ void World::Send(Process& process, Query query, QueryDone done) {
       After(process, kTimeout, finish);
       Transmit([this, &process, round, finish, i, sent = now_] {
         if (now_ < servers[i].down_till) return;
-        Transmit([this, &process, round, finish, i, reply = Serve(process, i, round->query, sent)] {
+        const holdfast::Reply reply = Serve(process, i, round->query, sent);
+        Transmit([this, &process, round, finish, i, reply, refused = process.sessions[i].refused] {
           if (!round->done) return;
           round->result.nodes[i].reply = reply;
+          if (refused) round->result.nodes[i].status.vote = Vote::kError;
           if (--round->pending == 0) After(process, 0ms, finish);
         });
       });
@@ -125,7 +127,7 @@ holdfast::Reply World::Serve(Process& process, int node, const Query& query, Job
   Process::Session& session = process.sessions[node];
   const bool restarted = session.run_id != servers[node].node.redis().run_id();
   const bool admits = restarted || (session.pass.empty() && now_ >= session.opens);
-  if (admits && !Admit(process, node)) return {};
+  if (admits) Admit(process, node);
   std::vector<std::string> arguments = query.arguments;
   for (std::string& argument : arguments) {
     if (argument == "$pass") argument = session.pass;
@@ -144,7 +146,7 @@ holdfast::Reply World::Serve(Process& process, int node, const Query& query, Job
   return reply;
 }
 
-bool World::Admit(Process& process, int node) {
+void World::Admit(Process& process, int node) {
   const Server& server = servers[node];
   const std::string& run_id = server.node.redis().run_id();
   const std::vector<std::string> keys = {std::string(kGuardKey)};
@@ -160,13 +162,16 @@ bool World::Admit(Process& process, int node) {
                  {run_id, "fingerprint", std::string(state[7].text()), "0", "0"});
     if (!state.is_nil()) Say(process.name, "opens server ", node);
   }
-  if (state.is_nil()) return false;
+  if (state.is_nil()) {
+    process.sessions[node] = {.refused = true};
+    return;
+  }
   process.sessions[node] = {run_id, std::string(state[1].text()), std::string(state[6].text()),
                             now_ + milliseconds(state[2].integer())};
-  return true;
 }
 
-holdfast::Reply World::Eval(const Process& process, int node, const Script& script, const std::vector<std::string>& keys,
+holdfast::Reply World::Eval(const Process& process, int node, const Script& script,
+                            const std::vector<std::string>& keys,
                             const std::vector<std::string>& arguments) {
   Server& server = servers[node];
   const auto views = [](const std::vector<std::string>& words) {
@@ -177,7 +182,8 @@ holdfast::Reply World::Eval(const Process& process, int node, const Script& scri
   server.node.redis().SetRefuser([&](std::string_view command, Words) {
     // The scripts of the last release take a refused GET for a missing key.
     if (now_ >= refusal.till || (process.released && command == "GET")) return std::string_view();
-    const bool named = refusal.commands.empty() || std::ranges::count(refusal.commands, command) > 0;
+    const bool named =
+        refusal.commands.empty() || std::ranges::count(refusal.commands, command) > 0;
     if (!named || !random.Chance(refusal.percent)) return std::string_view();
     refused = true;
     return refusal.error;

@@ -34,6 +34,7 @@ struct Process {
     std::string pass = {};
     std::string config = {};
     JobTime opens{};
+    bool refused = false;  // The server has answered the admission with an error.
   };
 
   std::string name = {};
@@ -78,8 +79,8 @@ class World {
   int quorum() const { return size() / 2 + 1; }
   void RestartServer(int node, Restart how);
   void Refuse(int node, Refusal refusal);
-  // Returns false if the server has refused. Send() admits servers as needed.
-  bool Admit(Process& process, int node);
+  // Send() admits servers as needed.
+  void Admit(Process& process, int node);
   // Returns what the records of all servers say together.
   JobState Record(const std::string& job) const;
 

@@ -73,8 +73,9 @@ void JobNode::Update(const QueryAnswer& answer) {
   lock_owner = lock.size() == 3 ? lock[2] : "";
   now = ParseJobTime(reply[4].text());
   const holdfast::Reply pass = reply[5], till = reply[6];
-  open = !pass.text().empty();
-  awaits_admission = !open && ParseJobTime(till.text()) <= now;
+  unchecked = status.vote == Vote::kError || status.vote == Vote::kDenied;
+  open = !pass.text().empty() && !unchecked;
+  awaits_admission = pass.text().empty() && ParseJobTime(till.text()) <= now;
   life = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(till.text()));
   // A node without a guard may have lost anything.
   lost_up_to = till.text().empty() ? now + kJobClockSlack : ParseJobTime(reply[7].text());
@@ -86,15 +87,16 @@ bool JobNode::IsFresh(const MarkLine& mark) const {
 
 // J4: a mark whose attempt still has the lock is likely to be withdrawn if the attempt fails.
 JobTime JobNode::RefusesUpTo() const {
+  const JobTime too_old = std::max(lost_up_to, now - kOldestJobTime);
   for (const MarkLine& line : marks.lines()) {
     const bool undecided = line.is_mark() && (line.nonce == lock_nonce || IsFresh(line));
-    if (!line.is_pause() && !undecided) return std::max(lost_up_to, line.instant);
+    if (!line.is_pause() && !undecided) return std::max(too_old, line.instant);
   }
-  return lost_up_to;
+  return too_old;
 }
 
 JobTime JobNode::RemembersAfter() const {
-  const JobTime oldest = marks.Oldest();
+  const JobTime oldest = unchecked ? JobTime() : marks.Oldest();
   return std::max(lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
@@ -114,6 +116,15 @@ JobTime JobNodes::Ranked(int rank, const std::function<JobTime(const JobNode&)>&
 JobTime JobNodes::Clock() const { return Ranked(quorum_, &JobNode::now); }
 
 JobTime JobNodes::RefusedUpTo() const { return Ranked(blocking(), &JobNode::RefusesUpTo); }
+
+// J3: the limit of an open node is at most 1 s ahead of its clock, unless that clock was wrong.
+JobTime JobNodes::AcceptedAfter() const {
+  const auto limit = [](const JobNode& node) {
+    return node.open ? node.RefusesUpTo() : JobTime::max();
+  };
+  return std::min(Ranked(Count(&JobNode::answered) - quorum_ + 1, limit),
+                  Clock() + 2 * kJobClockSlack);
+}
 
 JobTime JobNodes::RememberedAfter() const {
   return Ranked(Count(&JobNode::answered) - quorum_ + 1, &JobNode::RemembersAfter);

@@ -16,6 +16,8 @@ namespace holdfast::core {
 
 // A node accepts times up to this far ahead of its clock, as in fire.lua.
 inline constexpr milliseconds kJobClockSlack{1'000};
+// A node refuses times that are this far behind its clock, as in fire.lua.
+inline constexpr milliseconds kOldestJobTime = std::chrono::hours(31 * 24);
 
 // Returns the query that reads a job. `lock_key` is the job's name with the key prefix.
 Query ReadJobQuery(const std::string& lock_key);
@@ -38,6 +40,7 @@ struct JobNode {
   bool open = false;
   bool awaits_admission = false;  // The node is not open, and waiting does not change that.
   JobTime lost_up_to{};           // J3.
+  bool unchecked = false;         // Its admission has failed, so its guard may not show a loss.
   bool locked = false;
   std::string lock_nonce = {};
   std::string lock_owner = {};
@@ -75,6 +78,8 @@ class JobNodes {
   JobTime RefusedUpTo() const;
   // The same, by the lines of the nodes alone, even those that may be withdrawn.
   JobTime MarkedUpTo() const;
+  // Returns the time after which a quorum of the open nodes accepts all times, or about now.
+  JobTime AcceptedAfter() const;
   // Returns the time after which a quorum remembers its marks.
   JobTime RememberedAfter() const;
   // Returns the time up to which the job counts as run, if that is in the future (J11).

@@ -18,8 +18,8 @@ constexpr milliseconds kSupersededAfter{3'000};
 // Otherwise, with slow nodes, closing one time could take until the next one is superseded.
 constexpr milliseconds kSupersededAgainAfter{10'000};
 constexpr std::size_t kMostCaughtUp = 100;
-// fire.lua refuses older times. The minute leaves time for an attempt.
-constexpr milliseconds kOldestCaughtUp = std::chrono::hours(31 * 24) - std::chrono::minutes(1);
+// The minute leaves time for an attempt.
+constexpr milliseconds kOldestCaughtUp = kOldestJobTime - std::chrono::minutes(1);
 
 JobVerdict WaitFor(std::string why) { return {.kind = VerdictKind::kWait, .why = std::move(why)}; }
 
@@ -112,9 +112,10 @@ std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime n
 
 std::optional<JobVerdict> JobRules::CloseIfLate(const JobSpec& spec, JobTime now,
                                                 JobTime start_by) const {
-  if (at_.time < now - kOldestCaughtUp) return Close(now - kOldestCaughtUp, GapReason::kTooLate);
-  const std::size_t kept = spec.missed == Missed::kAll ? kMostCaughtUp : 1;
   const JobTime due_up_to = now - spec.delay;
+  const JobTime oldest = std::max(now, at_.nodes.Clock()) - kOldestCaughtUp;
+  if (at_.time < oldest) return Close(std::min(oldest, due_up_to), GapReason::kTooLate);
+  const std::size_t kept = spec.missed == Missed::kAll ? kMostCaughtUp : 1;
   const JobTime superseded = std::min(Latest(due_up_to, kept + 1), due_up_to - kSupersededAfter);
   const std::vector<JobGap>& gaps = at_.state.gaps();
   const bool is_spared = !gaps.empty() && gaps.back().reason == GapReason::kSuperseded &&
@@ -131,15 +132,25 @@ JobVerdict JobRules::Compete(bool is_backlog) const {
   const auto may_vote = [&](const JobNode& node) {
     return node.open && node.RefusesUpTo() < at_.time;
   };
+  const bool is_contested = nodes.Count(may_vote) < nodes.Count(&JobNode::open);
+  // J4: a node that is of no use must not hold up later times, which the refusing nodes would
+  // accept. Only attempts show that a node refuses writes, for example.
+  const auto is_usable = [](const JobNode& node) {
+    return node.open && !(node.locked && node.lock_nonce.empty());
+  };
+  const bool lacks_votes =
+      at_.tried_in_vain >= kSupersededAfter ||
+      !nodes.Quorum([&](const JobNode& node) { return is_usable(node) && may_vote(node); });
+  if (is_backlog && is_contested && lacks_votes && nodes.Quorum(is_usable)) {
+    return Close(at_.time, GapReason::kSuperseded);
+  }
   if (!nodes.Quorum(may_vote)) {
-    // The nodes that are away must not hold up later times, which the other nodes would accept.
-    if (is_backlog) return Close(at_.time, GapReason::kOvertaken);
     return WaitFor("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
     return may_vote(node) && !node.locked && node.marks.Latest() < at_.time;
   };
-  if (nodes.Quorum(is_free)) return {.kind = VerdictKind::kAttempt};
+  if (nodes.Quorum(is_free)) return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
   for (const JobNode& node : nodes.all()) {
     if (!node.locked) continue;
     return WaitFor("its lock is held by " +

@@ -40,6 +40,7 @@ struct JobVerdict {
   JobGap gap = {};
   std::string why = {};               // For people. Empty for a wait that is routine.
   JobTime start_by = JobTime::max();  // kAttempt: the run must not start later.
+  bool is_contested = false;          // kAttempt: some node refuses the time.
 };
 
 // One decision about the open time `time`, from the answers of a quorum.
@@ -53,6 +54,7 @@ class JobRules {
     std::optional<JobGap> closing;  // The gap that the last sync has closed.
     // Since when some time has always been due. The times before that are the missed ones.
     JobTime behind_since = kJobNever;
+    milliseconds tried_in_vain{0};  // How long the contested attempts for `time` have taken.
   };
   explicit JobRules(const Situation& situation) : at_(situation) {}
 

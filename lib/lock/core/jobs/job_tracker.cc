@@ -47,6 +47,8 @@ JobTracker::Turn JobTracker::Decide(const JobNodes& nodes) {
     return {attempt_->began + kStalledAttempt};
   }
   attempt_.reset();
+  // An outage explains why attempts have failed.
+  if (!nodes.Quorum(&JobNode::open)) work_.tried_in_vain = {};
   if (!nodes.answered()) return AwaitServers(nodes);
   // A host whose clock is ahead must not close times that are still to come.
   const JobTime agreed = std::min(now, nodes.Clock() + kJobClockSlack);
@@ -84,7 +86,8 @@ JobTracker::Turn JobTracker::DecideWithQuorum(const JobNodes& nodes, JobTime now
   if (due > now) return Wait("the clocks of the servers have not reached that time");
   behind_since_ = std::min(behind_since_, now);
   const auto own = own_runs_.empty() ? std::nullopt : std::optional(own_runs_.rbegin()->second);
-  const JobRules rules({state_, nodes, spec_.after, time, closed, behind_since_});
+  const JobRules rules(
+      {state_, nodes, spec_.after, time, closed, behind_since_, work_.tried_in_vain});
   return Follow(rules.Judge(spec_, now, own));
 }
 
@@ -111,8 +114,7 @@ JobTracker::Turn JobTracker::Register(const JobNodes& nodes) {
   }
   if (stored.number == 0) {
     // A job that is due in this very second is not late. What new nodes refuse is not owed.
-    settled =
-        std::max(start_ - spec_.delay - seconds(1), std::min(nodes.RefusedUpTo(), nodes.Clock()));
+    settled = std::max(start_ - spec_.delay - seconds(1), nodes.AcceptedAfter());
     // Earlier releases leave no schedule. As they do, catch up from the last run.
     const JobTime last = std::max(state_.Decided(), nodes.MarkedUpTo());
     if (last != JobTime()) settled = std::min(last, start_);
@@ -132,6 +134,7 @@ JobTracker::Turn JobTracker::Follow(JobVerdict verdict) {
   if (verdict.kind == JobVerdict::Kind::kWait) return Wait(verdict.why);
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
     work_.start_by = verdict.start_by;
+    work_.is_contested = verdict.is_contested;
     return host_.Now() < work_.retry_at ? Wait(work_.detail) : Turn{.wants_attempt = true};
   }
   JobGap& gap = verdict.gap;
@@ -218,8 +221,9 @@ void JobTracker::OnRun(std::uint64_t id, const StartedRun& run) {
 void JobTracker::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
   own_runs_.erase(id);
   if (!attempt_ || attempt_->id != id) return;
-  attempt_.reset();
   const JobTime now = host_.Now();
+  if (work_.is_contested && !failed_start) work_.tried_in_vain += now - attempt_->began;
+  attempt_.reset();
   // J10: other hosts get their chance, and the cause may be fixed before the time is closed.
   const milliseconds least = failed_start ? kShortestAttempt : kShortestJobPoll;
   work_.retry_at = now + std::clamp((now - work_.since) / 2, least, kLongestRetryPause);

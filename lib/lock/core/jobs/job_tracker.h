@@ -51,6 +51,8 @@ class JobTracker {
     JobTime start_by{};
     JobTime retry_at{};
     bool failed_start = false;
+    bool is_contested = false;  // As in the last verdict.
+    milliseconds tried_in_vain{0};
     std::string detail = {};  // The last reason for a delay.
   };
   struct Attempt {

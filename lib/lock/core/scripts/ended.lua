@@ -2,9 +2,10 @@
 --   KEYS     the guard, the lock, the job's runs
 --   ARGV     nonce, retention of the runs (ms), how it ended
 -- Returns 'NOTED', or 'GONE' if this node has no such run or has already recorded the run's end.
-local text = redis.pcall('GET', KEYS[3])
+-- include text_of
+
 local runs, own = {}, false
-for line in string.gmatch(type(text) == 'string' and text or '', '[^\n]+') do
+for line in string.gmatch(text_of(KEYS[3]), '[^\n]+') do
   local head, owner = string.match(line, '^(%d+:' .. ARGV[1] .. ':%d*:%d*:)::(.*)$')
   if head then
     local time = redis.call('TIME')

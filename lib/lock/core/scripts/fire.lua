@@ -18,11 +18,11 @@
 -- A run is a line <instant>:<nonce>:<fence>:<began>:<ended>:<how it ended>:<owner>, with times in Unix ms.
 -- The latest run comes first. A line without a nonce is not a run, but bars runs up to its instant.
 -- include lost_marks
+-- include text_of
 
 local nonce, instant, apart = ARGV[1], tonumber(ARGV[2]), math.max(tonumber(ARGV[3]), 1)
 local fence, owner = ARGV[4], ARGV[6]
-local held = redis.pcall('GET', KEYS[2])
-local holder = type(held) == 'string' and string.match(held, '^(%x+):')
+local holder = string.match(text_of(KEYS[2]), '^(%x+):')
 local now = 0
 
 if fence ~= '' then
@@ -41,8 +41,7 @@ if fence ~= '' then
     return {'EARLY', now}
   end
   -- Marks also expire, but not within the 31 days for which an instant may be late.
-  local lost = lost_up_to(guard[2], guard[3])
-  local refused = math.max(lost > 0 and lost + apart or 0, now - 31 * 86400000)
+  local refused = math.max(forgot_up_to(guard[2], guard[3], apart), now - 31 * 86400000)
   if instant <= refused then
     return {'FORGOT', refused}
   end
@@ -52,9 +51,8 @@ local over = {}
 for i = 8, #ARGV do
   over[ARGV[i]] = true
 end
-local text = redis.pcall('GET', KEYS[3])
 local runs = {}
-for line in string.gmatch(type(text) == 'string' and text or '', '[^\n]+') do
+for line in string.gmatch(text_of(KEYS[3]), '[^\n]+') do
   local by = string.match(line, '^%d+:(%x*):')
   if by and not over[by] then
     runs[#runs + 1] = line

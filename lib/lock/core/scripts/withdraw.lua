@@ -2,22 +2,22 @@
 --   KEYS     the guard, the lock, the job's runs
 --   ARGV     nonce, retention of the runs (ms)
 -- Answers as release does.
+-- include text_of
+
 local nonce = ARGV[1]
 
 -- The lock is deleted first: a server that is out of memory allows DEL, and then allows the
 -- script's later writes.
-local held = redis.pcall('GET', KEYS[2])
 local answer = -1
-if type(held) == 'string' and string.sub(held, 1, #nonce + 1) == nonce .. ':' then
+if string.sub(text_of(KEYS[2]), 1, #nonce + 1) == nonce .. ':' then
   redis.call('DEL', KEYS[2])
 else
   answer = redis.call('TYPE', KEYS[2]).ok == 'none' and 'ABSENT' or 'FOREIGN'
 end
 
 -- Only this attempt's mark is removed, because the other marks stand for real runs.
-local text = redis.pcall('GET', KEYS[3])
 local runs, own = {}, false
-for line in string.gmatch(type(text) == 'string' and text or '', '[^\n]+') do
+for line in string.gmatch(text_of(KEYS[3]), '[^\n]+') do
   if string.match(line, '^%d+:(%x*):') == nonce then
     own = true
   else

@@ -34,8 +34,5 @@ local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local guard = redis.call('HMGET', KEYS[1], 'pass', 'till', 'lost')
 local value, pttl = read_key(KEYS[2], false, 'z')  -- No nonce follows 'z', so no readers are listed.
-if value.ok == 'string' then  -- GET was refused.
-  value = string.sub(text_of(KEYS[2]), 1, 320)
-end
 return {value, pttl, marks, record, string.format('%.0f', now), guard[1] or '', guard[2] or '',
         string.format('%.0f', forgot_up_to(guard[2], guard[3], 0))}

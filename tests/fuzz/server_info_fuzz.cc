@@ -16,7 +16,7 @@ using core::ServerInfo;
 bool IsSame(const ServerInfo& a, const ServerInfo& b) {
   return a.run_id == b.run_id && a.uptime_s == b.uptime_s && a.replica == b.replica &&
          a.promoted == b.promoted && a.aof == b.aof && a.maxmemory_policy == b.maxmemory_policy &&
-         a.cluster == b.cluster && a.flushed == b.flushed;
+         a.cluster == b.cluster && a.flushed == b.flushed && a.evicted == b.evicted;
 }
 
 bool IsHex(char c) {

@@ -109,9 +109,11 @@ Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
   }
   Greeting greeting;
   greeting.clock_offset_ms = UnixUs() / 1000 + 1 - FloorMs(sent);
+  greeting.unix_ms = UnixUs() / 1000;
   greeting.info.run_id = server.redis().run_id();
   greeting.info.uptime_s = UptimeS();
   greeting.info.flushed = server.redis().flushed();
+  greeting.info.evicted = server.redis().evicted();
   greeting.info.cluster = !tag_.empty();
   if (&server == &node_) greeting.info.promoted = promoted_;
   greeting.info.replica = replica_;
@@ -229,6 +231,19 @@ void ModelNode::FallBack() {
   NextLife();
   promoted_ = std::to_string(life_);
   NoteRevived([this] { node_.redis().Copy(saved_); });
+}
+
+void ModelNode::EvictAll() {
+  forgot_ = true;
+  revoked_.clear();
+  while (!node_.redis().entries().empty()) {
+    node_.redis().Evict(std::string(node_.redis().entries().begin()->first));
+  }
+}
+
+void ModelNode::SwitchServers() {
+  NextLife();
+  NoteRevived([this] { std::swap(node_.redis(), spare_); });
 }
 
 void ModelNode::Migrate() {

@@ -134,6 +134,9 @@ class ModelNode {
     revoked_.clear();
     node_.redis().Flush();
   }
+  void EvictAll();
+  // The address leads to another server, which is empty at first. The next call leads it back.
+  void SwitchServers();
   void DeleteLock(const std::string& key);
   void SetLock(std::string_view name, std::string_view value, milliseconds ttl);
 
@@ -219,6 +222,7 @@ class ModelNode {
   const std::string name_;
   LuaNode node_;
   std::optional<Old> old_;
+  RedisModel spare_{100};  // See SwitchServers().
   const std::string tag_;
   std::string promoted_;  // As ServerInfo has it.
   bool replica_ = false;

@@ -199,15 +199,16 @@ void Schedule::AddNodes(LuaRunner& lua) {
 
 EngineOptions Schedule::Options() {
   EngineOptions options;
-  options.admission = {.nodes = names_,
-                       .tags = tags_,
-                       .one_cluster = shape_.seats,
-                       .cluster_node_timeout = shape_.node_timeout,
-                       .quorum = shape_.quorum,
-                       .max_ttl = max_ttl_,
-                       .fingerprint = fingerprint_,
-                       .trust_persistence = random_.Chance(80),
-                       .new_installation = shape_.scene == Scene::kStillNew};
+  options.admission = {
+      .nodes = names_,
+      .tags = tags_,
+      .one_cluster = shape_.seats,
+      .cluster_node_timeout = shape_.node_timeout,
+      .quorum = shape_.quorum,
+      .max_ttl = max_ttl_,
+      .fingerprint = fingerprint_,
+      .trust_persistence = random_.Chance(80),
+      .new_installation = shape_.scene == Scene::kStillNew || shape_.scene == Scene::kEvicted};
   options.key_prefix = ModelNode::kKeyPrefix;
   options.owner = "client " + std::to_string(clients_.size());
   options.command_timeout = ModelLink::kCommandTimeout;

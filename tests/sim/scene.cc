@@ -163,6 +163,14 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       shape.max_ttl = milliseconds(500);
       shape.trouble = milliseconds(1'200 + random.Below(1'500));
       return;
+    case Scene::kSwitchedBack:
+      SetPlainNodes(shape);
+      // A client that has seen no move cannot protect itself.
+      shape.nodes = shape.quorum = shape.clients = 1;
+      shape.users = 3;
+      shape.trouble = milliseconds(2'500);
+      return;
+    case Scene::kEvicted:
     case Scene::kStillNew:
       SetPlainNodes(shape);
       shape.trouble = milliseconds(1'000);

@@ -27,6 +27,8 @@ enum class Scene {
   kRepairs,          // Holders lack nodes, and must gain them (repair_scene.h).
   kLongHolds,        // Amid all usual faults, locks are held for long, miss nodes, and are broken.
   kRefusals,         // Nodes refuse commands for a while, and callers wait (refusal_scene.h).
+  kEvicted,          // Clients keep declaring all nodes new while nodes evict all their keys.
+  kSwitchedBack,     // The only client's address moves between two servers that keep running.
 };
 
 // What happens to the holders in Scene::kRepairs.

@@ -39,6 +39,10 @@ bool Trouble::PlayScene() {
       Repeat(milliseconds(300), [this] { RestartADoubledNode(); });
       world_.After(UpTo(milliseconds(800)), [this] { CutOff(2); });
       return true;
+    case Scene::kSwitchedBack:
+      Repeat(milliseconds(1'200), [this] { SwitchServers(); });
+      return true;
+    case Scene::kEvicted:
     case Scene::kStillNew:
       Repeat(milliseconds(200), [this] { FlushSoon(AnyNode()); });
       return true;
@@ -224,6 +228,13 @@ std::vector<int> Trouble::AQuorum() {
     quorum.push_back(index);
   }
   return quorum;
+}
+
+void Trouble::SwitchServers() {
+  if (!Strikes(Fault::kMovedName, NodeAt(0).name())) return;
+  NodeAt(0).SwitchServers();
+  BreakAll(0, "Connection reset by peer");
+  stage_.LookAtTokens();
 }
 
 // The newcomer did not see the nodes before.

@@ -112,6 +112,15 @@ void DrawRefusals(std::uint64_t seed, Shape& shape) {
   SetScene(Scene::kRefusals, random, shape);
 }
 
+// In a few runs, keys are evicted, or an address moves.
+void DrawHiddenLoss(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 29);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 8) return;
+  shape = {.wrong_wall_clocks = shape.wrong_wall_clocks, .clients = 2, .users = 1};
+  SetScene(per_mille < 4 ? Scene::kEvicted : Scene::kSwitchedBack, random, shape);
+}
+
 }  // namespace
 
 Shape DrawShape(std::uint64_t seed, Random& random) {
@@ -123,6 +132,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawShares(seed, shape);
   DrawRepairs(seed, shape);
   DrawRefusals(seed, shape);
+  DrawHiddenLoss(seed, shape);
   return shape;
 }
 

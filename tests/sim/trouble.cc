@@ -88,6 +88,7 @@ void Trouble::ForgetScripts() {
 }
 
 void Trouble::Kill(ModelClient& client) {
+  if (stage_.shape.scene == Scene::kSwitchedBack) return;
   if (!Strikes(Fault::kDeadClient, client.name())) return;
   client.Die();
   add_client_();
@@ -246,7 +247,7 @@ void Trouble::FlushSoon(int node) {
 }
 
 void Trouble::Flush(int node) {
-  NodeAt(node).Flush();
+  stage_.shape.scene == Scene::kEvicted ? NodeAt(node).EvictAll() : NodeAt(node).Flush();
   stage_.LookAtTokens();
 }
 

@@ -78,6 +78,7 @@ class Trouble {
   void FlushTwice(int node);
   void AfterAHeldUpOpening(const std::function<void()>& what);
   std::vector<int> AQuorum();
+  void SwitchServers();
   void LoseDataOfAQuorum();
   void ReplaceAQuorumByCopies();
   void StartAQuorumInThePast();

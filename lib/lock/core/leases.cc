@@ -133,6 +133,7 @@ void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> co
 }
 
 void Leases::Confirm(const Round& round, int node) {
+  nodes_.OnHeard(node, round.sent());
   const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
   round.lease().validity_.Confirm(node, until, nodes_.admission().incarnation(node),
                                   round.incarnations_seen());

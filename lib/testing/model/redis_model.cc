@@ -57,7 +57,7 @@ void RedisModel::Flush() {
 }
 
 void RedisModel::Restart() {
-  flushes_ = 0;
+  flushes_ = evictions_ = 0;
   ChangeRunId();
 }
 
@@ -165,11 +165,12 @@ void RedisModel::Time(const Call& call) {
 // Only what the scripts look at.
 void RedisModel::Info(const Call& call) {
   const std::string_view section = call.argv.size() == 2 ? call.argv[1] : std::string_view();
-  if (section == "replication") {
-    return call.AnswerString(followed_ ? "# Replication\r\nrole:master\r\nconnected_slaves:1\r\n"
-                                         "repl_backlog_active:1\r\n"
-                                       : "# Replication\r\nrole:master\r\nconnected_slaves:0\r\n"
-                                         "repl_backlog_active:0\r\n");
+  if (section.empty() || section == "replication") {
+    const std::string replicas = followed_ ? "1" : "0";
+    return call.AnswerString("# Server\r\nrun_id:" + run_id_ +
+                             "\r\nevicted_keys:" + std::to_string(evictions_) +
+                             "\r\nrole:master\r\nconnected_slaves:" + replicas +
+                             "\r\nrepl_backlog_active:" + replicas + "\r\n");
   }
   if (section != "commandstats") NotModelled("this section of INFO");
   std::string text = "# Commandstats\r\n";

@@ -59,6 +59,9 @@ class RedisModel {
 
   void Flush();
   bool flushed() const { return flushes_ > 0; }  // Since the server started.
+  // Removes the key as a server does that lacks memory.
+  void Evict(const std::string& key) { evictions_ += static_cast<int>(entries_.erase(key)); }
+  bool evicted() const { return evictions_ > 0; }  // Since the server started.
   void Restart();
   void RestartEmpty();
   // Restarts with older data.
@@ -137,6 +140,7 @@ class RedisModel {
   std::uint64_t id_;
   unsigned starts_ = 0;
   int flushes_ = 0;
+  int evictions_ = 0;
   bool followed_ = false;
   Publisher publisher_;
   Refuser refuser_;

@@ -63,7 +63,7 @@ TEST(ReplicasAdmissionTest, OverlapIsExactOnlyInTheFirstRequestOfAConnection) {
   greeting.info.io_threads = true;
   const auto last_arguments = [&h] {
     const std::vector<std::string> all = h.ArgumentsOf(0, Admission::Request::kAdmit);
-    return std::vector<std::string>(all.end() - 3, all.end());
+    return std::vector<std::string>(all.begin() + 13, all.begin() + 16);
   };
   h.Connect(0, greeting);
   EXPECT_THAT(last_arguments(), ElementsAre("4000", "1", "1"));

@@ -34,7 +34,7 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
-                          "0", "0", "0", ""));
+                          "0", "0", "0", "", "0", "", "", "0"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
@@ -340,6 +340,74 @@ TEST(AdmissionTest, OfAWaitAtAFirstUseTheWayOutIsNamed) {
   h.Admit(1);
   EXPECT_THAT(reason(),
               AllOf(StartsWith("it lost its data, votes in "), Not(HasSubstr("new_installation"))));
+}
+
+// The guard may be from a client that knows no evictions, or whose script could not call INFO.
+TEST(AdmissionTest, EvictionsInTheHandshakeAreNoFirstUse) {
+  AdmissionHarness h(1, 1);
+  Greeting greeting = AdmissionHarness::GreetingOf(0);
+  greeting.info.evicted = true;
+  h.guards[0] = {.open = false, .till = h.now + 29s, .cause = "empty"};
+  h.Connect(0, greeting);
+  EXPECT_EQ(h.ArgumentsOf(0, h.Next(0)).at(6), "1");
+  h.AnswerState(0);
+  EXPECT_EQ(h.admission.Problem(0, h.now).reason,
+            "it has evicted keys for lack of memory, so it may have lost locks, votes in 29 s");
+}
+
+class MovedAddressTest : public ::testing::Test {
+ protected:
+  // Connects node 0 to that server, and returns what the script learns of the previous one.
+  std::vector<std::string> Reach(int server, std::int64_t uptime_s = 100, bool replica = false) {
+    Greeting greeting = AdmissionHarness::GreetingOf(server);
+    greeting.info.uptime_s = uptime_s;
+    greeting.info.replica = replica;
+    greeting.unix_ms = 50'000;
+    h_.Connect(0, greeting);
+    const std::vector<std::string> all = h_.ArgumentsOf(0, Admission::Request::kAdmit);
+    return {all.at(18), all.at(19)};
+  }
+
+  AdmissionHarness h_{2, 2};
+};
+
+TEST_F(MovedAddressTest, AHandshakeWithAnotherServerIsReportedUntilTheScriptHasAnswered) {
+  h_.Admit(0);
+  h_.now += 5s;
+  Reach(7);
+  h_.now += 2s;
+  EXPECT_THAT(Reach(0), ElementsAre("48000", "1"));
+  EXPECT_THAT(Reach(0), ElementsAre("48000", "1"));
+  h_.Next(0);
+  h_.AnswerState(0);
+  EXPECT_THAT(Reach(0), ElementsAre("", "0"));
+}
+
+TEST_F(MovedAddressTest, AServerThatStartedAfterTheLastGrantMayBeARestart) {
+  h_.Admit(0);
+  h_.admission.OnHeard(0, h_.now + 60s);
+  h_.now += 63s;
+  EXPECT_THAT(Reach(7, /*uptime_s=*/4), ElementsAre("47000", "0"));
+  EXPECT_THAT(Reach(7, /*uptime_s=*/5), ElementsAre("47000", "1"));
+}
+
+TEST_F(MovedAddressTest, AReplicaAndAnotherNodesServerDoNotCount) {
+  Reach(7, 100, /*replica=*/true);
+  EXPECT_THAT(Reach(0), ElementsAre("", "0"));
+  h_.Admit(1);
+  EXPECT_THAT(Reach(1), ElementsAre("", "0"));
+  EXPECT_THAT(Reach(0), ElementsAre("", "0"));
+}
+
+TEST(AdmissionTest, ScriptsThatSeeNoInfoOrAnotherServerAreWarnedOf) {
+  AdmissionHarness h(1, 1);
+  for (const std::string_view server : {"run0", "", "run7"}) {
+    h.Connect(0);
+    h.Next(0);
+    h.Answer(0, {"STATE", "4711", ":0", ":0", "0", ":0", "42", "0", "", server});
+    EXPECT_EQ(h.admission.Warning(0).find("add hidden-fail-over ") != std::string::npos,
+              server != "run0");
+  }
 }
 
 }  // namespace

@@ -80,7 +80,7 @@ TEST_F(AdmitScriptTest, ThatNobodyHeldAnythingIsHeededLaterToo) {
 TEST_F(AdmitScriptTest, ThatNobodyHeldAnythingIsNotHeededOfANodeThatLostItsData) {
   OpenedLongAgo();
   node_.Command({"FLUSHALL"});
-  EXPECT_EQ(Admit({}).cause, "lost");
+  EXPECT_EQ(Admit({}).cause, "flushed");
   EXPECT_THAT(Admit({.fresh = "1"}), IsShutForAMinute());
 }
 

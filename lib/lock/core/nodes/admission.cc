@@ -25,10 +25,9 @@ constexpr milliseconds kDurableAgain{60'000};
 // 11 days. Longer times are invalid, and could cause overflows.
 constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
 
-// These are for a client that does not set nodes up. It polls an empty node until
-// another client has written the guard. A node that is marked as new is "unused", and votes.
+// A client that does not set nodes up polls an empty node until another client has written the
+// guard. A node that is marked as new is "unused", and votes.
 constexpr std::string_view kUnusedCause = "unused";
-constexpr char kNotSetUp[] = "it is new, or lost its data, and is not set up yet";
 
 }  // namespace
 
@@ -46,6 +45,7 @@ void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) 
   Node& node = nodes_[index];
   if (IsSeat(index)) RecordChange(node, greeting);
   if (!IsSeat(index)) guard_keys_[index] = GuardKeyOf(greeting.one_slot ? kOneSlotTag : "");
+  if (!IsSeat(index)) RecordMove(index, greeting, now);
   node.connected = true;
   node.greeting = greeting;
   node.greeted = now;
@@ -77,6 +77,25 @@ void Admission::RecordChange(Node& node, const Greeting& greeting) {
                                                : "its slot is with another server than before";
 }
 
+// Notes when the address last led to another server. The admit script decides whether that was a
+// restart. A seat needs no such note, because its guard moves with its slot.
+void Admission::RecordMove(int index, const Greeting& greeting, TimePoint now) {
+  Node& node = nodes_[index];
+  if (node.run_id != greeting.info.run_id) {
+    node.elsewhere = std::max(node.elsewhere, node.heard);
+    // What a server has done under another of this client's addresses is not lost.
+    const auto has_either = [&](const Node& other) {
+      return &other != &node && !other.run_id.empty() &&
+             (other.run_id == node.run_id || other.run_id == greeting.info.run_id);
+    };
+    if (std::ranges::any_of(nodes_, has_either)) {
+      node.elsewhere = kLongAgo;
+      node.seen_till.clear();
+    }
+  }
+  if (!greeting.info.replica) node.heard = now;
+}
+
 void Admission::OnDisconnected(int index) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   Node forgotten;
@@ -86,6 +105,9 @@ void Admission::OnDisconnected(int index) {
   forgotten.change = std::move(nodes_[index].change);
   forgotten.had_guard = nodes_[index].had_guard;
   forgotten.seen = nodes_[index].seen;
+  forgotten.seen_till = std::move(nodes_[index].seen_till);
+  forgotten.heard = nodes_[index].heard;
+  forgotten.elsewhere = nodes_[index].elsewhere;
   forgotten.till_text = std::move(nodes_[index].till_text);
   forgotten.till = nodes_[index].till;
   forgotten.tried = nodes_[index].tried;
@@ -230,7 +252,7 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
   // expired.
   const bool trust = options_.trust_persistence && node.greeting.durable && !replaced &&
                      !node.greeting.info.started_later;
-  const bool wiped = node.had_guard || node.greeting.info.flushed;
+  const bool wiped = node.had_guard || node.greeting.info.flushed || node.greeting.info.evicted;
   call.Argument(QuarantineOf(index).count());
   // A server reports whole seconds, which can be up to a second more than its real uptime.
   const std::int64_t uptime_s = std::max<std::int64_t>(node.greeting.info.uptime_s - 1, 0);
@@ -249,7 +271,21 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
   call.Argument(node.greeting.min_replicas && !node.read ? 1 : 0);
   const ServerInfo& info = node.greeting.info;
   call.Argument(!info.is_redis_8_or_later() ? "" : info.io_threads ? "1" : "0");
-  if (!options_.sets_up) call.Argument(1);
+  call.Argument(options_.sets_up ? 0 : 1);
+  WriteHistory(index, call);
+}
+
+// The times are rounded so that a restart does not look like a move of the address.
+void Admission::WriteHistory(int index, ScriptCall& call) const {
+  const Node& node = nodes_[index];
+  call.Argument(node.seen_till);
+  if (node.elsewhere == kLongAgo) {
+    call.Argument("");
+    return call.Argument(0);
+  }
+  const milliseconds ago = std::chrono::ceil<milliseconds>(node.greeted - node.elsewhere);
+  call.Argument(node.greeting.unix_ms - ago.count());
+  call.Argument(std::chrono::seconds(node.greeting.info.uptime_s - 1) > ago ? 1 : 0);
 }
 
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
@@ -271,10 +307,10 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     node.installed_ttl = std::max(node.installed_ttl, milliseconds(ttl_ms));
     node.agreed = false;
     node.retry_at = now + kRefusedAgain;
-  } else if (kind == "STATE" && answer.size() == 9 && IsCounter(answer.at(3).integer())) {
+  } else if (kind == "STATE" && answer.size() >= 9 && IsCounter(answer.at(3).integer())) {
     Read(node, answer, now);
   } else if (kind == "EMPTY") {
-    return OnNoAnswer(index, {Vote::kQuarantined, kNotSetUp}, now);
+    return OnNoAnswer(index, {Vote::kQuarantined, NotSetUp(index)}, now);
   } else {
     return OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
   }
@@ -303,7 +339,11 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   const TimePoint till = now + milliseconds(left);
   if (!was_over || !node.over) node.till = waits ? std::min(node.till, till) : till;
   node.mark = answer.at(3).integer();
-  node.seen = std::max(node.seen, node.mark);
+  // The script has dealt with what the client saw before, so that must not shut the node again.
+  node.seen = node.mark;
+  node.seen_till = node.pass.empty() ? std::string_view() : answer.at(7).text();
+  node.elsewhere = kLongAgo;
+  if (answer.size() > 9) node.hides_info = answer.at(9).text() != node.run_id;
   node.young = answer.at(4).text() == "1";
   node.config = answer.at(6).text();
   node.till_text = answer.at(7).text();

@@ -71,6 +71,10 @@ class Admission {
   void OnCounter(int node, std::int64_t counter) {
     nodes_[node].seen = std::max(nodes_[node].seen, counter);
   }
+  // The node has granted or extended a lock by a request that was sent at `sent`.
+  void OnHeard(int node, TimePoint sent) {
+    nodes_[node].heard = std::max(nodes_[node].heard, sent);
+  }
   // There is evidence that the nodes are not new. This changes only messages.
   void OnEarlierUse() { used_ = true; }
   // Returns when Next() may have a further request.
@@ -122,6 +126,7 @@ class Admission {
   milliseconds QuarantineOf(int node) const;
   TimePoint ReadAgainAt(int node) const;
   static void RecordChange(Node& node, const Greeting& greeting);
+  void RecordMove(int node, const Greeting& greeting, TimePoint now);
   std::uint32_t IncarnationOf(int node, const std::string& run_id);
   void UpdateRefusals();
   void UpdateVoters();
@@ -140,6 +145,8 @@ class Admission {
   void Read(Node& node, ReplyView answer, TimePoint now);
   void WriteAdmit(int node, bool install, std::int64_t unix_ms, TimePoint now,
                   ScriptCall& call) const;
+  void WriteHistory(int node, ScriptCall& call) const;
+  std::string NotSetUp(int node) const;
   std::string WhyShut(int node, TimePoint now) const;
   bool MayBeNew(int node) const;
   std::string FirstWait(TimePoint now) const;

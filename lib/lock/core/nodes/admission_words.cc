@@ -51,6 +51,23 @@ constexpr char kThreadsWarning[] =
     "io-threads above 1 may acknowledge a write before its fsync in spite of appendfsync always: "
     "set io-threads 1";
 
+constexpr char kHiddenInfoWarning[] =
+    "its scripts cannot call INFO, or see another server in it, so a proxy may be hiding restarts "
+    "and fail-overs, after which a lock could have two holders: allow +info, connect without the "
+    "proxy, or use three independent servers";
+
+// Returns what has emptied a running server, or an empty text. `cause` is from the admit script,
+// which has the later facts, but may be unable to call INFO.
+std::string HowEmptied(std::string_view cause, const ServerInfo& info) {
+  const bool unnamed = cause == "empty" || cause == "lost";
+  const bool both = cause == "flushed or evicted";
+  const bool flushed = both || cause == "flushed" || (unnamed && info.flushed);
+  const bool evicted = both || cause == "evicted" || (unnamed && info.evicted);
+  if (!evicted) return flushed ? "it lost its data in a flush (FLUSHALL, FLUSHDB or SWAPDB)" : "";
+  return std::string(flushed ? "it was flushed, and" : "it") +
+         " has evicted keys for lack of memory, so it may have lost locks";
+}
+
 }  // namespace
 
 // Returns why the handshake bars the node from voting, or an empty text.
@@ -117,7 +134,15 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
 
 // Whether this may be the node's first use, which only the user can confirm.
 bool Admission::MayBeNew(int index) const {
-  return nodes_[index].cause == "empty" && !options_.new_installation && !used_;
+  const Node& node = nodes_[index];
+  return node.cause == "empty" && HowEmptied(node.cause, node.greeting.info).empty() &&
+         !options_.new_installation && !used_;
+}
+
+std::string Admission::NotSetUp(int index) const {
+  const std::string how = HowEmptied("empty", nodes_[index].greeting.info);
+  if (how.empty()) return "it is new, or lost its data, and is not set up yet";
+  return how + "; its quarantine begins when a client that takes locks connects";
 }
 
 // Returns an empty text unless all nodes answer, and look new.
@@ -140,8 +165,9 @@ std::string Admission::WayOut(int index) const {
 
 std::string Admission::WhyShut(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!node.change.empty()) return node.change;
   const ServerInfo& info = node.greeting.info;
+  if (std::string how = HowEmptied(node.cause, info); !how.empty()) return how;
+  if (!node.change.empty()) return node.change;
   // Servers report their uptime in whole seconds.
   const auto up = std::chrono::seconds(info.uptime_s) +
                   std::chrono::floor<std::chrono::seconds>(now - node.greeted);
@@ -150,6 +176,9 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
   if (node.cause == "copy" || !info.promoted.empty()) {
     return "it may have the data of a replica, and lack locks";
   }
+  if (node.cause == "moved") {
+    return "its address has led to another server, or its data has gone back, so it may lack locks";
+  }
   if (IsSeat(index)) return "it may have lost its locks";
   if (node.greeting.durable && node.cause == "restart") {
     return "it was restarted, and may lack its last locks";
@@ -157,7 +186,8 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
   if (node.greeting.durable || up > options_.max_ttl) {
     if (node.cause == "lost") return "it lost its data";
     const bool is_empty = node.greeting.durable || node.cause == "empty";
-    return is_empty ? "it is new, or lost its data" : "it may have lost its locks";
+    if (is_empty) return "it is new, or lost its data";
+    return "it was restarted, and may have lost its locks";
   }
   return "started " + (up.count() == 0 ? "less than 1 s" : HumanDuration(up)) +
          " ago without durable locks";
@@ -184,6 +214,7 @@ std::string Admission::Warning(int index) const {
   };
   add(WarningKind::kEviction, EvictionWarning(greeting.info.maxmemory_policy));
   if (!greeting.info.cluster) add(WarningKind::kFailOver, FailOverWarning(greeting));
+  if (nodes_[index].hides_info) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
   if (greeting.group) add(WarningKind::kFewSentinels, SentinelsWarning(*greeting.group));
   if (greeting.answers_early && options_.trust_persistence) {
     add(WarningKind::kIoThreads, kThreadsWarning);

@@ -57,9 +57,13 @@ struct GuardState {
   std::string run_id;
   std::uint32_t incarnation = 0;
   std::string server;
-  std::string change;             // How a seat's server has changed, until the seat votes.
-  bool had_guard = false;         // If there is no guard now, the data was lost.
-  std::int64_t seen = 0;          // The largest counter that it is known to have written.
+  std::string change;          // How a seat's server has changed, until the seat votes.
+  bool had_guard = false;      // If there is no guard now, the data was lost.
+  std::int64_t seen = 0;       // The largest counter that it is known to have written.
+  std::string seen_till;       // Its `till_text`, if it was open when last read.
+  TimePoint heard = kLongAgo;  // A master still answered at its address then.
+  // `heard` of the previous server at this address, until the present one has been told.
+  TimePoint elsewhere = kLongAgo;
   bool tried = false;             // Its first admission has ended.
   bool agreed = false;            // When last read, its guard had our configuration.
   std::string differed;           // How the configuration in its guard differs from ours.
@@ -88,10 +92,11 @@ struct GuardState {
   // The following members are from the node's last answer.
   std::string pass;  // Empty while the node is shut.
   std::string config;
-  std::string cause;      // Why the node was shut last, in the admit script's words.
-  bool over = false;      // The quarantine was over at that time.
-  std::int64_t mark = 0;  // The largest counter that the node knows.
-  bool young = false;     // Opened recently, without enough nodes with a history.
+  std::string cause;        // Why the node was shut last, in the admit script's words.
+  bool over = false;        // The quarantine was over at that time.
+  std::int64_t mark = 0;    // The largest counter that the node knows.
+  bool young = false;       // Opened recently, without enough nodes with a history.
+  bool hides_info = false;  // Its scripts do not see the INFO that the handshake saw.
 
   bool pending() const { return request != Request::kNone; }
   bool counts() const { return known && refusal.empty(); }

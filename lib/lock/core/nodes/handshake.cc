@@ -223,8 +223,8 @@ void Handshake::ReadTime(ReplyView reply) {
   }
   // The node read its clock after `sent_`, so the offset is too large by at most the time that the
   // request took.
-  const std::int64_t node_ms = *seconds * 1000 + *micros / 1000 + 1;
-  greeting_.clock_offset_ms = node_ms - FloorMs(sent_);
+  greeting_.unix_ms = *seconds * 1000 + *micros / 1000;
+  greeting_.clock_offset_ms = greeting_.unix_ms + 1 - FloorMs(sent_);
 }
 
 void Handshake::Fail(NodeProblem problem) {

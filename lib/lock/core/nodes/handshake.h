@@ -38,6 +38,7 @@ struct Greeting {
   milliseconds overlap{0};
   // Set by the connection if Sentinels have named the server.
   std::optional<GroupView> group = {};
+  std::int64_t unix_ms = 0;  // The node's time during the handshake.
 };
 
 // The problem behind an error reply for which LacksCommand() is true.

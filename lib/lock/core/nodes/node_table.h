@@ -60,6 +60,7 @@ class NodeTable {
   void OnDown(int node, NodeProblem problem, TimePoint now);
   void OnShut(int node, TimePoint now);
   void OnLackOfCommand(int node) { lacking_.set(node); }
+  void OnHeard(int node, TimePoint sent) { admission_.OnHeard(node, sent); }
   void OnEarlierUse() { admission_.OnEarlierUse(); }
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnGateTimer(TimePoint now);

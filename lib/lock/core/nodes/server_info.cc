@@ -106,6 +106,8 @@ void Apply(const Line& line, ServerInfo& into) {
     into.valkey = true;
   } else if (line.key == "io_threads_active") {
     into.io_threads = line.value == "1";
+  } else if (line.key == "evicted_keys") {
+    into.evicted = ParseNumber<std::uint64_t>(line.value).value_or(0) > 0;
   } else if (Forgets(line.key) && WasCalled(line.value)) {
     into.flushed = true;
   }

@@ -27,6 +27,7 @@ struct ServerInfo {
   bool valkey = false;
   bool io_threads = false;  // `io-threads` is above 1. Reliable only from Redis 8 on.
   bool flushed = false;     // Data was deleted or swapped since the start.
+  bool evicted = false;     // Keys were evicted since the start.
 
   // With I/O threads, these servers may acknowledge a write before its fsync.
   bool is_redis_8_or_later() const { return major_version >= 8 && !valkey; }

@@ -13,6 +13,7 @@ enum class WarningKind {
   kEviction,
   kFailOver,
   kFewSentinels,
+  kHiddenFailOver,
   kIoThreads,
   kSeveralMasters,
   kSharedMaster

@@ -16,8 +16,12 @@
 --            seat of a cluster, whose max_ttl includes that time)
 --            exact ('1': overlap was just read from the server's configuration)
 --            threads (for Redis 8 or later '1' with I/O threads and '0' without; else '')
---            reader (optional; '1': write nothing to a node without a guard)
--- Returns {'STATE', pass, left, hwm, young, now, config, till, cause}:
+--            reader ('1': write nothing to a node without a guard)
+--            seen_till (`till` when the client last found the node open; or '')
+--            elsewhere (this node's Unix time in ms at which another server still answered at this
+--            address; or '')
+--            older ('1': this server's uptime shows that it was already running then)
+-- Returns {'STATE', pass, left, hwm, young, now, config, till, cause, server}:
 --   - pass: the value that a request for a grant must carry; '' while the node is shut
 --   - left: the time until the node can be opened (ms)
 --   - hwm: the largest counter written on this node
@@ -26,6 +30,7 @@
 --   - config: the name of the configuration, which extensions must carry
 --   - till: the end of the quarantine, for open.lua
 --   - cause: why the node was last shut
+--   - server: the run_id that INFO shows to scripts; '' if they cannot call INFO
 -- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
 -- leases last at most ttl (ms).
 -- A reader gets {'EMPTY'} from a node without a guard, or at the node's first use a state with the
@@ -36,6 +41,7 @@ local wiped, force, durable = ARGV[7] == '1', ARGV[8] == '1', ARGV[9]
 local seen, clock, waited = tonumber(ARGV[10]), tonumber(ARGV[11]), ARGV[12]
 local others = tonumber(ARGV[13])
 local overlap, exact, threads = tonumber(ARGV[14]) or 0, ARGV[15] == '1', ARGV[16] or ''
+local seen_till, elsewhere, older = tonumber(ARGV[18]) or 0, tonumber(ARGV[19]), ARGV[20] == '1'
 
 local time = redis.call('TIME')
 local now_us = time[1] * 1000000 + time[2]
@@ -73,8 +79,17 @@ if installed and installed ~= fingerprint and
   return {'MISMATCH', installed, old_max_ttl}
 end
 
--- Returns whether the server was flushed since its start. The script checks for itself, because a
--- flush may have followed the client's check. If scripts may not call INFO, only `wiped` counts.
+local info = redis.pcall('INFO')
+info = type(info) == 'string' and info or ''
+local function info_has(text)
+  return string.find(info, text, 1, true)
+end
+local server = string.match(info, '\nrun_id:(%x+)') or ''
+
+-- Whether the server has evicted keys, or was flushed, since its start. The script checks for
+-- itself, because either may have followed the client's check. If scripts may not call INFO, only
+-- `wiped` counts.
+local evicted = string.find(info, '\nevicted_keys:[1-9]')
 local function flushed()
   local statistics = redis.pcall('INFO', 'commandstats')
   return type(statistics) == 'string' and
@@ -85,24 +100,27 @@ end
 -- Returns whether this node never had a lock, according to the user or to a mark by the server's
 -- creator.
 local function is_first_use()
-  return (new or mark == run_id) and not wiped and not flushed()
+  return (new or mark == run_id) and not wiped and not evicted and not flushed()
+end
+
+local function why_empty()
+  if flushed() then
+    return evicted and 'flushed or evicted' or 'flushed'
+  end
+  return evicted and 'evicted' or wiped and 'lost' or 'empty'
 end
 
 if ARGV[17] == '1' and not installed then
-  return is_first_use() and {'STATE', 'none', 0, 0, '1', now, '', '0', 'unused'} or {'EMPTY'}
+  return is_first_use() and {'STATE', 'none', 0, 0, '1', now, '', '0', 'unused', server} or
+         {'EMPTY'}
 end
 
-local replication = redis.pcall('INFO', 'replication')
-local function replication_has(text)
-  return type(replication) == 'string' and string.find(replication, text, 1, true)
-end
 -- Whether another server may have a copy of the data: a replica follows this one, or did lately.
-local is_copied = not (replication_has('connected_slaves:0') and
-                       replication_has('repl_backlog_active:0'))
+local is_copied = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
 local promoted = string.find(run_id, ':', 1, true)
 
 -- F4: how long the previous master may still write, if this server has replaced one.
-local master_writes, needs_replicas = 0, replication_has('min_slaves_good_slaves:')
+local master_writes, needs_replicas = 0, info_has('min_slaves_good_slaves:')
 if old_overlap or promoted or needs_replicas then
   master_writes = math.max(old_overlap or 0, overlap)
 end
@@ -118,6 +136,22 @@ local waits_too_short = pass == '' and master_writes > 0 and (promoted or cause 
 if known == run_id and checked ~= run_id and (had_threads or waits_too_short) then
   known, was_copied = cause ~= 'empty' and '', was_copied or cause == 'copy'
 end
+
+-- The guard is older than one that the client has seen at this address. A later quarantine would
+-- have raised `till`.
+local went_back = till < seen_till or till == seen_till and hwm < seen
+-- If two servers ran at the same time, the address has moved: it was no restart.
+local moved = elsewhere and older
+if known == run_id then
+  -- One quarantine is enough, however many clients saw the other server.
+  moved = elsewhere and (older or pass ~= '' and (tonumber(pass) or 0) < elsewhere * 1000) and
+          till < elsewhere + max_ttl
+  moved = moved or went_back
+end
+if known and moved then
+  known, uptime, hwm = '', 0, math.max(hwm, seen)
+end
+trust = trust and not moved and not went_back
 
 -- A guard that is present after a flush comes from a restored backup.
 local is_copy = known and known ~= run_id and (was_copied or flushed())
@@ -152,7 +186,7 @@ elseif not known then
     pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
     lost = 0
   else
-    pass, till, cause = '', now + max_ttl, (wiped or flushed()) and 'lost' or 'empty'
+    pass, till, cause = '', now + max_ttl, why_empty()
     lost = math.max(now, clock)
   end
 elseif known ~= run_id then
@@ -172,7 +206,8 @@ elseif known ~= run_id then
     -- The time is capped, because a guard from another server has times by that server's clock.
     local shut_till = pass == '' and math.min(till, now + longest) or 0
     pass, till = '', math.max(shut_till, now - uptime * 1000 + max_ttl)
-    young, cause = math.min(young, now + longest), is_copy and 'copy' or 'restart'
+    young = math.min(young, now + longest)
+    cause = is_copy and 'copy' or moved and 'moved' or 'restart'
     local earlier, of = string.match(guard[18] or '', '^(%d+):(%d+)$')
     lost = math.max(math.max(now, clock) - uptime * 1000, of == guard[5] and tonumber(earlier) or was_till)
   end
@@ -242,4 +277,4 @@ if pass == '' and waited ~= till_text then
   left = math.max(left, wall - clock)
 end
 local is_young = pass ~= '' and now < young
-return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause}
+return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause, server}

@@ -3,7 +3,8 @@
 --   ARGV     run_id, fingerprint, till (as admit answered it), floor (the largest counter that it may
 --            have forgotten), young (ms for which it has no history yet; 0: it has one)
 -- Returns one of these answers:
---   - STATE as in admit.lua, even if the node was already open, must still wait, or was shut again.
+--   - STATE as in admit.lua, up to `cause`, even if the node was already open, must still wait, or
+--     was shut again.
 --   - {'MISMATCH', fingerprint}: the node has another configuration.
 --   - {'SHUT'}: the node restarted or lost its data since admit.lua ran, so admit.lua must run
 --     again.

@@ -33,6 +33,9 @@ struct NodeStatus {
   std::optional<std::chrono::milliseconds> votes_in;
   // A problem that does not keep the node from voting, such as an eviction policy.
   std::string warning;
+  // The key prefixes besides this client's that were used on the node in the last 25 hours, at most
+  // 8. One of more than 64 bytes is shortened, and ends with "..." and a hash.
+  std::vector<std::string> other_key_prefixes = {};
 };
 
 // One node's view of a lock.

@@ -36,6 +36,18 @@ enum class PauseForPollers : std::uint8_t {
   kNever,   // Polling clients get the lock only when nobody is queued.
 };
 
+// The nodes list the key prefixes in use. A client that did not choose its prefix calls
+// `Observer::OnNodeWarning` once if it finds another one.
+struct PrefixCheck {
+  // A `key_prefix` with this value counts as not chosen. nullopt: it was chosen in any case, as by
+  // `keyPrefix` in a configuration file.
+  std::optional<std::string> implied = "lock:";
+  // Whether the client adds its prefix to the list. A `read_only` client never does.
+  bool records = true;
+  // What the warning calls `key_prefix`, for programs that have their own name for it.
+  std::string setting = "`key_prefix` and reset `prefix_check.implied`";
+};
+
 // The options of `Client::Create`, which copies them. A value that is out of bounds is
 // kInvalidArgument.
 //
@@ -44,8 +56,8 @@ enum class PauseForPollers : std::uint8_t {
 // (Clients of one cluster may name different nodes of it.) The nodes store these options, and
 // refuse a client that is configured otherwise (docs/protocol.md, Admission).
 //
-// `key_prefix` must be the same as well, but nothing checks that: with two prefixes, one name is
-// two locks. `drift_factor` should be the same.
+// `key_prefix` must be the same as well, because with two prefixes one name is two locks. The nodes
+// only report a difference (`prefix_check`). `drift_factor` should be the same.
 struct ClientOptions {
   // One URL (holdfast/endpoint.h) for each independent server. All URLs must name different
   // servers. `nodes`, `clusters` and `sentinel_groups` together have 1 to 15 entries. Names are
@@ -201,6 +213,8 @@ struct ClientOptions {
 
   // Replaces the network. Only `testing::InMemoryNodes` (holdfast/testing.h) sets this.
   std::shared_ptr<detail::Connector> connector = {};
+
+  PrefixCheck prefix_check = {};
 };
 
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.

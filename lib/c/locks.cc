@@ -38,6 +38,7 @@ absl::Status Locks::Open(Config config) {
   if (!thread.ok()) return thread.status();
   configured_ = config.lock;
   notices_.assign(config.notices.begin(), config.notices.end());
+  config.locks.prefix_check.setting = "`keyPrefix` in a configuration of Holdfast's own format";
   // The pointer owns nothing: Close() waits until the observer is no longer called.
   config.locks.observer = {std::shared_ptr<void>(), static_cast<Log*>(this)};
   auto client = Client::Create((*thread)->io().get_executor(), std::move(config.locks));

@@ -184,6 +184,7 @@ Command AddAcquire(CLI::App& app, const std::vector<std::string>& behind_mark) {
       ->type_name("PID")
       ->check(CLI::Range(1, 1 << 22).description(""));  // The kernel has no higher numbers.
   AddCommonOptions(*sub, command->common);
+  command->common.takes_locks = true;
   sub->footer(
       "Examples:\n"
       "  TOKEN=$(holdfast acquire -w 30s order:42) || exit\n"

@@ -9,6 +9,7 @@
 #include "cli/hints.h"
 #include "cli/report.h"
 #include "lock/core/limits.h"
+#include "lock/core/nodes/prefixes.h"
 #include "lock/core/nodes/quorum.h"
 
 namespace holdfast::cli {
@@ -38,6 +39,18 @@ void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& m
   if (nodes.ok() && std::all_of(nodes->begin(), nodes->end(), votes)) return;
   Say("warning: --new-installation applies only at this start, and not all servers vote yet; "
       "holdfast doctor shows why");
+}
+
+std::vector<std::string> OtherKeyPrefixes(const BlockingClient& client) {
+  std::set<std::string> all;
+  for (const NodeStatus& node : client.Nodes().value_or(std::vector<NodeStatus>())) {
+    all.insert(node.other_key_prefixes.begin(), node.other_key_prefixes.end());
+  }
+  return {all.begin(), all.end()};
+}
+
+std::string PrefixNote(const std::string& own, const std::vector<std::string>& others) {
+  return "note: " + core::PrefixSplitText(own, others) + " (--key-prefix)";
 }
 
 void WarnAboutMissing(const std::vector<NodeVote>& missing) {

@@ -33,6 +33,12 @@ struct AdminClient {
 // itself: later, an empty server may have lost its data.
 void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& made);
 
+// Returns the other key prefixes that any of the nodes lists, sorted.
+std::vector<std::string> OtherKeyPrefixes(const BlockingClient& client);
+
+// Returns a note about these prefixes, without a line end.
+std::string PrefixNote(const std::string& own, const std::vector<std::string>& others);
+
 // Names the nodes that did not answer or do not vote on stderr, and says why.
 void WarnAboutMissing(const std::vector<NodeVote>& missing);
 

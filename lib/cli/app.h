@@ -59,6 +59,7 @@ struct CommonOptions {
   std::optional<int> seats;
   std::optional<int> groups;
   std::optional<std::string> key_prefix;
+  bool takes_locks = false;  // Only such a command records its key prefix on the servers.
   std::string owner;
   std::string job;    // The command that runs under the lock. Others see its name beside the owner.
   pid_t process = 0;  // The process that holds the lock, if it is not this one.

@@ -271,7 +271,12 @@ absl::Status TakeFlags(const CommonOptions& options, ClientOptions& made) {
   if (status.ok()) {
     status = detail::ReadPauseForPollers("--pause-for-pollers", options.pause_for_pollers, made);
   }
-  if (options.key_prefix.has_value()) made.key_prefix = *options.key_prefix;
+  if (options.key_prefix.has_value()) {
+    made.key_prefix = *options.key_prefix;
+    made.prefix_check.implied.reset();
+  }
+  made.prefix_check.setting = "--key-prefix";
+  made.prefix_check.records = options.takes_locks;
   if (!options.owner.empty()) made.owner = options.owner;
   if (made.owner.empty() && made.label.empty()) made.label = LabelFor(options.job);
   if (made.owner.empty() && options.process != 0) {

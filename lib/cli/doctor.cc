@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "cli/addresses.h"
+#include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
@@ -47,7 +48,8 @@ struct Finding {
   std::vector<std::optional<bool>> took_lock;
   std::vector<OptionalRights> rights;     // Empty if they were not tried.
   std::vector<AddressFinding> addresses;  // For each node.
-  bool lacks_prefix = false;
+  std::string key_prefix;
+  std::vector<std::string> other_prefixes;
   int quorum = 0;  // The quorum of each group.
   int groups = 1;
   int short_groups = 0;  // Groups without a quorum, whose locks cannot be taken.
@@ -149,11 +151,14 @@ std::string UncomparedAddresses(const Finding& finding) {
   return text;
 }
 
-// No server can see that two clients differ in this.
-std::string MissingPrefix(const Finding& finding) {
-  return finding.lacks_prefix ? "note: the locks have no key prefix, so they do not exclude "
-                                "clients with the default prefix lock: (--key-prefix)\n"
-                              : "";
+// Several prefixes may be intended, so this is no warning. Earlier releases do not record theirs.
+std::string PrefixText(const Finding& finding) {
+  if (!finding.other_prefixes.empty()) {
+    return PrefixNote(finding.key_prefix, finding.other_prefixes) + "\n";
+  }
+  return finding.key_prefix.empty() ? "note: the locks have no key prefix, so they do not exclude "
+                                      "clients with the default prefix lock: (--key-prefix)\n"
+                                    : "";
 }
 
 std::string FindingAsText(const Finding& finding) {
@@ -166,7 +171,7 @@ std::string FindingAsText(const Finding& finding) {
   }
   return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n", NodeTable(rows),
                       warnings, UncomparedAddresses(finding), MissingQueues(finding),
-                      MissingSharing(finding), MissingPrefix(finding), Untried(finding),
+                      MissingSharing(finding), PrefixText(finding), Untried(finding),
                       RestartText(finding.restart, false), "\n");
 }
 
@@ -194,7 +199,8 @@ Json FindingAsJson(const Finding& finding) {
           {"quorum", finding.quorum},
           {"quorum_votes", finding.short_groups == 0},
           {"nodes", std::move(nodes)},
-          {"restart", RestartAsJson(finding.restart)}};
+          {"restart", RestartAsJson(finding.restart)},
+          {"other_key_prefixes", finding.other_prefixes}};
 }
 
 // Checks the other addresses of host names, and the replicas of Sentinel groups, which come last.
@@ -237,7 +243,8 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   finding.restart = *std::move(restart);
   finding.addresses = std::move(addresses);
   finding.took_lock = std::move(took_lock);
-  finding.lacks_prefix = options->key_prefix.empty();
+  finding.key_prefix = options->key_prefix;
+  finding.other_prefixes = OtherKeyPrefixes(*client);
   if (!options->clusters.empty() && !core::IsOneCluster(*options)) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {
     const NodeStatus& node = finding.nodes[i];

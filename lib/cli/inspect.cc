@@ -85,7 +85,7 @@ int LengthOfQueue(const Inspection& inspection) {
   return longest;
 }
 
-Json InspectionAsJson(const Inspection& inspection) {
+Json InspectionAsJson(const Inspection& inspection, const std::vector<std::string>& prefixes) {
   const LockVerdict& verdict = inspection.verdict;
   Json json = {{"name", verdict.name},
                {"state", StateName(verdict.state)},
@@ -95,7 +95,8 @@ Json InspectionAsJson(const Inspection& inspection) {
                {"queue_length", LengthOfQueue(inspection)},
                {"quorum", inspection.quorum},
                {"quorum_votes", QuorumVotes(inspection)},
-               {"nodes", ViewsAsJson(inspection)}};
+               {"nodes", ViewsAsJson(inspection)},
+               {"other_key_prefixes", prefixes}};
   if (verdict.state == LockVerdict::State::kHeld) json["holder"] = verdict.holder;
   if (IsTaken(verdict) && verdict.remaining) json["remaining_ms"] = verdict.remaining->count();
   AddHoldersToJson(verdict, json);
@@ -127,8 +128,13 @@ int Inspect(const InspectCommand& command) {
     return code == kExitOk && inspection->verdict.state != LockVerdict::State::kFree ? kExitFlaws
                                                                                      : code;
   }
-  const bool printed = command.common.json ? PrintJson(InspectionAsJson(*inspection))
-                                           : Print(InspectionAsText(*inspection));
+  const std::vector<std::string> others = OtherKeyPrefixes(admin->client);
+  std::string text = InspectionAsText(*inspection);
+  if (!others.empty() && !IsTaken(inspection->verdict)) {
+    text += PrefixNote(admin->options.key_prefix, others) + "\n";
+  }
+  const bool printed =
+      command.common.json ? PrintJson(InspectionAsJson(*inspection, others)) : Print(text);
   if (!printed) return kExitSystem;
   return ExitCodeOf(*inspection);
 }

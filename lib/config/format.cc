@@ -117,6 +117,18 @@ void CheckGuess(const ConfigValue& file, const Overrides& overrides, ConfigReade
   }
 }
 
+void NoticeBareAddress(const ConfigValue& text, ConfigReader& reader) {
+  if (GuessFormat(text) != ConfigFormat::kAlova || HasRedlockKeys(text) ||
+      HasAny(text, {"nodes", "atomize"})) {
+    return;
+  }
+  reader.Notice({.line = text.line},
+                "a server without a URL is read in alova's format, where locks have no key prefix "
+                "and are in database 0, so they do not exclude clients that use a URL. Write "
+                "{nodes: [URL]}, and add keyPrefix: '' to keep the present locks; or add "
+                "redlockOptions: {} if you mean alova's format");
+}
+
 bool NamesRedis(const ConfigValue& part) {
   const ConfigValue* const connector = part.Find("connector");
   return connector == nullptr

@@ -23,6 +23,10 @@ ConfigFormat GuessFormat(const ConfigValue& file);
 // change which servers or keys hold the locks.
 void CheckGuess(const ConfigValue& file, const Overrides& overrides, ConfigReader& reader);
 
+// Adds a notice if a `text` in code, such as {host, port}, is taken for alova's without a key that
+// only alova has.
+void NoticeBareAddress(const ConfigValue& text, ConfigReader& reader);
+
 // Whether a part of a file names a Redis server, as LoopBack's data sources do.
 bool NamesRedis(const ConfigValue& part);
 

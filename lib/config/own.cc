@@ -284,6 +284,7 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
   PasswordTable passwords;
   reader.Read(&file, "Holdfast's options",
               Join({ClientOptionsRows(config.locks, passwords), PasswordKeys().Rows()}));
+  if (file.Has("keyPrefix")) config.locks.prefix_check.implied.reset();
   const std::chrono::milliseconds max_ttl = config.locks.max_ttl;
   AcquireOptions& lock = config.lock;
   ReadTimes(file.Find("lock"), reader, max_ttl, lock, lock.auto_extend,

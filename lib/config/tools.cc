@@ -95,6 +95,7 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
   // The defaults of alova, and of the packages that it uses for locks.
   config.cache.prefix = "alova:";
   config.locks.key_prefix = "";
+  config.locks.prefix_check.implied = "";
   lock.ttl = std::chrono::seconds(5);
   lock.wait = kWaitForever;
   atomize.retry_delay = std::chrono::milliseconds(100);

@@ -150,6 +150,11 @@ void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions&
     return group;
   };
   Electorate electorate = ElectorateOf(options_, voters);
+  // Every client connects to all groups, so the first one is enough for the list of prefixes.
+  core::AdmissionOptions& first = electorate.groups.front();
+  first.key_prefix = options_.key_prefix;
+  first.prefix_check = options_.prefix_check;
+  if (options_.read_only) first.prefix_check.records = false;
   for (core::AdmissionOptions& admission : electorate.groups) {
     groups_.push_back(make(std::move(admission), options_.observer.get()));
   }

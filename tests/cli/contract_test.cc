@@ -77,7 +77,7 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"acquire --json b", 0, "fence fences max_holders mode names slot token ttl_ms valid_ms"},
       {"acquire --json -n held", 75, kError},
       {"inspect --json held", 0,
-       "holder holders leases max_holders mode name nodes queue_length quorum quorum_votes "
+       "holder holders leases max_holders mode name nodes other_key_prefixes queue_length quorum quorum_votes "
        "remaining_ms state summary without_spare"},
       {"inspect -q held", 1, ""},
       {"inspect -q free", 0, ""},
@@ -88,7 +88,7 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"top --json", 0, "held locks nodes others quorum"},
       {"wait --json free", 0, "name state"},
       {"wait --json -w 10ms held", 75, kError},
-      {"doctor --json", 0, "flawless nodes quorum quorum_votes restart"},
+      {"doctor --json", 0, "flawless nodes other_key_prefixes quorum quorum_votes restart"},
       {"resize --json c 2", 0, "holders max_holders name"},
       {"acquire --json --max-holders 3 c", 78, kError},
       {"reconfigure --json", 0, "nodes taken"},

@@ -30,9 +30,10 @@ const EXAMPLES = {
   'HeldError': [`${LOCKS} const runImport = see; await locks.acquire('import');`,
     '/^\\S+ is importing/.test(seen[0])'],
   'SIGTERM': ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
-  'alovaLocker': [`${LOCKS} const cache = { get() {}, set() {}, remove() {}, clear() {} };
+  'alovaLocker': [`const cache = { get() {}, set() {}, remove() {}, clear() {} };
+    const unprefixed = (await import('holdfast')).open({ nodes: urls, keyPrefix: '' });
     const server = (await import('node:http')).createServer((_, reply) =>
-      locks.acquire('orders').catch((error) => reply.end(error.name))).listen(0, '127.0.0.1');
+      unprefixed.acquire('orders').catch((error) => reply.end(error.name))).listen(0, '127.0.0.1');
     await new Promise((resolve) => server.once('listening', resolve));
     const baseURL = 'http://127.0.0.1:' + server.address().port;`,
   'await response.text() === "HeldError"'],

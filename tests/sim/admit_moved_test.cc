@@ -1,5 +1,5 @@
 // Tests the admission of a server whose address has moved, whose data has gone back, or which has
-// evicted keys (docs/protocol.md, Admission).
+// evicted keys, and the list of key prefixes (docs/protocol.md, Admission).
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lock/core/nodes/prefixes.h"
 #include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
@@ -24,6 +25,7 @@ struct Client {
   std::int64_t seen_till = 0;
   std::int64_t elsewhere = 0;  // 0: it saw no other server.
   bool older = false;
+  std::string prefix = {};  // As PrefixEntry() returns it.
 };
 
 class AdmitMovedTest : public ::testing::Test {
@@ -62,7 +64,8 @@ class AdmitMovedTest : public ::testing::Test {
                         flag(client.reader),
                         time(client.seen_till),
                         time(client.elsewhere),
-                        flag(client.older)});
+                        flag(client.older),
+                        client.prefix});
     EXPECT_EQ(reply_.root().at(0).text(), "STATE") << reply_.root().text();
     return reply_.root().at(2).integer();
   }
@@ -175,6 +178,55 @@ TEST_F(AdmitMovedTest, CacheThatKeptItsGuardStaysOpenAlsoOverADurableRestart) {
   node_.redis().Evict("cached");
   EXPECT_EQ(Admit("a"), 0);
   EXPECT_EQ(Admit("b"), 0);
+}
+
+class PrefixListTest : public AdmitMovedTest {
+ protected:
+  using Texts = std::vector<std::string>;
+
+  void Use(std::string_view prefix) { Admit("a", {.prefix = PrefixEntry(prefix)}); }
+  Texts OthersOf(std::string_view own) {
+    Admit("a");
+    return OtherPrefixes(reply_.root().at(10).text(), own);
+  }
+};
+
+TEST_F(PrefixListTest, AnyBytesAreKept) {
+  const std::string odd("1= \0\xff%\n", 7);
+  for (const std::string& prefix : {std::string("lock:"), std::string(), odd}) Use(prefix);
+  EXPECT_EQ(OthersOf("lock:"), (Texts{odd, ""}));
+}
+
+TEST_F(PrefixListTest, NumberAndLengthAreBounded) {
+  const std::string common(1'000, 'x');
+  for (int i = 0; i < 20; ++i) Use(common + std::to_string(i));
+  EXPECT_EQ(OthersOf("").size(), 8U);
+  EXPECT_EQ(OthersOf(common + "19").size(), 7U);
+  EXPECT_LT(Field("prefixes").size(), 1'400U);
+}
+
+TEST_F(PrefixListTest, APrefixStaysForADayAfterItsLastUse) {
+  Use("old:");
+  Use("daily:");
+  now_ += 24 * 3'600'000;
+  EXPECT_EQ(OthersOf(""), (Texts{"daily:", "old:"}));
+  Use("daily:");
+  now_ += 3'600'000;
+  EXPECT_EQ(OthersOf(""), Texts{"daily:"});
+}
+
+TEST_F(PrefixListTest, ARecentEntryIsNotWrittenAgain) {
+  Use("a:");
+  const std::string written = Field("prefixes");
+  now_ += 60'000;
+  Use("a:");
+  EXPECT_EQ(Field("prefixes"), written);
+}
+
+TEST_F(PrefixListTest, RubbishInTheFieldIsSkipped) {
+  Run({"HSET", "holdfast:guard", "prefixes", "x 9=61 " + std::to_string(now_ / 1000) + "=6"});
+  Use("a:");
+  EXPECT_EQ(OthersOf(""), Texts{"a:"});
 }
 
 }  // namespace

@@ -99,7 +99,10 @@ int List(const ListCommand& command) {
   if ((last.ok() && !last->done) || !printer.Finish()) return kExitSystem;
   if (!last.ok()) return ReportMissing(last.status(), json);
   WarnAboutMissing(last->missing);
-  if (!printer.any() && !json && !command.only_names) Say(NoneText(command.pattern));
+  if (printer.any()) return kExitOk;
+  if (!json && !command.only_names) Say(NoneText(command.pattern));
+  const std::vector<std::string> others = OtherKeyPrefixes(admin->client);
+  if (!others.empty()) Say(PrefixNote(admin->options.key_prefix, others));
   return kExitOk;
 }
 

@@ -34,6 +34,7 @@ Command AddElect(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddLossOptions(*sub, *run);
   sub->add_flag("--verbose", run->wait.verbose, "Report what happens to the lock and to the nodes");
   AddCommonOptions(*sub, run->common);
+  run->common.takes_locks = true;
   sub->allow_extras();
   sub->footer(
       "Start elect on every host. If the leader loses the lock, it stops the command and waits to "

@@ -69,6 +69,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddOnceOptions(*sub, *run);
   AddLossOptions(*sub, *run);
   AddCommonOptions(*sub, run->common);
+  run->common.takes_locks = true;
   sub->allow_extras();
   sub->footer(
       "Releases the lock when the command exits, and exits with the command's status.\n"

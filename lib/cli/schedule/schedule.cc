@@ -77,6 +77,7 @@ Command AddSchedule(CLI::App& app) {
   AddJobsFormat(*sub, command->format);
   AddRunnerOptions(*sub, *command);
   AddCommonOptions(*sub, command->common);
+  command->common.takes_locks = true;
   sub->footer(
       "Each scheduled run takes place on only one host. The log goes to stderr. SIGHUP reloads the "
       "file. On SIGTERM, the scheduler starts no more jobs and waits for the running jobs.\n"

@@ -39,7 +39,7 @@ TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   h.Connect(1, durable);
   EXPECT_THAT(h.ArgumentsOf(1, Admission::Request::kAdmit),
               ElementsAre("run1", kSeats, "45000", "0", "0", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0"));
+                          "0", "0", "0", "", "0", "", "", "0", ""));
 }
 
 TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
@@ -75,7 +75,7 @@ TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
   h.Connect(0, durable);
   EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "1", "0", "0", "0", "1", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0"));
+                          "0", "0", "0", "", "0", "", "", "0", ""));
 }
 
 TEST(SeatAdmissionTest, SaysThatItsSlotIsWithAnotherServer) {

@@ -34,7 +34,7 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
-                          "0", "0", "0", "", "0", "", "", "0"));
+                          "0", "0", "0", "", "0", "", "", "0", ""));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
@@ -353,6 +353,17 @@ TEST(AdmissionTest, EvictionsInTheHandshakeAreNoFirstUse) {
   h.AnswerState(0);
   EXPECT_EQ(h.admission.Problem(0, h.now).reason,
             "it has evicted keys for lack of memory, so it may have lost locks, votes in 29 s");
+}
+
+TEST(AdmissionTest, KeyPrefixIsRecordedAgainEveryHour) {
+  AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+  options.key_prefix = "a:";
+  AdmissionHarness h(options);
+  h.Admit(0);
+  EXPECT_EQ(h.admission.next_timer(), h.now + 1h);
+  h.now += 1h;
+  ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(20), "=613a");
 }
 
 class MovedAddressTest : public ::testing::Test {

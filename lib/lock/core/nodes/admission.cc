@@ -8,6 +8,7 @@
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/heartbeat.h"
 #include "lock/core/nodes/one_slot.h"
+#include "lock/core/nodes/prefixes.h"
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {
@@ -21,6 +22,9 @@ constexpr milliseconds kWitnessesAgain{5'000};
 
 // How often a durable node is admitted again, so that its guard records a new replica.
 constexpr milliseconds kDurableAgain{60'000};
+
+// How often a node is admitted again, so that the client's key prefix stays listed.
+constexpr std::chrono::hours kPrefixAgain{1};
 
 // 11 days. Longer times are invalid, and could cause overflows.
 constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
@@ -212,7 +216,8 @@ TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
   if (node.cause == kUnusedCause) return node.sent + kGuardPoll;
   if (HasWitnesses()) return node.sent + kWitnessesAgain;
-  return node.greeting.durable && !IsSeat(index) ? node.sent + kDurableAgain : kNever;
+  if (node.greeting.durable && !IsSeat(index)) return node.sent + kDurableAgain;
+  return RecordsPrefix() ? node.sent + kPrefixAgain : kNever;
 }
 
 void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoint now,
@@ -273,6 +278,7 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
   call.Argument(!info.is_redis_8_or_later() ? "" : info.io_threads ? "1" : "0");
   call.Argument(options_.sets_up ? 0 : 1);
   WriteHistory(index, call);
+  call.Argument(RecordsPrefix() ? PrefixEntry(*options_.key_prefix) : "");
 }
 
 // The times are rounded so that a restart does not look like a move of the address.
@@ -344,6 +350,9 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   node.seen_till = node.pass.empty() ? std::string_view() : answer.at(7).text();
   node.elsewhere = kLongAgo;
   if (answer.size() > 9) node.hides_info = answer.at(9).text() != node.run_id;
+  if (answer.size() > 10 && options_.key_prefix) {
+    node.other_prefixes = OtherPrefixes(answer.at(10).text(), *options_.key_prefix);
+  }
   node.young = answer.at(4).text() == "1";
   node.config = answer.at(6).text();
   node.till_text = answer.at(7).text();

@@ -116,6 +116,11 @@ class Admission {
   std::optional<milliseconds> VotesIn(int node, TimePoint now) const;
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node) const;
+  const std::vector<std::string>& other_prefixes(int node) const {
+    return nodes_[node].other_prefixes;
+  }
+  // Returns an empty text unless the node has other key prefixes, and nobody chose this client's.
+  std::string PrefixWarning(int node) const;
 
  private:
   using Node = GuardState;
@@ -123,6 +128,7 @@ class Admission {
   int count() const { return static_cast<int>(nodes_.size()); }
 
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
+  bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
   milliseconds QuarantineOf(int node) const;
   TimePoint ReadAgainAt(int node) const;
   static void RecordChange(Node& node, const Greeting& greeting);

@@ -7,6 +7,7 @@
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/first_wait.h"
+#include "lock/core/nodes/prefixes.h"
 #include "lock/core/nodes/seats.h"
 #include "lock/core/nodes/warnings.h"
 #include "lock/core/scripts/scripts.h"
@@ -221,6 +222,16 @@ std::string Admission::Warning(int index) const {
   }
   add(WarningKind::kSharedMaster, SharedServer(index));
   return all;
+}
+
+std::string Admission::PrefixWarning(int index) const {
+  const std::vector<std::string>& others = nodes_[index].other_prefixes;
+  const std::optional<std::string>& own = options_.key_prefix;
+  if (others.empty() || !own || own != options_.prefix_check.implied) return "";
+  return NamedWarning(WarningKind::kKeyPrefix,
+                      PrefixSplitText(*own, others) + ": to choose this client's prefix, set " +
+                          options_.prefix_check.setting,
+                      options_.acknowledged_warnings);
 }
 
 std::string Admission::SharedServer(int index) const {

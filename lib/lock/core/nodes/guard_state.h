@@ -3,10 +3,12 @@
 #define HOLDFAST_LOCK_CORE_NODES_GUARD_STATE_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/time.h"
+#include "holdfast/options.h"
 #include "lock/core/nodes/handshake.h"
 
 namespace holdfast::core {
@@ -44,6 +46,10 @@ struct AdmissionOptions {
   bool new_installation = false;
   bool sets_up = true;  // Whether a guard is written to a node that has none.
   std::vector<std::string> acknowledged_warnings = {};
+  // The prefix to compare with those in the guards; nullopt if another engine of the client does
+  // so.
+  std::optional<std::string> key_prefix = {};
+  PrefixCheck prefix_check = {};
 };
 
 // What a client knows of one node and its guard. Only Admission writes it.
@@ -97,6 +103,7 @@ struct GuardState {
   std::int64_t mark = 0;    // The largest counter that the node knows.
   bool young = false;       // Opened recently, without enough nodes with a history.
   bool hides_info = false;  // Its scripts do not see the INFO that the handshake saw.
+  std::vector<std::string> other_prefixes;
 
   bool pending() const { return request != Request::kNone; }
   bool counts() const { return known && refusal.empty(); }

@@ -140,6 +140,16 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
     admission_.OnNoAnswer(node, core::ProblemOf(reply.text()), now);
   }
   Update(node, now);
+  ReportPrefixes(node);
+}
+
+void NodeTable::ReportPrefixes(int node) {
+  Observer* const observer = context_.options.observer;
+  if (reported_prefixes_ || observer == nullptr) return;
+  const std::string warning = admission_.PrefixWarning(node);
+  if (warning.empty()) return;
+  reported_prefixes_ = true;
+  observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
 }
 
 void NodeTable::ReportStanding(int node, TimePoint now) {
@@ -254,6 +264,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     }
     status.votes_in = admission_.VotesIn(node, now);
     status.warning = admission_.Warning(node);
+    status.other_key_prefixes = admission_.other_prefixes(node);
   }
   return statuses;
 }

@@ -144,6 +144,7 @@ class NodeTable {
 
   static void Rename(Node& node, std::uint64_t subscriber);
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
+  void ReportPrefixes(int node);
   void ReportStanding(int node, TimePoint now);
   void SettleNode(int node, TimePoint now);
   void SettleConnected(TimePoint now);
@@ -160,6 +161,7 @@ class NodeTable {
   bool gate_event_ = false;
   std::vector<Node> nodes_;
   Backlogs backlogs_;
+  bool reported_prefixes_ = false;
   NodeSet connected_;
   NodeSet returning_;
   NodeSet one_slot_;

@@ -11,9 +11,9 @@ namespace holdfast::core {
 namespace {
 
 // In the order of WarningKind. Users' files have these names, so they never change.
-constexpr const char* kWarningNames[] = {"eviction",         "fail-over",  "few-sentinels",
-                                         "hidden-fail-over", "io-threads", "several-masters",
-                                         "shared-master"};
+constexpr const char* kWarningNames[] = {"eviction",         "fail-over",    "few-sentinels",
+                                         "hidden-fail-over", "io-threads",   "key-prefix",
+                                         "several-masters",  "shared-master"};
 
 }  // namespace
 

@@ -15,6 +15,7 @@ enum class WarningKind {
   kFewSentinels,
   kHiddenFailOver,
   kIoThreads,
+  kKeyPrefix,
   kSeveralMasters,
   kSharedMaster
 };

@@ -21,7 +21,8 @@
 --            elsewhere (this node's Unix time in ms at which another server still answered at this
 --            address; or '')
 --            older ('1': this server's uptime shows that it was already running then)
--- Returns {'STATE', pass, left, hwm, young, now, config, till, cause, server}:
+--            prefix (the client's key prefix as '=' and hexadecimal digits; '': do not record it)
+-- Returns {'STATE', pass, left, hwm, young, now, config, till, cause, server, prefixes}:
 --   - pass: the value that a request for a grant must carry; '' while the node is shut
 --   - left: the time until the node can be opened (ms)
 --   - hwm: the largest counter written on this node
@@ -31,6 +32,7 @@
 --   - till: the end of the quarantine, for open.lua
 --   - cause: why the node was last shut
 --   - server: the run_id that INFO shows to scripts; '' if they cannot call INFO
+--   - prefixes: the key prefixes in use, in the form of `prefix`, with spaces between them
 -- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
 -- leases last at most ttl (ms).
 -- A reader gets {'EMPTY'} from a node without a guard, or at the node's first use a state with the
@@ -49,7 +51,7 @@ local now = math.floor(now_us / 1000)
 
 local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'max_ttl', 'pass', 'till',
                          'young', 'hwm', 'floor', 'config', 'durable', 'copied', 'wall', 'cause',
-                         'new', 'checked', 'overlap', 'threads', 'lost')
+                         'new', 'checked', 'overlap', 'threads', 'lost', 'prefixes')
 local known, installed, old_max_ttl = guard[1], guard[2], tonumber(guard[3]) or 0
 local pass, till, young = guard[4] or '', tonumber(guard[5]) or 0, tonumber(guard[6]) or 0
 local hwm, floor = tonumber(guard[7]) or 0, tonumber(guard[8]) or 0
@@ -271,10 +273,30 @@ if overlap > 0 then
   end
 end
 
+-- Lists the 8 latest key prefixes of the last 25 hours, so that a daily job stays listed.
+local prefix, second = ARGV[21] or '', tonumber(time[1])
+local prefixes, records, is_recorded = {}, {time[1] .. prefix}, prefix == ''
+for at, entry in string.gmatch(guard[19] or '', '(%d+)(=%x*)') do
+  local age = math.abs(second - at)
+  if age < 90000 and #prefixes < 8 and #entry <= 200 then
+    prefixes[#prefixes + 1] = entry
+    if entry == prefix then
+      is_recorded = age < 600
+    elseif #records < 8 then
+      records[#records + 1] = at .. entry
+    end
+  end
+end
+if not is_recorded then
+  -- A server that refuses writes must still be admitted, to release locks. The next call retries.
+  redis.pcall('HSET', KEYS[1], 'prefixes', table.concat(records, ' '))
+end
+
 local till_text = string.format('%.0f', till)
 local left = math.max(till - now, 0)
 if pass == '' and waited ~= till_text then
   left = math.max(left, wall - clock)
 end
 local is_young = pass ~= '' and now < young
-return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause, server}
+return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause, server,
+        table.concat(prefixes, ' ')}

@@ -1,0 +1,55 @@
+#include "lock/core/nodes/prefixes.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "base/text.h"
+
+namespace holdfast::core {
+namespace {
+
+constexpr std::size_t kWholePrefixBytes = 64;
+
+// The FNV-1a hash keeps long prefixes apart that begin alike.
+std::string ShortenedPrefix(std::string_view prefix) {
+  if (prefix.size() <= kWholePrefixBytes) return std::string(prefix);
+  std::uint32_t hash = 2'166'136'261U;
+  for (const char byte : prefix) hash = (hash ^ static_cast<unsigned char>(byte)) * 16'777'619U;
+  return absl::StrCat(ToAbsl(prefix.substr(0, kWholePrefixBytes)), "...",
+                      absl::Hex(hash, absl::kZeroPad8));
+}
+
+std::string QuotedPrefix(std::string_view prefix) { return "\"" + Printable(prefix) + "\""; }
+
+}  // namespace
+
+std::string PrefixEntry(std::string_view prefix) {
+  return "=" + absl::BytesToHexString(ShortenedPrefix(prefix));
+}
+
+std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view own) {
+  const std::string own_entry = PrefixEntry(own);
+  std::vector<std::string> others;
+  for (const absl::string_view entry : absl::StrSplit(ToAbsl(list), ' ')) {
+    if (entry.size() % 2 == 0 || entry == own_entry) continue;
+    const absl::string_view digits = entry.substr(1);
+    if (!std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) continue;
+    others.push_back(absl::HexStringToBytes(digits));
+  }
+  return others;
+}
+
+std::string PrefixSplitText(std::string_view own, std::span<const std::string> others) {
+  std::vector<std::string> quoted;
+  for (const std::string& other : others) quoted.push_back(QuotedPrefix(other));
+  return absl::StrCat("other clients use the key prefix", others.size() == 1 ? " " : "es ",
+                      Joined(quoted), ", and this one uses ", QuotedPrefix(own),
+                      ", so they neither see nor exclude each other's locks");
+}
+
+}  // namespace holdfast::core

@@ -22,6 +22,16 @@ test('the package has a license, and neither dependencies nor install scripts', 
   assert.match(readFileSync('node_modules/holdfast/LICENSE', 'utf8'), /MIT/);
 });
 
+test('{host, port} always warns, and a client with a URL warns of it', async (t) => {
+  const server = await startServer(), { hostname: host, port } = new URL(server.url);
+  const bare = client(t, { host, port: Number(port) });
+  await bare.using('a', { wait: PATIENCE }, () => {});
+  await until(() => bare.logged.some((line) => line.includes('no key prefix')));
+  const byUrl = client(t, { nodes: [server.url] });
+  await byUrl.using('a', { wait: PATIENCE }, () => {});
+  await until(() => byUrl.logged.some((line) => /key prefix "".*set `keyPrefix`/.test(line)));
+});
+
 test('other systems get a clear error', (t) => {
   cpSync('node_modules/holdfast', 'foreign', { recursive: true });
   rmSync('foreign/native/holdfast.node');

@@ -135,7 +135,7 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
   Config config;
   detail::ReaderOf(format)(**options, reader, config);
   if (guessed) detail::CheckGuess(**options, overrides, reader);
-  if (guessed && origin == nullptr) detail::NoticeBareAddress(**options, reader);
+  if (guessed) detail::NoticeBareAddress(**options, origin == nullptr, reader);
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
   // A file without nodes is complete, because variables may name them.

@@ -117,7 +117,9 @@ void CheckGuess(const ConfigValue& file, const Overrides& overrides, ConfigReade
   }
 }
 
-void NoticeBareAddress(const ConfigValue& text, ConfigReader& reader) {
+void NoticeBareAddress(const ConfigValue& text, bool in_code, ConfigReader& reader) {
+  const ConfigValue* const database = text.Find("db");
+  if (!in_code && (database == nullptr || WholeNumber(*database).value_or(0) == 0)) return;
   if (GuessFormat(text) != ConfigFormat::kAlova || HasRedlockKeys(text) ||
       HasAny(text, {"nodes", "atomize"})) {
     return;

@@ -23,9 +23,10 @@ ConfigFormat GuessFormat(const ConfigValue& file);
 // change which servers or keys hold the locks.
 void CheckGuess(const ConfigValue& file, const Overrides& overrides, ConfigReader& reader);
 
-// Adds a notice if a `text` in code, such as {host, port}, is taken for alova's without a key that
-// only alova has.
-void NoticeBareAddress(const ConfigValue& text, ConfigReader& reader);
+// Adds a notice if `text`, such as {host, port}, is taken for alova's without a key that only alova
+// has. A file gets the notice only if it names a database: its locks are in database 0, where the
+// clients of that database cannot see its key prefix.
+void NoticeBareAddress(const ConfigValue& text, bool in_code, ConfigReader& reader);
 
 // Whether a part of a file names a Redis server, as LoopBack's data sources do.
 bool NamesRedis(const ConfigValue& part);

@@ -77,7 +77,8 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"acquire --json b", 0, "fence fences max_holders mode names slot token ttl_ms valid_ms"},
       {"acquire --json -n held", 75, kError},
       {"inspect --json held", 0,
-       "holder holders leases max_holders mode name nodes other_key_prefixes queue_length quorum quorum_votes "
+       "holder holders leases max_holders mode name nodes other_key_prefixes queue_length quorum "
+       "quorum_votes "
        "remaining_ms state summary without_spare"},
       {"inspect -q held", 1, ""},
       {"inspect -q free", 0, ""},

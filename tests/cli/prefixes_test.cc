@@ -57,6 +57,11 @@ TEST_F(PrefixesTest, AFileWithHostAndPortDoesNotStateItsPrefix) {
   EXPECT_THAT(RunAlone(by_file).err, HasSubstr("the key prefix \"lock:\""));
 }
 
+TEST_F(PrefixesTest, AFileWhoseLocksIgnoreItsDatabaseAlwaysWarns) {
+  const auto config = ReadConfigFile(FileWith("{host: a, db: 3}"));
+  EXPECT_THAT(config.value().notices, ElementsAre(HasSubstr("database 0")));
+}
+
 TEST_F(PrefixesTest, CommandsThatLookNameOtherPrefixesAndRecordNone) {
   Lock({"--key-prefix", "x\x1b:"});
   const auto names_it = HasSubstr("the key prefix \"x\\x1b:\"");

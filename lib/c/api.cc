@@ -10,6 +10,7 @@
 #include "c/locks.h"
 #include "c/options.h"
 #include "c/queue.h"
+#include "config/file.h"
 #include "holdfast/c.h"
 #include "holdfast/errors.h"
 
@@ -145,7 +146,7 @@ void holdfast_error_free(holdfast_error* error) {
 holdfast_error* holdfast_open(const char* config, holdfast_client** client) {
   return c::Call([&] {
     if (config == nullptr) return c::Open(holdfast::ConfigFromEnvironment(), client);
-    return c::Open(holdfast::ParseConfig(config, "configuration"), client);
+    return c::Open(holdfast::detail::ParseConfigInCode(config), client);
   });
 }
 

@@ -116,11 +116,10 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
   return ConfigError(name, problem + "; " + name + "#NAME chooses one of " + core::Joined(names));
 }
 
-// `origin` is null for a text that the caller has in its code.
 absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& name,
                                      const std::string& choice, ConfigFormat format,
                                      const detail::Overrides& overrides,
-                                     const detail::FileOrigin* origin) {
+                                     const detail::FileOrigin& origin) {
   const auto file = detail::ParseConfigTree(text, name);
   if (!file.ok()) return file.status();
   if (file->kind != ConfigValue::kMap) {
@@ -131,11 +130,11 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
   const bool guessed = format == ConfigFormat::kAuto;
   if (guessed) format = detail::GuessFormat(**options);
   const bool of_tool = format != ConfigFormat::kHoldfast;
-  detail::ConfigReader reader(name, of_tool, origin != nullptr ? *origin : detail::FileOrigin());
+  detail::ConfigReader reader(name, of_tool, origin);
   Config config;
   detail::ReaderOf(format)(**options, reader, config);
   if (guessed) detail::CheckGuess(**options, overrides, reader);
-  if (guessed) detail::NoticeBareAddress(**options, origin == nullptr, reader);
+  if (guessed) detail::NoticeBareAddress(**options, overrides.in_code, reader);
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
   // A file without nodes is complete, because variables may name them.
@@ -158,21 +157,25 @@ absl::StatusOr<FileConfig> detail::LoadConfigFile(const std::string& path, Confi
                                                   const Overrides& overrides) {
   FileOrigin origin;
   const auto whole = ReadConfigText(path, 1, &origin);
-  if (whole.ok()) return ParseText(*whole, path, "", format, overrides, &origin);
+  if (whole.ok()) return ParseText(*whole, path, "", format, overrides, origin);
   const std::size_t end = path.rfind('#');
   if (end == path.npos || !absl::IsNotFound(whole.status())) return whole.status();
   const std::string name = path.substr(0, end);
   const auto text = ReadConfigText(name, 1, &origin);
-  if (text.ok()) return ParseText(*text, name, path.substr(end + 1), format, overrides, &origin);
+  if (text.ok()) return ParseText(*text, name, path.substr(end + 1), format, overrides, origin);
   // If the '#' is part of a password, only the whole text can be masked.
   return ShownPath(path) == path ? text.status() : whole.status();
+}
+
+absl::StatusOr<Config> detail::ParseConfigInCode(std::string_view text) {
+  return ConfigOf(ParseText(text, "configuration", "", ConfigFormat::kAuto, {.in_code = true}, {}));
 }
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name,
                                    ConfigFormat format) {
   const std::size_t end = std::min(name.rfind('#'), name.size());
   const std::string choice = name.substr(std::min(end + 1, name.size()));
-  return ConfigOf(ParseText(text, name.substr(0, end), choice, format, {}, nullptr));
+  return ConfigOf(ParseText(text, name.substr(0, end), choice, format, {}, {}));
 }
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name) {

@@ -3,6 +3,7 @@
 #define HOLDFAST_CONFIG_FILE_H_
 
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "holdfast/config.h"
@@ -16,6 +17,7 @@ struct Overrides {
   bool names_servers = false;     // They name servers, which may rank below those of the file.
   bool replaces_servers = false;  // Their servers rank above those of the file.
   bool key_prefix = false;
+  bool in_code = false;  // The text is no file, but the argument of holdfast_open().
 };
 
 struct FileConfig {
@@ -29,6 +31,9 @@ struct FileConfig {
 // See ReadConfigFile.
 absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat format,
                                           const Overrides& overrides);
+
+// ParseConfig for holdfast_open(), with a notice about a bare {host, port}.
+absl::StatusOr<Config> ParseConfigInCode(std::string_view text);
 
 }  // namespace holdfast::detail
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/program.h"
+#include "config/file.h"
 #include "holdfast/config.h"
 #include "support/temp_dir.h"
 
@@ -81,13 +82,12 @@ TEST_F(PrefixesTest, CommandsThatLookNameOtherPrefixesAndRecordNone) {
 }
 
 TEST(PrefixesInCodeTest, ABareAddressAlwaysGetsANotice) {
-  const auto notices = [](const char* text, ConfigFormat format = ConfigFormat::kAuto) {
-    return ParseConfig(text, "code", format).value().notices;
+  const auto notices = [](const char* text) {
+    return detail::ParseConfigInCode(text).value().notices;
   };
   EXPECT_THAT(notices("{host: a, port: 1}"), ElementsAre(HasSubstr("no key prefix")));
   EXPECT_THAT(notices("{host: a, db: 2, keyPrefix: 'app:'}"), ElementsAre(HasSubstr("database 0")));
   EXPECT_THAT(notices("{host: a, redlockOptions: {}}"), IsEmpty());
-  EXPECT_THAT(notices("{host: a}", ConfigFormat::kAlova), IsEmpty());
   EXPECT_THAT(notices("{url: 'redis://a'}"), IsEmpty());
 }
 

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_CONFIG_CONFIG_TEXT_H_
 #define HOLDFAST_TESTS_CONFIG_CONFIG_TEXT_H_
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <string>
@@ -136,7 +137,8 @@ inline std::string TextOf(const Config& config) {
   text.Add("cache ttl", config.cache.ttl, std::chrono::milliseconds(0));
   for (const std::string& notice : config.notices) {
     const std::size_t line = notice.find(':') + 1;
-    text.Add("notice " + notice.substr(line, notice.find(" has no effect") - line));
+    const std::size_t end = std::min(notice.find(" has no effect"), notice.find(", where locks"));
+    text.Add("notice " + notice.substr(line, end - line));
   }
   return text.Join();
 }

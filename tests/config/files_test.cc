@@ -67,7 +67,8 @@ constexpr Sample kSamples[] = {
      .gives = "redis://127.0.0.1:6379; alova's locks; cache prefix alova:"},
     {.file = "alova-own-prefix.json",
      .gives = "data on redis://shop:made-up-1@127.0.0.1:17380/4; "
-              "locks on redis://shop:made-up-1@127.0.0.1:17380; alova's locks; cache prefix shop:"},
+              "locks on redis://shop:made-up-1@127.0.0.1:17380; alova's locks; cache prefix shop:; "
+              "notice 1: a server without a URL is read in alova's format"},
     {.file = "alova-redlock-options.json",
      .gives = "redis://127.0.0.1:17379; alova's locks; ttl 8000ms; attempts 4; "
               "atomize ttl 8000ms; cache prefix alova:"},

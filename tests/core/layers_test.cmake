@@ -24,7 +24,7 @@ set(folders
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
-  "c: net"
+  "c: base net config"
   "cli: base net lock/core lock/core/jobs config"
   "cli/locks: base lock/core cli"
   "cli/run: base net lock/core/jobs cli"

@@ -30,7 +30,9 @@ RefusalScene::RefusalScene(Stage& stage, const ModelClients& clients)
       pause_(1'000 + random_.Below(8'000)) {
   After(milliseconds(100), &RefusalScene::AddHolder);
   After(milliseconds(200), &RefusalScene::AddWaiters);
-  After(milliseconds(150 + random_.Below(3'000)), &RefusalScene::Refuse);
+  // Callers that have waited for long poll rarely, and may not meet the refusal themselves.
+  const int calm_ms = random_.Chance(70) ? 150 : 40'000;
+  After(milliseconds(calm_ms + random_.Below(3'000)), &RefusalScene::Refuse);
 }
 
 void RefusalScene::After(nanoseconds pause, void (RefusalScene::*step)()) {
@@ -105,7 +107,7 @@ void RefusalScene::CheckRequests() {
     stage_.findings.Add(Checker::kLiveness, absl::StrCat("a node that refuses gets ", calls(node),
                                                          " requests, not ", most, " at most"));
   }
-  if (random_.Chance(70)) return After(kRecovery, &RefusalScene::CheckRecovery);
+  if (random_.Chance(60)) return After(kRecovery, &RefusalScene::CheckRecovery);
   holder_->Release();
   After(kRetry + kTurn * std::ssize(waiters_), &RefusalScene::CheckServed);
 }

@@ -98,7 +98,7 @@ void SetRefusals(Random& random, Shape& shape) {
   shape.quorum = QuorumSize(shape.nodes, 0);
   shape.clients = 3 + random.Below(3);
   shape.max_ttl = milliseconds(20'000);
-  shape.trouble = milliseconds(40'000);  // An upper bound.
+  shape.trouble = milliseconds(80'000);  // An upper bound.
 }
 
 }  // namespace

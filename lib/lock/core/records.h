@@ -90,7 +90,7 @@ struct Upkeep {
 
 // For each node, the client's name in the place that an attempt has requested there, or 0. Empty if
 // the attempt did not wait. The name changes with each connection.
-using Subscribers = absl::InlinedVector<std::uint64_t, 3>;
+using Subscribers = std::vector<std::uint64_t>;
 
 // Identifies the place of an attempt, which the next attempt of the call replaces.
 struct PlaceId {

@@ -73,8 +73,8 @@ bool AreAlikeNumbers(std::int64_t a, std::int64_t b, std::int64_t now_us) {
 
 bool AreAlikeTexts(std::string_view a, std::string_view b, std::int64_t now_us) {
   constexpr std::size_t kRunIdDigits = 40;  // Each server has its own.
-  if (a == b || (a.size() == kRunIdDigits && b.size() == kRunIdDigits && a.find(':') == a.npos))
-    return true;
+  const bool run_ids = a.size() == kRunIdDigits && b.size() == kRunIdDigits;
+  if (a == b || (run_ids && a.find(':') == a.npos)) return true;
   // Readers and permits have their expiries among other fields.
   const std::size_t i = a.find(':');
   const std::size_t j = b.find(':');

@@ -208,8 +208,9 @@ void Director::Refusals() {
     for (int node = 0; node < world.size(); ++node) {
       if (Chance(percent)) world.Refuse(node, refusal);
     }
-    if (Chance(25))
+    if (Chance(25)) {
       Command(std::exchange(pauses, !pauses) ? JobChange::kPause : JobChange::kResume);
+    }
     if (Chance(60)) Call(job(), {job().spec.after(world.now() - (1 + Below(2)) * period), 1s});
   }
   Finish(25s);

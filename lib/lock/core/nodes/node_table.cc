@@ -329,8 +329,9 @@ void NodeTable::Subscribe(TimePoint now) {
     const std::uint64_t subscriber = context_.Random();
     for (Node& node : nodes_) Rename(node, subscriber);
   }
-  for (const int node : context_.all_nodes() - listening_)
+  for (const int node : context_.all_nodes() - listening_) {
     transport_.Listen(node, nodes_[node].channel);
+  }
 }
 
 void NodeTable::Rename(Node& node, std::uint64_t subscriber) {

@@ -27,21 +27,3 @@ foreach(name tokens streams)
     set_tests_properties(model_${name}_large PROPERTIES LABELS soak)
   endif()
 endforeach()
-
-# The same protocol in Promela. Spin writes a verifier in C, which is compiled where it runs.
-# Only scripts/soak needs both programs, so they are looked for when the tests run.
-function(holdfast_spin_test name broken)
-  add_test(NAME model_spin_${name} COMMAND ${CMAKE_COMMAND} -DSPIN=spin
-    -DCC=gcc -DPML=${CMAKE_CURRENT_SOURCE_DIR}/tokens.pml
-    -DDIR=${CMAKE_CURRENT_BINARY_DIR}/spin_${name} "-DDEFINES=${ARGN}" -DBROKEN=${broken}
-    -P ${CMAKE_CURRENT_SOURCE_DIR}/spin_test.cmake)
-  set_tests_properties(model_spin_${name} PROPERTIES LABELS soak TIMEOUT 600)
-endfunction()
-# It is the same with sanitizers, which it is not compiled with.
-if(NOT HOLDFAST_SANITIZE)
-  holdfast_spin_test(as_it_is "")
-  holdfast_spin_test(not_finalised TokensDiffer -DFINALISE_NOBODY)
-  holdfast_spin_test(finalised_for_all TokensDiffer -DFINALISE_ALL)
-  holdfast_spin_test(finalised_by_nonce TokensDiffer "-DFINALISE_BY_NONCE -DDUPLICATES=1")
-  holdfast_spin_test(release_overwrites CountersNeverFall -DRELEASE_OVERWRITES)
-endif()

@@ -1,10 +1,9 @@
-"""The results as files: JSON for programs, Markdown for the README, a page for people."""
+"""The results as files: JSON, Markdown, and the page of `holdfast bench`."""
 import json
 import os
 from collections.abc import Iterable, Mapping
 
 from driver.figures import Figures, Row, named, number
-from driver.page import html_page
 
 TITLES = {
     "program": "The program",
@@ -70,7 +69,7 @@ def write(folder: str, machine: Mapping[str, str], figures: Figures) -> None:
                "shown": figures.shown, "distributions": figures.distributions}
     files = {"bench.json": json.dumps(results, indent=1, ensure_ascii=False) + "\n",
              "bench.md": markdown(machine, figures),
-             "bench.html": html_page(machine, figures)}
+             "bench.html": figures.page}
     for name, text in files.items():
         with open(os.path.join(folder, name), "w", encoding="utf-8") as file:
             file.write(text)

@@ -2,7 +2,7 @@
 // replaced, and slots move: never two holders of a name at once, and each token larger than the one
 // before it.
 //
-//   chaos_cluster MASTERS SECONDS [--seed S]
+//   chaos cluster MASTERS SECONDS [--seed S]
 //
 // Each master has a replica. Whether the cluster serves with a master missing is random. The
 // program prints each fault, how long the contended lock was unavailable, and how long seats did
@@ -23,11 +23,13 @@
 #include "chaos/processes.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "chaos/seat_watch.h"
 #include "support/eventually.h"
 #include "support/redis_cluster.h"
 
 namespace holdfast::testing {
+namespace cluster_run {
 namespace {
 
 using namespace std::chrono_literals;
@@ -123,11 +125,8 @@ bool MakeTrouble(ClusterTrouble& trouble, const Ledger& ledger, std::int64_t sta
 
 int Run(const RunOptions& run) {
   const bool full_coverage = std::mt19937_64(run.seed)() % 2 == 0;
-  printf(
-      "%d masters, each with a replica; %d seats; cluster-require-full-coverage %s; %d s; seed "
-      "%" PRIu64 "\n",
-      run.servers, kSeats, full_coverage ? "yes" : "no", run.seconds, run.seed);
-  fflush(stdout);  // Otherwise each child would inherit the buffered output.
+  printf("each master has a replica; %d seats; cluster-require-full-coverage %s\n", kSeats,
+         full_coverage ? "yes" : "no");
   RedisCluster cluster(run.servers, 1,
                        {.node_timeout_ms = kNodeTimeoutMs, .require_full_coverage = full_coverage});
   Ledger ledger(run.seconds * kHoldsPerSecond);
@@ -158,13 +157,8 @@ int Run(const RunOptions& run) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace cluster_run
 
-int main(int argc, char** argv) {
-  const auto options = holdfast::testing::ParseRunOptions(argc, argv);
-  if (options && !options->clock_steps && options->servers >= 3 && options->servers <= 20) {
-    return holdfast::testing::Run(*options);
-  }
-  fprintf(stderr, "usage: chaos_cluster MASTERS SECONDS [--seed S]\n");
-  return 2;
-}
+int RunCluster(const RunOptions& options) { return cluster_run::Run(options); }
+
+}  // namespace holdfast::testing

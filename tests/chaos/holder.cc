@@ -1,11 +1,12 @@
 // What `holdfast run` runs in a chaos run: while it lives, it has the lock, or so it was promised.
 //
-//   chaos_holder LEDGER STORE NAME WORKER ASKED MILLISECONDS
+//   chaos holder LEDGER STORE NAME WORKER ASKED MILLISECONDS
 #include <cstdio>
 #include <cstdlib>
 #include <string>
 
 #include "chaos/ledger.h"
+#include "chaos/scenarios.h"
 #include "chaos/store.h"
 #include "support/eventually.h"
 
@@ -31,7 +32,10 @@ int HoldOn(Ledger& ledger, Store& store, Hold hold, int milliseconds) {
   return holds() && store.Put(hold, holds, ledger) ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-int Run(char** argv) {
+}  // namespace
+
+int RunHolder(int argc, char** argv) {
+  if (argc != 7) return kWrongUsage;
   const char* fence = getenv("HOLDFAST_FENCE");
   if (fence == nullptr) return EXIT_FAILURE;
   Ledger ledger{std::string(argv[1])};
@@ -44,11 +48,4 @@ int Run(char** argv) {
                 atoi(argv[6]));
 }
 
-}  // namespace
 }  // namespace holdfast::testing
-
-int main(int argc, char** argv) {
-  if (argc == 7) return holdfast::testing::Run(argv);
-  fprintf(stderr, "usage: chaos_holder LEDGER STORE NAME WORKER ASKED MILLISECONDS\n");
-  return 2;
-}

@@ -2,7 +2,7 @@
 // and processes are killed. Each job runs once each second, or not at all if its process was
 // killed, and there are never two leaders.
 //
-//   chaos_jobs SERVERS SECONDS [--seed S]
+//   chaos jobs SERVERS SECONDS [--seed S]
 //
 // Prints what was done and what came of it. Exit 0: no violation.
 #include <fcntl.h>
@@ -30,6 +30,7 @@
 #include "chaos/ledger.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "chaos/wall_clock.h"
 #include "holdfast/fenced_set.h"
 #include "holdfast/leader.h"
@@ -40,6 +41,7 @@
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {
+namespace jobs_run {
 namespace {
 
 using namespace std::chrono_literals;
@@ -154,11 +156,8 @@ struct RunOfJob {
 
 class JobChaos {
  public:
-  JobChaos(const RunOptions& options, std::string program)
-      : options_(options),
-        program_(std::move(program)),
-        random_(options.seed),
-        nodes_(options.servers) {}
+  explicit JobChaos(const RunOptions& options)
+      : options_(options), random_(options.seed), nodes_(options.servers) {}
 
   int Do() {
     Install();
@@ -201,7 +200,7 @@ class JobChaos {
   }
 
   pid_t StartWorker() {
-    std::vector<std::string> argv = {program_, "--worker", journal_, store_.socket_path(),
+    std::vector<std::string> argv = {"/proc/self/exe", "job-worker", journal_, store_.socket_path(),
                                      std::to_string(Draw(0, kClocksApartMs))};
     for (const std::string& url : nodes_.urls()) argv.push_back(url);
     return Spawn(argv, {.err = STDERR_FILENO});
@@ -331,7 +330,6 @@ class JobChaos {
   }
 
   const RunOptions options_;
-  const std::string program_;
   std::mt19937_64 random_;
   TempDir folder_;
   const std::string journal_ = folder_.File("journal");
@@ -351,22 +349,16 @@ class JobChaos {
 };
 
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace jobs_run
 
-int main(int argc, char** argv) {
-  using namespace holdfast::testing;
-  if (argc > 5 && std::string(argv[1]) == "--worker") {
-    return Work({.journal = argv[2],
-                 .store = argv[3],
-                 .clock_ms = atoi(argv[4]),
-                 .nodes = std::vector<std::string>(argv + 5, argv + argc)});
-  }
-  const auto options = ParseRunOptions(argc, argv);
-  if (!options || options->clock_steps) {
-    fprintf(stderr, "usage: chaos_jobs SERVERS SECONDS [--seed S]\n");
-    return 2;
-  }
-  printf("%d nodes, %d s, seed %" PRIu64 "\n", options->servers, options->seconds, options->seed);
-  fflush(stdout);
-  return JobChaos(*options, "/proc/self/exe").Do();
+int RunJobs(const RunOptions& options) { return jobs_run::JobChaos(options).Do(); }
+
+int RunJobWorker(int argc, char** argv) {
+  if (argc < 5) return kWrongUsage;
+  return jobs_run::Work({.journal = argv[1],
+                         .store = argv[2],
+                         .clock_ms = atoi(argv[3]),
+                         .nodes = std::vector<std::string>(argv + 4, argv + argc)});
 }
+
+}  // namespace holdfast::testing

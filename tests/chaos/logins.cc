@@ -5,7 +5,7 @@
 // A node skips a waiter that has no connection when its turn comes. The run counts these cases, and
 // demands that the waiter is still first in the queue afterwards.
 //
-//   chaos_logins NODES SECONDS
+//   chaos logins NODES SECONDS
 //
 // Exit 0: no violation.
 #include <algorithm>
@@ -25,6 +25,7 @@
 #include "absl/strings/str_cat.h"
 #include "chaos/ledger.h"
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "holdfast/blocking.h"
 #include "support/certificates.h"
 #include "support/clients.h"
@@ -33,6 +34,7 @@
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {
+namespace logins_run {
 namespace {
 
 using namespace std::chrono_literals;
@@ -303,13 +305,8 @@ bool Run(const RunOptions& options) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace logins_run
 
-int main(int argc, char** argv) {
-  const auto options = holdfast::testing::ParseRunOptions(argc, argv);
-  if (!options || argc != 3) {
-    fprintf(stderr, "usage: chaos_logins NODES SECONDS\n");
-    return 2;
-  }
-  return holdfast::testing::Run(*options) ? 0 : 1;
-}
+int RunLogins(const RunOptions& options) { return logins_run::Run(options) ? 0 : 1; }
+
+}  // namespace holdfast::testing

@@ -2,7 +2,7 @@
 // The servers keep rule F1 of docs/protocol.md, so no lock may have two holders. Each round has new
 // servers and one fail-over.
 //
-//   chaos_replicas SERVERS SECONDS [--seed S]
+//   chaos replicas SERVERS SECONDS [--seed S]
 //
 // Exit 0: no violation.
 #include <unistd.h>
@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "holdfast/blocking.h"
 #include "support/clients.h"
 #include "support/eventually.h"
@@ -28,6 +29,7 @@
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {
+namespace replicas_run {
 namespace {
 
 using namespace std::chrono_literals;
@@ -206,20 +208,15 @@ class Round {
 };
 
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace replicas_run
 
-int main(int argc, char** argv) {
-  using holdfast::testing::Clock;
-  const auto options = holdfast::testing::ParseRunOptions(argc, argv);
-  if (!options || options->servers < 3 || options->clock_steps) {
-    fprintf(stderr, "usage: chaos_replicas SERVERS SECONDS [--seed S], with 3 or more servers\n");
-    return 2;
-  }
-  printf("seed %" PRIu64 "\n", options->seed);
-  std::mt19937_64 random(options->seed);
-  const Clock::time_point end = Clock::now() + std::chrono::seconds(options->seconds);
+int RunReplicas(const RunOptions& options) {
+  std::mt19937_64 random(options.seed);
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(options.seconds);
   do {
-    if (!holdfast::testing::Round(options->servers, random).Run()) return 1;
-  } while (Clock::now() < end);
+    if (!replicas_run::Round(options.servers, random).Run()) return 1;
+  } while (std::chrono::steady_clock::now() < end);
   return 0;
 }
+
+}  // namespace holdfast::testing

@@ -3,7 +3,7 @@
 // are restarted one by one. No scheduled time runs twice, each has an outcome, and the outcomes
 // agree with a ledger that the commands write.
 //
-//   chaos_schedule SERVERS SECONDS [--seed S]
+//   chaos schedule SERVERS SECONDS [--seed S]
 //
 // If HOLDFAST_TEST_OLD_PROGRAM names the program of an earlier release, one host runs that program.
 // Prints what was done and what came of it. Exit 0: no violation.
@@ -27,6 +27,7 @@
 #include "chaos/clock_file.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "chaos/schedule_judge.h"
 #include "support/clients.h"
 #include "support/eventually.h"
@@ -35,6 +36,7 @@
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {
+namespace schedule_run {
 namespace {
 
 using namespace std::chrono_literals;
@@ -288,16 +290,8 @@ class ScheduleChaos {
 };
 
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace schedule_run
 
-int main(int argc, char** argv) {
-  using namespace holdfast::testing;
-  const auto options = ParseRunOptions(argc, argv);
-  if (!options || options->clock_steps) {
-    fprintf(stderr, "usage: chaos_schedule SERVERS SECONDS [--seed S]\n");
-    return 2;
-  }
-  printf("%d nodes, %d s, seed %" PRIu64 "\n", options->servers, options->seconds, options->seed);
-  fflush(stdout);
-  return ScheduleChaos(*options).Do();
-}
+int RunSchedule(const RunOptions& options) { return schedule_run::ScheduleChaos(options).Do(); }
+
+}  // namespace holdfast::testing

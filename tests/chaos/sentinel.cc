@@ -1,7 +1,7 @@
 // Eight processes contend for the locks of a Sentinel group, and make fenced writes, while its
 // master fails over: never two holders at once, and each token larger than the one before it.
 //
-//   chaos_sentinel FAILOVERS [--seed S] [--advised]
+//   chaos sentinel FAILOVERS [--seed S] [--advised]
 //
 // The kinds of fail-over take turns: cut, frozen, crash, planned. The settings are short, or with
 // --advised those of docs/sentinel.md. The exit status is 0 if there was no violation, and 77 if
@@ -26,6 +26,7 @@
 #include "chaos/judge.h"
 #include "chaos/processes.h"
 #include "chaos/report.h"
+#include "chaos/scenarios.h"
 #include "chaos/sentinel_site.h"
 #include "chaos/sentinel_worker.h"
 #include "chaos/shared_memory.h"
@@ -34,11 +35,11 @@
 #include "support/server_program.h"
 
 namespace holdfast::testing {
+namespace sentinel_run {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kSkipped = 77;  // ctest treats this exit status as a skip.
 constexpr int kProcesses = 8;
 constexpr int kClientHosts = SentinelSite::kHosts - SentinelSite::kFirstClient;
 constexpr int kHoldsPerFailOver = 20'000;  // Far more than the processes can take.
@@ -315,7 +316,6 @@ std::optional<Arguments> ReadArguments(int argc, char** argv) {
 }
 
 int RunIfPermitted(const Arguments& arguments) {
-  setvbuf(stdout, nullptr, _IOLBF, 0);  // Otherwise each child would inherit the buffered output.
   const SentinelSettings& settings = arguments.settings;
   printf(
       "%s; min-replicas-to-write 1, min-replicas-max-lag %d, down-after %d s, max_ttl %d s; "
@@ -328,17 +328,15 @@ int RunIfPermitted(const Arguments& arguments) {
     SentinelSite site(settings, arguments.seed, why);
     if (why.empty()) return Run(arguments, site).Do() ? EXIT_SUCCESS : EXIT_FAILURE;
   }
-  printf("SKIPPED: %s. This test needs /dev/net/tun, and either root or user namespaces.\n",
-         why.c_str());
-  return kSkipped;
+  return SkipRun(why);
 }
 
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace sentinel_run
 
-int main(int argc, char** argv) {
-  const auto arguments = holdfast::testing::ReadArguments(argc, argv);
-  if (arguments) return holdfast::testing::RunIfPermitted(*arguments);
-  fprintf(stderr, "usage: chaos_sentinel FAILOVERS [--seed S] [--advised], with 1 to 1000\n");
-  return 2;
+int RunSentinel(int argc, char** argv) {
+  const auto arguments = sentinel_run::ReadArguments(argc, argv);
+  return arguments ? sentinel_run::RunIfPermitted(*arguments) : kWrongUsage;
 }
+
+}  // namespace holdfast::testing

@@ -2,7 +2,7 @@
 // other nodes, then without cuts, and at last with cuts that come and go, while nodes and processes
 // are killed and stopped. share_judge.h says what must hold.
 //
-//   chaos_shares NODES SECONDS [--seed S]
+//   chaos shares NODES SECONDS [--seed S]
 //
 // Exit 0: no violation; 77: this machine does not permit the networks that it takes.
 #include <algorithm>
@@ -21,6 +21,7 @@
 #include "chaos/processes.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "chaos/share_judge.h"
 #include "chaos/share_report.h"
 #include "chaos/share_use.h"
@@ -29,11 +30,11 @@
 #include "support/eventually.h"
 
 namespace holdfast::testing {
+namespace shares_run {
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kSkipped = 77;  // ctest treats this exit status as a skip.
 constexpr int kProcesses = 10;
 constexpr int kHoldsPerSecond = 5'000;  // Far more than the processes can take.
 
@@ -156,27 +157,15 @@ class Run {
   Crew crew_;
 };
 
-int Start(const RunOptions& options) {
-  printf("%d nodes, %d s, seed %" PRIu64 "\n", options.servers, options.seconds, options.seed);
-  std::string why = LeaveNetwork();
-  if (why.empty()) {
-    fflush(stdout);  // Otherwise each child would inherit the buffered output.
-    Site site(options.servers, options.seed, why, options.servers);
-    if (why.empty()) return Run(options, site).Do() ? EXIT_SUCCESS : EXIT_FAILURE;
-  }
-  printf("SKIPPED: this machine does not permit networks of one's own: %s\n", why.c_str());
-  return kSkipped;
-}
-
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace shares_run
 
-int main(int argc, char** argv) {
-  const auto options = holdfast::testing::ParseRunOptions(argc, argv);
-  if (options && !options->clock_steps && options->servers >= 3 &&
-      2 * options->servers <= holdfast::testing::kMostHosts) {
-    return holdfast::testing::Start(*options);
-  }
-  fprintf(stderr, "usage: chaos_shares NODES SECONDS [--seed S], with 3 to 6 nodes\n");
-  return 2;
+int RunShares(const RunOptions& options) {
+  std::string why = LeaveNetwork();
+  if (!why.empty()) return SkipRun(why);
+  Site site(options.servers, options.seed, why, options.servers);
+  if (!why.empty()) return SkipRun(why);
+  return shares_run::Run(options, site).Do() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
+
+}  // namespace holdfast::testing

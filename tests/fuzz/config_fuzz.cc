@@ -17,7 +17,7 @@
 #include "lock/core/limits.h"
 #include "redis/core/limits.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::config_fuzz {
 namespace {
 
 using detail::ConfigValue;
@@ -229,24 +229,12 @@ void RunFile(std::string_view text) {
   CheckPart(text, *tree);
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   if (!input.starts_with('#')) return RunFile(input);
   input.remove_prefix(1);
   RunVariables(input);
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-// deepstream's files refer to variables.
-extern "C" int LLVMFuzzerInitialize(int* /*argc*/, char*** /*argv*/) {
-  clearenv();
-  setenv("HOST", "r.example", 1);
-  setenv("PORT", "7000", 1);
-  return 0;
-}
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::config_fuzz

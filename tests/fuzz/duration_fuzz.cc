@@ -14,7 +14,7 @@
 #include "fuzz/check.h"
 #include "holdfast/options.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::duration_fuzz {
 namespace {
 
 using std::chrono::milliseconds;
@@ -122,6 +122,8 @@ void CheckHuman(core::nanoseconds duration) {
         "a number and a unit", text);
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   CheckParse(input);
   std::int64_t number = 0;
@@ -141,10 +143,4 @@ void Run(std::string_view input) {
   }
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::duration_fuzz

@@ -26,7 +26,7 @@
 #include "fuzz/engine_world.h"
 #include "fuzz/reply_text.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::engine_fuzz {
 namespace {
 
 using std::chrono::milliseconds;
@@ -179,6 +179,8 @@ void Step(World& world, char what, std::string_view& rest) {
   StepOfUser(world, what, rest);
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   const int nodes = 1 + (TakeNumber(input, 7) + 6) % 7;  // '1' to '7' as they are.
   const int forgetful = TakeNumber(input, 3);
@@ -192,10 +194,4 @@ void Run(std::string_view input) {
   world.Finish();
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::engine_fuzz

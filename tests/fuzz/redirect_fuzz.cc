@@ -11,7 +11,7 @@
 #include "redis/core/redirect_policy.h"
 #include "redis/core/slots.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::redirect_fuzz {
 namespace {
 
 using core::NodeAddress;
@@ -133,6 +133,8 @@ void CheckWritten(std::string_view text) {
   Check(IsSame(core::ReadRedirect(Print(written)), written), "what a node may say is read", text);
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   CheckWritten(input);
   CheckRoute(input);
@@ -144,10 +146,4 @@ void Run(std::string_view input) {
   }
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::redirect_fuzz

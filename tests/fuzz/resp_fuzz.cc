@@ -12,7 +12,7 @@
 #include "fuzz/reply_text.h"
 #include "redis/core/resp.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::resp_fuzz {
 namespace {
 
 using core::Reply;
@@ -137,6 +137,8 @@ Stream WriteStream(std::string_view text, const ReplyLimits& limits) {
   return stream;
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   const ReplyLimits& limits = kLimits[TakeByte(input) % kLimits.size()];
   const std::uint32_t cuts = 1 + TakeByte(input);
@@ -151,10 +153,4 @@ void Run(std::string_view input) {
   Check(whole.end == pieces.end, "how it ends does not depend on the pieces");
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::resp_fuzz

@@ -7,7 +7,7 @@
 #include "fuzz/check.h"
 #include "lock/core/nodes/server_info.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::server_info_fuzz {
 namespace {
 
 using core::ParseInfo;
@@ -76,6 +76,8 @@ void CheckLineEnds(std::string_view text, const ServerInfo& whole) {
   Check(IsSame(info, whole), "both line ends are read");
 }
 
+}  // namespace
+
 void Run(std::string_view text) {
   ServerInfo info;
   const bool is_info = ParseInfo(text, info);
@@ -88,10 +90,4 @@ void Run(std::string_view text) {
   Check(ParseInfo(text, again) == is_info && IsSame(again, info), "said twice it says the same");
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::server_info_fuzz

@@ -16,7 +16,7 @@
 #include "redis/core/topology.h"
 #include "redis/core/topology_reply.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::topology_fuzz {
 namespace {
 
 using core::CleanHost;
@@ -182,6 +182,8 @@ void CheckError(const absl::Status& status, ReplyView reply) {
         "an error reply is no violation of the protocol", MessageOf(status));
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   const unsigned char kind = TakeByte(input);
   const unsigned char move = TakeByte(input);
@@ -198,10 +200,4 @@ void Run(std::string_view input) {
   CheckLearn(*topology, edges);
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::topology_fuzz

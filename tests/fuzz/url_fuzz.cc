@@ -10,7 +10,7 @@
 #include "fuzz/check.h"
 #include "redis/core/url.h"
 
-namespace holdfast::fuzz {
+namespace holdfast::fuzz::url_fuzz {
 namespace {
 
 constexpr std::string_view kSecrets[] = {"hunter2xyzzy", "k0rrekthorse"};
@@ -116,6 +116,8 @@ void CheckSecret(std::string_view text) {
         "the mask does not depend on the secret", text);
 }
 
+}  // namespace
+
 void Run(std::string_view input) {
   Check(IsPrintable(MaskUrl(input)), "a mask is printable");
   const auto endpoint = ParseUrl(input);
@@ -132,10 +134,4 @@ void Run(std::string_view input) {
   if (input.find('\n') != std::string_view::npos) CheckFields(input);
 }
 
-}  // namespace
-}  // namespace holdfast::fuzz
-
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  holdfast::fuzz::Run(holdfast::fuzz::AsText(data, size));
-  return 0;
-}
+}  // namespace holdfast::fuzz::url_fuzz

@@ -2,7 +2,7 @@
 // network, their clocks, and the processes themselves. Never two holders of a name at once, each
 // token larger than the one before it, no update lost, nothing left behind.
 //
-//   chaos NODES SECONDS [--seed S] [--clock-steps]
+//   chaos nodes NODES SECONDS [--seed S] [--clock-steps]
 //
 // With --clock-steps the wall clocks of nodes are set while they run; then two may well hold a lock
 // at once, and the rest has to hold all the same. Prints what was done and what came of it. Exit 0:
@@ -27,16 +27,16 @@
 #include "chaos/program.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
+#include "chaos/scenarios.h"
 #include "chaos/site.h"
 #include "chaos/store.h"
 #include "support/eventually.h"
 
 namespace holdfast::testing {
+namespace nodes_run {
 namespace {
 
 using namespace std::chrono_literals;
-
-constexpr int kSkipped = 77;  // ctest treats this exit status as a skip.
 
 constexpr int kScripts = 2;
 constexpr int kRuns = 3;
@@ -217,27 +217,15 @@ class Run {
   Mischiefs mischiefs_;
 };
 
-int Start(const RunOptions& options) {
-  printf("%d nodes, %d s, seed %" PRIu64 "%s\n", options.servers, options.seconds, options.seed,
-         options.clock_steps ? ", clocks are set" : "");
-  std::string why = LeaveNetwork();
-  if (why.empty()) {
-    fflush(stdout);  // Otherwise each child would inherit the buffered output.
-    Site site(options.servers, options.seed, why);
-    if (why.empty()) return Run(options, site).Do();
-  }
-  printf("SKIPPED: this machine does not permit networks of one's own: %s\n", why.c_str());
-  return kSkipped;
-}
-
 }  // namespace
-}  // namespace holdfast::testing
+}  // namespace nodes_run
 
-int main(int argc, char** argv) {
-  const auto options = holdfast::testing::ParseRunOptions(argc, argv);
-  if (options && options->servers <= holdfast::testing::kMostNodes) {
-    return holdfast::testing::Start(*options);
-  }
-  fprintf(stderr, "usage: chaos NODES SECONDS [--seed S] [--clock-steps]\n");
-  return 2;
+int RunNodes(const RunOptions& options) {
+  std::string why = LeaveNetwork();
+  if (!why.empty()) return SkipRun(why);
+  Site site(options.servers, options.seed, why);
+  if (!why.empty()) return SkipRun(why);
+  return nodes_run::Run(options, site).Do();
 }
+
+}  // namespace holdfast::testing

@@ -11,7 +11,7 @@ packages_for() {
   [[ ! $1 =~ ^(clang|lint)$ ]] || echo clang
   [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang libclang-rt-dev llvm
   [[ $1 != fuzz* ]] || echo clang libclang-rt-dev
-  ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev pkgconf \
+  ! has_tests "$2" || echo libgtest-dev libgmock-dev jq libjemalloc-dev liblua5.1-0-dev pkgconf \
     libboost-dev openssl python3 tzdata universal-ctags zsh
   ! has_bench "$2" || echo libbenchmark-dev
   [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev

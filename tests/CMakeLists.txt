@@ -60,6 +60,8 @@ if(TARGET cli_test)
   target_compile_definitions(cli_test PRIVATE HOLDFAST_PROGRAM="$<TARGET_FILE:holdfast_program>"
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   add_dependencies(cli_test holdfast_program)
+  file(GLOB transcripts CONFIGURE_DEPENDS cli/transcripts/*.txt)
+  set_property(TARGET cli_test PROPERTY LINK_DEPENDS ${transcripts})  # Linking lists their cases.
 endif()
 
 # Real time, and processes of other languages: what sanitizers cost would be measured, and little

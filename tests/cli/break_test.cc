@@ -9,7 +9,6 @@
 namespace holdfast::testing::break_test {
 namespace {
 
-using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 constexpr char kToken[] = "0123456789abcdef0123456789abcdef";
@@ -40,45 +39,6 @@ class BreakTest : public ProgramTest {
 
   TempDir dir_;
 };
-
-TEST_F(BreakTest, RemovesTheLockOfAHolderThatIsGone) {
-  const Json lock = Acquire("a");
-  const Finished end = Run({"break", "a", "--yes"});
-  EXPECT_EQ(end.exit_status, 0) << end;
-  EXPECT_THAT(end.err, AllOf(HasSubstr("a: held by alice since 20"), HasSubstr(" s left\n"),
-                             HasSubstr("a: removed, it is free")));
-  EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
-  EXPECT_GT(Acquire("a")["fence"], lock["fence"]) << "fences go on rising";
-  EXPECT_EQ(Run({"release", "a", lock["token"]}).exit_status, 74) << "the old holder lost it";
-}
-
-TEST_F(BreakTest, AFreeLockIsLeftAsItIs) {
-  const Finished end = Run({"break", "a", "--yes"});
-  EXPECT_EQ(end.exit_status, 0) << end;
-  EXPECT_THAT(end.err, HasSubstr("a: free, there is nothing to remove"));
-  EXPECT_EQ(Json::parse(Run({"break", "a", "--yes", "--json"}).out)["removed"], false);
-  EXPECT_EQ(Run({"break", "", "--yes"}).exit_status, 64);
-}
-
-TEST_F(BreakTest, WithoutATerminalItWantsToBeSure) {
-  OnAll({"SET", "lock:a", "v"});
-  const Finished end = Run({"break", "a"}, "y\n");
-  EXPECT_EQ(end.exit_status, 64) << end;
-  EXPECT_THAT(end.err, HasSubstr("--yes"));
-  EXPECT_EQ(nodes_.CountWith("lock:a"), 3);
-}
-
-TEST_F(BreakTest, RemovesKeysOfOtherProgramsAndOfAttempts) {
-  OnAll({"HSET", "lock:hash", "f", "v"});
-  OnAll({"SET", "lock:string", "v"});
-  nodes_[1].Command({"SET", "lock:attempt", std::string(kToken) + ":0:bob", "PX", "60000"});
-  for (const std::string name : {"hash", "string", "attempt"}) {
-    const Finished end = Run({"break", name, "--yes", "--json"});
-    EXPECT_EQ(end.exit_status, 0) << end;
-    EXPECT_EQ(Json::parse(end.out)["removed"], true) << end;
-    EXPECT_EQ(nodes_.CountWith("lock:" + name), 0) << name;
-  }
-}
 
 TEST_F(BreakTest, DoesNotClaimToHaveRemovedAKeyThatWentByItself) {
   nodes_[1].Command({"SET", "lock:a", std::string(kToken) + ":0:bob"});
@@ -117,19 +77,6 @@ TEST_F(BreakTest, RemovesOnlyWhatItHasShown) {
   EXPECT_THAT(other_holder.out, HasSubstr("nothing was removed, since by now it is held by bob"));
   EXPECT_EQ(b->Wait().exit_status, 75);
   EXPECT_EQ(nodes_.CountWith("lock:a") + nodes_.CountWith("lock:b"), 6);
-}
-
-TEST_F(BreakTest, NeedsAQuorumOfTheNodes) {
-  Acquire("a");
-  Acquire("b");
-  nodes_[0].Kill();
-  const Finished two = Run({"break", "a", "--yes"});
-  EXPECT_EQ(two.exit_status, 0) << two;
-  EXPECT_THAT(two.err, HasSubstr(nodes_[0].address() + " is left out"));
-  nodes_[1].Kill();
-  const Finished one = Run({"break", "b", "--yes"});
-  EXPECT_EQ(one.exit_status, 69) << one;
-  EXPECT_EQ(nodes_.CountWith("lock:b"), 1);
 }
 
 TEST(BreakOnACluster, FindsTheSeatsOfTheLock) {

@@ -37,32 +37,6 @@ class DoctorTest : public ProgramTest {
   }
 };
 
-// Options that make a server refuse writes, and the word in its error.
-const std::vector<std::pair<Words, std::string>> kRefusals = {
-    {{"maxmemory", "1mb"}, "OOM"},
-    {{"min-replicas-to-write", "1"}, "NOREPLICAS"},
-};
-
-TEST_F(DoctorTest, ServersThatRefuseWritesAreNamedWithTheirWords) {
-  for (const auto& [option, words] : kRefusals) {
-    SetEverywhere(option[0], option[1]);
-    const Finished end = Run({"doctor"});
-    EXPECT_EQ(end.exit_status, 69) << end;
-    EXPECT_THAT(end.out, HasSubstr("0 of 3 nodes vote"));
-    for (const auto& node : nodes_) {
-      EXPECT_THAT(end.out, ::testing::ContainsRegex(node->address() + " +no +" + words));
-    }
-    SetEverywhere(option[0], "0");
-  }
-  EXPECT_EQ(Run({"doctor"}).exit_status, 0);
-}
-
-TEST_F(DoctorTest, ExplainsNoReplicas) {
-  SetEverywhere("min-replicas-to-write", "1");
-  EXPECT_THAT(Run({"doctor"}).out,
-              HasSubstr("fewer replicas follow it than min-replicas-to-write"));
-}
-
 TEST_F(DoctorTest, WarnsOfAMasterThatWouldGoOnAfterAFailOver) {
   RedisServer replica(Durability::kNone);
   replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(nodes_[0].port())});
@@ -97,49 +71,6 @@ TEST(DoctorOfRedis8Test, SaysWhyThreadsAreNotDurable) {
   EXPECT_THAT(end.out, AllOf(HasSubstr("it is not durable"), HasSubstr("set io-threads 1")));
 }
 
-TEST_F(DoctorTest, OneThatRefusesWritesIsAFlaw) {
-  nodes_[1].Command({"CONFIG", "SET", "maxmemory", "1mb"});
-  const Json seen = Examine(1);
-  EXPECT_EQ(seen["quorum_votes"], true);
-  EXPECT_EQ(seen["flawless"], false);
-  EXPECT_EQ(seen["nodes"][0]["votes"], true);
-  EXPECT_EQ(seen["nodes"][0]["took_lock"], true);
-  EXPECT_EQ(seen["nodes"][1]["votes"], false);
-  EXPECT_EQ(seen["nodes"][1]["took_lock"], false);
-  EXPECT_THAT(seen["nodes"][1]["reason"].get<std::string>(), HasSubstr("OOM"));
-}
-
-// A missing right, and a key that the user may not access.
-TEST_F(DoctorTest, MissingRightsAre77) {
-  for (const std::string rules :
-       {"~lock:* ~holdfast:* +@all -set", "~lock:* ~holdfast:* +@all -del",
-        "~lock:* ~holdfast:* +@all -pexpire", "~other:* ~holdfast:* +@all",
-        "~lock:* ~holdfast:guard +@all"}) {
-    std::vector<std::string> env = {"HOLDFAST_NODES="};
-    for (const auto& node : nodes_) {
-      Words words = {"ACL", "SETUSER", "bob", "reset", "on", ">pw"};
-      for (std::size_t at = 0; at < rules.size();) {
-        const std::size_t end = std::min(rules.find(' ', at), rules.size());
-        words.push_back(rules.substr(at, end - at));
-        at = end + 1;
-      }
-      EXPECT_EQ(node->Command(words), "OK") << rules;
-      env[0] += (env[0].back() == '=' ? "" : ",") + node->url("bob:pw@");
-    }
-    const Finished end = RunAlone({"doctor"}, env);
-    EXPECT_EQ(end.exit_status, 77) << rules << ": " << end;
-    EXPECT_THAT(end.out, ::testing::ContainsRegex("no +.*([Uu]ser|permissions)")) << rules;
-  }
-}
-
-TEST_F(DoctorTest, LeavesNothingBehind) {
-  const std::string before = nodes_[0].Command({"DBSIZE"});
-  EXPECT_EQ(Run({"doctor"}).exit_status, 0);
-  // The counters of its locks expire after a millisecond, and the server removes them later.
-  EXPECT_TRUE(Eventually([&] { return nodes_[0].Command({"DBSIZE"}) == before; }))
-      << nodes_[0].Command({"KEYS", "*"});
-}
-
 TEST_F(DoctorTest, ManyAtOnceDoNotDisturbEachOther) {
   std::vector<std::unique_ptr<Process>> doctors;
   for (int i = 0; i < 8; ++i) doctors.push_back(Start({"doctor"}));
@@ -171,27 +102,6 @@ TEST_F(DoctorTest, AJobThatWaitsSaysWhenTheReasonChanges) {
   EXPECT_TRUE(job->WaitForOutput("OOM"));
   SetEverywhere("maxmemory", "0");
   EXPECT_EQ(job->Wait().exit_status, 0);
-}
-
-TEST(Doctor, ClaimsNothingOfWhatItCouldNotTry) {
-  const RedisServer node(Durability::kNone);
-  const std::vector<std::string> env = {"HOLDFAST_NODES=" + node.url()};
-  const Finished text = RunAlone({"doctor"}, env);
-  EXPECT_EQ(text.exit_status, 69) << text;
-  EXPECT_THAT(text.out, AllOf(HasSubstr("votes in"), HasSubstr("was not tried")));
-  const Json seen = Json::parse(RunAlone({"doctor", "--json"}, env).out);
-  EXPECT_EQ(seen["nodes"][0]["took_lock"], nullptr);
-}
-
-// It may be a promoted server that was restarted while the old master still writes.
-TEST(DoctorOfAnEmptyMasterTest, ItWaitsForTheOverlapIfItIsSetUpForReplicas) {
-  RedisServer master, replica;
-  master.Command({"DEL", "holdfast:guard"});
-  replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(master.port())});
-  master.Command({"CONFIG", "SET", "min-replicas-to-write", "1"});
-  ASSERT_TRUE(Eventually([&] { return master.Command({"SET", "written", "1"}) == "OK"; }));
-  const Finished end = RunAlone({"doctor", "--nodes", master.url()});
-  EXPECT_EQ(master.Command({"HGET", "holdfast:guard", "max_ttl"}), "42000") << end;
 }
 
 }  // namespace

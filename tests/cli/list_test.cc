@@ -11,15 +11,9 @@
 namespace holdfast::testing::list_test {
 namespace {
 
-using ::testing::AllOf;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::MatchesRegex;
-using ::testing::Not;
-using ::testing::StartsWith;
 
 constexpr char kToken[] = "0123456789abcdef0123456789abcdef";
-constexpr char kOtherToken[] = "fedcba9876543210fedcba9876543210";
 
 std::vector<Json> Lines(const Finished& end) {
   std::istringstream out(end.out);
@@ -56,101 +50,6 @@ class ListTest : public ProgramTest {
   }
 };
 
-TEST_F(ListTest, ShowsWhoHoldsALockSinceWhen) {
-  const Json lock =
-      Json::parse(Run({"acquire", "order:42", "--owner", "alice", "--ttl", "20s", "--json"}).out);
-  const std::vector<Json> locks = List();
-  ASSERT_EQ(locks.size(), 1U);
-  EXPECT_EQ(locks[0]["name"], "order:42");
-  EXPECT_EQ(locks[0]["state"], "held");
-  EXPECT_EQ(locks[0]["holder"], "alice");
-  EXPECT_EQ(locks[0]["fence"], lock["fence"]);
-  EXPECT_GT(locks[0]["remaining_ms"].get<int>(), 10'000);
-  EXPECT_THAT(locks[0]["since"].get<std::string>(),
-              MatchesRegex("20[0-9]{2}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z"));
-  const Finished text = Run({"list"});
-  EXPECT_THAT(text.out, AllOf(StartsWith("NAME"), HasSubstr("\norder:42  alice   20"),
-                              HasSubstr(lock["fence"].dump())));
-  EXPECT_EQ(text.err, "");
-  EXPECT_THAT(text.out + locks[0].dump(), Not(HasSubstr(lock["token"].get<std::string>())));
-}
-
-TEST_F(ListTest, ShowsNamesThatMatchThePatternBehindThePrefix) {
-  const std::string prefix = "a*?[b]\\:";
-  for (const std::string name : {"order:1", "order:2", "user:1"}) {
-    EXPECT_EQ(Run({"acquire", name, "--key-prefix", prefix}).exit_status, 0);
-  }
-  EXPECT_EQ(Run({"acquire", "axxb\\:order:3", "--key-prefix", ""}).exit_status, 0);
-  const auto names = [&](const std::string& pattern) {
-    return NamesOf(List({pattern, "--key-prefix", prefix}));
-  };
-  EXPECT_EQ(names("*"), (Words{"order:1", "order:2", "user:1"}));
-  EXPECT_EQ(names("order:*"), (Words{"order:1", "order:2"}));
-  EXPECT_EQ(names("*:[2-3]"), Words{"order:2"});
-  EXPECT_THAT(names("order"), IsEmpty());
-  EXPECT_THAT(Run({"list", "order"}).err, HasSubstr("no lock has a name like order"));
-  const Finished empty = Run({"list", ""});
-  EXPECT_EQ(empty.exit_status, 64) << empty;
-}
-
-TEST_F(ListTest, WithoutAPrefixTheKeysOfTheProtocolAreNoLocks) {
-  EXPECT_EQ(Run({"acquire", "a", "--key-prefix", ""}).exit_status, 0);
-  // Else the nodes may have forgotten that the job has run, and refuse it.
-  for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
-  const Finished job = Run({"run", "--once-per", "1h", "--key-prefix", "", "b", "--", "true"});
-  ASSERT_EQ(job.exit_status, 0) << job;
-  for (const char* key :
-       {"holdfast:guard:waits", "holdfast:wait:a", "holdfast:way:1:a", "holdfast:client:1"}) {
-    nodes_[0].Command({"SET", key, "1"});
-  }
-  EXPECT_EQ(NamesOf(List({"--key-prefix", ""})), Words{"a"});
-}
-
-TEST_F(ListTest, SaysWhatBecameOfNamesThatNobodyHolds) {
-  Hold("attempt", nodes_[2]);
-  Hold("split", nodes_[0]);
-  Hold("split", nodes_[1], kOtherToken);
-  const std::vector<Json> locks = List();
-  ASSERT_EQ(NamesOf(locks), (Words{"attempt", "split"}));
-  EXPECT_EQ(locks[0]["state"], "free");
-  EXPECT_EQ(locks[0]["note"],
-            "free: 1 of 3 nodes has a key of bob, from an attempt or a lost lock");
-  EXPECT_EQ(locks[1]["state"], "split") << "two attempts of one owner are no holder";
-  EXPECT_TRUE(locks[1]["holder"].is_null());
-}
-
-TEST_F(ListTest, InspectAgreesWithTheList) {
-  const auto inspect = [&] { return Json::parse(Run({"inspect", "--json", "a"}).out); };
-  Hold("a", nodes_[0]);
-  Hold("a", nodes_[1], kOtherToken);
-  EXPECT_EQ(List().at(0)["state"], "split");
-  EXPECT_EQ(inspect()["state"], "split");
-  EXPECT_THAT(inspect().dump(), Not(HasSubstr(kToken)));
-  nodes_[1].Kill();
-  EXPECT_EQ(List().at(0)["state"], "unknown");
-  EXPECT_EQ(inspect()["state"], "unknown");
-  EXPECT_EQ(Run({"inspect", "-q", "a"}).exit_status, 1) << "a quorum answers";
-}
-
-TEST_F(ListTest, ReadsAReplica) {
-  nodes_[0].Command({"SET", "lock:a", "v"});
-  RedisServer replica;
-  nodes_[0].Command({"CONFIG", "SET", "repl-diskless-sync-delay", "0"});
-  replica.Command({"REPLICAOF", "127.0.0.1", std::to_string(nodes_[0].port())});
-  ASSERT_TRUE(Eventually([&] { return replica.Command({"EXISTS", "lock:a"}) == "1"; }));
-  const Finished end = Run({"list", "--names", "--nodes", replica.url()});
-  EXPECT_EQ(end.exit_status, 0) << end;
-  EXPECT_EQ(end.out, "a\n");
-  EXPECT_THAT(end.err, HasSubstr("it is a replica"));
-}
-
-TEST_F(ListTest, NamesThePermissionThatItLacks) {
-  for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "-scan"});
-  const Finished end = Run({"list"});
-  EXPECT_EQ(end.exit_status, 77) << end;
-  EXPECT_THAT(end.err, HasSubstr("+scan"));
-}
-
 TEST_F(ListTest, CommandsThatOnlyReadWriteNothingToEmptyServers) {
   for (const auto& node : nodes_) node->Command({"DEL", "holdfast:guard"});
   for (const Words& words : {Words{"list"}, Words{"top", "--once"}, Words{"jobs"},
@@ -168,51 +67,6 @@ TEST_F(ListTest, CommandsThatOnlyReadWriteNothingToEmptyServers) {
   ASSERT_TRUE(watch->WaitForOutput("a  alice\n")) << taken;
   EXPECT_EQ(Run({"release", "a", taken.out.substr(0, 32)}).exit_status, 0);
   EXPECT_TRUE(watch->WaitForOutput("a  free\n"));
-}
-
-TEST_F(ListTest, ShowsKeysOfOtherPrograms) {
-  for (const auto& node : nodes_) {
-    node->Command({"HSET", "lock:hash", "f", "v"});
-    node->Command({"RPUSH", "lock:list", "v"});
-    node->Command({"SET", "lock:string", "v", "PX", "60000"});
-    node->Command({"SET", "lock:long", std::string(1'000'000, 'x')});
-  }
-  Hold("mine", 3);
-  const std::vector<Json> locks = List();
-  ASSERT_EQ(NamesOf(locks), (Words{"hash", "list", "long", "mine", "string"}));
-  EXPECT_EQ(locks[0]["state"], "foreign");
-  EXPECT_EQ(locks[0]["note"], "taken by a hash of another program");
-  EXPECT_TRUE(locks[0]["remaining_ms"].is_null());
-  EXPECT_EQ(locks[3]["holder"], "bob");
-  EXPECT_TRUE(locks[3]["since"].is_null()) << "without fencing nobody knows";
-  EXPECT_GT(locks[4]["remaining_ms"].get<int>(), 0);
-  EXPECT_THAT(Run({"list"}).out, HasSubstr("never ends"));
-}
-
-TEST_F(ListTest, NamesAndHoldersDoNotControlTheTerminal) {
-  for (const auto& node : nodes_) {
-    node->Command({"SET", "lock:a\x1b[2J", std::string(kToken) + ":0:\x1b[31mbob", "PX", "60000"});
-  }
-  EXPECT_THAT(Run({"list"}).out,
-              AllOf(HasSubstr("a\\x1b[2J"), HasSubstr("\\x1b[31mbob"), Not(HasSubstr("\x1b"))));
-}
-
-TEST_F(ListTest, NodesThatDoNotAnswerAreNamed) {
-  Hold("a", 3);
-  Hold("b", 1);
-  nodes_[1].Kill();
-  const Finished one = Run({"list"});
-  EXPECT_EQ(one.exit_status, 0) << one;
-  EXPECT_THAT(one.out, HasSubstr("bob"));
-  EXPECT_THAT(one.err, HasSubstr(nodes_[1].address() + " is left out: cannot connect"));
-  EXPECT_EQ(List()[1]["note"], "perhaps held: 1 of 3 nodes has a key of bob; 1 does not vote");
-  nodes_[2].Kill();
-  const Finished two = Run({"list", "--json"});
-  EXPECT_EQ(two.exit_status, 69) << two;
-  const std::vector<Json> lines = Lines(two);
-  ASSERT_EQ(lines.size(), 3U);
-  EXPECT_EQ(lines[0]["state"], "unknown");
-  EXPECT_EQ(lines[2]["error"]["message"], "only 1 of 3 nodes answered, and 2 are needed");
 }
 
 TEST_F(ListTest, ANodeThatMayHaveLostItsLocksDoesNotMakeThemFree) {
@@ -249,13 +103,6 @@ TEST_F(ListTest, ShowsEachOfManyLocksOnceAndHoldsUpNoServer) {
     EXPECT_GT(node->CallsOf("scan"), 15);
     EXPECT_GT(node->CallsOf("evalsha"), 40);
   }
-}
-
-TEST_F(ListTest, EndsWhenNobodyReadsItsOutput) {
-  Hold("a", 3);
-  const Finished end =
-      Process({"sh", "-c", "\"$0\" list >/dev/full", HOLDFAST_PROGRAM}, Env()).Wait();
-  EXPECT_EQ(end.exit_status, 71) << end;
 }
 
 TEST(ListOnACluster, ShowsTheLocksOfAllGroupsOnce) {

@@ -154,5 +154,22 @@ TEST_F(OncePerOnNewServersTest, ServersThatAreMarkedAsNewAcceptTheFirstRun) {
   EXPECT_EQ(end.out, "ran\n") << end;
 }
 
+TEST_F(OncePerTest, JobsTellsARunThatGoesOnFromOneWhoseHostDied) {
+  const auto ago = [](int seconds) {
+    return absl::FormatTime(absl::RFC3339_sec, absl::Now() - absl::Seconds(seconds),
+                            absl::UTCTimeZone());
+  };
+  const auto running =
+      Start({"run", "--once-at", ago(5), "report", "--", "sh", "-c", "echo up; exec sleep 60"});
+  ASSERT_TRUE(running->WaitForOutput("up"));
+  EXPECT_EQ(Json::parse(Run({"jobs", "--json"}).out)["runs"][0]["result"], "runs");
+  const Finished next = Run({"run", "--once-at", ago(1), "report", "--", "true"});
+  EXPECT_EQ(next.exit_status, 75) << next;
+  EXPECT_THAT(next.err, HasSubstr("report: the previous run is still in progress, by "));
+  running->Signal(SIGKILL);
+  for (const auto& node : nodes_) node->Command({"DEL", "lock:report"});
+  EXPECT_EQ(Json::parse(Run({"jobs", "--json"}).out)["runs"][0]["result"], "end unknown");
+}
+
 }  // namespace
 }  // namespace holdfast::testing::once_per_test

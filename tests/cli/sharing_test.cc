@@ -14,7 +14,6 @@ namespace {
 using ::testing::AllOf;
 using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kReader[] = "--shared";
 constexpr char kPermit[] = "--max-holders=2";
@@ -33,45 +32,7 @@ class SharingTest : public ProgramTest {
   }
 
   Json Shown(const std::string& command) { return Json::parse(Run({command, "--json", "a"}).out); }
-
-  // Gives a node the readers with these numbers. Their owners try to control the terminal.
-  void Plant(int node, const std::vector<int>& readers, bool expired = false) {
-    const std::string expiry = expired ? "1" : "9000000000000";
-    Words words = {"HSET", "lock:a", "holders",
-                   std::to_string(readers.size()) + ":0:" + expiry + ":" + expiry + ":"};
-    for (const int reader : readers) {
-      words.push_back(std::string(28, 'a') + std::to_string(1000 + reader));
-      words.push_back("7:" + expiry + ":0:\x1b[m" + std::to_string(reader));
-    }
-    nodes_[node].Command(words);
-  }
 };
-
-TEST(SharingUsage, WhatMakesNoSenseIsRefused) {
-  const std::vector<std::pair<Words, std::string>> cases = {
-      {{"run", "-s", kPermit, "a", "--", "true"}, "choose one"},
-      {{"acquire", "-s", kPermit, "a"}, "choose one"},
-      {{"bench", "-s", kPermit}, "choose one"},
-      {{"run", "-s", "--once-per=1m", "a", "--", "true"}, "--once-per runs the command on one"},
-      {{"run", kPermit, "--once-at=2027-03-28T02:30:00Z", "a", "--", "true"}, "--once-at runs"},
-      {{"acquire", kPermit, "a", "b"}, "a permit has one name"},
-      {{"acquire", "--max-holders=0", "a"}, "from 1 to 1000"},
-      {{"acquire", "--max-holders=10m", "a"}, "'10m' is not a whole number"},
-      {{"resize", "a", "1001"}, "from 1 to 1000"},
-      {{"resize", "a"}, "N is required"}};
-  for (const auto& [words, text] : cases) {
-    const Finished end = RunAlone(words);
-    EXPECT_EQ(end.exit_status, 64) << end;
-    EXPECT_THAT(end.err, HasSubstr(text));
-  }
-}
-
-TEST_F(SharingTest, ReadersAdmitOnlyReaders) {
-  Take(kReader, "alice");
-  EXPECT_EQ(Run({"run", "-sn", "a", "b", "--", "printenv", "HOLDFAST_MODE"}).out, "shared\n");
-  EXPECT_EQ(Try("-q"), 75);
-  EXPECT_EQ(Try(kPermit), 75);
-}
 
 TEST_F(SharingTest, TheCommandLearnsItsSlotAlsoUnderAFurtherLock) {
   const Json first = Json::parse(Run({"acquire", "--json", "--ttl=30s", kPermit, "a"}).out);
@@ -127,20 +88,6 @@ TEST_F(SharingTest, AReaderThatWantsToWriteIsToldWhomItWaitsFor) {
   run->Wait();
 }
 
-TEST_F(SharingTest, AnotherNumberOfPermitsNeedsAResize) {
-  Take(kPermit, "alice");
-  Take(kPermit, "bob");
-  const Finished refused = Run({"run", "--max-holders=3", "-E", "0", "a", "--", "true"});
-  EXPECT_EQ(refused.exit_status, 78);
-  EXPECT_THAT(refused.err, AllOf(HasSubstr("a has 2 permits, not 3"),
-                                 HasSubstr("holdfast resize a 3"), Not(HasSubstr("reconfigure"))));
-  EXPECT_THAT(Run({"resize", "a", "3"}).err, HasSubstr("has 3 permits now (2 before)"));
-  EXPECT_EQ(Try("--max-holders=3"), 0);
-  EXPECT_EQ(Json::parse(Run({"acquire", "--json", kPermit, "a"}).out)["error"]["max_holders"], 3);
-  EXPECT_THAT(Run({"resize", "--", "a", "1"}).err, HasSubstr("2 holders keep their permits"));
-  EXPECT_EQ(Shown("list")["max_holders"], 1);
-}
-
 TEST_F(SharingTest, HoldersAreShownAndBroken) {
   const std::string slot = Take(kPermit, "alice").substr(33);
   Take(kPermit, "bob");
@@ -157,35 +104,6 @@ TEST_F(SharingTest, HoldersAreShownAndBroken) {
   EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
 }
 
-TEST_F(SharingTest, EachHolderHasAQuorumOfItsOwn) {
-  Plant(0, {1, 2});
-  Plant(1, {2, 3, 4, 5});
-  Plant(2, {3, 1});
-  for (const char* command : {"inspect", "list"}) {
-    EXPECT_EQ(Shown(command)["holder"], "3 readers") << command;
-    EXPECT_THAT(Run({command, "a"}).out, AllOf(HasSubstr("\\x1b[m3"), Not(HasSubstr("\x1b"))));
-  }
-}
-
-TEST_F(SharingTest, AttemptsAndExpiredReadersHoldNothing) {
-  Plant(0, {1});
-  Plant(1, {2});
-  Plant(2, {1, 2}, true);
-  for (const char* command : {"inspect", "list"}) EXPECT_EQ(Shown(command)["state"], "split");
-  EXPECT_EQ(Run({"break", "-y", "a"}).exit_status, 0);
-  EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
-}
-
-TEST_F(SharingTest, ManyReadersAreCountedAndAllBroken) {
-  std::vector<int> readers;
-  for (int i = 0; i < 130; ++i) readers.push_back(i);
-  for (int node = 0; node < 3; ++node) Plant(node, readers);
-  EXPECT_EQ(Shown("list")["holders"], 130);
-  EXPECT_THAT(Run({"inspect", "a"}).out, HasSubstr("... and 30 more"));
-  EXPECT_EQ(Run({"break", "-y", "a"}).exit_status, 0);
-  EXPECT_EQ(nodes_.CountWith("lock:a"), 0);
-}
-
 TEST_F(SharingTest, WatchTellsWhoComesAndGoes) {
   const std::string alice = Take(kReader, "alice");
   Take(kReader, "bob");
@@ -194,24 +112,6 @@ TEST_F(SharingTest, WatchTellsWhoComesAndGoes) {
   Run({"release", "a", alice});
   Take(kReader, "carol");
   EXPECT_TRUE(watch->WaitForOutput("2 readers: bob, carol\n"));
-}
-
-TEST_F(SharingTest, WithoutAPrefixTheProtocolsKeysAreNoLocks) {
-  ASSERT_EQ(Run({"resize", "--key-prefix", "", "a", "2"}).exit_status, 0);
-  nodes_[0].Command({"SET", "holdfast:wanted:a", "1"});
-  nodes_[0].Command({"SET", "holdfast:guard:revoked:" + std::string(32, 'e'), "1"});
-  EXPECT_THAT(Run({"list", "--key-prefix", ""}).err, HasSubstr("no locks"));
-}
-
-TEST_F(SharingTest, MissingRightsAreNamed) {
-  Take(kReader, "alice");
-  EXPECT_THAT(Run({"doctor"}).out, Not(HasSubstr("+hdel")));
-  for (const auto& node : nodes_) node->Command({"ACL", "SETUSER", "default", "-hdel", "-hgetall"});
-  const Finished doctor = Run({"doctor"});
-  EXPECT_EQ(doctor.exit_status, 0) << doctor;
-  EXPECT_THAT(doctor.out, HasSubstr("lacks +hdel or +hgetall"));
-  for (const char* command : {"inspect", "list"}) EXPECT_EQ(Shown(command)["holder"], "1 reader");
-  EXPECT_EQ(Run({"break", "-y", "a"}).exit_status, 77);
 }
 
 TEST_F(SharingTest, BenchIsSoundAndLeavesNoNumberBehind) {

@@ -51,5 +51,17 @@ TEST_F(WatchTest, SaysWhenItCannotTell) {
   EXPECT_EQ(Json::parse(end.out.substr(0, end.out.find('\n')))["state"], "held");
 }
 
+TEST_F(WatchTest, SaysWhyNodesDoNotVote) {
+  for (const auto& node : nodes_) {
+    node->Command({"CONFIG", "SET", "appendonly", "no"});
+    node->Command({"DEL", "holdfast:guard"});  // Removes the mark of a new server.
+  }
+  const auto watch = Start({"watch"});
+  for (const auto& node : nodes_) node->Command({"SET", "lock:a", "x"});
+  ASSERT_TRUE(watch->WaitForOutput("another program"));
+  watch->Signal(SIGTERM);
+  EXPECT_THAT(watch->Wait().err, HasSubstr(nodes_[0].address() + " does not vote: it is new"));
+}
+
 }  // namespace
 }  // namespace holdfast::testing::watch_test

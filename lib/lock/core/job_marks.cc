@@ -21,6 +21,21 @@ std::string WhyNot(const std::string& how, const std::string& who) {
   return "already run by " + who;
 }
 
+// Returns the answer among `nodes` whose owner most of them name. A node that missed a run knows
+// only that its time is closed, so that answer counts last.
+const NodeView& BestWitness(const Votes& votes, NodeSet nodes) {
+  const auto rank = [&](int node) {
+    int agreeing = 0;
+    for (const int other : nodes) agreeing += votes.views[other].holder == votes.views[node].holder;
+    return votes.views[node].reason.starts_with("closed") ? 0 : agreeing;
+  };
+  int best = *nodes;
+  for (const int node : nodes) {
+    if (rank(node) > rank(best)) best = node;
+  }
+  return votes.views[best];
+}
+
 }  // namespace
 
 void JobMarks::StartCheck(Acquisition& call, TimePoint now) {
@@ -93,8 +108,10 @@ Failure JobMarks::RefusalOf(const Round& round) const {
   Failure failure = FailureOf(round.votes, context_.options.admission.nodes);
   failure.kind = running ? Failure::Kind::kHeld : Failure::Kind::kAlreadyRun;
   failure.remaining.reset();
-  std::string how;
-  for (const int node : round.votes.nodes_with(Vote::kHeld)) how = round.votes.views[node].reason;
+  const NodeSet done = round.votes.nodes_with(Vote::kHeld) - round.job.running;
+  const NodeView& witness = BestWitness(round.votes, running ? round.job.running : done);
+  failure.holder = witness.holder;
+  const std::string& how = witness.reason;
   const std::string who = Printable(failure.holder);
   failure.summary =
       running ? "the previous run is still in progress, by " + who + " " + how : WhyNot(how, who);

@@ -58,6 +58,24 @@ TEST_F(FiringTest, WhoComesTooLateHearsSoAfterOneRoundTrip) {
   EXPECT_EQ(nodes_.Waiting(0), "acquire release") << "the attempt is undone";
 }
 
+TEST_F(FiringTest, ANodeThatMissedTheRunDoesNotHideWhoRanIt) {
+  for (const int missed : {0, 1}) {
+    nodes_.Acquire(kJob);
+    nodes_.Answer(missed, {"DONE", "", "closed"});
+    Done(1 - missed);
+    EXPECT_EQ(GetFailure(nodes_.status())->holder, "other:1");
+    EXPECT_EQ(GetFailure(nodes_.status())->summary, "already run by other:1");
+    nodes_.AnswerAll("ABSENT");
+  }
+}
+
+TEST_F(FiringTest, ARefusalTakesTheOwnerAndTheCauseFromOneNode) {
+  nodes_.Acquire(kJob);
+  nodes_.Answer(0, {"DONE", "operator", "paused"});
+  Done(1);
+  EXPECT_EQ(GetFailure(nodes_.status())->summary, "the job is paused by operator");
+}
+
 TEST_F(FiringTest, WhileTheLastRunGoesOnTheJobIsSkippedOrQueued) {
   AcquireOptions job = kJob;
   job.firing->overlap = Overlap::kSkip;

@@ -140,7 +140,7 @@ TEST_F(AdmitMovedTest, GuardFromBeforeAQuarantineIsShutWithoutAnyCounter) {
 }
 
 TEST_F(AdmitMovedTest, RestartWithAGuardFromBeforeAQuarantineIsNotTrusted) {
-  EXPECT_EQ(Admit("b", {.seen_till = kStart + 1}), 30'000);
+  EXPECT_EQ(Admit("b", {.uptime_s = 90, .seen_till = kStart + 1}), 30'000);
 }
 
 TEST_F(AdmitMovedTest, DurableRestartIsTrustedByTheFirstClientAndByLaterOnes) {

@@ -125,6 +125,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
     view.reason = keys.name(0);
   }
   nodes_.ObserveCounter(busy.counter);
+  nodes_.OnHeard(node, round.sent());
   Permits::CountHolders(round, node, busy);
   queue_.CountPlace(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);

@@ -28,6 +28,38 @@ TEST(EngineAdmissionTest, NodeIsAskedForItsGuardBeforeItVotes) {
   EXPECT_THAT(Message(h.status()), HasSubstr("n2 quarantined: connected, but not admitted yet"));
 }
 
+// Connects node 0 to another server, which has run for a minute. Returns whether the client reports
+// that both servers ran at the same time.
+bool ReportsAMove(EngineHarness& h, milliseconds server_ahead = 0ms) {
+  Greeting greeting = EngineHarness::GreetingOf(7);
+  greeting.info.uptime_s = 60;
+  greeting.clock_offset_ms += server_ahead.count();
+  h.Down(0);
+  h.engine()->OnNodeReady(0, greeting, h.now());
+  return std::ranges::find(h.sent(), "admit", &Sent::script)->arguments.at(19) == "1";
+}
+
+TEST(EngineAdmissionTest, AWaiterWitnessesAMovedAddress) {
+  EngineHarness h(1);
+  h.Up(0);
+  h.Advance(10min);
+  h.Acquire();
+  h.Busy(0);
+  EXPECT_TRUE(ReportsAMove(h));
+}
+
+TEST(EngineAdmissionTest, ARestartDuringAMemorySnapshotIsNoMovedAddress) {
+  for (const std::chrono::microseconds client_ahead : {0h, 1h}) {
+    for (const milliseconds server_ahead : {0h, 1h}) {
+      EngineHarness h(1);
+      h.SetUnixMicros(0);
+      h.Up(0);
+      h.SetUnixMicros(client_ahead.count());
+      EXPECT_EQ(ReportsAMove(h, server_ahead), client_ahead == 0h || server_ahead == 0h);
+    }
+  }
+}
+
 TEST(EngineAdmissionTest, QuarantinedNodesVoteAtOnceWithTheTimeLeft) {
   EngineHarness h(3);
   h.Up(0);

@@ -71,9 +71,13 @@ class Admission {
   void OnCounter(int node, std::int64_t counter) {
     nodes_[node].seen = std::max(nodes_[node].seen, counter);
   }
-  // The node has granted or extended a lock by a request that was sent at `sent`.
+  // The node has granted, refused or extended a lock by a request that was sent at `sent`.
   void OnHeard(int node, TimePoint sent) {
     nodes_[node].heard = std::max(nodes_[node].heard, sent);
+  }
+  // The client's clock has not counted `missed` since the node was last heard.
+  void OnMissedTime(int node, milliseconds missed) {
+    if (nodes_[node].heard != kLongAgo) nodes_[node].heard -= missed;
   }
   // There is evidence that the nodes are not new. This changes only messages.
   void OnEarlierUse() { used_ = true; }

@@ -58,6 +58,13 @@ void NodeTable::OnReady(int node, const Greeting& greeting, TimePoint now) {
   returning_.set(node);
   lacking_.reset(node);
   greeting.one_slot ? one_slot_.set(node) : one_slot_.reset(node);
+  // The boot clock may stand still in a memory snapshot, so an old restart would look like a move
+  // of the address. Both wall clocks must show the gap, because either may have been set.
+  const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
+  const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
+                                     greeting.clock_offset_ms - nodes_[node].clock_offset_ms));
+  if (missed > std::chrono::seconds(1)) admission_.OnMissedTime(node, missed);
+  nodes_[node].wall_offset_ms = wall_offset_ms;
   nodes_[node].clock_offset_ms = greeting.clock_offset_ms;
   nodes_[node].fine_offset_us.reset();
   backlogs_.OnConnected(node);

@@ -131,6 +131,7 @@ class NodeTable {
  private:
   struct Node {
     std::int64_t clock_offset_ms = 0;
+    std::int64_t wall_offset_ms = 0;  // Of the client's wall clock, at the last handshake.
     std::optional<std::int64_t> fine_offset_us;  // See RefineClock().
     std::string queue_pass;
     std::uint64_t subscriber = 0;  // 0 before Subscribe().

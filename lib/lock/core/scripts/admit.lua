@@ -154,6 +154,10 @@ if known and moved then
   known, uptime, hwm = '', 0, math.max(hwm, seen)
 end
 trust = trust and not moved and not went_back
+-- Another server may have served at this address since this one's restart.
+if till < seen_till then
+  uptime = 0
+end
 
 -- A guard that is present after a flush comes from a restored backup.
 local is_copy = known and known ~= run_id and (was_copied or flushed())

@@ -254,6 +254,16 @@ TEST_F(AdminTest, BreakSparesAWaiterOfASplitLockAndEndsThePlacesOfDeadOnes) {
   EXPECT_EQ(nodes_[1].Command({"EXISTS", queue}), "0");
 }
 
+TEST_F(AdminTest, BreakSparesASplitLockWhoseQueueItMayNotRead) {
+  Hold(0, kFirst);
+  Hold(1, kSecond);
+  nodes_[1].Command(
+      {"ZADD", "holdfast:wait:lock:a", "1", std::string(kFirst) + ":0123456789abcdef:30000:1"});
+  OnAll({"ACL", "SETUSER", "default", "-zrange"});
+  EXPECT_FALSE(client_.Break(client_.PrepareBreak("a").value()).value().removed);
+  EXPECT_EQ(nodes_.CountWith("lock:a"), 2);
+}
+
 TEST(Break, SparesAnAttemptWhoseRequestIsLate) {
   Nodes nodes(3);
   Proxy late(nodes[2].port());

@@ -183,6 +183,11 @@ TEST_F(RepairScriptTest, TheOwnPlaceLeavesTheQueue) {
   EXPECT_EQ(node_.Command({"EXISTS", kQueue}), "0");
 }
 
+TEST_F(RepairScriptTest, WithoutAQueueNoPermissionForQueuesIsNeeded) {
+  node_.Command({"ACL", "SETUSER", "default", "-@sortedset"});
+  EXPECT_EQ(Repair({.place = ":place"}), "EXTENDED");
+}
+
 TEST_F(RepairScriptTest, OnlyAReleaseByTokenLeavesATombstone) {
   node_.Release({"a"}, {"70"});
   EXPECT_EQ(Repair({}), "EXTENDED");

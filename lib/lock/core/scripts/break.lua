@@ -15,7 +15,14 @@ for i = 2, #ARGV - 1 do
 end
 -- Rule 10: as in a hand-over, a client that is not there loses its place. So it cannot return and get the lock.
 local queue = tag .. 'holdfast:wait:' .. string.sub(KEYS[1], #tag + 1)
-for _, place in ipairs(waiting[1] and redis.pcall('ZRANGE', queue, '0', '-1') or {}) do
+local places = waiting[1] and redis.pcall('ZRANGE', queue, '0', '-1') or {}
+-- Rule 12: any attempt may wait in a queue that the user may not read.
+if places.err and redis.pcall('PTTL', queue) ~= -2 then
+  for i = 1, #waiting do
+    waiting[i] = '1'
+  end
+end
+for _, place in ipairs(places) do
   local nonce, client = string.match(place, '^(%x+):(%x+):')
   if nonce and asked[nonce] then
     local listeners = redis.pcall('PUBSUB', tag == '' and 'NUMSUB' or 'SHARDNUMSUB', tag .. 'holdfast:to:' .. client)[2]

@@ -15,7 +15,7 @@ end
 -- its request.
 local function leave_queue(place)
   local removed = redis.pcall('ZREM', queue, place)
-  if type(removed) == 'table' and redis.pcall('ZRANK', queue, place) then
+  if type(removed) == 'table' and redis.pcall('ZRANK', queue, place) and redis.pcall('PTTL', queue) ~= -2 then
     removed = redis.call('ZREM', queue, place)
   end
   return removed == 1

@@ -37,8 +37,6 @@ class ScheduleTest : public ::testing::Test {
   void SetUp() override {
     const Finished first = Process({HOLDFAST_PROGRAM, "acquire", "any"}, Environment()).Wait();
     ASSERT_EQ(first.exit_status, 0) << first;
-    // Else the nodes may have forgotten that a job has run, and refuse it.
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
   }
 
   std::vector<std::string> Environment() const {

@@ -185,9 +185,7 @@ TEST_F(ConfigFileTest, AnAmbiguousFileNeedsItsFormat) {
 
 TEST_F(ConfigFileTest, TheFormatReachesTheChildrenOfSchedule) {
   const std::string path = WriteText(R"({"nodes": [{"host": "127.0.0.1", "port": 1}]})");
-  // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
   ASSERT_EQ(Run({"doctor"}).exit_status, 0);
-  for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
   const std::string jobs = dir_.File("jobs.yaml");
   std::ofstream(jobs) << "jobs: {a: {cron: '@yearly', command: echo ran}}";
   const Finished end =

@@ -107,9 +107,7 @@ class StopTableTest : public DescendantsTest, public ::testing::WithParamInterfa
       if (max_hold) words.insert(words.begin() + 1, "--max-hold=5s");
       return Start(words);
     }
-    // A new server refuses jobs, because it may have forgotten earlier runs.
     RunAlone({"doctor", "--nodes", server_.url()});
-    server_.Command({"HSET", "holdfast:guard", "till", "1"});
     return Start(
         {"schedule", folder_.Write("jobs.yaml", "jobs: {job: {every: 1s, ttl: 5s, command: sh " +
                                                     job + (max_hold ? ", maxHold: 5s}}" : "}}"))});

@@ -28,9 +28,7 @@ class ExampleTest : public ProgramTest {
       ASSERT_EQ(node->Command({"ACL", "SETUSER", "holdfast", "on", ">PASSWORD", "~*", "+@all"}),
                 "OK");
     }
-    // Servers that have just started refuse the jobs of that minute.
     ASSERT_EQ(Run({"doctor"}).exit_status, 0);
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
     std::string config = Read("docs/examples/holdfast.yaml");
     for (int i = 0; i < 3; ++i) {
       config = Replaced(std::move(config), "redis-" + std::to_string(i + 1) + ".example",

@@ -29,11 +29,7 @@ constexpr std::int64_t kHour = 3'600'000;
 
 class JobAlertsTest : public ProgramTest {
  protected:
-  // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
-  void SetUp() override {
-    ASSERT_EQ(Run({"doctor"}).exit_status, 0);
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
-  }
+  void SetUp() override { ASSERT_EQ(Run({"doctor"}).exit_status, 0); }
 
   // The start of the hour in which the test began, plus `hours`.
   std::string Hour(int hours) const { return absl::StrCat(hour_ + hours * kHour); }

@@ -17,11 +17,7 @@ using ::testing::StartsWith;
 
 class OncePerTest : public ProgramTest {
  protected:
-  // As servers that have been in use for long.
-  void SetUp() override {
-    ASSERT_EQ(Run({"doctor"}).exit_status, 0);
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
-  }
+  void SetUp() override { ASSERT_EQ(Run({"doctor"}).exit_status, 0); }
 
   static Words Job(const std::string& name, const std::string& period = "10m") {
     return {"run", "--once-per", period, name, "--", "sh", "-c", "sleep 0.05; echo ran"};

@@ -121,8 +121,6 @@ class DocumentedUserTest : public ::testing::Test {
     Use("acquire --ttl 30s broken");
     Use("break -y broken");
     RepairALock();
-    // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
     Use("run --once-per 1h job -- true");
     for (const char* line : {"jobs pause job", "jobs resume job", "jobs history job", "jobs"}) {
       Use(line);

@@ -48,8 +48,6 @@ TEST_F(SentinelProgramTest, EveryCommandWorks) {
   ExpectEnd(Run({"acquire", "--keep", std::to_string(leader.pid()), "b"}), 0, "");
   ExpectEnd(Run({"bench", "--duration", "200ms", "--clients", "1", "--json"}), 0, "mymaster");
   ExpectEnd(Run({"reconfigure"}), 0, "1 of 1 node has");
-  // Freshly started servers refuse jobs, because they may have forgotten earlier runs.
-  servers_.server(0).Command({"HSET", "holdfast:guard", "till", "1"});
   const std::string jobs = dir_.Write("jobs.yaml", "jobs: {j: {every: 1s, command: echo ran}}");
   Process host(ProgramWith(With({"schedule", jobs}, flags)));
   EXPECT_TRUE(host.WaitForOutput("ran"));

@@ -353,8 +353,6 @@ TEST_F(AdminTest, CallsCompleteIfTheirClientIsDestroyed) {
 }
 
 TEST_F(AdminTest, JobsHaveAHistoryAndCanBePaused) {
-  // Otherwise the nodes may have forgotten an earlier run, and refuse the job.
-  OnAll({"HSET", "holdfast:guard", "till", "1"});
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   BlockingLock run = client_.Acquire("job", {.ttl = 30s, .firing = Firing{.instant = now}}).value();
   const auto job = [&] { return client_.InspectJob("job").value().job; };

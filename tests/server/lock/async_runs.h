@@ -26,12 +26,6 @@
 
 namespace holdfast::testing {
 
-// Otherwise the nodes may have forgotten that a job ran before the test began, and refuse the job.
-inline void AdmitJobs(Nodes& nodes, const BlockingClient& client) {
-  EXPECT_TRUE(client.Acquire("any", {.wait = kPatience}).ok());
-  for (const auto& node : nodes) node->Command({"HSET", "holdfast:guard", "till", "1"});
-}
-
 // Ends only by a cancellation, with an exception.
 inline asio::awaitable<void> WorkForEver() {
   asio::steady_timer timer(co_await asio::this_coro::executor, std::chrono::hours(1));
@@ -41,7 +35,6 @@ inline asio::awaitable<void> WorkForEver() {
 class AsyncRuns : public ::testing::Test {
  protected:
   AsyncRuns() {
-    AdmitJobs(nodes_, other_);
     for (int i = 0; i < 3; ++i) threads_.emplace_back([this] { io_->run(); });
   }
   // The threads end only if no operation has left work behind.

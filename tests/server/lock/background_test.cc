@@ -24,8 +24,6 @@ using namespace std::chrono_literals;
 
 class BackgroundTest : public ::testing::Test {
  protected:
-  BackgroundTest() { AdmitJobs(nodes_, client_); }
-
   Nodes nodes_{1};
   BlockingClient client_ = NewClient(nodes_);
   const CronTimes each_second_ = CronTimes::Every(1s).value();

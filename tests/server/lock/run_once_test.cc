@@ -33,12 +33,6 @@ using Instant = std::chrono::sys_time<milliseconds>;
 
 class RunOnceTest : public ::testing::Test {
  protected:
-  RunOnceTest() {
-    // Else the nodes may have forgotten that a job has run before the test began, and refuse it.
-    EXPECT_TRUE(client_.Acquire("any", {.wait = 10s}).ok());
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
-  }
-
   Nodes nodes_{3};
   BlockingClient client_ = NewClient(nodes_, "alice");
   BlockingClient other_ = NewClient(nodes_, "bob");

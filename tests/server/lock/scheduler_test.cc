@@ -56,12 +56,6 @@ class Events {
 
 class SchedulerTest : public ::testing::Test {
  protected:
-  SchedulerTest() {
-    // Else the nodes may have forgotten that a job has run before the test began, and refuse it.
-    EXPECT_TRUE(client_.Acquire("any", {.wait = 10s}).ok());
-    for (const auto& node : nodes_) node->Command({"HSET", "holdfast:guard", "till", "1"});
-  }
-
   static CronTimes EachSecond() { return CronTimes::Every(1s).value(); }
 
   Nodes nodes_{3};

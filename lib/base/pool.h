@@ -8,9 +8,19 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "base/prefetch.h"
 
 namespace holdfast::core {
+
+// Starts to load `object` into the cache, and does not wait for it.
+template <class T>
+void Prefetch(const T& object) {
+  constexpr std::size_t kCacheLine = 64;
+  for (std::size_t offset = 0; offset < sizeof(T); offset += kCacheLine) {
+    __builtin_prefetch(reinterpret_cast<const char*>(&object) + offset);
+  }
+  // Without this, gcc takes the function for one that has no effect, and drops its calls.
+  asm volatile("");
+}
 
 // A slot keeps the memory that its members own from one use to the next, so a new owner must set
 // all members. T has a member `bool used`. `Number` may be an enumeration, so that the numbers of

@@ -1,4 +1,4 @@
-// Small conversions between text and values.
+// Conversions between text and values, and text from outside made safe to show.
 #ifndef HOLDFAST_BASE_TEXT_H_
 #define HOLDFAST_BASE_TEXT_H_
 
@@ -59,6 +59,23 @@ std::string Joined(std::span<const std::string> texts);
 
 // "850 ms", "8.2 s", "3 min".
 std::string HumanDuration(nanoseconds duration);
+
+// Makes text from outside safe to show, and keeps the letters of all languages.
+struct Utf8Character {
+  char32_t code = 0;
+  std::size_t bytes = 0;  // 0 if the text does not begin with valid UTF-8.
+};
+
+Utf8Character FirstCharacter(std::string_view text);
+
+// Whether the character controls a terminal, reorders text, or has no glyph of its own.
+bool IsInvisible(char32_t code);
+
+// Returns `text` with \xNN for each byte of invisible characters and of invalid UTF-8.
+std::string Visible(std::string_view text);
+
+// Returns `text` with `escape` and two hexadecimal digits for each byte of invalid UTF-8.
+std::string ValidUtf8(std::string_view text, std::string_view escape);
 
 }  // namespace holdfast::core
 

@@ -1,4 +1,4 @@
-// Instants of the core. The core reads no clock: its callers (the network layer, the simulator, a
+// Instants and durations. The core reads no clock: its callers (the network layer, the simulator, a
 // test) pass `now`, always from the same clock. On real machines this is CLOCK_BOOTTIME, which also
 // runs while the machine is suspended, as the clocks of the nodes do.
 #ifndef HOLDFAST_BASE_TIME_H_
@@ -6,6 +6,10 @@
 
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
 
 namespace holdfast::core {
 
@@ -28,6 +32,19 @@ inline constexpr TimePoint kLongAgo = TimePoint::min();
 inline std::int64_t FloorMs(TimePoint t) {
   return std::chrono::floor<milliseconds>(t.time_since_epoch()).count();
 }
+
+// Reads "500ms", "10s", "2m", "1h30m", "1d" (24 h) or "2w" (14 d): whole numbers with their units,
+// at most a year, which is 365 days unless given. A number without a unit is an error, because some
+// tools would take it for seconds and others for milliseconds.
+absl::StatusOr<milliseconds> ParseDuration(std::string_view text);
+absl::StatusOr<milliseconds> ParseDuration(std::string_view text, milliseconds year);
+
+// Returns "350 ms", "8.2 s", "2 min 5 s" or "1 h 3 min". The duration is rounded down, so that a
+// lease never ends before the time that its holder was told.
+std::string FormatDuration(milliseconds duration);
+
+// Returns "9.898 s", for example.
+std::string FormatExactly(milliseconds duration);
 
 }  // namespace holdfast::core
 

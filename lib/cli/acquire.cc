@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/connect.h"

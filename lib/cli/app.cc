@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/help.h"
 #include "config/format.h"

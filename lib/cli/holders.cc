@@ -1,7 +1,7 @@
 #include "cli/holders.h"
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/report.h"
 #include "cli/sharing.h"
 

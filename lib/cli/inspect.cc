@@ -6,7 +6,7 @@
 
 #include "CLI/App.hpp"
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"

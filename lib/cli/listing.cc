@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/holders.h"
 #include "cli/report.h"
 #include "cli/verdict.h"

@@ -21,7 +21,7 @@
 #include "asio/cancellation_signal.hpp"
 #include "asio/error_code.hpp"
 #include "asio/steady_timer.hpp"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "cli/session.h"

@@ -12,7 +12,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "base/text.h"
-#include "base/unicode.h"
 #include "holdfast/endpoint.h"
 
 namespace holdfast::cli {

@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "asio/io_context.hpp"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/report.h"

@@ -7,7 +7,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "lock/core/nodes/first_wait.h"

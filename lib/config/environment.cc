@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "config/format.h"
 #include "config/passwords.h"
 #include "config/sentinels.h"

@@ -6,8 +6,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/duration.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "redis/core/limits.h"
 
 namespace holdfast::detail {

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "net/clock.h"
 #include "net/unique_fd.h"
 

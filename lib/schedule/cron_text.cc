@@ -16,8 +16,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
-#include "base/duration.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "schedule/cron_rule.h"
 
 namespace holdfast::detail {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "holdfast/cron.h"
 #include "lock/core/jobs/job_state.h"
 

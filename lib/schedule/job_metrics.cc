@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/unicode.h"
+#include "base/text.h"
 #include "schedule/job_health.h"
 #include "schedule/job_stats.h"
 

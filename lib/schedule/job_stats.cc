@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
-#include "base/unicode.h"
 #include "lock/core/prometheus.h"
 
 namespace holdfast {

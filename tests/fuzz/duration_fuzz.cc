@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/duration.h"
 #include "base/text.h"
+#include "base/time.h"
 #include "fuzz/check.h"
 #include "holdfast/options.h"
 

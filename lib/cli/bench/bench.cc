@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/app.h"
 #include "cli/bench/benchmark.h"
 #include "cli/bench/files.h"

@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/bench/load.h"
 #include "cli/bench/resources.h"
 #include "cli/bench/site.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/bench/charts.h"
 #include "cli/bench/quantiles.h"
 #include "cli/report.h"

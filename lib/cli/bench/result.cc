@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/bench/quantiles.h"
 #include "cli/report.h"
 #include "lock/core/histogram.h"

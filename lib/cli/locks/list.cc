@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "base/unicode.h"
+#include "base/text.h"
 #include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"

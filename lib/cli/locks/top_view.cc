@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/listing.h"
 #include "cli/report.h"
 #include "cli/verdict.h"

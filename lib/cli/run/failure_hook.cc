@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/run/await.h"
 #include "cli/run/run_result.h"
 #include "cli/run/watchdog.h"

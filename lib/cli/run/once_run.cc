@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/job_channel.h"
 #include "cli/report.h"
 #include "cli/run/await.h"

@@ -17,7 +17,7 @@
 #include "asio/error_code.hpp"
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "cli/run/child.h"

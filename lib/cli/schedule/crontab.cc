@@ -11,7 +11,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
-#include "base/unicode.h"
 #include "cli/schedule/crontab_hints.h"
 #include "cli/schedule/crontab_line.h"
 #include "cli/schedule/crontab_names.h"

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/schedule/crontab_hints.h"
 #include "holdfast/options.h"
 #include "lock/core/limits.h"

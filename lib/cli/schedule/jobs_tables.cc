@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "cli/schedule/jobs_view.h"

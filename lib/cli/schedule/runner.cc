@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "base/duration.h"
+#include "base/time.h"
 
 namespace holdfast::cli {
 namespace {

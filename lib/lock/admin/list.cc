@@ -7,7 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
-#include "base/duration.h"
+#include "base/time.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/judge.h"
 #include "lock/admin/operation.h"

@@ -2,7 +2,7 @@
 
 #include <variant>
 
-#include "base/prefetch.h"
+#include "base/pool.h"
 #include "lock/core/failure.h"
 
 namespace holdfast::core {

@@ -9,7 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
-#include "base/unicode.h"
 #include "holdfast/stats.h"
 
 namespace holdfast {

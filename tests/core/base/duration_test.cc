@@ -1,11 +1,10 @@
 // Reading and writing durations.
-#include "base/duration.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
+#include "base/time.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::core::duration_test {

@@ -1,9 +1,9 @@
 // Text from outside, made safe to show.
-#include "base/unicode.h"
-
 #include <gtest/gtest.h>
 
 #include <string>
+
+#include "base/text.h"
 
 namespace holdfast::core::unicode_test {
 namespace {

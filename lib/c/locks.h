@@ -17,7 +17,7 @@
 #include "c/queue.h"
 #include "holdfast/client.h"
 #include "holdfast/sync/config.h"
-#include "net/io_thread.h"
+#include "net/io_loop.h"
 
 namespace holdfast::c {
 

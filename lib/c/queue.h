@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "holdfast/c.h"
 #include "net/clock.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::c {
 

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "holdfast/blocking_cache.h"
-#include "net/io_thread.h"
+#include "net/io_loop.h"
 
 namespace holdfast {
 namespace {

@@ -29,8 +29,8 @@
 #include "holdfast/cache.h"
 #include "holdfast/errors.h"
 #include "holdfast/lock.h"
+#include "net/async.h"
 #include "net/clock.h"
-#include "net/strand.h"
 
 namespace holdfast {
 namespace {

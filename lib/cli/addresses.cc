@@ -15,7 +15,7 @@
 #include "holdfast/redis.h"
 #include "lock/core/nodes/server_info.h"
 #include "lock/core/nodes/warnings.h"
-#include "net/resolver.h"
+#include "net/dialer.h"
 
 namespace holdfast::cli {
 namespace {

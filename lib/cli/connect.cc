@@ -28,7 +28,7 @@
 #include "holdfast/endpoint.h"
 #include "holdfast/options.h"
 #include "lock/core/limits.h"
-#include "net/host_name.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 namespace {

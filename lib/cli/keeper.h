@@ -13,7 +13,7 @@
 #include "cli/exit_codes.h"
 #include "cli/session.h"
 #include "holdfast/lock.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 

@@ -8,7 +8,7 @@
 
 #include "lock/client_state.h"
 #include "lock/connector.h"
-#include "net/io_thread.h"
+#include "net/io_loop.h"
 
 namespace holdfast {
 

@@ -12,8 +12,8 @@
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
 #include "holdfast/sync/leader.h"
+#include "net/async.h"
 #include "net/background.h"
-#include "net/stop_wait.h"
 
 namespace holdfast::detail {
 

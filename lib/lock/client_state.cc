@@ -11,8 +11,8 @@
 #include "lock/connector.h"
 #include "lock/core/histogram.h"
 #include "lock/core/nodes/seats.h"
-#include "net/host_name.h"
-#include "net/strand.h"
+#include "net/async.h"
+#include "net/system.h"
 #include "redis/state.h"
 
 namespace holdfast::detail {

@@ -21,11 +21,11 @@
 #include "lock/core/engine.h"
 #include "lock/group.h"
 #include "lock/voters.h"
+#include "net/async.h"
 #include "net/boot_timer.h"
 #include "net/clock.h"
 #include "net/loss_watch.h"
 #include "net/poll_set.h"
-#include "net/strand.h"
 #include "net/tls.h"
 
 namespace holdfast::detail {

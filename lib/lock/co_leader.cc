@@ -5,10 +5,8 @@
 #include <optional>
 
 #include "lock/candidate.h"
-#include "net/call_end.h"
-#include "net/stop_wait.h"
-#include "net/strand.h"
-#include "net/weak_handler.h"
+#include "net/async.h"
+#include "net/background.h"
 
 namespace holdfast {
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "holdfast/endpoint.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::detail {
 

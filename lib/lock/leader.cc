@@ -5,7 +5,7 @@
 #include "absl/status/statusor.h"
 #include "lock/candidate.h"
 #include "net/background.h"
-#include "net/threads.h"
+#include "net/system.h"
 
 namespace holdfast {
 namespace {

@@ -7,8 +7,7 @@
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
 #include "lock/lock_state.h"
-#include "net/stop_wait.h"
-#include "net/strand.h"
+#include "net/async.h"
 
 namespace holdfast {
 namespace detail {

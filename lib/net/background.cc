@@ -1,12 +1,15 @@
 #include "net/background.h"
 
+#include <asio/error.hpp>
+#include <asio/multiple_exceptions.hpp>
+#include <asio/system_error.hpp>
 #include <string>
 #include <system_error>
 #include <utility>
 
-#include "net/call_end.h"
+#include "absl/strings/str_cat.h"
 #include "net/clock.h"
-#include "net/threads.h"
+#include "net/system.h"
 
 namespace holdfast::detail {
 namespace {
@@ -14,6 +17,30 @@ namespace {
 thread_local const Background* adopted_by = nullptr;
 
 }  // namespace
+
+absl::Status StatusOfCall(const CallEnd& end, const char* who) {
+  if (end.error == nullptr) return end.status;
+  try {
+    std::rethrow_exception(end.error);
+  } catch (const std::exception& error) {
+    return absl::UnknownError(absl::StrCat(who, " threw an exception: ", error.what()));
+  } catch (...) {
+    return absl::UnknownError(absl::StrCat(who, " threw an exception"));
+  }
+}
+
+bool WasInterrupted(const CallEnd& end, const std::stop_token& stop) {
+  if (end.error == nullptr || !stop.stop_requested()) return false;
+  try {
+    std::rethrow_exception(end.error);
+  } catch (const asio::system_error& error) {
+    return error.code() == asio::error::operation_aborted;
+  } catch (const asio::multiple_exceptions& errors) {  // From `||` and `&&`.
+    return WasInterrupted({.error = errors.first_exception()}, stop);
+  } catch (...) {
+    return false;
+  }
+}
 
 absl::StatusOr<SoleRun::Ticket> SoleRun::Begin(const char* what) {
   const std::lock_guard lock(mutex_);

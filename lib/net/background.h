@@ -1,7 +1,9 @@
-// What Scheduler and Leader share: one run at a time, possibly on a background thread.
+// What Scheduler and Leader share: one run at a time, possibly on a background thread, and the
+// result of the user's function.
 #ifndef HOLDFAST_NET_BACKGROUND_H_
 #define HOLDFAST_NET_BACKGROUND_H_
 
+#include <exception>
 #include <memory>
 #include <mutex>
 #include <stop_token>
@@ -10,8 +12,25 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "holdfast/detail/async_call.h"
 
 namespace holdfast::detail {
+
+// How a function of the user has ended.
+template <class Function, class Argument>
+CallEnd CallCatching(Function& function, const Argument& argument) {
+  try {
+    return {.status = function(argument)};
+  } catch (...) {
+    return {.error = std::current_exception()};
+  }
+}
+
+// Returns the function's result, or kUnknown for an exception. `who` is the subject of the message.
+absl::Status StatusOfCall(const CallEnd& end, const char* who);
+
+// Returns whether a coroutine has ended by the cancellation that `stop` has caused.
+bool WasInterrupted(const CallEnd& end, const std::stop_token& stop);
 
 // Admits one run at a time. Any thread may call the members.
 class SoleRun {

@@ -4,8 +4,11 @@
 
 #include <asio/any_io_executor.hpp>
 #include <asio/generic/stream_protocol.hpp>
+#include <asio/ip/tcp.hpp>
+#include <asio/posix/stream_descriptor.hpp>
 #include <asio/steady_timer.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -16,10 +19,32 @@
 #include "base/time.h"
 #include "holdfast/endpoint.h"
 #include "net/clock.h"
-#include "net/resolver.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::net {
+
+// Makes one look-up at a time. getaddrinfo(3) can take half a minute, and cannot be cancelled. Asio
+// calls it on a thread that the destructor of the io_context waits for. This class calls it on a
+// detached thread, which stores the result in shared memory, so that a look-up can be abandoned at
+// any time.
+class Resolver {
+ public:
+  using Addresses = std::vector<asio::ip::tcp::endpoint>;
+  using Done = absl::AnyInvocable<void(const std::string& error, Addresses)>;
+
+  explicit Resolver(const asio::any_io_executor& executor) : ready_(executor) {}
+
+  // Calls `done` on the executor, unless Cancel() is called before. If `host` is an address, or no
+  // descriptor is available, `done` is called inside this function.
+  void Resolve(const std::string& host, std::uint16_t port, Done done);
+
+  void Cancel();
+
+ private:
+  struct Lookup;
+
+  asio::posix::stream_descriptor ready_;
+};
 
 // Which of the IP addresses of a host name a connection may use.
 struct AddressChoice {

@@ -11,7 +11,7 @@
 #include <system_error>
 #include <utility>
 
-#include "net/threads.h"
+#include "net/system.h"
 
 namespace holdfast::net {
 namespace {

@@ -11,8 +11,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "net/strand.h"
-#include "net/turn_slot.h"
+#include "net/async.h"
 
 namespace holdfast::net {
 namespace {

@@ -8,6 +8,7 @@
 #include <asio/error_code.hpp>
 #include <asio/posix/stream_descriptor.hpp>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -16,11 +17,139 @@
 #include <vector>
 
 #include "base/time.h"
-#include "net/call_queue.h"
+#include "holdfast/detail/queued.h"
+#include "holdfast/detail/recycled.h"
 #include "net/clock.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::net {
+
+// Calls from any thread to a strand.
+class CallQueue {
+ public:
+  // A call, which can be in one queue at a time. The queue removes the call before it calls one of
+  // these functions, which may destroy the call.
+  class Call {
+   public:
+    // Runs the call, on the strand.
+    virtual void Run() = 0;
+    // Called instead of Run() if the call is discarded.
+    virtual void Drop() noexcept = 0;
+
+   protected:
+    ~Call() = default;
+
+   private:
+    friend class CallQueue;
+    Call* next_ = nullptr;
+  };
+
+  // Runs `function()`, and has its own memory.
+  template <class Function>
+  class CallOf final : public Call, public detail::Recycled {
+   public:
+    explicit CallOf(Function function) : function_(std::move(function)) {}
+
+    void Run() override {
+      const std::unique_ptr<CallOf> self(this);
+      function_();
+    }
+    void Drop() noexcept override { delete this; }
+
+   private:
+    Function function_;
+  };
+
+  CallQueue() = default;
+  ~CallQueue() { Drop(); }
+  CallQueue(const CallQueue&) = delete;
+  CallQueue& operator=(const CallQueue&) = delete;
+
+  // May be called from any thread. If the queue is empty, `before_first()` is called before the
+  // call can run.
+  template <class Function>
+  void Push(Call& call, const Function& before_first) noexcept {
+    call.next_ = latest_.load();
+    do {
+      if (call.next_ == nullptr) before_first();
+    } while (!latest_.compare_exchange_weak(call.next_, &call));
+  }
+
+  // Take() moves the pushed calls to the calls that RunTaken() will run, in their order, behind
+  // those that an exception has left.
+  void Take() {
+    Call* first = nullptr;
+    for (Call* latest = latest_.exchange(nullptr); latest != nullptr;) {
+      Call* const earlier = std::exchange(latest->next_, first);
+      first = std::exchange(latest, earlier);
+    }
+    Call** end = &taken_;
+    while (*end != nullptr) end = &(*end)->next_;
+    *end = first;
+  }
+  void RunTaken() {
+    while (taken_ != nullptr) Next().Run();
+  }
+
+  // Discards all calls, including those that are pushed while discarding.
+  void Drop() noexcept {
+    while (taken_ != nullptr || latest_.load() != nullptr) {
+      if (taken_ == nullptr) Take();
+      Next().Drop();
+    }
+  }
+
+ private:
+  Call& Next() { return *std::exchange(taken_, taken_->next_); }
+
+  std::atomic<Call*> latest_ = nullptr;
+  Call* taken_ = nullptr;  // The first taken call. Only for the strand.
+};
+
+// A thread has a TurnSlot while it runs a turn of a poll set. An operation in the slot runs after
+// the turn, in the same handler, but off the strand. If the operation was posted, it would have to
+// wait until the loop has checked its sockets again. There is room for only one operation, because
+// several handlers must be able to run on several threads.
+class TurnSlot {
+ public:
+  explicit TurnSlot(const asio::any_io_executor& executor)
+      : executor_(executor), outer_(std::exchange(current_, this)) {}
+  ~TurnSlot() { current_ = outer_; }
+  TurnSlot(const TurnSlot&) = delete;
+  TurnSlot& operator=(const TurnSlot&) = delete;
+
+  // Whether this thread has a slot.
+  static bool IsOpen() { return current_ != nullptr; }
+
+  // Takes the operation, if this thread has a slot for the operation's executor that is empty.
+  // Otherwise returns false.
+  static bool Put(std::unique_ptr<detail::Queued>& operation) {
+    if (current_ == nullptr) return false;
+    Completed& completed = current_->completed_;
+    ++completed.count;
+    if (completed.first || current_->executor_ != operation->executor()) return false;
+    completed.first = std::move(operation);
+    return true;
+  }
+
+  // Counts a handler that was posted to the executor.
+  static void CountOther() {
+    if (current_ != nullptr) ++current_->completed_.count;
+  }
+
+  struct Completed {
+    std::unique_ptr<detail::Queued> first;
+    int count = 0;  // Includes operations that were not taken.
+  };
+  Completed Take() { return std::move(completed_); }
+
+ private:
+  static inline thread_local TurnSlot* current_ = nullptr;
+
+  const asio::any_io_executor& executor_;
+  TurnSlot* const outer_;
+  Completed completed_;
+};
 
 // The loop waits for one epoll set with all sockets of the strand. A turn reads all sockets that
 // have data, then runs the calls of other threads, lets the locks send their questions, and writes

@@ -4,8 +4,8 @@
 #include <asio/post.hpp>
 #include <utility>
 
-#include "net/strand.h"
-#include "net/turn_slot.h"
+#include "net/async.h"
+#include "net/poll_set.h"
 
 namespace holdfast::detail {
 namespace {

@@ -8,8 +8,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "net/openssl_call.h"
-#include "net/tls_errors.h"
+#include "net/openssl.h"
 
 namespace holdfast::net {
 namespace {

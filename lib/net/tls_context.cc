@@ -1,19 +1,107 @@
 // The certificates and settings of a client's TLS sessions.
+#include <openssl/crypto.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
+#include <openssl/x509.h>
 
+#include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
-#include "net/files.h"
-#include "net/openssl_call.h"
-#include "net/pem.h"
+#include "absl/status/status.h"
+#include "base/text.h"
+#include "net/openssl.h"
+#include "net/system.h"
 #include "net/tls.h"
-#include "net/tls_errors.h"
 
 namespace holdfast::net {
 namespace {
+
+using core::Printable;
+
+// Certificates and keys in PEM form, from a file or from a text, with errors that name the option.
+struct KeyFree {
+  void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
+  void operator()(X509* certificate) const { X509_free(certificate); }
+};
+using KeyPtr = std::unique_ptr<EVP_PKEY, KeyFree>;
+using X509Ptr = std::unique_ptr<X509, KeyFree>;
+
+// A PEM text. `option` is its origin for messages: `ca_file "/etc/ca.pem"`, or `ca`.
+struct Pem {
+  Pem() = default;
+  Pem(const Pem&) = delete;
+  Pem& operator=(const Pem&) = delete;
+  ~Pem() { OPENSSL_cleanse(text.data(), text.size()); }  // The text may be a key.
+
+  std::string option;
+  std::string text;
+};
+
+struct Close {
+  void operator()(BIO* bio) const { BIO_free_all(bio); }
+};
+using BioPtr = std::unique_ptr<BIO, Close>;
+
+constexpr std::size_t kMaxFileSize = 16 << 20;  // The system's authorities take about 0.25 MiB.
+
+BioPtr Open(const Pem& pem) {
+  return BioPtr(BIO_new_mem_buf(pem.text.data(), static_cast<int>(pem.text.size())));
+}
+
+// Without this callback, OpenSSL would ask for a passphrase at the terminal.
+int RefusePassphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* asked) {
+  *static_cast<bool*>(asked) = true;
+  return -1;
+}
+
+// Returns kInvalidArgument for a problem with a TLS option.
+absl::Status RefuseTls(const std::string& option, const std::string& problem) {
+  return core::InvalidArgument("TLS: " + option + " " + problem);
+}
+
+// Takes the option `name` from the file `path` or from `text`; both may be empty.
+absl::Status LoadPem(const std::string& name, const std::string& path, const std::string& text,
+                     Pem& pem) {
+  if (!path.empty() && !text.empty()) {
+    return RefuseTls(name + "_file", "and " + name + " are both given");
+  }
+  pem.option = name;
+  pem.text = text;
+  if (path.empty()) return absl::OkStatus();
+  pem.option += "_file \"" + Printable(path) + "\"";
+  const absl::Status read = ReadRegularFile(path, kMaxFileSize, pem.text);
+  if (!read.ok()) return RefuseTls(pem.option, std::string(read.message()));
+  return pem.text.empty() ? RefuseTls(pem.option, "is empty") : absl::OkStatus();
+}
+
+// Reads one or more certificates.
+absl::Status ReadCertificates(const Pem& pem, std::vector<X509Ptr>& certificates) {
+  const BioPtr bio = Open(pem);
+  ERR_clear_error();
+  while (X509* certificate = PEM_read_bio_X509(bio.get(), nullptr, nullptr, nullptr)) {
+    certificates.emplace_back(certificate);
+  }
+  const unsigned long error = ERR_peek_last_error();
+  if (ERR_GET_REASON(error) != PEM_R_NO_START_LINE) {
+    return RefuseTls(pem.option, "has a damaged certificate: " + TlsReason(error));
+  }
+  return certificates.empty() ? RefuseTls(pem.option, "has no certificate in PEM form")
+                              : absl::OkStatus();
+}
+
+absl::Status ReadKey(const Pem& pem, KeyPtr& key) {
+  bool asked = false;
+  ERR_clear_error();
+  key.reset(PEM_read_bio_PrivateKey(Open(pem).get(), nullptr, &RefusePassphrase, &asked));
+  if (asked) return RefuseTls(pem.option, "has a passphrase; it must have none");
+  return key == nullptr ? RefuseTls(pem.option, "has no usable private key in PEM form")
+                        : absl::OkStatus();
+}
 
 absl::Status TrustAuthorities(ssl_ctx_st* context, const Pem& pem) {
   if (pem.text.empty()) {

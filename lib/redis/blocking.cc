@@ -1,5 +1,5 @@
 #include "holdfast/blocking_redis.h"
-#include "net/io_thread.h"
+#include "net/io_loop.h"
 
 namespace holdfast {
 

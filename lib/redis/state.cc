@@ -4,7 +4,7 @@
 #include <asio/post.hpp>
 #include <string>
 
-#include "net/strand.h"
+#include "net/async.h"
 #include "net/tls.h"
 #include "redis/cluster/endpoints.h"
 #include "redis/cluster/router.h"

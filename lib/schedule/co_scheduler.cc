@@ -1,6 +1,6 @@
 #include "holdfast/co_scheduler.h"
 
-#include "net/strand.h"
+#include "net/async.h"
 #include "schedule/job_loop.h"
 #include "schedule/job_table.h"
 

@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "holdfast/sync/run_once.h"
 #include "lock/client_state.h"
-#include "net/call_end.h"
-#include "net/weak_handler.h"
+#include "net/async.h"
+#include "net/background.h"
 
 namespace holdfast::detail {
 

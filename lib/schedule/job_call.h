@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "holdfast/detail/stoppable.h"
 #include "lock/core/jobs/job_host.h"
-#include "net/stop_wait.h"
+#include "net/async.h"
 #include "schedule/driver.h"
 #include "schedule/job_loop.h"
 

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
-#include "net/stop_wait.h"
+#include "net/async.h"
 #include "schedule/driver.h"
 #include "schedule/job_call.h"
 

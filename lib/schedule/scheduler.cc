@@ -8,8 +8,7 @@
 #include <system_error>
 
 #include "net/background.h"
-#include "net/call_end.h"
-#include "net/threads.h"
+#include "net/system.h"
 #include "schedule/job_loop.h"
 #include "schedule/job_table.h"
 

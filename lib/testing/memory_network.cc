@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "net/clock.h"
-#include "net/threads.h"
+#include "net/system.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::detail {

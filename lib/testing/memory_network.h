@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "absl/status/statusor.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 #include "testing/memory_node.h"
 
 namespace holdfast::detail {

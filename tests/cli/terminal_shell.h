@@ -13,7 +13,7 @@
 #include <string>
 
 #include "cli/manual.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::testing {
 

@@ -14,8 +14,8 @@ if(HOLDFAST_SANITIZE MATCHES "^fuzzer")
   # Of the library only what is fuzzed: instrumented, and without Asio.
   file(GLOB fuzz_config CONFIGURE_DEPENDS ${fuzz_library}/config/*.cc)
   add_library(fuzz_support STATIC ${fuzz_helpers} ${fuzz_config} $<TARGET_OBJECTS:holdfast_core>
-    ${fuzz_library}/redis/options.cc ${fuzz_library}/net/clock.cc ${fuzz_library}/net/files.cc
-    ${fuzz_library}/net/password_command.cc ${fuzz_library}/net/passwords.cc)
+    ${fuzz_library}/redis/options.cc ${fuzz_library}/net/clock.cc ${fuzz_library}/net/system.cc
+    ${fuzz_library}/net/fork.cc ${fuzz_library}/net/passwords.cc)
   target_link_libraries(fuzz_support PUBLIC ${HIREDIS_LIBRARY} yaml-cpp)
   # Loops over all slots, and over all buckets: half of the time would go into noting comparisons.
   set_source_files_properties(

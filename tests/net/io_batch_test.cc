@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "net/io_thread.h"
+#include "net/io_loop.h"
 #include "support/eventually.h"
 
 namespace holdfast::testing::io_batch_test {

@@ -1,6 +1,4 @@
 // Whose turn it is to run the loop of a blocking client.
-#include "net/io_thread.h"
-
 #include <gmock/gmock.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -20,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/io_loop.h"
 #include "support/eventually.h"
 #include "support/status_matchers.h"
 

@@ -1,4 +1,6 @@
 // PasswordFromFile and PasswordFromCommand.
+#include "net/passwords.h"
+
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <sys/stat.h>
@@ -11,8 +13,7 @@
 #include <string>
 
 #include "holdfast/credentials.h"
-#include "net/password_command.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 #include "support/process.h"
 #include "support/temp_dir.h"
 

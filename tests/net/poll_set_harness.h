@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "net/poll_set.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::net {
 

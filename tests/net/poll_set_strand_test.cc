@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "holdfast/detail/queued.h"
+#include "net/async.h"
 #include "net/clock.h"
 #include "net/poll_set.h"
 #include "net/poll_set_harness.h"
-#include "net/strand.h"
 
 namespace holdfast::net::poll_set_strand_test {
 namespace {

@@ -1,12 +1,12 @@
 // A client may run on any executor.
-#include "net/strand.h"
-
 #include <gtest/gtest.h>
 
 #include <asio/thread_pool.hpp>
 #include <chrono>
 #include <functional>
 #include <future>
+
+#include "net/async.h"
 
 namespace holdfast::net::strand_test {
 namespace {

@@ -24,7 +24,7 @@
 #include "cli/nodes/local_server.h"
 #include "cli/signals.h"
 #include "cli/system.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {

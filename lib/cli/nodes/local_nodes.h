@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "cli/nodes/local_server.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 

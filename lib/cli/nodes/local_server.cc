@@ -26,7 +26,7 @@
 #include "holdfast/blocking_redis.h"
 #include "lock/core/key_set.h"
 #include "lock/core/nodes/server_info.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 namespace {

@@ -26,8 +26,8 @@
 #include "absl/strings/str_split.h"
 #include "cli/report.h"
 #include "cli/system.h"
-#include "net/password_command.h"
-#include "net/unique_fd.h"
+#include "net/passwords.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "cli/run/child.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 

@@ -4,7 +4,7 @@
 
 #include <sys/types.h>
 
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 

@@ -11,7 +11,7 @@
 #include "asio/post.hpp"
 #include "cli/schedule/run_words.h"
 #include "cli/system.h"
-#include "net/unique_fd.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 

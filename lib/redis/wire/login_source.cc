@@ -9,7 +9,7 @@
 
 #include "base/backoff.h"
 #include "net/clock.h"
-#include "net/threads.h"
+#include "net/system.h"
 #include "redis/core/sentinel.h"
 
 namespace holdfast::net {

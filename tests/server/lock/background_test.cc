@@ -12,7 +12,7 @@
 
 #include "holdfast/credentials.h"
 #include "holdfast/sync.h"
-#include "net/threads.h"
+#include "net/system.h"
 #include "server/lock/async_runs.h"
 #include "support/status_matchers.h"
 

@@ -1,4 +1,4 @@
-#include "net/tls_errors.h"
+#include "net/openssl.h"
 
 #include <arpa/inet.h>
 #include <openssl/err.h>

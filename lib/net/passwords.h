@@ -1,6 +1,6 @@
 // Runs the command of PasswordFromCommand.
-#ifndef HOLDFAST_NET_PASSWORD_COMMAND_H_
-#define HOLDFAST_NET_PASSWORD_COMMAND_H_
+#ifndef HOLDFAST_NET_PASSWORDS_H_
+#define HOLDFAST_NET_PASSWORDS_H_
 
 #include <chrono>
 #include <cstddef>
@@ -26,4 +26,4 @@ std::string PasswordCommandMark();
 
 }  // namespace holdfast::net
 
-#endif  // HOLDFAST_NET_PASSWORD_COMMAND_H_
+#endif  // HOLDFAST_NET_PASSWORDS_H_

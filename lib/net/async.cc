@@ -1,4 +1,4 @@
-#include "net/stop_wait.h"
+#include "net/async.h"
 
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
@@ -9,6 +9,7 @@
 #include "holdfast/detail/stoppable.h"
 
 namespace holdfast {
+
 namespace net {
 namespace {
 

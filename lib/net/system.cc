@@ -1,4 +1,4 @@
-#include "net/files.h"
+#include "net/system.h"
 
 #include <sys/stat.h>
 

@@ -1,16 +1,25 @@
-// Strands with few allocations.
-#ifndef HOLDFAST_NET_STRAND_H_
-#define HOLDFAST_NET_STRAND_H_
+// Additions to Asio: strands with few allocations, weak handlers, and waits for stop tokens.
+#ifndef HOLDFAST_NET_ASYNC_H_
+#define HOLDFAST_NET_ASYNC_H_
 
 #include <asio/any_io_executor.hpp>
+#include <asio/bind_executor.hpp>
 #include <asio/dispatch.hpp>
 #include <asio/execution/context.hpp>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/query.hpp>
 #include <asio/strand.hpp>
+#include <chrono>
+#include <forward_list>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <stop_token>
 #include <typeinfo>
 #include <utility>
+
+#include "absl/functional/any_invocable.h"
 
 namespace holdfast::net {
 
@@ -69,6 +78,46 @@ inline bool IsOnStrand(const asio::any_io_executor& strand) {
   return on_any != nullptr && on_any->running_in_this_thread();
 }
 
+// Returns a handler that calls `member` on `strand`, if the object still exists. An object that
+// holds a Client must not be owned by that client's operations: if the context were destroyed
+// first, the cycle would never be freed.
+template <class Object, class... Args>
+auto WeakHandler(const asio::any_io_executor& strand, std::weak_ptr<Object> object,
+                 void (Object::*member)(Args...)) {
+  return asio::bind_executor(strand, [object = std::move(object), member](Args... args) {
+    if (const auto self = object.lock()) (self.get()->*member)(std::forward<Args>(args)...);
+  });
+}
+
+// A token that fires when the first of several tokens does, on the same thread.
+class AnyStop {
+ public:
+  explicit AnyStop(std::initializer_list<std::stop_token> tokens) {
+    for (const std::stop_token& token : tokens) callbacks_.emplace_front(token, Request{source_});
+  }
+
+  std::stop_token token() const { return source_.get_token(); }
+  bool requested() const { return source_.stop_requested(); }
+
+ private:
+  struct Request {
+    void operator()() { source.request_stop(); }
+
+    std::stop_source source;
+  };
+
+  std::stop_source source_;
+  std::forward_list<std::stop_callback<Request>> callbacks_;
+};
+
+// Calls `done` in a handler of `strand` when one of `tokens` has fired, on whatever thread, or when
+// `limit` is over. The context of the strand is kept busy until then.
+// Only the context owns the wait. If the context is destroyed first, it destroys `done`, and the
+// tokens no longer refer to it. So `done` is the place for the owning pointer of a long operation.
+void AwaitStop(const asio::any_io_executor& strand, std::initializer_list<std::stop_token> tokens,
+               absl::AnyInvocable<void()> done,
+               std::optional<std::chrono::milliseconds> limit = std::nullopt);
+
 }  // namespace holdfast::net
 
-#endif  // HOLDFAST_NET_STRAND_H_
+#endif  // HOLDFAST_NET_ASYNC_H_

@@ -95,7 +95,7 @@ function(compile_in_units target)
   foreach(source IN LISTS sources)
     if(FOLDERS IN_LIST ARGN)
       cmake_path(GET source PARENT_PATH folder)
-      string(REGEX REPLACE "/core/nodes$" /core folder "${folder}")  # The engine is faster as one unit.
+      string(REGEX REPLACE "/core/(cluster|nodes)$" /core folder "${folder}")  # The engine is faster as one unit.
       string(MAKE_C_IDENTIFIER "in${folder}" unit)
     endif()
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
@@ -122,8 +122,7 @@ add_library(holdfast ${library_sources})
 
 # The protocol, without any I/O: this target does not know of Asio's settings, and
 # tests/core/layers_test.cmake holds it to that.
-file(GLOB core_sources CONFIGURE_DEPENDS lib/base/*.cc lib/redis/core/*.cc lib/lock/core/*.cc
-  lib/lock/core/nodes/*.cc lib/lock/core/jobs/*.cc)
+file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS lib/base/*.cc lib/redis/core/*.cc lib/lock/core/*.cc)
 add_library(holdfast_core OBJECT ${core_sources} ${PROJECT_BINARY_DIR}/scripts.cc)
 target_include_directories(holdfast_core PUBLIC lib include PRIVATE ${HIREDIS_INCLUDE_DIR})
 target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any_invocable absl::flat_hash_map

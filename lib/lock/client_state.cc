@@ -100,7 +100,7 @@ net::ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
 }
 
 net::ClusterSeats::Options MakeSeatsOptions(const ClientOptions& options,
-                                            const std::vector<core::Endpoint>& roots,
+                                            const std::vector<Endpoint>& roots,
                                             const net::LinkOptions& link) {
   net::ClusterSeats::Options seats;
   seats.roots = roots;
@@ -134,7 +134,7 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
 }
 
 void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions& connection) {
-  for (const std::vector<core::Endpoint>& roots : voters.clusters) {
+  for (const std::vector<Endpoint>& roots : voters.clusters) {
     net::LinkOptions link = connection.link;
     link.logins = voters.logins[voters.nodes.size() + clusters_.size()];
     clusters_.push_back(
@@ -176,7 +176,7 @@ std::vector<net::Route> ClientState::RoutesOf(const Voters& voters,
     for (const std::string& tag : tags) add(clusters_.front()->LocatorFor(tag));
     return routes;
   }
-  for (const core::Endpoint& node : voters.nodes) add(std::make_shared<net::FixedLocator>(node));
+  for (const Endpoint& node : voters.nodes) add(std::make_shared<net::FixedLocator>(node));
   for (const auto& cluster : clusters_) add(cluster->LocatorFor(tags[routes.size()]));
   for (const net::SentinelSetup& group : voters.sentinel_groups) {
     add(std::make_shared<net::SentinelLocator>(strand_, group, connection.link,

@@ -10,10 +10,10 @@
 #include "lock/core/nodes/group_rules.h"
 #include "lock/core/nodes/one_slot.h"
 #include "lock/core/scripts/scripts.h"
+#include "redis/core/errors.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/redirect.h"
 #include "redis/core/resp.h"
-#include "redis/core/server_words.h"
 
 namespace holdfast::net {
 namespace {

@@ -14,7 +14,7 @@
 namespace holdfast::detail {
 namespace {
 
-using core::Endpoint;
+using Endpoint;
 
 // Finds servers that are named twice. With two votes, one server could make a quorum out of fewer
 // machines.
@@ -38,12 +38,12 @@ class Known {
 };
 
 absl::StatusOr<Endpoint> ReadRoot(const std::string& url, const std::string& place) {
-  absl::StatusOr<Endpoint> root = core::ParseUrl(url);
+  absl::StatusOr<Endpoint> root = ParseUrl(url);
   if (!root.ok()) {
     return core::InvalidArgument(place + ": " + std::string(root.status().message()));
   }
   if (root->database == 0 && root->unix_socket.empty()) return root;
-  return core::InvalidArgument(place + ": " + core::MaskUrl(url) +
+  return core::InvalidArgument(place + ": " + MaskUrl(url) +
                                ": a cluster's node has a host, and no database but 0");
 }
 
@@ -111,7 +111,7 @@ absl::Status ReadNodeUrls(ClientOptions& options, Known& known, Voters& voters) 
   std::vector<std::string> used;
   std::string left_out;
   for (const std::string& url : options.nodes) {
-    absl::StatusOr<Endpoint> node = core::ParseUrl(url);
+    absl::StatusOr<Endpoint> node = ParseUrl(url);
     if (!node.ok()) return node.status();
     absl::Status status = known.Add(*node, "nodes");
     if (!status.ok()) return status;

@@ -8,16 +8,16 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "holdfast/endpoint.h"
 #include "holdfast/options.h"
 #include "lock/core/nodes/admission.h"
-#include "redis/core/url.h"
 #include "redis/wire/sentinel_locator.h"
 
 namespace holdfast::detail {
 
 struct Voters {
-  std::vector<core::Endpoint> nodes = {};
-  std::vector<std::vector<core::Endpoint>> clusters = {};  // The named nodes of each cluster.
+  std::vector<Endpoint> nodes = {};
+  std::vector<std::vector<Endpoint>> clusters = {};  // The named nodes of each cluster.
   std::vector<net::SentinelSetup> sentinel_groups = {};
   // For each node, cluster and Sentinel group, in this order. Null: the login never changes.
   std::vector<std::shared_ptr<net::LoginSource>> logins = {};

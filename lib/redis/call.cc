@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
-#include "redis/core/shared_connection.h"
 
 namespace holdfast::detail {
 namespace {

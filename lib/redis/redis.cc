@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "redis/call.h"
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
-#include "redis/core/shared_connection.h"
 #include "redis/state.h"
 
 namespace holdfast {

@@ -10,14 +10,15 @@ set(folders
   "base:"
   "net: base"
   "redis/core: base"
+  "redis/core/cluster: base redis/core"
   "redis/wire: base net redis/core"
-  "redis/cluster: base net redis/core redis/wire"
-  "redis: base net redis/core redis/wire redis/cluster"
+  "redis/cluster: base net redis/core redis/core/cluster redis/wire"
+  "redis: base net redis/core redis/core/cluster redis/wire redis/cluster"
   "lock/core/scripts: redis/core"
   "lock/core/nodes: base redis/core lock/core/scripts"
   "lock/core: base redis/core lock/core/scripts lock/core/nodes"
   "lock/core/jobs: base lock/core"
-  "lock: base net redis/core redis/wire redis/cluster redis lock/core"
+  "lock: base net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core"
   "lock/admin: base net lock/core lock/core/jobs lock"
   "cache: base net redis/core redis"
   "schedule: base net lock/core lock/core/jobs lock lock/admin"
@@ -39,7 +40,7 @@ set(parts answers requests outbox rounds leases extensions repairs releases quer
   polling wait_queue throttle acquirer engine)
 
 # The parts without I/O, and what no line of them may match.
-set(pure base redis/core lock/core/scripts lock/core/nodes lock/core lock/core/jobs testing/model)
+set(pure base redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core lock/core/jobs testing/model)
 set(forbidden
   "#include *[<\"]asio"
   "#include *<(thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|stop_token)>"

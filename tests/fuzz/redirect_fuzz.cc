@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "fuzz/check.h"
+#include "redis/core/cluster/redirect_policy.h"
 #include "redis/core/node_address.h"
 #include "redis/core/redirect.h"
-#include "redis/core/redirect_policy.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::fuzz::redirect_fuzz {

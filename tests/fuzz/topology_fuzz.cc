@@ -12,9 +12,8 @@
 
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
-#include "redis/core/reply_copy.h"
-#include "redis/core/topology.h"
-#include "redis/core/topology_reply.h"
+#include "redis/core/cluster/topology.h"
+#include "redis/core/reply.h"
 
 namespace holdfast::fuzz::topology_fuzz {
 namespace {

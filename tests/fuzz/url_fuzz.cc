@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "fuzz/check.h"
-#include "redis/core/url.h"
+#include "holdfast/endpoint.h"
 
 namespace holdfast::fuzz::url_fuzz {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "holdfast/reply.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/reply.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::testing {

@@ -12,7 +12,6 @@
 #include "lock/core/share.h"
 #include "redis/core/limits.h"
 #include "redis/core/sentinel.h"
-#include "redis/core/url_settings.h"
 
 namespace holdfast::core {
 namespace {

@@ -40,7 +40,7 @@ std::size_t NamedVoters(const ClientOptions& options);
 // Whether the seats of a single cluster vote.
 bool IsOneCluster(const ClientOptions& options);
 
-// Replaces options by the settings in the queries of their URLs (redis/core/url_settings.h).
+// Replaces options by the settings in the queries of their URLs (redis/core/limits.h).
 absl::Status TakeUrlSettings(ClientOptions& options);
 
 }  // namespace holdfast::core

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/reply.h"
 
 namespace holdfast::core {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "redis/core/server_words.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core {
 namespace {

@@ -15,8 +15,8 @@
 #include "base/time.h"
 #include "net/clock.h"
 #include "redis/cluster/state.h"
+#include "redis/core/cluster/redirect_policy.h"
 #include "redis/core/node_address.h"
-#include "redis/core/redirect_policy.h"
 #include "redis/wire/router.h"
 
 namespace holdfast::net {

@@ -6,8 +6,8 @@
 
 #include "base/text.h"
 #include "holdfast/command.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/resp.h"
-#include "redis/core/topology_reply.h"
 
 namespace holdfast::net {
 namespace {

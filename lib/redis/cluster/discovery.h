@@ -13,8 +13,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "holdfast/endpoint.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/node_address.h"
-#include "redis/core/topology.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::net {

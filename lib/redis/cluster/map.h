@@ -15,8 +15,8 @@
 #include "redis/cluster/endpoints.h"
 #include "redis/cluster/nodes.h"
 #include "redis/cluster/topology_reader.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/node_address.h"
-#include "redis/core/topology.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::net {

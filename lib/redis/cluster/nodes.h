@@ -12,8 +12,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "redis/cluster/endpoints.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/node_address.h"
-#include "redis/core/topology.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::net {

@@ -9,7 +9,7 @@
 
 #include "base/text.h"
 #include "redis/cluster/split.h"
-#include "redis/core/command_keys.h"
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
 
 namespace holdfast::net {

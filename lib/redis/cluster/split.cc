@@ -8,10 +8,10 @@
 
 #include "base/text.h"
 #include "redis/cluster/command.h"
-#include "redis/core/command_keys.h"
+#include "redis/core/cluster/command_table.h"
+#include "redis/core/cluster/multi_key.h"
 #include "redis/core/errors.h"
-#include "redis/core/multi_key.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/reply.h"
 
 namespace holdfast::net {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "redis/core/topology.h"
+#include "redis/core/cluster/topology.h"
 
 namespace holdfast::net {
 

@@ -16,8 +16,8 @@
 #include "base/time.h"
 #include "redis/cluster/discovery.h"
 #include "redis/cluster/endpoints.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/node_address.h"
-#include "redis/core/topology.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::net {

@@ -3,9 +3,9 @@
 #include <span>
 
 #include "base/text.h"
+#include "redis/core/errors.h"
 #include "redis/core/redirect.h"
 #include "redis/core/resp.h"
-#include "redis/core/server_words.h"
 
 namespace holdfast::core {
 namespace {

@@ -1,12 +1,16 @@
-// Checks the options of a Redis client.
+// Checks the options of a Redis client, and applies the settings in its URLs to them.
 #ifndef HOLDFAST_REDIS_CORE_LIMITS_H_
 #define HOLDFAST_REDIS_CORE_LIMITS_H_
 
 #include <cstddef>
+#include <span>
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/time.h"
 #include "holdfast/redis_options.h"
+#include "holdfast/sentinel.h"
+#include "holdfast/tls.h"
 
 namespace holdfast::core {
 
@@ -17,6 +21,27 @@ absl::Status CheckClientName(const std::string& name);
 // Fills in `server` from `url`, applies the settings of all URLs, and checks the options without
 // reading any file. kInvalidArgument names the wrong option.
 absl::Status CheckRedisOptions(RedisOptions& options);
+
+// The options that URLs can set, which the lock client and the Redis client both have.
+struct UrlOptions {
+  template <class Options>
+  explicit UrlOptions(Options& options)
+      : client_name(options.client_name),
+        connect_timeout(options.connect_timeout),
+        command_timeout(options.command_timeout),
+        tls(options.tls) {}
+
+  std::string& client_name;
+  milliseconds& connect_timeout;
+  milliseconds& command_timeout;
+  TlsOptions& tls;
+};
+
+// Replaces options by the settings of `urls` and of the groups' Sentinels. The files of a Sentinel
+// go to `sentinel_tls` if its group has that. Skips invalid URLs, which the caller reports.
+// Errors: kInvalidArgument if two URLs differ, or if the options name another TLS file.
+absl::Status ApplyUrlSettings(std::span<const std::string> urls, std::span<SentinelGroup> groups,
+                              const UrlOptions& options);
 
 }  // namespace holdfast::core
 

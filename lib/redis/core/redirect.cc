@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/text.h"
+#include "redis/core/errors.h"
 #include "redis/core/node_address.h"
-#include "redis/core/server_words.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::core {

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "holdfast/reply.h"
+
 namespace holdfast::core {
 
 enum class ReplyType : std::uint8_t { kNil, kInteger, kString, kStatus, kError, kArray };
@@ -150,5 +152,19 @@ ReplyView::Iterator ReplyView::begin() const {
 ReplyView::Iterator ReplyView::end() const { return Iterator({reply_, Reply::kNone}, 0); }
 
 }  // namespace holdfast::core
+
+namespace holdfast::detail {
+
+// Makes replies of the public API.
+struct ReplyAccess {
+  // A copy that owns its memory. Nil, integers and short texts need no allocation, other replies
+  // one.
+  static Reply Copy(core::ReplyView view);
+
+ private:
+  class Tree;
+};
+
+}  // namespace holdfast::detail
 
 #endif  // HOLDFAST_REDIS_CORE_REPLY_H_

@@ -1,5 +1,3 @@
-#include "redis/core/url.h"
-
 #include <algorithm>
 #include <array>
 #include <optional>
@@ -10,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
+#include "holdfast/endpoint.h"
 #include "redis/core/node_address.h"
 #include "redis/core/url_query.h"
 

@@ -8,7 +8,7 @@
 #include "base/backoff.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/reply.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::net {

@@ -24,7 +24,7 @@
 #include "holdfast/redis_options.h"
 #include "holdfast/reply.h"
 #include "redis/core/auth.h"
-#include "redis/core/server_words.h"
+#include "redis/core/errors.h"
 #include "redis/wire/link.h"
 #include "redis/wire/locator.h"
 

@@ -11,7 +11,7 @@
 #include "core/replies.h"
 #include "lock/core/jobs/job_rules.h"
 #include "lock/core/jobs/job_sync.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/reply.h"
 
 namespace holdfast::core::job_nodes_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "redis/core/url.h"
+#include "holdfast/endpoint.h"
 
 namespace holdfast::core::fingerprint_test {
 namespace {

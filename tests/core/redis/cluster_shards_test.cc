@@ -6,7 +6,7 @@
 
 #include "core/redis/topology_harness.h"
 #include "core/seed.h"
-#include "redis/core/topology_reply.h"
+#include "redis/core/cluster/topology.h"
 
 namespace holdfast::core::cluster_shards_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "core/redis/topology_harness.h"
-#include "redis/core/topology_reply.h"
+#include "redis/core/cluster/topology.h"
 
 namespace holdfast::core::cluster_slots_test {
 namespace {

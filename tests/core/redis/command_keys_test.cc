@@ -1,6 +1,4 @@
 // Which words of a command are keys.
-#include "redis/core/command_keys.h"
-
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -11,6 +9,7 @@
 
 #include "core/seed.h"
 #include "core/words.h"
+#include "redis/core/cluster/command_table.h"
 
 namespace holdfast::core::command_keys_test {
 namespace {

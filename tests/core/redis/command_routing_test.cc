@@ -4,8 +4,7 @@
 #include <string>
 
 #include "core/words.h"
-#include "redis/core/command_keys.h"
-#include "redis/core/shared_connection.h"
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::core::command_routing_test {

@@ -1,7 +1,7 @@
 // Servers that stopped being masters.
 #include <gtest/gtest.h>
 
-#include "redis/core/server_words.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core::demotion_test {
 namespace {

@@ -1,5 +1,5 @@
 // Commands that are cut by slot.
-#include "redis/core/multi_key.h"
+#include "redis/core/cluster/multi_key.h"
 
 #include <gtest/gtest.h>
 

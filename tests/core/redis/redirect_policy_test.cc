@@ -1,5 +1,5 @@
 // The way of one command through a cluster.
-#include "redis/core/redirect_policy.h"
+#include "redis/core/cluster/redirect_policy.h"
 
 #include <gtest/gtest.h>
 

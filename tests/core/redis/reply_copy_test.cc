@@ -1,6 +1,4 @@
 // Copies of replies equal the originals and own their memory.
-#include "redis/core/reply_copy.h"
-
 #include <gtest/gtest.h>
 
 #include <random>
@@ -8,6 +6,7 @@
 
 #include "core/replies.h"
 #include "core/seed.h"
+#include "redis/core/reply.h"
 
 namespace holdfast::core::reply_copy_test {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "core/replies.h"
 #include "core/words.h"
-#include "redis/core/multi_key.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/cluster/multi_key.h"
+#include "redis/core/reply.h"
 
 namespace holdfast::core::reply_joiner_test {
 namespace {

@@ -1,11 +1,10 @@
 // Error texts taken from servers of each version.
-#include "redis/core/server_words.h"
-
 #include <gtest/gtest.h>
 
 #include <string>
 
 #include "redis/core/auth.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core::server_words_test {
 namespace {

@@ -6,9 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "redis/core/cluster/topology.h"
 #include "redis/core/reply.h"
-#include "redis/core/reply_copy.h"
-#include "redis/core/topology.h"
 
 namespace holdfast::core {
 

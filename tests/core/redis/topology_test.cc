@@ -1,5 +1,5 @@
 // What a client knows of a cluster, and how it changes.
-#include "redis/core/topology.h"
+#include "redis/core/cluster/topology.h"
 
 #include <gtest/gtest.h>
 

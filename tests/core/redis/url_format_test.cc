@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "redis/core/url.h"
+#include "holdfast/endpoint.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::core::url_format_test {

@@ -1,9 +1,8 @@
 // URLs of servers behind a host: every form, every mistake, and no password in any message.
-#include "redis/core/url.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "holdfast/endpoint.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::core::url_test {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "redis/core/url.h"
+#include "holdfast/endpoint.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::core::url_unix_test {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "lock/core/key_set.h"
-#include "redis/core/reply_copy.h"
+#include "redis/core/reply.h"
 #include "sim/jobs/released.h"
 
 namespace holdfast::core::job_sim {

@@ -5,7 +5,7 @@
 
 #include "core/separate.h"
 #include "lock/core/nodes/group_rules.h"
-#include "redis/core/server_words.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core::sentinel_sim {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "base/time.h"
+#include "redis/core/errors.h"
 #include "redis/core/reply.h"
-#include "redis/core/server_words.h"
 
 namespace holdfast::core {
 

@@ -7,7 +7,7 @@
 #include "lock/core/nodes/one_slot.h"
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/auth.h"
-#include "redis/core/server_words.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
 #include "lock/core/scripts/scripts.h"
-#include "redis/core/server_words.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core {
 namespace {

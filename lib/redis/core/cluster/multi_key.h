@@ -1,7 +1,7 @@
 // Splits commands whose keys are in several slots of a cluster, and joins the replies to the parts.
 // The parts are executed one by one: together they are not atomic.
-#ifndef HOLDFAST_REDIS_CORE_MULTI_KEY_H_
-#define HOLDFAST_REDIS_CORE_MULTI_KEY_H_
+#ifndef HOLDFAST_REDIS_CORE_CLUSTER_MULTI_KEY_H_
+#define HOLDFAST_REDIS_CORE_CLUSTER_MULTI_KEY_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -46,4 +46,4 @@ Reply JoinReplies(const SplitCommand& split, const std::vector<holdfast::Reply>&
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_REDIS_CORE_MULTI_KEY_H_
+#endif  // HOLDFAST_REDIS_CORE_CLUSTER_MULTI_KEY_H_

@@ -1,6 +1,6 @@
 // The nodes of a Redis Cluster, and the owner of each slot.
-#ifndef HOLDFAST_REDIS_CORE_TOPOLOGY_H_
-#define HOLDFAST_REDIS_CORE_TOPOLOGY_H_
+#ifndef HOLDFAST_REDIS_CORE_CLUSTER_TOPOLOGY_H_
+#define HOLDFAST_REDIS_CORE_CLUSTER_TOPOLOGY_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +9,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "absl/status/statusor.h"
+#include "holdfast/reply.h"
 #include "redis/core/node_address.h"
 #include "redis/core/slots.h"
 
@@ -80,6 +82,21 @@ class Topology {
   std::vector<std::int16_t> owners_;               // Of each slot.
 };
 
+// Reads the reply of the node `asked` to CLUSTER SLOTS, in the forms of Redis 3 to 7. The ports fit
+// the connection that was used: with TLS or without. An empty host stands for the host of `asked`.
+// Nodes with an unknown host ("?") are left out, and their slots have no owner. Masters without
+// slots are not in this reply.
+//
+// Errors: kInternal for a malformed reply, which violates the protocol; kFailedPrecondition if the
+// server is not part of a cluster; kPermissionDenied; kUnavailable for other errors, and if no slot
+// has an owner.
+absl::StatusOr<Topology> ReadClusterSlots(const holdfast::Reply& reply, const NodeAddress& asked);
+
+// The same for CLUSTER SHARDS, which Redis 7.0 introduced. `tls` selects the port of each node.
+// Replicas that are not online are left out.
+absl::StatusOr<Topology> ReadClusterShards(const holdfast::Reply& reply, const NodeAddress& asked,
+                                           bool tls);
+
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_REDIS_CORE_TOPOLOGY_H_
+#endif  // HOLDFAST_REDIS_CORE_CLUSTER_TOPOLOGY_H_

@@ -1,11 +1,11 @@
-#include "redis/core/multi_key.h"
+#include "redis/core/cluster/multi_key.h"
 
 #include <algorithm>
 #include <unordered_map>
 #include <utility>
 
 #include "base/text.h"
-#include "redis/core/command_table.h"
+#include "redis/core/cluster/command_table.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::core {

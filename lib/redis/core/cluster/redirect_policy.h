@@ -1,7 +1,7 @@
 // Decides how one command of a cluster client goes on after each outcome, until the command has a
 // result.
-#ifndef HOLDFAST_REDIS_CORE_REDIRECT_POLICY_H_
-#define HOLDFAST_REDIS_CORE_REDIRECT_POLICY_H_
+#ifndef HOLDFAST_REDIS_CORE_CLUSTER_REDIRECT_POLICY_H_
+#define HOLDFAST_REDIS_CORE_CLUSTER_REDIRECT_POLICY_H_
 
 #include <cstdint>
 #include <optional>
@@ -10,9 +10,9 @@
 
 #include "absl/status/status.h"
 #include "base/time.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/node_address.h"
 #include "redis/core/redirect.h"
-#include "redis/core/topology.h"
 
 namespace holdfast::core {
 
@@ -82,4 +82,4 @@ class ClusterRoute {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_REDIS_CORE_REDIRECT_POLICY_H_
+#endif  // HOLDFAST_REDIS_CORE_CLUSTER_REDIRECT_POLICY_H_

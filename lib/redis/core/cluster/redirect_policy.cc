@@ -1,4 +1,4 @@
-#include "redis/core/redirect_policy.h"
+#include "redis/core/cluster/redirect_policy.h"
 
 #include <algorithm>
 #include <utility>

@@ -23,11 +23,11 @@ constexpr core::milliseconds kPartialOutagePatience{500};
 constexpr std::string_view kOutageCodes[] = {"BUSY",     "CLUSTERDOWN", "LOADING",    "MASTERDOWN",
                                              "TRYAGAIN", "MISCONF",     "NOREPLICAS", "OOM"};
 
-net::Outage OutageOf(const CacheState& cache) {
+wire::Outage OutageOf(const CacheState& cache) {
   const RedisState& state = RedisHandle::StateOf(cache.redis);
   // A client that was closed, or made before a fork, has an error to report.
   return state.is_open() && state.CheckProcess().ok() ? state.router().outage()
-                                                      : net::Outage::kNone;
+                                                      : wire::Outage::kNone;
 }
 
 class OutageWatch : public std::enable_shared_from_this<OutageWatch> {
@@ -51,9 +51,9 @@ class OutageWatch : public std::enable_shared_from_this<OutageWatch> {
  private:
   void Poll() {
     if (!then_) return;
-    const net::Outage outage = OutageOf(*cache_);
+    const wire::Outage outage = OutageOf(*cache_);
     const bool slow = net::Now() >= began_ + kPartialOutagePatience;
-    if (outage == net::Outage::kNone || (outage == net::Outage::kPartial && !slow)) {
+    if (outage == wire::Outage::kNone || (outage == wire::Outage::kPartial && !slow)) {
       return PollLater();
     }
     End(false);
@@ -75,7 +75,7 @@ bool IsOutage(const absl::Status& error) {
 }
 
 bool SkipsServer(const CacheState& cache) {
-  return cache.options.compute_when_unavailable && OutageOf(cache) == net::Outage::kTotal;
+  return cache.options.compute_when_unavailable && OutageOf(cache) == wire::Outage::kTotal;
 }
 
 // A node that has failed a try has counted in `node_downs`.

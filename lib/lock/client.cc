@@ -21,7 +21,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
     const asio::any_io_executor& executor, const ClientOptions& options,
     const detail::Voters& voters) {
   RedisOptions made;
-  std::shared_ptr<net::LoginSource> logins;
+  std::shared_ptr<wire::LoginSource> logins;
   if (options.cache) {
     made = *options.cache;
   } else if (core::NamedVoters(options) == 1 && !options.connector) {

@@ -101,7 +101,7 @@ net::ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
 
 net::ClusterSeats::Options MakeSeatsOptions(const ClientOptions& options,
                                             const std::vector<Endpoint>& roots,
-                                            const net::LinkOptions& link) {
+                                            const wire::LinkOptions& link) {
   net::ClusterSeats::Options seats;
   seats.roots = roots;
   seats.link = link;
@@ -135,7 +135,7 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
 
 void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions& connection) {
   for (const std::vector<Endpoint>& roots : voters.clusters) {
-    net::LinkOptions link = connection.link;
+    wire::LinkOptions link = connection.link;
     link.logins = voters.logins[voters.nodes.size() + clusters_.size()];
     clusters_.push_back(
         std::make_shared<net::ClusterSeats>(strand_, MakeSeatsOptions(options_, roots, link)));
@@ -164,11 +164,11 @@ void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions&
 
 // Returns the routes to all seats of a single cluster. Otherwise returns those to the nodes, to one
 // seat of each cluster, and to the Sentinel groups.
-std::vector<net::Route> ClientState::RoutesOf(const Voters& voters,
-                                              const std::vector<std::string>& tags,
-                                              const net::ConnectionOptions& connection) const {
-  std::vector<net::Route> routes;
-  const auto add = [&](std::shared_ptr<net::Locator> locator) {
+std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
+                                               const std::vector<std::string>& tags,
+                                               const net::ConnectionOptions& connection) const {
+  std::vector<wire::Route> routes;
+  const auto add = [&](std::shared_ptr<wire::Locator> locator) {
     routes.push_back(
         {std::move(locator), voters.logins[voters.is_one_cluster() ? 0 : routes.size()]});
   };
@@ -176,11 +176,11 @@ std::vector<net::Route> ClientState::RoutesOf(const Voters& voters,
     for (const std::string& tag : tags) add(clusters_.front()->LocatorFor(tag));
     return routes;
   }
-  for (const Endpoint& node : voters.nodes) add(std::make_shared<net::FixedLocator>(node));
+  for (const Endpoint& node : voters.nodes) add(std::make_shared<wire::FixedLocator>(node));
   for (const auto& cluster : clusters_) add(cluster->LocatorFor(tags[routes.size()]));
-  for (const net::SentinelSetup& group : voters.sentinel_groups) {
-    add(std::make_shared<net::SentinelLocator>(strand_, group, connection.link,
-                                               connection.client_name));
+  for (const wire::SentinelSetup& group : voters.sentinel_groups) {
+    add(std::make_shared<wire::SentinelLocator>(strand_, group, connection.link,
+                                                connection.client_name));
   }
   return routes;
 }

@@ -149,8 +149,8 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   }
 
   void MakeGroups(const Voters& voters, const net::ConnectionOptions& connection);
-  std::vector<net::Route> RoutesOf(const Voters& voters, const std::vector<std::string>& tags,
-                                   const net::ConnectionOptions& connection) const;
+  std::vector<wire::Route> RoutesOf(const Voters& voters, const std::vector<std::string>& tags,
+                                    const net::ConnectionOptions& connection) const;
   void ShareWitnesses();
   core::Leftover Leftover() const;
   void Drain(core::TimePoint since);

@@ -10,7 +10,7 @@ namespace {
 
 TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
   constexpr core::milliseconds kPause{50};
-  SessionOptions session;
+  wire::SessionOptions session;
   session.link = options.link;
   session.login.client_name = options.client_name;
   return {.session = std::move(session),
@@ -21,7 +21,7 @@ TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
 
 }  // namespace
 
-class ClusterSeats::SeatLocator final : public Locator,
+class ClusterSeats::SeatLocator final : public wire::Locator,
                                         public std::enable_shared_from_this<SeatLocator> {
  public:
   SeatLocator(std::shared_ptr<ClusterSeats> seats, std::uint16_t slot)
@@ -66,7 +66,7 @@ ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options&
       endpoints_(std::make_shared<ClusterEndpoints>(options.roots)),
       reader_(std::make_shared<TopologyReader>(executor, ReadingOptions(options), endpoints_)) {}
 
-std::shared_ptr<Locator> ClusterSeats::LocatorFor(const std::string& tag) {
+std::shared_ptr<wire::Locator> ClusterSeats::LocatorFor(const std::string& tag) {
   return std::make_shared<SeatLocator>(shared_from_this(), core::SlotOf(tag));
 }
 

@@ -23,7 +23,7 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
  public:
   struct Options {
     std::vector<Endpoint> roots = {};               // At least one; see ClientOptions::clusters.
-    LinkOptions link = {};                          // As for the connections of the seats.
+    wire::LinkOptions link = {};                    // As for the connections of the seats.
     std::string client_name = {};                   // Empty: none.
     NodeFilter filter = {};                         // Empty: all masters may be used.
     std::map<std::string, std::string> zones = {};  // For the filter, by host:port.
@@ -32,7 +32,7 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
   ClusterSeats(const asio::any_io_executor& executor, const Options& options);
 
   // Returns a new locator for the seat with this hash tag, such as "{fjl}".
-  std::shared_ptr<Locator> LocatorFor(const std::string& tag);
+  std::shared_ptr<wire::Locator> LocatorFor(const std::string& tag);
 
   // Ends all searches with the error that the client was closed. Their callbacks run inside this
   // call.

@@ -26,7 +26,7 @@ constexpr std::size_t kMaxUnanswered = 16 * 1024;
 // The engine does not use these tags.
 constexpr core::Tag kHeartbeatTag = static_cast<core::Tag>(-1);
 constexpr core::Tag kIdentityTag = static_cast<core::Tag>(-2);
-constexpr core::Tag kEarlierReleaseTag = LinkLogin::kTag - 1;  // The smallest one.
+constexpr core::Tag kEarlierReleaseTag = wire::LinkLogin::kTag - 1;  // The smallest one.
 
 // After a connection that lasted for this time, the next one may be made at once.
 constexpr core::milliseconds kProven{1'000};
@@ -49,7 +49,7 @@ Vote VoteFor(const absl::Status& error) {
 }  // namespace
 
 Connection::Connection(const asio::any_io_executor& executor, int node,
-                       std::shared_ptr<Locator> locator, std::string_view tag,
+                       std::shared_ptr<wire::Locator> locator, std::string_view tag,
                        ConnectionOptions options, Listener& listener)
     : executor_(executor),
       node_(node),
@@ -91,9 +91,10 @@ void Connection::Connect(Endpoint endpoint) {
   moved_ = false;
   handshake_ = {};
   earlier_release_ = {};
-  LinkOptions link = options_.link;
+  wire::LinkOptions link = options_.link;
   link.addresses.last = tried_;
-  link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
+  link_ = std::make_shared<wire::Link>(executor_, std::move(link),
+                                       static_cast<wire::Link::Owner&>(*this));
   locator_->Track(link_);
   link_->Start(endpoint_);
 }

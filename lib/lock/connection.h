@@ -27,7 +27,7 @@ namespace holdfast::net {
 
 struct ConnectionOptions {
   std::string client_name = {};  // The name in CLIENT LIST; empty: no name.
-  LinkOptions link = {};
+  wire::LinkOptions link = {};
   // For seats whose servers do not report their cluster-node-timeout. 0: the default of Redis.
   core::milliseconds cluster_node_timeout{0};
   // How often a node with a fixed address is asked whether it is still the same master. An idle
@@ -49,7 +49,8 @@ struct ConnectionOptions {
 // another server by then; and when another server answers, because a proxy may have kept the
 // connection. The connection to a seat or a Sentinel group also ends when its server was silent for
 // too long (docs/protocol.md, Clusters and F7).
-class Connection final : public std::enable_shared_from_this<Connection>, private Link::Owner {
+class Connection final : public std::enable_shared_from_this<Connection>,
+                         private wire::Link::Owner {
  public:
   // Close() makes the last calls.
   class Listener {
@@ -76,8 +77,9 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   };
 
   // `tag` is the hash tag of a cluster's seat, and empty for other nodes.
-  Connection(const asio::any_io_executor& executor, int node, std::shared_ptr<Locator> locator,
-             std::string_view tag, ConnectionOptions options, Listener& listener);
+  Connection(const asio::any_io_executor& executor, int node,
+             std::shared_ptr<wire::Locator> locator, std::string_view tag,
+             ConnectionOptions options, Listener& listener);
   ~Connection();
 
   void Start();
@@ -160,7 +162,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
 
   const asio::any_io_executor executor_;
   const int node_;
-  const std::shared_ptr<Locator> locator_;
+  const std::shared_ptr<wire::Locator> locator_;
   const std::string guard_key_;
   const ConnectionOptions options_;
   Listener& listener_;
@@ -177,8 +179,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   core::milliseconds command_timeout_{0};
   core::Handshake handshake_;
   core::EarlierReleaseCheck earlier_release_;
-  std::shared_ptr<Link> link_;  // Null while there is no connection.
-  asio::steady_timer timer_;    // For the next try, or the next Beat() or IdentifyAgain().
+  std::shared_ptr<wire::Link> link_;  // Null while there is no connection.
+  asio::steady_timer timer_;          // For the next try, or the next Beat() or IdentifyAgain().
 
   std::optional<core::Heartbeat> heartbeat_;  // Set while a node that may move is ready.
   bool given_up_ = false;                     // The link is about to be ended.

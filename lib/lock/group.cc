@@ -8,7 +8,7 @@
 namespace holdfast::detail {
 
 LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
-                     std::vector<net::Route> routes, const net::ConnectionOptions& connection,
+                     std::vector<wire::Route> routes, const net::ConnectionOptions& connection,
                      const asio::any_io_executor& strand)
     : owner_(owner),
       polls_(polls),

@@ -42,7 +42,7 @@ class LockGroup final : public core::Transport,
 
   // `routes` has one route for each node of the engine.
   LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
-            std::vector<net::Route> routes, const net::ConnectionOptions& connection,
+            std::vector<wire::Route> routes, const net::ConnectionOptions& connection,
             const asio::any_io_executor& strand);
   LockGroup(const LockGroup&) = delete;
   LockGroup& operator=(const LockGroup&) = delete;
@@ -111,7 +111,7 @@ class LockGroup final : public core::Transport,
   net::SystemRandomness randomness_;
   net::SystemWallClock wall_clock_;
   std::optional<core::Engine> engine_;  // Always has a value.
-  std::vector<net::Route> routes_;
+  std::vector<wire::Route> routes_;
   std::vector<std::shared_ptr<net::Connection>> connections_;
   std::shared_ptr<net::Notices> notices_;  // Null until a caller waits in a queue.
   bool closed_ = false;

@@ -18,7 +18,7 @@ constexpr std::size_t kCrowd = 8 * 1024;
 }  // namespace
 
 Notices::Notices(const asio::any_io_executor& executor, Owner& owner, int nodes,
-                 const LinkOptions& link, const std::string& client_name)
+                 const wire::LinkOptions& link, const std::string& client_name)
     : executor_(executor),
       owner_(&owner),
       options_{.link = link, .reconnect = ReconnectWithBackoff()},
@@ -60,12 +60,12 @@ void Notices::Subscribe(int node, const Source& source) {
       [weak, node](const absl::Status& /*why*/) {
         if (const auto self = weak.lock()) self->OnEnd(node);
       });
-  SessionOptions options = options_;
+  wire::SessionOptions options = options_;
   options.link.addresses.only = source.address;
   options.link.logins = source.logins;
-  ear.subscriber =
-      std::make_shared<Subscriber>(executor_, std::move(options), source.locator, source.sharded);
-  ear.listener = std::make_shared<Listener>(handler);
+  ear.subscriber = std::make_shared<wire::Subscriber>(executor_, std::move(options), source.locator,
+                                                      source.sharded);
+  ear.listener = std::make_shared<wire::Listener>(handler);
   ear.subscriber->Subscribe(ear.listener, source.channel, core::kNever,
                             [weak, node, listener = ear.listener](const absl::Status& status) {
                               const auto self = weak.lock();

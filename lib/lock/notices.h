@@ -29,16 +29,16 @@ class Notices final : public std::enable_shared_from_this<Notices> {
   };
 
   // `owner` must live until Close().
-  Notices(const asio::any_io_executor& executor, Owner& owner, int nodes, const LinkOptions& link,
-          const std::string& client_name);
+  Notices(const asio::any_io_executor& executor, Owner& owner, int nodes,
+          const wire::LinkOptions& link, const std::string& client_name);
 
   struct Source {
-    std::shared_ptr<Locator> locator;
+    std::shared_ptr<wire::Locator> locator;
     std::string channel;
     bool sharded = false;  // The channel is in the slot of a cluster's seat.
     // The IP address that the node's locks use, because a host name may lead to several servers.
     std::string address = {};
-    std::shared_ptr<LoginSource> logins = {};
+    std::shared_ptr<wire::LoginSource> logins = {};
   };
 
   // See core::Transport::Listen(). Another channel gets a new connection, because the old one may
@@ -49,8 +49,8 @@ class Notices final : public std::enable_shared_from_this<Notices> {
  private:
   struct Ear {
     std::string channel;  // Empty if the server has refused the subscription.
-    std::shared_ptr<Subscriber> subscriber;
-    std::shared_ptr<Listener> listener;
+    std::shared_ptr<wire::Subscriber> subscriber;
+    std::shared_ptr<wire::Listener> listener;
     std::size_t heard = 0;  // Bytes, in this turn of the loop.
     bool crowded = false;   // The last turn brought too many.
   };
@@ -65,7 +65,7 @@ class Notices final : public std::enable_shared_from_this<Notices> {
 
   const asio::any_io_executor executor_;
   Owner* owner_;
-  SessionOptions options_;
+  wire::SessionOptions options_;
   std::vector<Ear> ears_;
 };
 

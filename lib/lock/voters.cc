@@ -63,9 +63,9 @@ absl::Status ReadClusters(const ClientOptions& options, Known& known, Voters& vo
 }
 
 // Two groups on different Sentinels may have the same name, such as the usual "mymaster".
-std::string NameOfGroup(const net::SentinelSetup& group, const Voters& voters) {
+std::string NameOfGroup(const wire::SentinelSetup& group, const Voters& voters) {
   const std::string& name = group.data.host;
-  const auto same = [&](const net::SentinelSetup& other) { return other.data.host == name; };
+  const auto same = [&](const wire::SentinelSetup& other) { return other.data.host == name; };
   if (std::ranges::count_if(voters.sentinel_groups, same) == 1) return name;
   return name + "@" + group.sentinels.front().name();
 }
@@ -73,7 +73,7 @@ std::string NameOfGroup(const net::SentinelSetup& group, const Voters& voters) {
 absl::Status ReadSentinelGroups(const ClientOptions& options, Voters& voters) {
   std::set<std::pair<std::string, std::string>> watched;  // Names of groups and Sentinels.
   for (const SentinelGroup& group : options.sentinel_groups) {
-    absl::StatusOr<net::SentinelSetup> setup = net::SentinelSetup::Of(group, options.tls);
+    absl::StatusOr<wire::SentinelSetup> setup = wire::SentinelSetup::Of(group, options.tls);
     if (!setup.ok()) return setup.status();
     for (const Endpoint& sentinel : setup->sentinels) {
       if (watched.emplace(group.name, sentinel.name()).second) continue;
@@ -86,13 +86,13 @@ absl::Status ReadSentinelGroups(const ClientOptions& options, Voters& voters) {
 
 void AddLogins(const ClientOptions& options, Voters& voters) {
   for (const Endpoint& node : voters.nodes) {
-    voters.logins.push_back(net::LoginSource::For(options.credentials, node));
+    voters.logins.push_back(wire::LoginSource::For(options.credentials, node));
   }
   for (const std::vector<Endpoint>& roots : voters.clusters) {
-    voters.logins.push_back(net::LoginSource::For(options.credentials, roots.front()));
+    voters.logins.push_back(wire::LoginSource::For(options.credentials, roots.front()));
   }
   for (const SentinelGroup& group : options.sentinel_groups) {
-    voters.logins.push_back(net::LoginSource::For(group, options.credentials));
+    voters.logins.push_back(wire::LoginSource::For(group, options.credentials));
   }
 }
 
@@ -204,7 +204,7 @@ bool Voters::use_tls() const {
   const auto any = [](const std::vector<Endpoint>& all) {
     return std::any_of(all.begin(), all.end(), [](const Endpoint& node) { return node.tls; });
   };
-  const auto has_tls = [](const net::SentinelSetup& group) { return group.data.tls; };
+  const auto has_tls = [](const wire::SentinelSetup& group) { return group.data.tls; };
   return any(nodes) || std::ranges::any_of(clusters, any) ||
          std::ranges::any_of(sentinel_groups, has_tls);
 }

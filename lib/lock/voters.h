@@ -18,9 +18,9 @@ namespace holdfast::detail {
 struct Voters {
   std::vector<Endpoint> nodes = {};
   std::vector<std::vector<Endpoint>> clusters = {};  // The named nodes of each cluster.
-  std::vector<net::SentinelSetup> sentinel_groups = {};
+  std::vector<wire::SentinelSetup> sentinel_groups = {};
   // For each node, cluster and Sentinel group, in this order. Null: the login never changes.
-  std::vector<std::shared_ptr<net::LoginSource>> logins = {};
+  std::vector<std::shared_ptr<wire::LoginSource>> logins = {};
 
   // Whether the seats of a single cluster vote.
   bool is_one_cluster() const {

@@ -21,7 +21,7 @@ absl::Status CheckWords(const Command& command) {
 }
 
 // A user without the right to MULTI may have the right to the other commands.
-bool ExecutedWithoutMulti(const net::Replies& replies) {
+bool ExecutedWithoutMulti(const wire::Replies& replies) {
   if (!replies.front().is_error()) return false;
   return !std::all_of(replies.begin(), replies.end(),
                       [](const Reply& reply) { return reply.is_error(); });
@@ -36,16 +36,16 @@ absl::Status CheckCommand(const RedisState& state, const Command& command) {
 
 RepliesDone OneReply(std::string_view name, Completion<absl::StatusOr<Reply>> done) {
   return [name = std::string(name),
-          done = std::move(done)](absl::StatusOr<net::Replies> replies) mutable {
+          done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     const absl::Status status = replies.ok() ? replies->front().status() : replies.status();
     if (!status.ok()) return done(WithContext(core::Printable(name), status));
     done(std::move(replies->front()));
   };
 }
 
-absl::StatusOr<net::Request> MakeTransaction(const RedisState& state, Batch batch) {
+absl::StatusOr<wire::Request> MakeTransaction(const RedisState& state, Batch batch) {
   absl::Status status = state.CheckProcess();
-  net::Request request;
+  wire::Request request;
   request.deadline = state.Deadline();
   request.commands.push_back(Command("MULTI"));
   for (Command& command : std::move(batch).commands()) {
@@ -57,7 +57,7 @@ absl::StatusOr<net::Request> MakeTransaction(const RedisState& state, Batch batc
   return request;
 }
 
-absl::StatusOr<std::optional<std::vector<Reply>>> ReadTransaction(const net::Replies& replies) {
+absl::StatusOr<std::optional<std::vector<Reply>>> ReadTransaction(const wire::Replies& replies) {
   if (ExecutedWithoutMulti(replies)) {
     return MayBeExecuted(replies.front().status().code(),
                          "the server refused MULTI, and executed what followed one by one: " +

@@ -21,17 +21,17 @@ namespace holdfast::detail {
 // OK if the command may be sent on the client's shared connection.
 absl::Status CheckCommand(const RedisState& state, const Command& command);
 
-using RepliesDone = absl::AnyInvocable<void(absl::StatusOr<net::Replies>)>;
+using RepliesDone = absl::AnyInvocable<void(absl::StatusOr<wire::Replies>)>;
 
 // Passes the only reply to `done`. An error reply becomes a status that names the command.
 RepliesDone OneReply(std::string_view name, Completion<absl::StatusOr<Reply>> done);
 
 // The batch's commands between MULTI and EXEC.
-absl::StatusOr<net::Request> MakeTransaction(const RedisState& state, Batch batch);
+absl::StatusOr<wire::Request> MakeTransaction(const RedisState& state, Batch batch);
 
 // Reads the replies to a transaction, and returns the reply to EXEC; nullopt if a watched key had
 // changed.
-absl::StatusOr<std::optional<std::vector<Reply>>> ReadTransaction(const net::Replies& replies);
+absl::StatusOr<std::optional<std::vector<Reply>>> ReadTransaction(const wire::Replies& replies);
 
 }  // namespace holdfast::detail
 

@@ -21,9 +21,9 @@ struct Gathering {
   detail::Completion<std::vector<absl::StatusOr<Reply>>> done;
 };
 
-net::Request MakeRequest(Command command, const std::string& node, core::TimePoint deadline,
-                         detail::Completion<absl::StatusOr<Reply>> done) {
-  net::Request request;
+wire::Request MakeRequest(Command command, const std::string& node, core::TimePoint deadline,
+                          detail::Completion<absl::StatusOr<Reply>> done) {
+  wire::Request request;
   request.deadline = deadline;
   request.node = node;
   request.waiter.one = std::move(done);
@@ -63,7 +63,7 @@ void Redis::StartPipeline(Batch batch,
   std::vector<Command> commands = std::move(batch).commands();
   // All commands are added in one turn of the strand, so that they are sent in one write.
   handle_->state().Run([redis = *this, gathering,
-                        commands = std::move(commands)](net::Router&) mutable {
+                        commands = std::move(commands)](wire::Router&) mutable {
     std::size_t i = 0;
     for (Command& command : commands) {
       redis.StartExecute(std::move(command), [gathering, at = i++](absl::StatusOr<Reply> reply) {
@@ -80,7 +80,7 @@ void Redis::StartTransaction(Batch batch,
   auto request = detail::MakeTransaction(state, std::move(batch));
   if (!request.ok()) return done(request.status());
   request->node = node_;
-  request->waiter.done = [done = std::move(done)](absl::StatusOr<net::Replies> replies) mutable {
+  request->waiter.done = [done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     if (!replies.ok()) return done(replies.status());
     auto executed = detail::ReadTransaction(*replies);
     if (!executed.ok()) return done(executed.status());
@@ -113,20 +113,19 @@ void Redis::StartNodes(detail::Completion<absl::StatusOr<std::vector<RedisNode>>
   RedisState& state = handle_->state();
   const absl::Status status = state.CheckProcess();
   if (!status.ok()) return done(status);
-  auto listed = [redis = *this,
-                 done = std::move(done)](absl::StatusOr<std::vector<net::NodeInfo>> nodes) mutable {
+  auto listed = [redis = *this, done = std::move(done)](
+                    absl::StatusOr<std::vector<wire::RoutedNode>> nodes) mutable {
     if (!nodes.ok()) return done(nodes.status());
     std::vector<RedisNode> made;
-    for (const net::NodeInfo& node : *nodes) {
+    for (const wire::RoutedNode& node : *nodes) {
       made.push_back({node.address(), node.id,
                       node.master ? RedisNode::Role::kMaster : RedisNode::Role::kReplica,
                       node.master_address, Redis(redis.handle_, node.address())});
     }
     done(std::move(made));
   };
-  state.Run([deadline = state.Deadline(), listed = std::move(listed)](net::Router& router) mutable {
-    router.Nodes(deadline, std::move(listed));
-  });
+  state.Run([deadline = state.Deadline(), listed = std::move(listed)](
+                wire::Router& router) mutable { router.Nodes(deadline, std::move(listed)); });
 }
 
 bool Redis::is_open() const { return handle_->state().is_open(); }
@@ -139,7 +138,7 @@ void Redis::StartQuit(detail::Completion<absl::Status> done) const {
   const absl::Status status = handle_->state().CheckProcess();
   if (!status.ok()) return done(status);
   handle_->state().Run([subscriber = handle_->state().subscriber(),
-                        done = std::move(done)](net::Router& router) mutable {
+                        done = std::move(done)](wire::Router& router) mutable {
     subscriber->End(absl::CancelledError("the client was told to quit"));
     router.Quit([done = std::move(done)]() mutable { done(absl::OkStatus()); });
   });

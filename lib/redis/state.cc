@@ -9,13 +9,13 @@
 #include "redis/cluster/endpoints.h"
 #include "redis/cluster/router.h"
 #include "redis/core/limits.h"
-#include "redis/wire/single_router.h"
+#include "redis/wire/router.h"
 
 namespace holdfast::detail {
 namespace {
 
-net::SessionOptions MakeSessionOptions(const RedisOptions& options) {
-  net::SessionOptions session;
+wire::SessionOptions MakeSessionOptions(const RedisOptions& options) {
+  wire::SessionOptions session;
   session.link.connect_timeout = options.connect_timeout;
   session.link.command_timeout = options.command_timeout;
   session.link.keep_alive = options.keep_alive;
@@ -41,14 +41,14 @@ bool UsesTls(const RedisOptions& options) {
          });
 }
 
-std::shared_ptr<net::LoginSource> LoginsOf(const RedisOptions& options) {
-  if (options.sentinel) return net::LoginSource::For(*options.sentinel, options.credentials);
-  if (options.cluster.empty()) return net::LoginSource::For(options.credentials, options.server);
+std::shared_ptr<wire::LoginSource> LoginsOf(const RedisOptions& options) {
+  if (options.sentinel) return wire::LoginSource::For(*options.sentinel, options.credentials);
+  if (options.cluster.empty()) return wire::LoginSource::For(options.credentials, options.server);
   const net::ClusterEndpoints cluster(options);
-  return net::LoginSource::For(options.credentials, cluster.ReachRoot(cluster.roots().front()));
+  return wire::LoginSource::For(options.credentials, cluster.ReachRoot(cluster.roots().front()));
 }
 
-net::SessionOptions OnStrand(net::SessionOptions session, const asio::any_io_executor& strand) {
+wire::SessionOptions OnStrand(wire::SessionOptions session, const asio::any_io_executor& strand) {
   session.link.polls = std::make_shared<net::PollSet>(strand);
   return session;
 }
@@ -57,17 +57,17 @@ net::SessionOptions OnStrand(net::SessionOptions session, const asio::any_io_exe
 
 absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
     const asio::any_io_executor& executor, RedisOptions options,
-    std::shared_ptr<net::LoginSource> logins) {
+    std::shared_ptr<wire::LoginSource> logins) {
   absl::Status status = core::CheckRedisOptions(options);
   if (!status.ok()) return status;
-  net::SessionOptions session = MakeSessionOptions(options);
+  wire::SessionOptions session = MakeSessionOptions(options);
   auto tls = net::TlsContext::CreateIfNeeded(UsesTls(options), options.tls);
   if (!tls.ok()) return tls.status();
   session.link.tls = *std::move(tls);
   session.link.logins = logins ? std::move(logins) : LoginsOf(options);
-  std::optional<net::SentinelSetup> sentinel;
+  std::optional<wire::SentinelSetup> sentinel;
   if (options.sentinel) {
-    auto setup = net::SentinelSetup::Of(*options.sentinel, options.tls);
+    auto setup = wire::SentinelSetup::Of(*options.sentinel, options.tls);
     if (!setup.ok()) return setup.status();
     sentinel = *std::move(setup);
   }
@@ -76,35 +76,35 @@ absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
 }
 
 RedisState::RedisState(const asio::any_io_executor& executor, RedisOptions options,
-                       net::SessionOptions session, std::optional<net::SentinelSetup> sentinel)
+                       wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel)
     : executor_(executor),
       strand_(net::MakeStrand(executor)),
       options_(std::move(options)),
       session_(OnStrand(std::move(session), strand_)),
       router_(MakeRouter(std::move(sentinel))),
-      subscriber_(std::make_shared<net::Subscriber>(strand_, session_, router_)) {}
+      subscriber_(std::make_shared<wire::Subscriber>(strand_, session_, router_)) {}
 
-std::shared_ptr<net::Router> RedisState::MakeRouter(
-    std::optional<net::SentinelSetup> sentinel) const {
+std::shared_ptr<wire::Router> RedisState::MakeRouter(
+    std::optional<wire::SentinelSetup> sentinel) const {
   // Posted, so that no code of the user runs inside a call of the library.
-  net::EventSink sink = [strand = strand_, on_event = options_.on_event](ConnectionEvent event) {
+  wire::EventSink sink = [strand = strand_, on_event = options_.on_event](ConnectionEvent event) {
     if (!on_event) return;
     asio::post(strand, [on_event, event = std::move(event)] { on_event(event); });
   };
   if (!options_.cluster.empty()) {
     return std::make_shared<net::ClusterRouter>(strand_, session_, options_, std::move(sink));
   }
-  std::shared_ptr<net::Locator> locator = std::make_shared<net::FixedLocator>(options_.server);
+  std::shared_ptr<wire::Locator> locator = std::make_shared<wire::FixedLocator>(options_.server);
   if (sentinel) {
-    locator = std::make_shared<net::SentinelLocator>(strand_, *std::move(sentinel), session_.link,
-                                                     options_.client_name);
+    locator = std::make_shared<wire::SentinelLocator>(strand_, *std::move(sentinel), session_.link,
+                                                      options_.client_name);
   }
-  return std::make_shared<net::SingleRouter>(strand_, session_, locator, std::move(sink));
+  return std::make_shared<wire::SingleRouter>(strand_, session_, locator, std::move(sink));
 }
 
 void RedisState::EnsureStarted() {
   if (started_.exchange(true)) return;
-  Run([self = shared_from_this()](net::Router& router) {
+  Run([self = shared_from_this()](wire::Router& router) {
     router.Start();
     self->begun_ = true;
   });

@@ -29,11 +29,11 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   // of `options.credentials`.
   static absl::StatusOr<std::shared_ptr<RedisState>> Make(
       const asio::any_io_executor& executor, RedisOptions options,
-      std::shared_ptr<net::LoginSource> logins = {});
+      std::shared_ptr<wire::LoginSource> logins = {});
 
   // Use Make() instead.
   RedisState(const asio::any_io_executor& executor, RedisOptions options,
-             net::SessionOptions session, std::optional<net::SentinelSetup> sentinel);
+             wire::SessionOptions session, std::optional<wire::SentinelSetup> sentinel);
 
   // Connects, unless that was done before. This function and all that follow may be called from any
   // thread.
@@ -48,8 +48,8 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
     });
   }
 
-  void Execute(net::Request request) {
-    Run([request = std::move(request)](net::Router& router) mutable {
+  void Execute(wire::Request request) {
+    Run([request = std::move(request)](wire::Router& router) mutable {
       router.Execute(std::move(request));
     });
   }
@@ -67,23 +67,23 @@ class RedisState final : public std::enable_shared_from_this<RedisState> {
   const asio::any_io_executor& executor() const { return executor_; }
   const asio::any_io_executor& strand() const { return strand_; }
   const RedisOptions& options() const { return options_; }
-  const net::Router& router() const { return *router_; }
+  const wire::Router& router() const { return *router_; }
   bool is_open() const { return started_ && (!begun_ || router_->is_open()); }
-  const std::shared_ptr<net::Subscriber>& subscriber() const { return subscriber_; }
-  const net::SessionOptions& session_options() const { return session_; }
+  const std::shared_ptr<wire::Subscriber>& subscriber() const { return subscriber_; }
+  const wire::SessionOptions& session_options() const { return session_; }
 
  private:
-  std::shared_ptr<net::Router> MakeRouter(std::optional<net::SentinelSetup> sentinel) const;
+  std::shared_ptr<wire::Router> MakeRouter(std::optional<wire::SentinelSetup> sentinel) const;
 
   const asio::any_io_executor executor_;
   const asio::any_io_executor strand_;
   const RedisOptions options_;
-  const net::SessionOptions session_;
+  const wire::SessionOptions session_;
   const int fork_generation_ = net::ForkGeneration();
   std::atomic<bool> started_ = false;
   std::atomic<bool> begun_ = false;  // The router was started.
-  const std::shared_ptr<net::Router> router_;
-  const std::shared_ptr<net::Subscriber> subscriber_;
+  const std::shared_ptr<wire::Router> router_;
+  const std::shared_ptr<wire::Subscriber> subscriber_;
 };
 
 // Shared by all copies of a Redis, Watch and Subscription. The destructor closes the connections.

@@ -18,7 +18,7 @@ namespace detail {
 // The state behind a Subscription. Keeps the connections of the client open.
 class SubscriptionHandle final {
  public:
-  SubscriptionHandle(std::shared_ptr<RedisHandle> client, std::shared_ptr<net::Listener> listener)
+  SubscriptionHandle(std::shared_ptr<RedisHandle> client, std::shared_ptr<wire::Listener> listener)
       : client_(std::move(client)), listener_(listener) {}
   ~SubscriptionHandle() {
     listener_->closed = true;
@@ -33,13 +33,13 @@ class SubscriptionHandle final {
   SubscriptionHandle& operator=(const SubscriptionHandle&) = delete;
 
   static Subscription Make(std::shared_ptr<RedisHandle> client,
-                           std::shared_ptr<net::Listener> listener) {
+                           std::shared_ptr<wire::Listener> listener) {
     return Subscription(std::make_shared<SubscriptionHandle>(std::move(client), listener));
   }
 
  private:
   const std::shared_ptr<RedisHandle> client_;
-  const std::shared_ptr<net::Listener> listener_;
+  const std::shared_ptr<wire::Listener> listener_;
 };
 
 namespace {
@@ -69,7 +69,7 @@ void Redis::StartSubscribe(Channels channels, SubscriptionHandler handler,
   const std::string command = channels.patterns() ? "PSUBSCRIBE" : "SUBSCRIBE";
   const absl::Status status = detail::CheckChannels(state, channels, handler);
   if (!status.ok()) return done(detail::WithContext(command, status));
-  const auto listener = std::make_shared<net::Listener>(std::move(handler));
+  const auto listener = std::make_shared<wire::Listener>(std::move(handler));
   // An unfinished call must not keep the connections open.
   auto confirmed = [client = std::weak_ptr(handle_), listener, command,
                     done = std::move(done)](const absl::Status& result) mutable {
@@ -79,7 +79,7 @@ void Redis::StartSubscribe(Channels channels, SubscriptionHandler handler,
     done(detail::SubscriptionHandle::Make(std::move(alive), listener));
   };
   state.Run([subscriber = state.subscriber(), listener, channels = std::move(channels),
-             deadline = state.Deadline(), confirmed = std::move(confirmed)](net::Router&) mutable {
+             deadline = state.Deadline(), confirmed = std::move(confirmed)](wire::Router&) mutable {
     subscriber->Subscribe(listener, channels, deadline, std::move(confirmed));
   });
 }

@@ -9,8 +9,8 @@
 #include "redis/call.h"
 #include "redis/core/errors.h"
 #include "redis/state.h"
+#include "redis/wire/router.h"
 #include "redis/wire/session.h"
-#include "redis/wire/single_router.h"
 
 namespace holdfast {
 namespace detail {
@@ -24,7 +24,7 @@ class WatchHandle final {
   // In a forked child the connection belongs to the parent, so the session is leaked.
   ~WatchHandle() {
     if (!state().CheckProcess().ok()) {
-      static_cast<void>(new std::shared_ptr<net::Session>(session_));
+      static_cast<void>(new std::shared_ptr<wire::Session>(session_));
       return;
     }
     asio::post(state().strand(), [session = session_] { session->Disconnect(); });
@@ -33,12 +33,12 @@ class WatchHandle final {
   WatchHandle& operator=(const WatchHandle&) = delete;
 
   void Start() {
-    state().Run([session = session_](net::Router&) { session->Start(); });
+    state().Run([session = session_](wire::Router&) { session->Start(); });
   }
 
-  void Send(net::Request request) {
-    state().Run([session = session_, unit = net::MakeUnit(std::move(request))](
-                    net::Router&) mutable { session->Send(std::move(unit)); });
+  void Send(wire::Request request) {
+    state().Run([session = session_, unit = wire::MakeUnit(std::move(request))](
+                    wire::Router&) mutable { session->Send(std::move(unit)); });
   }
 
   RedisState& state() const { return client_->state(); }
@@ -46,23 +46,23 @@ class WatchHandle final {
   static Watch MakeWatch(std::shared_ptr<WatchHandle> handle) { return Watch(std::move(handle)); }
 
  private:
-  std::shared_ptr<net::Session> MakeSession(Endpoint endpoint) const {
-    net::SessionOptions options = state().session_options();
+  std::shared_ptr<wire::Session> MakeSession(Endpoint endpoint) const {
+    wire::SessionOptions options = state().session_options();
     options.reconnect = NeverReconnect();
     options.offline_queue = true;  // Until the connection is ready.
     options.max_queued = 1;        // For WATCH itself.
-    return std::make_shared<net::Session>(state().strand(), std::move(options),
-                                          std::make_shared<net::FixedLocator>(std::move(endpoint)),
-                                          [](const ConnectionEvent&) {});
+    return std::make_shared<wire::Session>(
+        state().strand(), std::move(options),
+        std::make_shared<wire::FixedLocator>(std::move(endpoint)), [](const ConnectionEvent&) {});
   }
 
   const std::shared_ptr<RedisHandle> client_;
-  const std::shared_ptr<net::Session> session_;
+  const std::shared_ptr<wire::Session> session_;
 };
 
 namespace {
 
-absl::Status FirstError(const net::Replies& replies) {
+absl::Status FirstError(const wire::Replies& replies) {
   for (const Reply& reply : replies) {
     if (reply.is_error()) return reply.status();
   }
@@ -84,7 +84,7 @@ class Watching final : public std::enable_shared_from_this<Watching> {
   void Start() {
     Command exists("EXISTS");
     exists.AddAll(keys_.words());
-    net::Request request = MakeRequest(std::move(exists));
+    wire::Request request = MakeRequest(std::move(exists));
     request.waiter.done =
         OneReply("WATCH", [self = shared_from_this()](absl::StatusOr<Reply> reply) {
           if (!reply.ok()) return self->done_(reply.status());
@@ -94,8 +94,8 @@ class Watching final : public std::enable_shared_from_this<Watching> {
   }
 
  private:
-  net::Request MakeRequest(Command command) const {
-    net::Request request;
+  wire::Request MakeRequest(Command command) const {
+    wire::Request request;
     request.commands.push_back(std::move(command));
     request.deadline = deadline_;
     return request;
@@ -109,7 +109,7 @@ class Watching final : public std::enable_shared_from_this<Watching> {
       self->Connect(*std::move(endpoint));
     };
     client_->state().Run([keys = std::move(keys), deadline = deadline_,
-                          located = std::move(located)](net::Router& router) mutable {
+                          located = std::move(located)](wire::Router& router) mutable {
       router.LocateKeys(keys, deadline, std::move(located));
     });
   }
@@ -122,11 +122,11 @@ class Watching final : public std::enable_shared_from_this<Watching> {
     handle->Start();
     // Tries MULTI first: if the user has no right to it, the server would execute the commands of a
     // transaction one by one, unguarded.
-    net::Request request = MakeRequest("MULTI");
+    wire::Request request = MakeRequest("MULTI");
     request.commands.emplace_back("DISCARD");
     request.commands.push_back(Command("WATCH").AddAll(keys_.words()));
     request.waiter.done = [self = shared_from_this(),
-                           handle](absl::StatusOr<net::Replies> replies) mutable {
+                           handle](absl::StatusOr<wire::Replies> replies) mutable {
       const absl::Status status = replies.ok() ? FirstError(*replies) : replies.status();
       if (!status.ok()) return self->done_(WithContext("WATCH", status));
       self->done_(WatchHandle::MakeWatch(std::move(handle)));
@@ -155,7 +155,7 @@ asio::any_io_executor Watch::get_executor() const { return handle_->state().exec
 void Watch::StartExecute(Command command, detail::Completion<absl::StatusOr<Reply>> done) const {
   const absl::Status status = detail::CheckCommand(handle_->state(), command);
   if (!status.ok()) return done(status);
-  net::Request request;
+  wire::Request request;
   request.deadline = handle_->state().Deadline();
   request.waiter.done = detail::OneReply(command.word(0), std::move(done));
   request.commands.push_back(std::move(command));
@@ -166,7 +166,7 @@ void Watch::StartTransaction(
     Batch batch, detail::Completion<absl::StatusOr<std::optional<std::vector<Reply>>>> done) const {
   auto request = detail::MakeTransaction(handle_->state(), std::move(batch));
   if (!request.ok()) return done(request.status());
-  request->waiter.done = [done = std::move(done)](absl::StatusOr<net::Replies> replies) mutable {
+  request->waiter.done = [done = std::move(done)](absl::StatusOr<wire::Replies> replies) mutable {
     if (!replies.ok()) return done(replies.status());
     done(detail::ReadTransaction(*replies));
   };

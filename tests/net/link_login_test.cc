@@ -1,6 +1,4 @@
 // A new login on an open connection, against a server that the test plays.
-#include "redis/wire/link_login.h"
-
 #include <gmock/gmock.h>
 
 #include <atomic>
@@ -11,6 +9,7 @@
 #include <vector>
 
 #include "net/clock.h"
+#include "redis/wire/login.h"
 #include "support/eventually.h"
 
 namespace holdfast::net::link_login_test {
@@ -18,7 +17,7 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using State = LinkLogin::State;
+using State = wire::LinkLogin::State;
 
 // Has sent AUTH with a second password, followed by the commands 1 and 2.
 class RenewalTest : public ::testing::Test, private core::Pipeline::Receiver {
@@ -45,7 +44,7 @@ class RenewalTest : public ::testing::Test, private core::Pipeline::Receiver {
     if (ended_) return;
     if (!std::exchange(ready_, true)) {
       EXPECT_EQ(login_.OnReply(reply, Now()), State::kDone);
-    } else if (tag == LinkLogin::kTag) {
+    } else if (tag == wire::LinkLogin::kTag) {
       ended_ = !login_.OnRenewed(reply, Now());
     } else {
       replies_.push_back(std::to_string(tag) + std::string(reply.text()));
@@ -54,7 +53,7 @@ class RenewalTest : public ::testing::Test, private core::Pipeline::Receiver {
   void OnNoReply(core::Tag /*tag*/) override {}
 
   std::shared_ptr<std::atomic<int>> password_ = std::make_shared<std::atomic<int>>(1);
-  std::shared_ptr<LoginSource> source_ = LoginSource::For(
+  std::shared_ptr<wire::LoginSource> source_ = wire::LoginSource::For(
       [password = password_](const Endpoint&) {
         return Credentials{"ann", std::to_string(*password),
                            std::chrono::system_clock::now() + std::chrono::milliseconds(200)};
@@ -62,7 +61,7 @@ class RenewalTest : public ::testing::Test, private core::Pipeline::Receiver {
       Endpoint());
   Endpoint endpoint_;
   core::Pipeline pipeline_;
-  LinkLogin login_{source_, endpoint_, pipeline_, Now()};
+  wire::LinkLogin login_{source_, endpoint_, pipeline_, Now()};
   bool ready_ = false;
 };
 

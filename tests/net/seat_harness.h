@@ -35,7 +35,7 @@ inline bool RunUntil(asio::io_context& io, const std::function<bool()>& conditio
 using Place = absl::StatusOr<Endpoint>;
 
 // Goes through the places that it was given, and stays at the last one.
-class ListedLocator final : public net::Locator {
+class ListedLocator final : public wire::Locator {
  public:
   ListedLocator(std::string its_tag, std::vector<Place> places)
       : tag(std::move(its_tag)), places_(std::move(places)) {}
@@ -63,7 +63,7 @@ class Listened final : public net::Connection::Listener {
  public:
   Listened(const std::shared_ptr<ListedLocator>& locator, net::ConnectionOptions options = {})
       : Listened(locator, locator->tag, std::move(options)) {}
-  Listened(std::shared_ptr<net::Locator> locator, const std::string& tag,
+  Listened(std::shared_ptr<wire::Locator> locator, const std::string& tag,
            net::ConnectionOptions options = {})
       : connection(std::make_shared<net::Connection>(io.get_executor(), 0, std::move(locator), tag,
                                                      std::move(options), *this)) {

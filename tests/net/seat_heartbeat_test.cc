@@ -149,7 +149,7 @@ TEST(SeatHeartbeat, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
 
 TEST(SeatHeartbeat, IndependentNodeIsSentNothingMore) {
   FakePeer peer;
-  Listened node(std::make_shared<net::FixedLocator>(*ParseUrl(peer.url())), "", NodeTimeout(40ms));
+  Listened node(std::make_shared<wire::FixedLocator>(*ParseUrl(peer.url())), "", NodeTimeout(40ms));
   ASSERT_TRUE(node.AwaitLine("ready"));
   StopFor(200ms);
   node.io.poll();

@@ -33,7 +33,7 @@ bool IsRedirect(const Reply& reply) {
 
 // The error by which a node redirected the commands, or refused them for now. In both cases it
 // executed none of them. Null: the replies are the result.
-const Reply* FindRedirect(const Replies& replies) {
+const Reply* FindRedirect(const wire::Replies& replies) {
   // A transaction was executed unless EXEC, its last command, failed.
   const Reply& last = replies.back();
   if (!last.is_error() || !(IsRedirect(last) || last.text().starts_with("EXECABORT"))) {
@@ -51,7 +51,7 @@ const Reply* FindRedirect(const Replies& replies) {
 
 }  // namespace
 
-ClusterCommand::ClusterCommand(std::shared_ptr<ClusterState> cluster, Request request,
+ClusterCommand::ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request request,
                                ClusterTarget target)
     : cluster_(std::move(cluster)),
       request_(std::move(request)),
@@ -97,24 +97,24 @@ void ClusterCommand::SendToOwner() {
 void ClusterCommand::SendTo(const NodeAddress& address, bool asking) {
   address_ = address;
   asking_ = asking;
-  Unit unit;
+  wire::CommandBatch unit;
   if (asking) Command("ASKING").AppendTo(unit.bytes);
   for (const Command& command : request_.commands) command.AppendTo(unit.bytes);
   unit.commands = request_.commands.size() + (asking ? 1 : 0);
   unit.deadline = request_.deadline;
-  unit.waiter.done = [self = shared_from_this()](absl::StatusOr<Replies> replies) {
+  unit.waiter.done = [self = shared_from_this()](absl::StatusOr<wire::Replies> replies) {
     self->OnReplies(std::move(replies));
   };
   cluster_->nodes->Send(address, std::move(unit));
 }
 
-void ClusterCommand::OnReplies(absl::StatusOr<Replies> replies) {
+void ClusterCommand::OnReplies(absl::StatusOr<wire::Replies> replies) {
   if (!replies.ok()) return OnFailure(replies.status());
   if (asking_) replies->erase(replies->begin());
   OnAnswer(*std::move(replies));
 }
 
-void ClusterCommand::OnAnswer(Replies replies) {
+void ClusterCommand::OnAnswer(wire::Replies replies) {
   const Reply* redirect = target_.node.empty() ? FindRedirect(replies) : nullptr;
   if (redirect != nullptr && IsOfAScript(*redirect)) redirect = nullptr;
   if (redirect == nullptr) return Finish(std::move(replies));
@@ -236,7 +236,7 @@ void ClusterCommand::FinishLater(absl::Status status) {
              [self = shared_from_this(), status = std::move(status)] { self->Finish(status); });
 }
 
-void ClusterCommand::Finish(absl::StatusOr<Replies> result) {
+void ClusterCommand::Finish(absl::StatusOr<wire::Replies> result) {
   std::exchange(request_.waiter.done, nullptr)(std::move(result));
   cluster_->CommandEnds();
 }

@@ -31,7 +31,8 @@ struct ClusterTarget {
 // Follows the decisions of core::ClusterRoute. Stays alive until the request has its result.
 class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand> {
  public:
-  ClusterCommand(std::shared_ptr<ClusterState> cluster, Request request, ClusterTarget target);
+  ClusterCommand(std::shared_ptr<ClusterState> cluster, wire::Request request,
+                 ClusterTarget target);
 
   void Start();
 
@@ -47,8 +48,8 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   void Begin();
   void SendToOwner();
   void SendTo(const core::NodeAddress& address, bool asking);
-  void OnReplies(absl::StatusOr<Replies> replies);
-  void OnAnswer(Replies replies);
+  void OnReplies(absl::StatusOr<wire::Replies> replies);
+  void OnAnswer(wire::Replies replies);
   bool IsOfAScript(const Reply& error) const;
   void OnFailure(const absl::Status& status);
   bool MayGoElsewhere(const absl::Status& status) const;
@@ -61,11 +62,11 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   void Wait(core::TimePoint until, std::function<void()> on_time);
   bool EndWait(std::uint64_t wait);
   absl::Status NotExecuted(const absl::Status& why) const;
-  void Finish(absl::StatusOr<Replies> result);
+  void Finish(absl::StatusOr<wire::Replies> result);
   void FinishLater(absl::Status status);
 
   const std::shared_ptr<ClusterState> cluster_;
-  Request request_;
+  wire::Request request_;
   ClusterTarget target_;
   core::ClusterRoute route_;
   core::NodeAddress address_;  // Without a port if the request was never sent.

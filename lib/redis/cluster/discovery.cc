@@ -19,7 +19,7 @@ constexpr core::milliseconds kSlow{300};
 constexpr core::ReplyLimits kTopologyLimits = {.bytes = std::size_t{16} << 20,
                                                .elements = std::size_t{1} << 20};
 
-SessionOptions ForQuestions(SessionOptions options) {
+wire::SessionOptions ForQuestions(wire::SessionOptions options) {
   core::ReplyLimits& limits = options.link.reply_limits;
   limits.bytes = std::max(limits.bytes, kTopologyLimits.bytes);
   limits.elements = std::max(limits.elements, kTopologyLimits.elements);
@@ -45,8 +45,8 @@ absl::StatusCode CommonCode(const std::vector<absl::Status>& problems) {
 }  // namespace
 
 ClusterDiscovery::ClusterDiscovery(const asio::any_io_executor& executor,
-                                   const SessionOptions& session, std::vector<Candidate> candidates,
-                                   bool all_masters)
+                                   const wire::SessionOptions& session,
+                                   std::vector<Candidate> candidates, bool all_masters)
     : executor_(executor),
       session_(ForQuestions(session)),
       candidates_(std::move(candidates)),
@@ -66,8 +66,8 @@ void ClusterDiscovery::AskNext() {
     if (!discovery || event.kind != ConnectionEvent::Kind::kError) return;
     discovery->asked_[index].problem = event.error;
   };
-  const auto locator = std::make_shared<FixedLocator>(candidates_[index].endpoint);
-  asked_.push_back({std::make_shared<Session>(executor_, session_, locator, std::move(sink)),
+  const auto locator = std::make_shared<wire::FixedLocator>(candidates_[index].endpoint);
+  asked_.push_back({std::make_shared<wire::Session>(executor_, session_, locator, std::move(sink)),
                     absl::UnavailableError(locator->name() + ": no answer yet")});
   ++under_way_;
   asked_.back().session->Start();
@@ -82,8 +82,8 @@ void ClusterDiscovery::AskNextLater() {
   });
 }
 
-Unit ClusterDiscovery::Question(std::size_t index) {
-  Unit unit;
+wire::CommandBatch ClusterDiscovery::Question(std::size_t index) {
+  wire::CommandBatch unit;
   Command("CLUSTER", "SLOTS").AppendTo(unit.bytes);
   if (all_masters_) {
     Command("CLUSTER", "SHARDS").AppendTo(unit.bytes);
@@ -91,13 +91,13 @@ Unit ClusterDiscovery::Question(std::size_t index) {
   }
   // The timeouts of the connection end first, with a better message.
   unit.deadline = Now() + 2 * (session_.link.connect_timeout + session_.link.command_timeout);
-  unit.waiter.done = [self = shared_from_this(), index](absl::StatusOr<Replies> replies) {
+  unit.waiter.done = [self = shared_from_this(), index](absl::StatusOr<wire::Replies> replies) {
     self->OnAnswer(index, std::move(replies));
   };
   return unit;
 }
 
-void ClusterDiscovery::OnAnswer(std::size_t index, absl::StatusOr<Replies> replies) {
+void ClusterDiscovery::OnAnswer(std::size_t index, absl::StatusOr<wire::Replies> replies) {
   if (!done_) return;
   if (!replies.ok()) return OnProblem(index, asked_[index].problem);
   auto topology = Read(*replies, candidates_[index]);
@@ -105,7 +105,7 @@ void ClusterDiscovery::OnAnswer(std::size_t index, absl::StatusOr<Replies> repli
   Finish(Found{*std::move(topology), candidates_[index]});
 }
 
-absl::StatusOr<core::Topology> ClusterDiscovery::Read(const Replies& replies,
+absl::StatusOr<core::Topology> ClusterDiscovery::Read(const wire::Replies& replies,
                                                       const Candidate& from) const {
   auto topology = core::ReadClusterSlots(replies.front(), from.address);
   if (!topology.ok() || !all_masters_) return topology;

@@ -37,7 +37,7 @@ class ClusterDiscovery final : public std::enable_shared_from_this<ClusterDiscov
 
   // `session`: the options for connections to nodes. `all_masters`: also finds masters without
   // slots, if the servers tell of them.
-  ClusterDiscovery(const asio::any_io_executor& executor, const SessionOptions& session,
+  ClusterDiscovery(const asio::any_io_executor& executor, const wire::SessionOptions& session,
                    std::vector<Candidate> candidates, bool all_masters);
 
   // Calls `done` once, not inside this call. After Stop() it is not called any more.
@@ -50,20 +50,20 @@ class ClusterDiscovery final : public std::enable_shared_from_this<ClusterDiscov
 
  private:
   struct Asked {
-    std::shared_ptr<Session> session;
+    std::shared_ptr<wire::Session> session;
     absl::Status problem;
   };
 
   void AskNext();
   void AskNextLater();
-  Unit Question(std::size_t index);
-  void OnAnswer(std::size_t index, absl::StatusOr<Replies> replies);
-  absl::StatusOr<core::Topology> Read(const Replies& replies, const Candidate& from) const;
+  wire::CommandBatch Question(std::size_t index);
+  void OnAnswer(std::size_t index, absl::StatusOr<wire::Replies> replies);
+  absl::StatusOr<core::Topology> Read(const wire::Replies& replies, const Candidate& from) const;
   void OnProblem(std::size_t index, const absl::Status& why);
   void Finish(absl::StatusOr<Found> result);
 
   const asio::any_io_executor executor_;
-  const SessionOptions session_;
+  const wire::SessionOptions session_;
   const std::vector<Candidate> candidates_;
   const bool all_masters_;
   std::vector<Asked> asked_;  // With the same indices as candidates_.

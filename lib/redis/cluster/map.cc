@@ -11,7 +11,7 @@ namespace {
 // The nodes could be reached, and refused the client. Waiting does not help.
 bool IsLasting(const absl::Status& problem) { return !problem.ok() && !IsUnavailable(problem); }
 
-TopologyReader::Options ReaderOptions(const SessionOptions& session,
+TopologyReader::Options ReaderOptions(const wire::SessionOptions& session,
                                       const std::shared_ptr<ClusterNodes>& nodes) {
   return {.session = session,
           .pause = core::milliseconds(100),
@@ -22,7 +22,7 @@ TopologyReader::Options ReaderOptions(const SessionOptions& session,
 
 }  // namespace
 
-ClusterMap::ClusterMap(const asio::any_io_executor& executor, const SessionOptions& session,
+ClusterMap::ClusterMap(const asio::any_io_executor& executor, const wire::SessionOptions& session,
                        std::shared_ptr<ClusterEndpoints> endpoints,
                        const std::shared_ptr<ClusterNodes>& nodes, core::milliseconds period)
     : executor_(executor),

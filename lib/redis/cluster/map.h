@@ -28,7 +28,7 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
   using Done = absl::AnyInvocable<void(const absl::Status&)>;
 
   // `period`: how often the topology is read although nothing seems to have changed; 0: never.
-  ClusterMap(const asio::any_io_executor& executor, const SessionOptions& session,
+  ClusterMap(const asio::any_io_executor& executor, const wire::SessionOptions& session,
              std::shared_ptr<ClusterEndpoints> endpoints,
              const std::shared_ptr<ClusterNodes>& nodes, core::milliseconds period);
 

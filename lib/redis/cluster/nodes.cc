@@ -9,9 +9,10 @@
 
 namespace holdfast::net {
 
-ClusterNodes::ClusterNodes(const asio::any_io_executor& executor, const SessionOptions& session,
-                           std::shared_ptr<const ClusterEndpoints> endpoints, EventSink on_event,
-                           std::function<void()> on_failure)
+ClusterNodes::ClusterNodes(const asio::any_io_executor& executor,
+                           const wire::SessionOptions& session,
+                           std::shared_ptr<const ClusterEndpoints> endpoints,
+                           wire::EventSink on_event, std::function<void()> on_failure)
     : executor_(executor),
       session_(session),
       endpoints_(std::move(endpoints)),
@@ -31,7 +32,7 @@ void ClusterNodes::Follow(const core::Topology& topology) {
   for (const std::string& name : left) Leave(std::move(sessions_.extract(name).mapped()));
 }
 
-void ClusterNodes::Send(const core::NodeAddress& node, Unit unit) {
+void ClusterNodes::Send(const core::NodeAddress& node, wire::CommandBatch unit) {
   if (!ended_) return At(node).Send(std::move(unit));
   asio::post(executor_, [done = std::move(unit.waiter.done)]() mutable {
     done(detail::NotSent(absl::StatusCode::kCancelled, "the client has no connections any more"));
@@ -45,19 +46,19 @@ void ClusterNodes::Break(const core::NodeAddress& node, const std::string& why) 
   session->Break(why);
 }
 
-Session& ClusterNodes::At(const core::NodeAddress& node) {
+wire::Session& ClusterNodes::At(const core::NodeAddress& node) {
   const std::string name = node.name();
   const auto found = sessions_.find(name);
   if (found != sessions_.end()) return *found->second;
-  const auto locator = std::make_shared<FixedLocator>(endpoints_->Reach(node));
-  const auto session = std::make_shared<Session>(executor_, session_, locator, SinkFor(name));
+  const auto locator = std::make_shared<wire::FixedLocator>(endpoints_->Reach(node));
+  const auto session = std::make_shared<wire::Session>(executor_, session_, locator, SinkFor(name));
   // The address map of the user may have sent a command to the node meanwhile.
   const auto [entry, is_new] = sessions_.emplace(name, session);
   if (is_new) session->Start();
   return *entry->second;
 }
 
-EventSink ClusterNodes::SinkFor(const std::string& node) {
+wire::EventSink ClusterNodes::SinkFor(const std::string& node) {
   return [weak = weak_from_this(), node](ConnectionEvent event) {
     const auto self = weak.lock();
     if (!self) return;

@@ -24,14 +24,14 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   // `on_event` gets the events of all connections, with the announced address as the server; it
   // must not call this object. `on_failure` is called when a connection fails, since the cluster
   // may have changed.
-  ClusterNodes(const asio::any_io_executor& executor, const SessionOptions& session,
-               std::shared_ptr<const ClusterEndpoints> endpoints, EventSink on_event,
+  ClusterNodes(const asio::any_io_executor& executor, const wire::SessionOptions& session,
+               std::shared_ptr<const ClusterEndpoints> endpoints, wire::EventSink on_event,
                std::function<void()> on_failure);
 
   // Connects to all masters, and ends the sessions of nodes that have left the cluster.
   void Follow(const core::Topology& topology);
 
-  void Send(const core::NodeAddress& node, Unit unit);
+  void Send(const core::NodeAddress& node, wire::CommandBatch unit);
 
   // Closes the connection to a node that violated the protocol. The session then connects anew.
   void Break(const core::NodeAddress& node, const std::string& why);
@@ -47,10 +47,10 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   void Disconnect();
 
  private:
-  using SessionPtr = std::shared_ptr<Session>;
+  using SessionPtr = std::shared_ptr<wire::Session>;
 
-  Session& At(const core::NodeAddress& node);
-  EventSink SinkFor(const std::string& node);
+  wire::Session& At(const core::NodeAddress& node);
+  wire::EventSink SinkFor(const std::string& node);
   void OnEvent(ConnectionEvent event);
   bool AnyReady() const;
   void NoteOutages();
@@ -58,9 +58,9 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   void Purge();
 
   const asio::any_io_executor executor_;
-  const SessionOptions session_;
+  const wire::SessionOptions session_;
   const std::shared_ptr<const ClusterEndpoints> endpoints_;
-  const EventSink on_event_;
+  const wire::EventSink on_event_;
   const std::function<void()> on_failure_;
   std::unordered_map<std::string, SessionPtr> sessions_;  // By NodeAddress::name().
   std::vector<SessionPtr> leaving_;                       // Sessions that are ending.

@@ -16,7 +16,7 @@ namespace holdfast::net {
 namespace {
 
 // Commands for a node that is down fail at once, since another node may have taken over its slots.
-SessionOptions ForNodes(SessionOptions session, const RedisOptions& options) {
+wire::SessionOptions ForNodes(wire::SessionOptions session, const RedisOptions& options) {
   session.keep_queued = false;
   session.login.replica_reads = options.read_from_replicas;
   return session;
@@ -34,8 +34,8 @@ absl::Status CrossSlot(std::string_view command, std::uint16_t slot, std::uint16
 
 }  // namespace
 
-ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, SessionOptions session,
-                             const RedisOptions& options, EventSink on_event)
+ClusterRouter::ClusterRouter(const asio::any_io_executor& executor, wire::SessionOptions session,
+                             const RedisOptions& options, wire::EventSink on_event)
     : executor_(executor), cluster_(std::make_shared<ClusterState>()) {
   session = ForNodes(std::move(session), options);
   cluster_->executor = executor;
@@ -65,15 +65,16 @@ bool ClusterRouter::is_ready() const {
   return is_open() && cluster_->map->known() && cluster_->nodes->any_ready();
 }
 
-Outage ClusterRouter::outage() const {
-  if (!cluster_->map->known()) return cluster_->map->unreachable() ? Outage::kTotal : Outage::kNone;
+wire::Outage ClusterRouter::outage() const {
+  if (!cluster_->map->known())
+    return cluster_->map->unreachable() ? wire::Outage::kTotal : wire::Outage::kNone;
   const core::TimePoint now = Now();
-  if (now >= cluster_->nodes->all_away_from()) return Outage::kTotal;
-  return now >= cluster_->nodes->any_away_from() ? Outage::kPartial : Outage::kNone;
+  if (now >= cluster_->nodes->all_away_from()) return wire::Outage::kTotal;
+  return now >= cluster_->nodes->any_away_from() ? wire::Outage::kPartial : wire::Outage::kNone;
 }
 
-void ClusterRouter::Execute(Request request) {
-  request.waiter = ForReplies(executor_, std::move(request.waiter));
+void ClusterRouter::Execute(wire::Request request) {
+  request.waiter = wire::ForReplies(executor_, std::move(request.waiter));
   const absl::Status status = end_.ok() ? Dispatch(request) : detail::NotSent(end_);
   if (status.ok()) return;
   asio::post(executor_,
@@ -81,7 +82,7 @@ void ClusterRouter::Execute(Request request) {
 }
 
 // Does not change the request if it fails.
-absl::Status ClusterRouter::Dispatch(Request& request) {
+absl::Status ClusterRouter::Dispatch(wire::Request& request) {
   auto target = TargetOf(request);
   if (!target.ok() && request.commands.size() == 1) {
     if (ExecuteSplit(cluster_, request)) return absl::OkStatus();
@@ -91,7 +92,7 @@ absl::Status ClusterRouter::Dispatch(Request& request) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<ClusterTarget> ClusterRouter::TargetOf(const Request& request) const {
+absl::StatusOr<ClusterTarget> ClusterRouter::TargetOf(const wire::Request& request) const {
   ClusterTarget target;
   target.node = request.node;
   if (!target.node.empty()) return target;
@@ -140,11 +141,11 @@ void ClusterRouter::Nodes(core::TimePoint deadline, Listed done) {
   });
 }
 
-std::vector<NodeInfo> ClusterRouter::ListNodes() const {
+std::vector<wire::RoutedNode> ClusterRouter::ListNodes() const {
   const auto& nodes = cluster_->map->topology().nodes();
-  std::vector<NodeInfo> listed;
+  std::vector<wire::RoutedNode> listed;
   for (const core::TopologyNode& node : nodes) {
-    NodeInfo info;
+    wire::RoutedNode info;
     info.endpoint = cluster_->endpoints->Announced(node.address);
     info.id = node.id;
     info.master = node.is_master();

@@ -21,14 +21,15 @@
 namespace holdfast::net {
 
 // Create it with std::make_shared, and call Disconnect() before it is destroyed.
-class ClusterRouter final : public Router, public std::enable_shared_from_this<ClusterRouter> {
+class ClusterRouter final : public wire::Router,
+                            public std::enable_shared_from_this<ClusterRouter> {
  public:
   // `session`: the options for connections to nodes. `options` must be valid, and name a cluster.
-  ClusterRouter(const asio::any_io_executor& executor, SessionOptions session,
-                const RedisOptions& options, EventSink on_event);
+  ClusterRouter(const asio::any_io_executor& executor, wire::SessionOptions session,
+                const RedisOptions& options, wire::EventSink on_event);
 
   void Start() override;
-  void Execute(Request request) override;
+  void Execute(wire::Request request) override;
   void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
                   Located done) override;
   void Nodes(core::TimePoint deadline, Listed done) override;
@@ -37,15 +38,15 @@ class ClusterRouter final : public Router, public std::enable_shared_from_this<C
   bool is_open() const override { return open_.load(std::memory_order_relaxed); }
   bool is_connected() const override { return is_ready(); }
   bool is_ready() const override;
-  Outage outage() const override;
+  wire::Outage outage() const override;
 
  private:
   using Then = absl::AnyInvocable<void(const absl::Status&)>;
 
-  absl::Status Dispatch(Request& request);
-  absl::StatusOr<ClusterTarget> TargetOf(const Request& request) const;
+  absl::Status Dispatch(wire::Request& request);
+  absl::StatusOr<ClusterTarget> TargetOf(const wire::Request& request) const;
   absl::StatusOr<Endpoint> OwnerOf(const std::vector<std::string>& keys) const;
-  std::vector<NodeInfo> ListNodes() const;
+  std::vector<wire::RoutedNode> ListNodes() const;
   void WhenKnown(core::TimePoint deadline, Then then);
   void WhenRead(core::TimePoint deadline, Then then);
   void EndIfDrained();

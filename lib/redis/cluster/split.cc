@@ -19,7 +19,7 @@ namespace {
 // Sends the parts of a command, and joins their results.
 class Gathering final : public std::enable_shared_from_this<Gathering> {
  public:
-  Gathering(std::shared_ptr<ClusterState> cluster, Request request)
+  Gathering(std::shared_ptr<ClusterState> cluster, wire::Request request)
       : cluster_(std::move(cluster)), request_(std::move(request)) {}
 
   // False if the command cannot be split. Then call TakeBack().
@@ -35,16 +35,17 @@ class Gathering final : public std::enable_shared_from_this<Gathering> {
     return true;
   }
 
-  Request TakeBack() { return std::move(request_); }
+  wire::Request TakeBack() { return std::move(request_); }
 
  private:
   void StartPart(std::size_t index, bool or_replica) {
     const core::SplitCommand::Part& part = split_.parts[index];
-    Request request;
+    wire::Request request;
     request.commands.emplace_back(std::span<const std::string_view>(part.words));
     request.deadline = request_.deadline;
     auto at = std::make_shared<const ClusterCommand*>(nullptr);
-    request.waiter.done = [self = shared_from_this(), index, at](absl::StatusOr<Replies> replies) {
+    request.waiter.done = [self = shared_from_this(), index,
+                           at](absl::StatusOr<wire::Replies> replies) {
       self->OnPart(index, **at, std::move(replies));
     };
     ClusterTarget target;
@@ -55,7 +56,8 @@ class Gathering final : public std::enable_shared_from_this<Gathering> {
     command->Start();
   }
 
-  void OnPart(std::size_t index, const ClusterCommand& command, absl::StatusOr<Replies> replies) {
+  void OnPart(std::size_t index, const ClusterCommand& command,
+              absl::StatusOr<wire::Replies> replies) {
     absl::Status status = replies.status();
     if (status.ok()) {
       replies_[index] = std::move(replies->front());
@@ -71,7 +73,7 @@ class Gathering final : public std::enable_shared_from_this<Gathering> {
     if (--missing_ > 0) return;
     if (failed_ > 0) return request_.waiter.done(Failure());
     const core::Reply joined = core::JoinReplies(split_, replies_);
-    request_.waiter.done(Replies{detail::ReplyAccess::Copy(joined.root())});
+    request_.waiter.done(wire::Replies{detail::ReplyAccess::Copy(joined.root())});
   }
 
   // If a part may have been executed, so may the command.
@@ -84,7 +86,7 @@ class Gathering final : public std::enable_shared_from_this<Gathering> {
   }
 
   const std::shared_ptr<ClusterState> cluster_;
-  Request request_;  // `split_` has views of its words.
+  wire::Request request_;  // `split_` has views of its words.
   core::SplitCommand split_;
   std::vector<Reply> replies_;  // One for each part.
   std::size_t missing_ = 0;
@@ -95,7 +97,7 @@ class Gathering final : public std::enable_shared_from_this<Gathering> {
 
 }  // namespace
 
-bool ExecuteSplit(const std::shared_ptr<ClusterState>& cluster, Request& request) {
+bool ExecuteSplit(const std::shared_ptr<ClusterState>& cluster, wire::Request& request) {
   const auto gathering = std::make_shared<Gathering>(cluster, std::move(request));
   if (gathering->Start()) return true;
   request = gathering->TakeBack();

@@ -11,7 +11,7 @@ namespace holdfast::net {
 
 // Executes the request, which is a single command, in parts. False if the command cannot be split:
 // then the request is unchanged.
-bool ExecuteSplit(const std::shared_ptr<ClusterState>& cluster, Request& request);
+bool ExecuteSplit(const std::shared_ptr<ClusterState>& cluster, wire::Request& request);
 
 }  // namespace holdfast::net
 

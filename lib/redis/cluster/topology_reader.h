@@ -28,7 +28,7 @@ namespace holdfast::net {
 class TopologyReader final : public std::enable_shared_from_this<TopologyReader> {
  public:
   struct Options {
-    SessionOptions session = {};          // The options for connections to nodes.
+    wire::SessionOptions session = {};    // The options for connections to nodes.
     core::milliseconds pause{0};          // The least time between the beginnings of two readings.
     core::milliseconds longest_pause{0};  // The pause doubles up to this while readings fail.
     bool asks_replicas = true;

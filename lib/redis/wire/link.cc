@@ -11,7 +11,7 @@
 
 #include "base/text.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 namespace {
 
 using core::NodeProblem;
@@ -34,20 +34,20 @@ constexpr std::int64_t kMaxKeepIdle = 32'767;
 
 asio::error_code SetNumber(int socket, int level, int name, int value) {
   if (setsockopt(socket, level, name, &value, sizeof value) == 0) return {};
-  return LastError();
+  return net::LastError();
 }
 
 // These return how many bytes were read or written. `error` may be would_block.
 std::size_t ReadSome(int socket, std::span<char> buffer, asio::error_code& error) {
   const ssize_t size = recv(socket, buffer.data(), buffer.size(), MSG_DONTWAIT);
-  if (size < 0) error = LastError();
+  if (size < 0) error = net::LastError();
   if (size == 0) error = asio::error::eof;
   return static_cast<std::size_t>(std::max<ssize_t>(size, 0));
 }
 
 std::size_t WriteSome(int socket, std::string_view bytes, asio::error_code& error) {
   const ssize_t size = send(socket, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-  if (size < 0) error = LastError();
+  if (size < 0) error = net::LastError();
   return static_cast<std::size_t>(std::max<ssize_t>(size, 0));
 }
 
@@ -57,28 +57,29 @@ Link::Link(const asio::any_io_executor& executor, LinkOptions options, Owner& ow
     : executor_(executor),
       options_(std::move(options)),
       owner_(&owner),
-      polls_(options_.polls ? options_.polls : std::make_shared<PollSet>(executor)),
+      polls_(options_.polls ? options_.polls : std::make_shared<net::PollSet>(executor)),
       timer_(executor),
       pipeline_(kHandshakeLimits) {}
 
 void Link::Start(const Endpoint& endpoint, std::optional<core::LoginOptions> login) {
   endpoint_ = endpoint;
   login_options_ = std::move(login);
-  connect_deadline_ = Now() + options_.connect_timeout;
-  dialer_ = std::make_shared<Dialer>(executor_, options_.connect_timeout, options_.addresses,
-                                     options_.shortcut);
-  dialer_->Dial(endpoint, [self = shared_from_this()](const std::string& problem, UniqueFd socket) {
-    if (!problem.empty()) return self->Fail({Vote::kDown, problem});
-    self->OnConnected(std::move(socket));
-  });
+  connect_deadline_ = net::Now() + options_.connect_timeout;
+  dialer_ = std::make_shared<net::Dialer>(executor_, options_.connect_timeout, options_.addresses,
+                                          options_.shortcut);
+  dialer_->Dial(endpoint,
+                [self = shared_from_this()](const std::string& problem, net::UniqueFd socket) {
+                  if (!problem.empty()) return self->Fail({Vote::kDown, problem});
+                  self->OnConnected(std::move(socket));
+                });
 }
 
-void Link::OnConnected(UniqueFd socket) {
+void Link::OnConnected(net::UniqueFd socket) {
   socket_ = std::move(socket);
   asio::error_code error = SetSocketOptions();
   if (!error) error = polls_->Add(socket_.get(), AsMember());
-  if (error) return Fail({Vote::kDown, "cannot connect: " + Words(error)});
-  Watch(connect_deadline_ - Now());
+  if (error) return Fail({Vote::kDown, "cannot connect: " + net::Words(error)});
+  Watch(connect_deadline_ - net::Now());
   if (!endpoint_.tls) {
     Open();
   } else {
@@ -108,19 +109,19 @@ void Link::StartTls() {
   tls_.emplace(*options_.tls, endpoint_.host);
   tls_->Start(secured_);
   // The session may have failed when it was set up.
-  if (tls_->state() == TlsSession::State::kFailed) return Fail({Vote::kError, tls_->error()});
+  if (tls_->state() == net::TlsSession::State::kFailed) return Fail({Vote::kError, tls_->error()});
   owner_->OnStillConnecting({Vote::kDown, "connected, but " + TlsReason()});
 }
 
 void Link::Open() {
   if (!options_.logins) return StartHandshake();
   phase_ = Phase::kAuthenticating;
-  link_login_.emplace(options_.logins, endpoint_, pipeline_, Now());
+  link_login_.emplace(options_.logins, endpoint_, pipeline_, net::Now());
   Authenticate(LinkLogin::State::kFetching);
 }
 
 void Link::Authenticate(LinkLogin::State state) {
-  const TimePoint now = Now();
+  const TimePoint now = net::Now();
   if (state == LinkLogin::State::kFetching) state = link_login_->Advance(now, connect_deadline_);
   if (state == LinkLogin::State::kFailed) return Fail(link_login_->problem());
   const bool fetching = state == LinkLogin::State::kFetching;
@@ -158,7 +159,7 @@ void Link::OnLogin(core::Tag tag, core::ReplyView reply) {
 
 void Link::LogInLater() {
   owner_->OnNotYet(login_.problem());
-  if (Now() + core::kLoadingPause >= connect_deadline_) return Fail(login_.problem());
+  if (net::Now() + core::kLoadingPause >= connect_deadline_) return Fail(login_.problem());
   logs_in_later_ = true;
   Watch(core::kLoadingPause);
 }
@@ -249,14 +250,14 @@ void Link::OnSecuredBytes(std::string_view bytes) {
   std::size_t size = 0;
   do {
     size = tls_->Read(received_, secured_);
-    if (phase_ == Phase::kSecuring && tls_->state() == TlsSession::State::kReady) Open();
+    if (phase_ == Phase::kSecuring && tls_->state() == net::TlsSession::State::kReady) Open();
     if (size > 0) Receive({received_.data(), size});
     if (phase_ == Phase::kEnded) return;
   } while (size > 0);
   Flush();  // TLS alerts are sent before the connection ends.
   if (phase_ == Phase::kEnded) return;
-  if (tls_->state() == TlsSession::State::kFailed) Fail({Vote::kError, TlsReason()});
-  if (tls_->state() == TlsSession::State::kClosed) Fail({Vote::kDown, tls_->error()});
+  if (tls_->state() == net::TlsSession::State::kFailed) Fail({Vote::kError, TlsReason()});
+  if (tls_->state() == net::TlsSession::State::kClosed) Fail({Vote::kDown, tls_->error()});
 }
 
 void Link::Receive(std::string_view bytes) {
@@ -272,9 +273,10 @@ void Link::Receive(std::string_view bytes) {
 
 // Replies that were received together with the bytes that ended the connection are dropped.
 void Link::OnReply(core::Tag tag, core::ReplyView reply) {
-  if (phase_ == Phase::kAuthenticating) return Authenticate(link_login_->OnReply(reply, Now()));
+  if (phase_ == Phase::kAuthenticating)
+    return Authenticate(link_login_->OnReply(reply, net::Now()));
   if (phase_ == Phase::kReady && tag == LinkLogin::kTag) {
-    if (link_login_->OnRenewed(reply, Now())) return;
+    if (link_login_->OnRenewed(reply, net::Now())) return;
     return Fail({Vote::kDown, "the new login is in doubt: " + core::Printable(reply.text())});
   }
   if (phase_ == Phase::kHandshaking && login_options_) return OnLogin(tag, reply);
@@ -303,7 +305,7 @@ void Link::Watch(core::nanoseconds pause) {
 }
 
 void Link::OnWatch() {
-  const TimePoint now = Now();
+  const TimePoint now = net::Now();
   if (phase_ == Phase::kReady) return OnReadyWatch(now);
   if (std::exchange(logs_in_later_, false)) LogIn();
   // The timer may have been set anew after this call was queued.
@@ -356,7 +358,7 @@ void Link::FailWrite(const asio::error_code& error) {
 
 void Link::FailBroken(const asio::error_code& error) {
   if (phase_ == Phase::kEnded) return;
-  std::string reason = Words(error);
+  std::string reason = net::Words(error);
   if (tls_) tls_->FeedEnd();
   if (phase_ == Phase::kSecuring) reason = TlsReason();
   // A server that expects TLS mostly closes a plain connection without an answer.
@@ -381,9 +383,9 @@ void Link::Detach() {
   Shut();
 }
 
-UniqueFd Link::DetachSocket() {
+net::UniqueFd Link::DetachSocket() {
   polls_->Remove(socket_.get());
-  UniqueFd socket = std::move(socket_);
+  net::UniqueFd socket = std::move(socket_);
   Detach();
   return socket;
 }
@@ -406,4 +408,4 @@ void Link::Shut() {
   timer_.cancel();
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire

@@ -22,10 +22,9 @@
 #include "redis/core/auth.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/resp.h"
-#include "redis/wire/link_login.h"
-#include "redis/wire/login_source.h"
+#include "redis/wire/login.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
 struct LinkOptions {
   core::milliseconds connect_timeout{5'000};  // Until the link is ready.
@@ -33,18 +32,18 @@ struct LinkOptions {
   core::ReplyLimits reply_limits = {};  // Once the link is ready.
   bool no_delay = true;                 // TCP_NODELAY.
   core::milliseconds keep_alive{0};     // Idle time before TCP probes the connection; 0: never.
-  std::shared_ptr<const TlsContext> tls = {};  // For endpoints with `tls`.
-  std::shared_ptr<PollSet> polls = {};  // The set of the strand; null: the link makes its own.
-  AddressChoice addresses = {};
+  std::shared_ptr<const net::TlsContext> tls = {};  // For endpoints with `tls`.
+  std::shared_ptr<net::PollSet> polls = {};  // The set of the strand; null: the link makes its own.
+  net::AddressChoice addresses = {};
   std::shared_ptr<LoginSource> logins = {};  // Null: the endpoint has the login.
-  Shortcut shortcut = {};                    // Only for in-memory nodes.
+  net::Shortcut shortcut = {};               // Only for in-memory nodes.
 };
 
 // Connects, sets up TLS if the endpoint asks for it, logs in, and moves the bytes of a pipeline.
 // Each connection attempt needs a new link. Lives on one strand, `executor`, as does its owner.
 // Before the owner is destroyed it must have called Detach() or received OnEnd().
 class Link final : public std::enable_shared_from_this<Link>,
-                   private PollSet::Member,
+                   private net::PollSet::Member,
                    private core::Pipeline::Receiver {
  public:
   // Gets the replies, too.
@@ -94,7 +93,7 @@ class Link final : public std::enable_shared_from_this<Link>,
   void SetAwaited(bool awaited);
 
   // Valid from Start() on, also after the end of the link.
-  const Dialed& dialed() const { return dialer_->dialed(); }
+  const net::Dialed& dialed() const { return dialer_->dialed(); }
 
   // From OnOpen() on, this has the login that the handshake must send.
   const Endpoint& endpoint() const { return endpoint_; }
@@ -108,13 +107,13 @@ class Link final : public std::enable_shared_from_this<Link>,
   // Ends the connection without calling the owner.
   void Detach();
   // The same, but the server sees the connection open for as long as the caller keeps the socket.
-  UniqueFd DetachSocket();
+  net::UniqueFd DetachSocket();
 
  private:
   enum class Phase { kDialing, kSecuring, kAuthenticating, kHandshaking, kReady, kEnded };
 
   std::shared_ptr<Member> AsMember() { return {shared_from_this(), this}; }
-  void OnConnected(UniqueFd socket);
+  void OnConnected(net::UniqueFd socket);
   asio::error_code SetSocketOptions();
   void StartTls();
   void Open();
@@ -165,13 +164,13 @@ class Link final : public std::enable_shared_from_this<Link>,
   std::optional<LinkLogin> link_login_;  // Only with `LinkOptions::logins`.
   core::Login login_;
   bool logs_in_later_ = false;
-  std::shared_ptr<Dialer> dialer_;
-  const std::shared_ptr<PollSet> polls_;
-  UniqueFd socket_;
+  std::shared_ptr<net::Dialer> dialer_;
+  const std::shared_ptr<net::PollSet> polls_;
+  net::UniqueFd socket_;
   asio::steady_timer timer_;
   core::TimePoint connect_deadline_;
   core::milliseconds command_timeout_{0};
-  std::optional<TlsSession> tls_;
+  std::optional<net::TlsSession> tls_;
   core::Pipeline pipeline_;
   std::string secured_;  // Encrypted bytes that are to be written.
   std::string secured_writing_;
@@ -182,6 +181,6 @@ class Link final : public std::enable_shared_from_this<Link>,
   std::array<char, 16 * 1024> received_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire
 
 #endif  // HOLDFAST_REDIS_WIRE_LINK_H_

@@ -13,7 +13,7 @@
 #include "holdfast/endpoint.h"
 #include "redis/core/sentinel.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
 class Link;
 class LoginSource;
@@ -65,6 +65,6 @@ class FixedLocator final : public Locator {
   const Endpoint endpoint_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire
 
 #endif  // HOLDFAST_REDIS_WIRE_LOCATOR_H_

@@ -2,6 +2,8 @@
 #ifndef HOLDFAST_REDIS_WIRE_ROUTER_H_
 #define HOLDFAST_REDIS_WIRE_ROUTER_H_
 
+#include <asio/any_io_executor.hpp>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,18 +18,18 @@
 #include "redis/wire/locator.h"
 #include "redis/wire/session.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
 // One command, or a transaction from MULTI to EXEC. No other commands are executed in between. A
 // Unit with a target; redirections of a cluster are followed.
 struct Request {
   absl::InlinedVector<Command, 1> commands = {};
   core::TimePoint deadline = {};
-  std::string node = {};  // The target, as NodeInfo::address(); empty: the owner of the keys.
-  Waiter waiter = {};
+  std::string node = {};  // The target, as RoutedNode::address(); empty: the owner of the keys.
+  ReplyCallback waiter = {};
 };
 
-struct NodeInfo {
+struct RoutedNode {
   Endpoint endpoint = {};
   std::string id = {};
   bool master = true;
@@ -53,7 +55,7 @@ class Router : public Locator {
     LocateKeys({}, deadline, std::move(done));
   }
 
-  using Listed = absl::AnyInvocable<void(absl::StatusOr<std::vector<NodeInfo>>)>;
+  using Listed = absl::AnyInvocable<void(absl::StatusOr<std::vector<RoutedNode>>)>;
   virtual void Nodes(core::TimePoint deadline, Listed done) = 0;
 
   // Takes no further requests, and closes the connections once the last request has ended. Then
@@ -68,6 +70,38 @@ class Router : public Locator {
   virtual Outage outage() const = 0;
 };
 
-}  // namespace holdfast::net
+// Call Disconnect() before it is destroyed.
+class SingleRouter final : public Router {
+ public:
+  SingleRouter(const asio::any_io_executor& executor, const SessionOptions& options,
+               std::shared_ptr<Locator> locator, EventSink on_event);
+
+  void Start() override { session_->Start(); }
+  void Execute(Request request) override;
+  void LocateKeys(const std::vector<std::string>& keys, core::TimePoint deadline,
+                  Located done) override;
+  void Nodes(core::TimePoint deadline, Listed done) override;
+  void Quit(absl::AnyInvocable<void()> done) override;
+  void Disconnect() override;
+  void Track(const std::shared_ptr<Link>& link) override { locator_->Track(link); }
+  bool is_open() const override { return session_->is_open(); }
+  bool is_connected() const override { return session_->is_connected(); }
+  bool is_ready() const override { return session_->is_ready(); }
+  Outage outage() const override;
+
+ private:
+  void OnEvent(ConnectionEvent event);
+
+  const asio::any_io_executor executor_;
+  const std::shared_ptr<Locator> locator_;
+  const EventSink on_event_;
+  std::shared_ptr<Session> session_;
+  std::vector<absl::AnyInvocable<void()>> on_end_;
+};
+
+// Makes a unit of the request's commands.
+CommandBatch MakeUnit(Request request);
+
+}  // namespace holdfast::wire
 
 #endif  // HOLDFAST_REDIS_WIRE_ROUTER_H_

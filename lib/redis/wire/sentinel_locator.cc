@@ -9,7 +9,7 @@
 #include "redis/core/errors.h"
 #include "redis/core/resp.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 namespace {
 
 // A master that is cut off, or was replaced on purpose, may not notice for a long time.
@@ -25,9 +25,9 @@ struct MasterRequest {
   Locator::Located done;  // Empty once it was called.
 };
 
-Unit AskForGroup(std::string_view name, bool counts, core::TimePoint deadline) {
+CommandBatch AskForGroup(std::string_view name, bool counts, core::TimePoint deadline) {
   constexpr std::string_view kSubcommands[] = {"GET-MASTER-ADDR-BY-NAME", "MASTER", "REPLICAS"};
-  Unit unit = {.commands = counts ? std::size(kSubcommands) : 1, .deadline = deadline};
+  CommandBatch unit = {.commands = counts ? std::size(kSubcommands) : 1, .deadline = deadline};
   for (std::size_t i = 0; i < unit.commands; ++i) {
     const std::string_view words[] = {"SENTINEL", kSubcommands[i], name};
     core::AppendCommand(unit.bytes, words);
@@ -85,7 +85,7 @@ absl::StatusOr<SentinelSetup> SentinelSetup::Of(const SentinelGroup& group, cons
   auto sentinels = core::CheckSentinelGroup(group);
   if (!sentinels.ok()) return sentinels.status();
   const bool uses_tls = std::ranges::any_of(*sentinels, &Endpoint::tls);
-  auto context = TlsContext::CreateIfNeeded(
+  auto context = net::TlsContext::CreateIfNeeded(
       uses_tls, group.sentinel_tls.value_or(uses_tls ? tls : TlsOptions()));
   if (!context.ok()) return detail::WithContext("Sentinel group " + group.name, context.status());
   return SentinelSetup{
@@ -136,7 +136,7 @@ void SentinelLocator::Ask(bool counts, core::TimePoint deadline, Located done) {
   const auto request = std::make_shared<MasterRequest>(
       MasterRequest{core::MasterVote(name(), sessions_.size()), std::move(done)});
   for (std::size_t i = 0; i < sessions_.size(); ++i) {
-    Unit unit = AskForGroup(name(), counts, deadline);
+    CommandBatch unit = AskForGroup(name(), counts, deadline);
     unit.waiter.done = [weak = weak_from_this(), request, counts,
                         i](const absl::StatusOr<Replies>& replies) {
       const auto self = weak.lock();
@@ -186,7 +186,7 @@ void SentinelLocator::Track(const std::shared_ptr<Link>& link) {
 // Without a majority of Sentinels, the connections stay where they are.
 void SentinelLocator::Recheck() {
   if (sessions_.empty() || std::exchange(rechecking_, true)) return;
-  Ask(/*counts=*/false, Now() + kRecheckInterval, [this](const absl::StatusOr<Endpoint>&) {
+  Ask(/*counts=*/false, net::Now() + kRecheckInterval, [this](const absl::StatusOr<Endpoint>&) {
     rechecking_ = false;
     if (!sessions_.empty()) RecheckLater();
   });
@@ -205,4 +205,4 @@ void SentinelLocator::Stop() {
   for (const auto& session : std::exchange(sessions_, {})) session->Disconnect();
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire

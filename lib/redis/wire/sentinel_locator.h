@@ -17,7 +17,7 @@
 #include "redis/wire/locator.h"
 #include "redis/wire/session.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
 // The checked options of a group.
 struct SentinelSetup {
@@ -27,7 +27,7 @@ struct SentinelSetup {
   Endpoint data = {};  // See core::DataEndpointOf().
   NodeAddressMap node_address = {};
   std::vector<Endpoint> sentinels = {};
-  std::shared_ptr<const TlsContext> sentinel_tls = {};
+  std::shared_ptr<const net::TlsContext> sentinel_tls = {};
   std::shared_ptr<LoginSource> sentinel_logins = {};
 };
 
@@ -65,6 +65,6 @@ class SentinelLocator final : public Locator, public std::enable_shared_from_thi
   asio::steady_timer timer_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire
 
 #endif  // HOLDFAST_REDIS_WIRE_SENTINEL_LOCATOR_H_

@@ -11,7 +11,7 @@
 #include "redis/core/reply.h"
 #include "redis/core/resp.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 namespace {
 
 using core::TimePoint;
@@ -34,8 +34,8 @@ absl::StatusOr<Reply> OneOf(absl::StatusOr<Replies> replies) {
 
 // Takes the waiters whose time is over.
 template <class Units>
-std::vector<Waiter> TakeLate(Units& units, TimePoint now) {
-  std::vector<Waiter> late;
+std::vector<ReplyCallback> TakeLate(Units& units, TimePoint now) {
+  std::vector<ReplyCallback> late;
   for (auto& unit : units) {
     if (unit.waiter && unit.deadline <= now) late.push_back(std::exchange(unit.waiter, {}));
   }
@@ -44,9 +44,9 @@ std::vector<Waiter> TakeLate(Units& units, TimePoint now) {
 
 }  // namespace
 
-Waiter ForReplies(const asio::any_io_executor& strand, Waiter waiter) {
+ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback waiter) {
   if (!waiter.one) return waiter;
-  Waiter made;
+  ReplyCallback made;
   made.done = [strand, one = std::move(waiter.one)](absl::StatusOr<Replies> replies) mutable {
     asio::post(strand, [one = std::move(one), reply = OneOf(std::move(replies))]() mutable {
       one(std::move(reply));
@@ -84,7 +84,7 @@ void Session::Connect() {
     self->server_ = self->endpoint_.name();
     self->Dial();
   };
-  locator_->Locate(Now() + options_.link.connect_timeout, std::move(located));
+  locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));
 }
 
 // If no master can be reached, a replica still serves reads.
@@ -109,7 +109,7 @@ void Session::OnNotYet(const core::NodeProblem& problem) {
 void Session::OnLoggedIn() {
   const bool has_choice = link_->dialed().has_more || locator_->group();
   if (!options_.follows_master || !has_choice) return SetReady();
-  core::PushCommand(link_->pipeline(), 0, Now() + options_.link.command_timeout,
+  core::PushCommand(link_->pipeline(), 0, net::Now() + options_.link.command_timeout,
                     {"INFO", "replication"});
   link_->ScheduleFlush();
 }
@@ -128,13 +128,13 @@ void Session::SetReady() {
   away_from_ = core::kNever;
   changing_server_ = false;
   retries_ = 0;
-  last_reply_ = Now();
+  last_reply_ = net::Now();
   Tell(Kind::kReady);
   SchedulePing();
   if (!queue_.empty()) link_->ScheduleFlush();
 }
 
-void Session::Send(Unit unit) {
+void Session::Send(CommandBatch unit) {
   const absl::Status refusal = Refusal();
   if (!refusal.ok()) {
     asio::post(executor_, [self = shared_from_this(), waiter = std::move(unit.waiter),
@@ -165,9 +165,9 @@ absl::Status Session::Refusal() const {
 void Session::BeforeWrite() {
   if (state() != State::kReady || leaving_) return;
   core::Pipeline& pipeline = link_->pipeline();
-  const TimePoint due = Now() + options_.link.command_timeout;
+  const TimePoint due = net::Now() + options_.link.command_timeout;
   while (!queue_.empty() && pipeline.unwritten() < kWriteBytes) {
-    Unit& unit = queue_.front();
+    CommandBatch& unit = queue_.front();
     pipeline.Append(unit.bytes, unit.commands, 0, due);
     sent_.push_back({unit.commands, unit.deadline, std::move(unit.waiter), {}});
     queue_.pop_front();
@@ -180,9 +180,9 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
   if (reply.is_error() && core::LacksReplicas(reply.text())) locator_->Recheck();
   Sent& sent = sent_.front();
   sent.replies.push_back(detail::ReplyAccess::Copy(reply));
-  if (options_.ping_interval.count() > 0) last_reply_ = Now();
+  if (options_.ping_interval.count() > 0) last_reply_ = net::Now();
   if (sent.replies.size() < sent.commands) return;
-  Waiter waiter = std::move(sent.waiter);
+  ReplyCallback waiter = std::move(sent.waiter);
   Replies replies = std::move(sent.replies);
   sent_.pop_front();
   if (waiter) Answer(std::move(waiter), std::move(replies));
@@ -193,7 +193,7 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
 // Prepares to leave the server for the new master, unless the reconnect strategy would give up: a
 // replica still serves reads.
 void Session::OnReplica(std::string_view error) {
-  if (leaving_ || quitting_ || !core::ShowsReplica(error) || !search_.IsDue(Now())) return;
+  if (leaving_ || quitting_ || !core::ShowsReplica(error) || !search_.IsDue(net::Now())) return;
   const absl::Status cause = core::StatusOf(endpoint_, {Vote::kDown, core::Printable(error)});
   ReconnectDecision decision = options_.reconnect(0, cause);
   if (!decision.pause()) return;
@@ -213,7 +213,7 @@ void Session::LeaveIfDrained() {
   Decide(decision);
 }
 
-void Session::Answer(Waiter waiter, absl::StatusOr<Replies> replies) {
+void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
   if (waiter.done) return waiter.done(std::move(replies));
   if (answered_.empty()) ScheduleDelivery();
   answered_.push_back({std::move(waiter.one), OneOf(std::move(replies))});
@@ -245,7 +245,7 @@ void Session::OnFailure(absl::Status error) {
   retry_timer_.cancel();
   ping_timer_.cancel();
   last_error_ = std::move(error);
-  const TimePoint away_from = is_ready() ? Now() + kReconnectTime : core::kLongAgo;
+  const TimePoint away_from = is_ready() ? net::Now() + kReconnectTime : core::kLongAgo;
   away_from_ = absl::IsUnavailable(last_error_) ? away_from : core::kNever;
   state_ = State::kWaiting;  // Before any callback, which may send more.
   Tell(Kind::kError, last_error_);
@@ -314,7 +314,7 @@ void Session::FailSent(const absl::Status& status) {
 
 void Session::FailQueued(const absl::Status& status) {
   const absl::Status error = NotSent(status);
-  for (Unit& unit : std::exchange(queue_, {})) Answer(std::move(unit.waiter), error);
+  for (CommandBatch& unit : std::exchange(queue_, {})) Answer(std::move(unit.waiter), error);
 }
 
 // The timer is set for the earliest deadline, and not changed when units end: most of them end in
@@ -322,7 +322,7 @@ void Session::FailQueued(const absl::Status& status) {
 void Session::Watch(TimePoint deadline) {
   if (deadline >= watched_) return;
   watched_ = deadline;
-  deadline_timer_.expires_after(std::max<core::nanoseconds>(deadline - Now(), {}));
+  deadline_timer_.expires_after(std::max<core::nanoseconds>(deadline - net::Now(), {}));
   deadline_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
     if (!error) self->OnDeadline();
   });
@@ -331,13 +331,13 @@ void Session::Watch(TimePoint deadline) {
 void Session::OnDeadline() {
   const auto self = shared_from_this();
   watched_ = core::kNever;
-  const TimePoint now = Now();
-  std::vector<Waiter> unsent = TakeLate(queue_, now);
-  std::erase_if(queue_, [](const Unit& unit) { return !unit.waiter; });
-  for (Waiter& waiter : unsent) Answer(std::move(waiter), NotSentInTime());
+  const TimePoint now = net::Now();
+  std::vector<ReplyCallback> unsent = TakeLate(queue_, now);
+  std::erase_if(queue_, [](const CommandBatch& unit) { return !unit.waiter; });
+  for (ReplyCallback& waiter : unsent) Answer(std::move(waiter), NotSentInTime());
   // Timed-out units stay in `sent_`, so that their late replies are not matched to other units.
-  for (Waiter& waiter : TakeLate(sent_, now)) Answer(std::move(waiter), NoAnswerInTime());
-  for (const Unit& unit : queue_) Watch(unit.deadline);
+  for (ReplyCallback& waiter : TakeLate(sent_, now)) Answer(std::move(waiter), NoAnswerInTime());
+  for (const CommandBatch& unit : queue_) Watch(unit.deadline);
   for (const Sent& sent : sent_) {
     if (sent.waiter) Watch(sent.deadline);
   }
@@ -356,7 +356,7 @@ absl::Status Session::NoAnswerInTime() const {
 
 void Session::SchedulePing() {
   if (options_.ping_interval.count() == 0) return;
-  core::nanoseconds pause = last_reply_ + options_.ping_interval - Now();
+  core::nanoseconds pause = last_reply_ + options_.ping_interval - net::Now();
   // The time has passed if a command is under way, whose reply also shows that the server lives.
   if (pause.count() <= 0) pause = options_.ping_interval;
   ping_timer_.expires_after(pause);
@@ -366,10 +366,10 @@ void Session::SchedulePing() {
 }
 
 void Session::OnPingTime() {
-  const TimePoint now = Now();
+  const TimePoint now = net::Now();
   if (sent_.empty() && now >= last_reply_ + options_.ping_interval) {
     last_reply_ = now;
-    Unit ping;
+    CommandBatch ping;
     const std::string_view words[] = {"PING"};
     core::AppendCommand(ping.bytes, words);
     ping.deadline = now + options_.link.command_timeout;
@@ -389,4 +389,4 @@ void Session::Tell(Kind kind, absl::Status error, core::milliseconds pause) {
   on_event_(std::move(event));
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire

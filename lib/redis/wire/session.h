@@ -28,13 +28,13 @@
 #include "redis/wire/link.h"
 #include "redis/wire/locator.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
 using Replies = absl::InlinedVector<Reply, 1>;
 
 // The callback for the result of a unit. One of the two functions is set, and is called once, on
 // the strand, never inside the call that sends the unit.
-struct Waiter {
+struct ReplyCallback {
   // `done` gets either a reply for each command, including error replies, or a status as described
   // in holdfast/redis_errors.h.
   absl::AnyInvocable<void(absl::StatusOr<Replies>)> done = {};
@@ -47,14 +47,14 @@ struct Waiter {
 };
 
 // Turns `waiter` into one with `done`, for code that has to see the replies before the user does.
-Waiter ForReplies(const asio::any_io_executor& strand, Waiter waiter);
+ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback waiter);
 
 // Commands that are sent together, without other commands in between.
-struct Unit {
+struct CommandBatch {
   std::string bytes = {};
   std::size_t commands = 1;
   core::TimePoint deadline = {};
-  Waiter waiter = {};
+  ReplyCallback waiter = {};
 };
 
 // Is notified of connection events, on the strand. Must not call the session.
@@ -90,7 +90,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
 
   void Start();
 
-  void Send(Unit unit);
+  void Send(CommandBatch unit);
 
   // Takes no further units, and ends once the last unit was answered, failed, or ran out of time.
   void Quit();
@@ -129,7 +129,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   void FailQueued(const absl::Status& status);
   void EndIfDrained();
 
-  void Answer(Waiter waiter, absl::StatusOr<Replies> replies);
+  void Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies);
   void ScheduleDelivery();
   void DeliverAnswers();
 
@@ -151,7 +151,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   struct Sent {
     std::size_t commands = 1;
     core::TimePoint deadline;
-    Waiter waiter;  // Empty once it was called.
+    ReplyCallback waiter;  // Empty once it was called.
     Replies replies;
   };
   struct Answered {
@@ -176,7 +176,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   bool changing_server_ = false;  // From leaving the server to the end of the next attempt.
   absl::Status last_error_;       // Why the session is not ready, or has ended.
   std::shared_ptr<Link> link_;    // Null until the server is found, and after a failure.
-  std::deque<Unit> queue_;
+  std::deque<CommandBatch> queue_;
   std::deque<Sent> sent_;
   core::Ring<Answered> answered_;  // DeliverAnswers() is scheduled while there are any.
   core::TimePoint last_reply_;
@@ -186,6 +186,6 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   asio::steady_timer ping_timer_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire
 
 #endif  // HOLDFAST_REDIS_WIRE_SESSION_H_

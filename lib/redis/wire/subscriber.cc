@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "redis/core/errors.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 namespace {
 
 using core::TimePoint;
@@ -126,7 +126,7 @@ void Subscriber::Locate() {
     if (!endpoint.ok()) return self->OnFailure(endpoint.status());
     self->Connect(*endpoint);
   };
-  locator_->Locate(Now() + options_.link.connect_timeout, std::move(located));
+  locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));
 }
 
 void Subscriber::Connect(const Endpoint& endpoint) {
@@ -146,7 +146,7 @@ void Subscriber::OnLoggedIn() {
   retries_ = 0;
   overdue_ = false;
   link_->pipeline().ExpectPushes();
-  subscriptions_.Connected(Now());
+  subscriptions_.Connected(net::Now());
   link_->ScheduleFlush();
 }
 
@@ -210,13 +210,13 @@ void Subscriber::Close() {
 
 void Subscriber::BeforeWrite() {
   if (state_ != State::kReady || subscriptions_.idle()) return;
-  link_->pipeline().Append(subscriptions_.TakeCommands(Now()), 0, 0, core::kNever);
+  link_->pipeline().Append(subscriptions_.TakeCommands(net::Now()), 0, 0, core::kNever);
   Watch(subscriptions_.quiet_since() + options_.link.command_timeout);
 }
 
 void Subscriber::OnPush(core::ReplyView view) {
   const auto self = shared_from_this();
-  const Push push = subscriptions_.OnPush(view, Now());
+  const Push push = subscriptions_.OnPush(view, net::Now());
   switch (push.kind) {
     case Push::Kind::kMessage:
       return Deliver(push);
@@ -264,7 +264,7 @@ void Subscriber::Refuse(const Push& push) {
 void Subscriber::Watch(TimePoint next) {
   if (next >= watched_) return;
   watched_ = next;
-  watch_timer_.expires_after(std::max<core::nanoseconds>(next - Now(), {}));
+  watch_timer_.expires_after(std::max<core::nanoseconds>(next - net::Now(), {}));
   watch_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
     if (!error) self->OnWatch();
   });
@@ -273,7 +273,7 @@ void Subscriber::Watch(TimePoint next) {
 void Subscriber::OnWatch() {
   const auto self = shared_from_this();
   watched_ = core::kNever;
-  const TimePoint now = Now();
+  const TimePoint now = net::Now();
   RejectLate(now);
   if (entries_.empty()) return Close();
   if (state_ == State::kReady) WatchServer(now);
@@ -324,4 +324,4 @@ core::milliseconds Subscriber::IdleTime() const {
   return std::max(core::milliseconds(1'000), options_.link.command_timeout / 2);
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire

@@ -22,7 +22,7 @@
 #include "redis/wire/locator.h"
 #include "redis/wire/session.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
 // The handler of one subscription. `closed` may be set in any thread. Later messages are not
 // delivered.
@@ -111,7 +111,7 @@ class Subscriber final : public std::enable_shared_from_this<Subscriber>, privat
       0;  // The number of the connection attempt. Callbacks of earlier attempts are ignored.
   Endpoint endpoint_;
   std::shared_ptr<Link> link_;  // Not null while connecting and ready.
-  UniqueFd replaced_;           // The previous connection, during a change of the login.
+  net::UniqueFd replaced_;      // The previous connection, during a change of the login.
 
   Id last_id_ = 0;
   std::map<Id, Entry> entries_;
@@ -123,6 +123,6 @@ class Subscriber final : public std::enable_shared_from_this<Subscriber>, privat
   asio::steady_timer watch_timer_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire
 
 #endif  // HOLDFAST_REDIS_WIRE_SUBSCRIBER_H_

@@ -36,7 +36,7 @@ using ::testing::Not;
 using namespace std::chrono_literals;
 
 // Gives the answer that the test has set: inside the call, or in a later turn of the loop.
-struct TestLocator final : net::Locator {
+struct TestLocator final : wire::Locator {
   explicit TestLocator(asio::io_context& loop) : io(loop) {}
 
   void Locate(core::TimePoint, Located done) override {
@@ -77,26 +77,28 @@ class LocatorTest : public ::testing::Test, public net::Connection::Listener {
     connection_->Start();
   }
   void StartSession() {
-    session_ = std::make_shared<net::Session>(io_.get_executor(), options_, locator_,
-                                              [this](const ConnectionEvent& event) {
-                                                if (event.kind == ConnectionEvent::Kind::kReady) {
-                                                  ++connected_;
-                                                }
-                                              });
+    session_ = std::make_shared<wire::Session>(io_.get_executor(), options_, locator_,
+                                               [this](const ConnectionEvent& event) {
+                                                 if (event.kind == ConnectionEvent::Kind::kReady) {
+                                                   ++connected_;
+                                                 }
+                                               });
     session_->Start();
   }
   void StartSubscriber() {
     const SubscriptionHandler handler([](const Message&) {}, [this] { ++connected_; },
                                       [](const absl::Status&) {});
-    subscriber_ = std::make_shared<net::Subscriber>(io_.get_executor(), options_, locator_);
-    subscriber_->Subscribe(std::make_shared<net::Listener>(handler), "channel", core::kNever,
+    subscriber_ = std::make_shared<wire::Subscriber>(io_.get_executor(), options_, locator_);
+    subscriber_->Subscribe(std::make_shared<wire::Listener>(handler), "channel", core::kNever,
                            [this](const absl::Status& status) { connected_ += status.ok(); });
   }
 
   // Sends PING on the session. The result goes to `pinged_`.
   void Ping() {
-    net::Unit unit = {.bytes = "*1\r\n$4\r\nPING\r\n", .deadline = net::Now() + kPatience};
-    unit.waiter.done = [this](absl::StatusOr<net::Replies> replies) { pinged_ = replies.status(); };
+    wire::CommandBatch unit = {.bytes = "*1\r\n$4\r\nPING\r\n", .deadline = net::Now() + kPatience};
+    unit.waiter.done = [this](absl::StatusOr<wire::Replies> replies) {
+      pinged_ = replies.status();
+    };
     session_->Send(std::move(unit));
   }
 
@@ -119,10 +121,10 @@ class LocatorTest : public ::testing::Test, public net::Connection::Listener {
 
   asio::io_context io_;
   const std::shared_ptr<TestLocator> locator_ = std::make_shared<TestLocator>(io_);
-  net::SessionOptions options_;
+  wire::SessionOptions options_;
   std::shared_ptr<net::Connection> connection_;
-  std::shared_ptr<net::Session> session_;
-  std::shared_ptr<net::Subscriber> subscriber_;
+  std::shared_ptr<wire::Session> session_;
+  std::shared_ptr<wire::Subscriber> subscriber_;
   int connected_ = 0;
   std::vector<std::string> failures_;
   Vote vote_ = Vote::kPending;

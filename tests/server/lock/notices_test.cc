@@ -32,7 +32,7 @@ class NoticesTest : public ::testing::Test, public net::Notices::Owner {
     io_.run_for(10ms);
   }
   void Listen(const std::string& channel) {
-    notices_->Listen(0, {std::make_shared<net::FixedLocator>(*ParseUrl(server_.url())), channel});
+    notices_->Listen(0, {std::make_shared<wire::FixedLocator>(*ParseUrl(server_.url())), channel});
   }
   void SetAcl(const std::string& rule) { server_.Command({"ACL", "SETUSER", "default", rule}); }
   void RunUntil(const std::function<bool()>& done) {
@@ -60,7 +60,7 @@ class NoticesTest : public ::testing::Test, public net::Notices::Owner {
 
   RedisServer server_;
   std::shared_ptr<net::Notices> notices_ =
-      std::make_shared<net::Notices>(io_.get_executor(), *this, 1, net::LinkOptions(), "");
+      std::make_shared<net::Notices>(io_.get_executor(), *this, 1, wire::LinkOptions(), "");
 };
 
 TEST_F(NoticesTest, BringWhatIsPublished) {

@@ -58,7 +58,7 @@ class Asker {
  private:
   asio::io_context io_;
   std::shared_ptr<net::ClusterSeats> seats_;
-  std::shared_ptr<net::Locator> locator_;
+  std::shared_ptr<wire::Locator> locator_;
 };
 
 TEST(SeatLocator, FollowsASlotThatMoves) {

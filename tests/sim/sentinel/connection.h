@@ -1,5 +1,5 @@
 // The connection of a client to a Sentinel group. It plays the parts of net::Connection and
-// net::SentinelLocator, with the real MasterVote, GroupRefusal, GroupTimeout and Heartbeat.
+// wire::SentinelLocator, with the real MasterVote, GroupRefusal, GroupTimeout and Heartbeat.
 #ifndef HOLDFAST_TESTS_SIM_SENTINEL_CONNECTION_H_
 #define HOLDFAST_TESTS_SIM_SENTINEL_CONNECTION_H_
 

@@ -1,4 +1,4 @@
-#include "redis/wire/login_source.h"
+#include "redis/wire/login.h"
 
 #include <algorithm>
 #include <chrono>
@@ -8,11 +8,12 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/text.h"
 #include "net/clock.h"
 #include "net/system.h"
 #include "redis/core/sentinel.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 namespace {
 
 using core::TimePoint;
@@ -47,6 +48,27 @@ core::nanoseconds LifetimeUntil(std::chrono::system_clock::time_point expiry) {
   return std::clamp(expiry, now, now + kLongestLifetime) - now;
 }
 
+// A file is read in microseconds, and a command may take seconds.
+constexpr core::nanoseconds kFirstLoginPoll = std::chrono::microseconds(250);
+constexpr core::milliseconds kLongestLoginPoll{20};
+
+constexpr core::milliseconds kLeastRenewalPause{250};
+constexpr core::milliseconds kLongestRenewalPause{30'000};
+constexpr core::milliseconds kAcceptancePoll{100};
+constexpr std::size_t kMaxProviderErrorBytes = 400;
+
+bool HasLogin(const Endpoint& endpoint) {
+  return !endpoint.username.empty() || !endpoint.password.empty();
+}
+
+// Whether a server may answer PING, or a proxy AUTH, with this error.
+bool MayAnswerPing(std::string_view error) {
+  constexpr std::string_view kWords[] = {
+      "NOPERM", "NOAUTH", "LOADING", "BUSY", "MISCONF", "MASTERDOWN", "ERR unknown command"};
+  return std::ranges::any_of(kWords,
+                             [&](std::string_view word) { return error.starts_with(word); });
+}
+
 }  // namespace
 
 struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
@@ -59,7 +81,7 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
     if (now < not_before) return false;
     fetch_began = now;
     try {
-      StartThread("holdfast-login", [self = shared_from_this(), now] {
+      net::StartThread("holdfast-login", [self = shared_from_this(), now] {
         const absl::StatusOr<Credentials> result = CallProvider(self->provider, self->server);
         const std::lock_guard lock(self->mutex);
         if (self->fetch_began == now) self->Store(result);
@@ -72,13 +94,13 @@ struct LoginSource::Shared : std::enable_shared_from_this<Shared> {
 
   void Store(const absl::StatusOr<Credentials>& result) {
     last_began = *std::exchange(fetch_began, std::nullopt);
-    last_ended = Now();
+    last_ended = net::Now();
     error = result.status();
     fruitless = result.ok() && Take(*result) ? 0 : fruitless + 1;
     not_before = last_ended;
     if (fruitless > 0) {
-      not_before +=
-          core::ReconnectPause(fruitless, RandomNumber(), kLeastFetchPause, kLongestFetchPause);
+      not_before += core::ReconnectPause(fruitless, net::RandomNumber(), kLeastFetchPause,
+                                         kLongestFetchPause);
     }
     fetched.notify_all();
   }
@@ -196,4 +218,118 @@ bool LoginSource::IsRotating(TimePoint now) const {
   return shared_->accepted && now < shared_->refused_since.value_or(now) + kRotationTime;
 }
 
-}  // namespace holdfast::net
+LinkLogin::LinkLogin(std::shared_ptr<LoginSource> source, Endpoint& endpoint,
+                     core::Pipeline& pipeline, core::TimePoint now)
+    : source_(std::move(source)),
+      endpoint_(endpoint),
+      default_user_(endpoint.username),
+      pipeline_(pipeline),
+      since_(now),
+      next_(now) {}
+
+Endpoint LinkLogin::With(const Login& login) const {
+  Endpoint endpoint = endpoint_;
+  endpoint.username = login.username.empty() ? default_user_ : login.username;
+  endpoint.password = login.password;
+  return endpoint;
+}
+
+LinkLogin::State LinkLogin::Advance(core::TimePoint now, core::TimePoint deadline) {
+  if (sent_) return State::kSent;
+  const bool again = refusals_ > 0;
+  const LoginSource::Answer answer =
+      again ? source_->InsteadOf(refused_, since_, now) : source_->ForNewConnection(since_, now);
+  if (!answer) {
+    next_ = now + std::clamp<core::nanoseconds>(now - since_, kFirstLoginPoll, kLongestLoginPoll);
+    return State::kFetching;
+  }
+  if (!answer->ok()) {
+    const absl::Status& error = answer->status();
+    const bool passes = absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error);
+    problem_ = {passes ? Vote::kDown : Vote::kDenied,
+                (again ? problem_.reason + ", and no new password is available: "
+                       : "no password is available: ") +
+                    core::Printable(core::ToStd(error.message()), kMaxProviderErrorBytes)};
+    return Refuse(now);
+  }
+  if (again && **answer == refused_) return Refuse(now);
+  const Endpoint endpoint = With(**answer);
+  if (!HasLogin(endpoint)) return Finish({});
+  sent_ = **answer;
+  core::PushAuth(pipeline_, kTag, endpoint, deadline);
+  return State::kSent;
+}
+
+LinkLogin::State LinkLogin::OnReply(core::ReplyView reply, core::TimePoint now) {
+  const Login login = *std::exchange(sent_, std::nullopt);
+  active_ = login;
+  if (!reply.is_error()) {
+    source_->OnAccepted(login);
+    return Finish({});
+  }
+  problem_ = core::AuthProblemOf(reply.text(), core::HasOnlyUser(With(login)));
+  if (problem_.vote == Vote::kDown) return State::kFailed;
+  // The handshake finds out more about a server that expects no password.
+  if (problem_.vote != Vote::kDenied) return Finish({With(login).username, login.password});
+  source_->OnRefused(login, now);
+  refused_ = login;
+  retry_at_ = now + kLeastRenewalPause;
+  since_ = next_ = now;
+  return ++refusals_ > 1 ? Refuse(now) : State::kFetching;
+}
+
+LinkLogin::State LinkLogin::Finish(const Login& left) {
+  endpoint_.username = left.username;
+  endpoint_.password = left.password;
+  return State::kDone;
+}
+
+// Callers stop waiting for a node that denies them, which would be wrong during a rotation.
+LinkLogin::State LinkLogin::Refuse(core::TimePoint now) {
+  if (source_->IsRotating(now)) problem_.vote = Vote::kDown;
+  return State::kFailed;
+}
+
+bool LinkLogin::Renew(core::TimePoint now, core::TimePoint deadline) {
+  const LoginSource::Latest latest = source_->Poll(now);
+  next_ = latest.next;
+  if (sent_ || awaits_pong_ || latest.login == active_ || !HasLogin(With(latest.login))) {
+    return true;
+  }
+  if (pipeline_.expects_pushes()) {
+    // Do not give up a connection that works for a login that may not.
+    next_ = std::min<core::TimePoint>(next_, now + kAcceptancePoll);
+    return !latest.accepted;
+  }
+  if (latest.login == refused_ && now < retry_at_) return true;
+  sent_ = latest.login;
+  core::PushAuth(pipeline_, kTag, With(latest.login), deadline);
+  // Redis 8.8 does not answer a refused AUTH while earlier replies are still unsent.
+  // Without this PING, each later reply would then be taken for that of the command before it.
+  pipeline_.Command(kTag, {{"PING"}}, deadline);
+  return true;
+}
+
+// After a refusal the server keeps the connection logged in as before.
+bool LinkLogin::OnRenewed(core::ReplyView reply, core::TimePoint now) {
+  if (std::exchange(awaits_pong_, false)) {
+    return reply.text() == "PONG" || MayAnswerPing(reply.text());
+  }
+  if (reply.is_error() && MayAnswerPing(reply.text())) return false;
+  awaits_pong_ = reply.text() != "PONG";
+  if (!awaits_pong_) pipeline_.SkipCommand();
+  Login login = *std::exchange(sent_, std::nullopt);
+  if (awaits_pong_ && !reply.is_error()) {
+    source_->OnAccepted(login);
+    active_ = std::move(login);
+    return true;
+  }
+  source_->OnRefused(login, now);
+  refusals_ = login == refused_ ? refusals_ + 1 : 1;
+  refused_ = std::move(login);
+  retry_at_ = now + core::ReconnectPause(refusals_, net::RandomNumber(), kLeastRenewalPause,
+                                         kLongestRenewalPause);
+  return true;
+}
+
+}  // namespace holdfast::wire

@@ -1,14 +1,14 @@
-#include "redis/wire/single_router.h"
+#include "redis/wire/router.h"
 
 #include <asio/post.hpp>
 #include <utility>
 
 #include "net/clock.h"
 
-namespace holdfast::net {
+namespace holdfast::wire {
 
-Unit MakeUnit(Request request) {
-  Unit unit;
+CommandBatch MakeUnit(Request request) {
+  CommandBatch unit;
   for (const Command& command : request.commands) command.AppendTo(unit.bytes);
   unit.commands = request.commands.size();
   unit.deadline = request.deadline;
@@ -35,7 +35,7 @@ void SingleRouter::LocateKeys(const std::vector<std::string>&, core::TimePoint d
 void SingleRouter::Nodes(core::TimePoint deadline, Listed done) {
   Locate(deadline, [done = std::move(done)](absl::StatusOr<Endpoint> found) mutable {
     if (!found.ok()) return done(found.status());
-    done(std::vector<NodeInfo>{NodeInfo{.endpoint = *std::move(found)}});
+    done(std::vector<RoutedNode>{RoutedNode{.endpoint = *std::move(found)}});
   });
 }
 
@@ -51,7 +51,7 @@ void SingleRouter::Disconnect() {
 }
 
 Outage SingleRouter::outage() const {
-  return Now() >= session_->away_from() ? Outage::kTotal : Outage::kNone;
+  return net::Now() >= session_->away_from() ? Outage::kTotal : Outage::kNone;
 }
 
 void SingleRouter::OnEvent(ConnectionEvent event) {
@@ -62,4 +62,4 @@ void SingleRouter::OnEvent(ConnectionEvent event) {
   for (auto& done : std::exchange(on_end_, {})) asio::post(executor_, std::move(done));
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::wire

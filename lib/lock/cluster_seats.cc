@@ -8,7 +8,7 @@
 namespace holdfast::net {
 namespace {
 
-TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
+cluster::TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
   constexpr core::milliseconds kPause{50};
   wire::SessionOptions session;
   session.link = options.link;
@@ -63,8 +63,9 @@ class ClusterSeats::SeatLocator final : public wire::Locator,
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)
     : filter_(options.filter),
       zones_(options.zones),
-      endpoints_(std::make_shared<ClusterEndpoints>(options.roots)),
-      reader_(std::make_shared<TopologyReader>(executor, ReadingOptions(options), endpoints_)) {}
+      endpoints_(std::make_shared<cluster::ClusterEndpoints>(options.roots)),
+      reader_(std::make_shared<cluster::TopologyReader>(executor, ReadingOptions(options),
+                                                        endpoints_)) {}
 
 std::shared_ptr<wire::Locator> ClusterSeats::LocatorFor(const std::string& tag) {
   return std::make_shared<SeatLocator>(shared_from_this(), core::SlotOf(tag));

@@ -45,8 +45,8 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
 
   const NodeFilter filter_;
   const std::map<std::string, std::string> zones_;
-  const std::shared_ptr<ClusterEndpoints> endpoints_;
-  const std::shared_ptr<TopologyReader> reader_;
+  const std::shared_ptr<cluster::ClusterEndpoints> endpoints_;
+  const std::shared_ptr<cluster::TopologyReader> reader_;
 };
 
 }  // namespace holdfast::net

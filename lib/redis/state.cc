@@ -44,7 +44,7 @@ bool UsesTls(const RedisOptions& options) {
 std::shared_ptr<wire::LoginSource> LoginsOf(const RedisOptions& options) {
   if (options.sentinel) return wire::LoginSource::For(*options.sentinel, options.credentials);
   if (options.cluster.empty()) return wire::LoginSource::For(options.credentials, options.server);
-  const net::ClusterEndpoints cluster(options);
+  const cluster::ClusterEndpoints cluster(options);
   return wire::LoginSource::For(options.credentials, cluster.ReachRoot(cluster.roots().front()));
 }
 
@@ -92,7 +92,7 @@ std::shared_ptr<wire::Router> RedisState::MakeRouter(
     asio::post(strand, [on_event, event = std::move(event)] { on_event(event); });
   };
   if (!options_.cluster.empty()) {
-    return std::make_shared<net::ClusterRouter>(strand_, session_, options_, std::move(sink));
+    return std::make_shared<cluster::ClusterRouter>(strand_, session_, options_, std::move(sink));
   }
   std::shared_ptr<wire::Locator> locator = std::make_shared<wire::FixedLocator>(options_.server);
   if (sentinel) {

@@ -10,7 +10,7 @@
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 namespace {
 
 using core::NodeAddress;
@@ -124,7 +124,7 @@ void ClusterCommand::OnAnswer(wire::Replies replies) {
     target_.or_replica = false;
     return SendToOwner();
   }
-  Do(route_.OnError(redirect->text(), address_, cluster_->map->topology(), Now()));
+  Do(route_.OnError(redirect->text(), address_, cluster_->map->topology(), net::Now()));
 }
 
 // Whether a script itself ended with this error, and so was executed.
@@ -142,7 +142,7 @@ void ClusterCommand::OnFailure(const absl::Status& status) {
     target_.or_replica = false;
     return SendToOwner();
   }
-  Do(route_.OnNotWritten(absl::Status(status.code(), core::ToAbsl(Cause(status))), Now()));
+  Do(route_.OnNotWritten(absl::Status(status.code(), core::ToAbsl(Cause(status))), net::Now()));
 }
 
 // Another node does not help if the client itself refused the command, or if the node would refuse
@@ -171,7 +171,7 @@ void ClusterCommand::Do(Action action) {
       return SendTo(action.address, action.asking);
     case Step::kRefresh:
       return AwaitRefresh(action.address, [this](const absl::Status& result) {
-        Do(route_.OnRefreshed(result, cluster_->map->topology(), Now()));
+        Do(route_.OnRefreshed(result, cluster_->map->topology(), net::Now()));
       });
     case Step::kWait:
       return Wait(action.until, [this] { Do(route_.OnWaited()); });
@@ -198,7 +198,7 @@ void ClusterCommand::Wait(core::TimePoint until, std::function<void()> on_time) 
   const std::uint64_t wait = ++waits_;
   cluster_->waiting.emplace(this, shared_from_this());
   if (!timer_) timer_.emplace(cluster_->executor);
-  timer_->expires_after(std::max<core::nanoseconds>(until - Now(), {}));
+  timer_->expires_after(std::max<core::nanoseconds>(until - net::Now(), {}));
   timer_->async_wait(
       [self = shared_from_this(), wait, on_time = std::move(on_time)](asio::error_code error) {
         if (!error && self->EndWait(wait)) on_time();
@@ -241,4 +241,4 @@ void ClusterCommand::Finish(absl::StatusOr<wire::Replies> result) {
   cluster_->CommandEnds();
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster

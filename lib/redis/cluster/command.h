@@ -19,7 +19,7 @@
 #include "redis/core/node_address.h"
 #include "redis/wire/router.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 
 // The target of a request: the owner of a slot; without a slot any master; or one certain node.
 struct ClusterTarget {
@@ -76,6 +76,6 @@ class ClusterCommand final : public std::enable_shared_from_this<ClusterCommand>
   std::optional<asio::steady_timer> timer_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster
 
 #endif  // HOLDFAST_REDIS_CLUSTER_COMMAND_H_

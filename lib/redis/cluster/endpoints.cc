@@ -2,7 +2,7 @@
 
 #include <utility>
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 namespace {
 
 bool HasCredentials(const Endpoint& endpoint) {
@@ -78,4 +78,4 @@ void ClusterEndpoints::LogIn(const std::string& node, Endpoint& endpoint) const 
   endpoint.password = found->second.second;
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster

@@ -11,7 +11,7 @@
 #include "holdfast/redis_options.h"
 #include "redis/core/node_address.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 
 // Keeps the root nodes, and makes endpoints of the addresses that nodes announce. If one root uses
 // TLS, all nodes do.
@@ -48,6 +48,6 @@ class ClusterEndpoints {
   std::vector<Endpoint> roots_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster
 
 #endif  // HOLDFAST_REDIS_CLUSTER_ENDPOINTS_H_

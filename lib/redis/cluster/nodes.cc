@@ -7,7 +7,7 @@
 
 #include "redis/core/errors.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 
 ClusterNodes::ClusterNodes(const asio::any_io_executor& executor,
                            const wire::SessionOptions& session,
@@ -127,4 +127,4 @@ void ClusterNodes::Disconnect() {
   asio::post(executor_, [self = shared_from_this()] { self->Purge(); });
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster

@@ -16,7 +16,7 @@
 #include "redis/core/node_address.h"
 #include "redis/wire/session.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 
 // Keeps a session for each node in use. Lives on one strand, `executor`.
 class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
@@ -71,6 +71,6 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
   std::atomic<core::TimePoint> all_away_from_ = core::kNever;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster
 
 #endif  // HOLDFAST_REDIS_CLUSTER_NODES_H_

@@ -18,7 +18,7 @@
 #include "redis/wire/router.h"
 #include "redis/wire/session.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
 
 // Create it with std::make_shared, and call Disconnect() before it is destroyed.
 class ClusterRouter final : public wire::Router,
@@ -60,6 +60,6 @@ class ClusterRouter final : public wire::Router,
   std::vector<absl::AnyInvocable<void()>> on_quit_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster
 
 #endif  // HOLDFAST_REDIS_CLUSTER_ROUTER_H_

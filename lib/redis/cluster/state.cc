@@ -1,10 +1,112 @@
 #include "redis/cluster/state.h"
 
+#include <asio/post.hpp>
+#include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "redis/core/cluster/topology.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
+namespace {
+
+// The nodes could be reached, and refused the client. Waiting does not help.
+bool IsLasting(const absl::Status& problem) { return !problem.ok() && !IsUnavailable(problem); }
+
+TopologyReader::Options ReaderOptions(const wire::SessionOptions& session,
+                                      const std::shared_ptr<ClusterNodes>& nodes) {
+  return {.session = session,
+          .pause = core::milliseconds(100),
+          .longest_pause = core::milliseconds(1'000),
+          .is_ready = [nodes](const core::NodeAddress& node) { return nodes->IsReady(node); },
+          .on_read = [nodes](const core::Topology& topology) { nodes->Follow(topology); }};
+}
+
+}  // namespace
+
+ClusterMap::ClusterMap(const asio::any_io_executor& executor, const wire::SessionOptions& session,
+                       std::shared_ptr<ClusterEndpoints> endpoints,
+                       const std::shared_ptr<ClusterNodes>& nodes, core::milliseconds period)
+    : executor_(executor),
+      reconnect_(session.reconnect),
+      period_(period),
+      reader_(std::make_shared<TopologyReader>(executor, ReaderOptions(session, nodes),
+                                               std::move(endpoints))),
+      timer_(executor) {}
+
+void ClusterMap::Start(Done on_give_up) {
+  on_give_up_ = std::move(on_give_up);
+  ReadFirst();
+}
+
+void ClusterMap::Refresh(const core::NodeAddress& first, Done done) {
+  if (reader_->stopped() || (!known() && IsLasting(reader_->problem()))) {
+    asio::post(executor_,
+               [done = std::move(done), why = reader_->problem()]() mutable { done(why); });
+  } else if (known()) {
+    reader_->Read({.first = first, .done = std::move(done)});
+  } else {
+    waiting_.push_back(std::move(done));
+  }
+}
+
+void ClusterMap::RefreshBehind() {
+  if (known()) reader_->Read({.done = [](const absl::Status&) {}});
+}
+
+absl::Status ClusterMap::problem() const {
+  const absl::Status problem = reader_->problem();
+  if (!problem.ok()) return problem;
+  return absl::UnavailableError(known() ? "the topology of the cluster was not read anew in time"
+                                        : "the nodes of the cluster are not known yet");
+}
+
+void ClusterMap::Stop(const absl::Status& why) {
+  timer_.cancel();
+  reader_->Stop(why);
+  for (Done& done : std::exchange(waiting_, {})) done(why);
+}
+
+void ClusterMap::ReadFirst() {
+  reader_->Read({.done = [weak = weak_from_this()](const absl::Status& result) {
+    if (const auto self = weak.lock()) self->OnFirstRead(result);
+  }});
+}
+
+void ClusterMap::OnFirstRead(const absl::Status& result) {
+  if (reader_->stopped()) return;
+  unreachable_ = IsUnavailable(result);
+  if (result.ok()) {
+    known_ = true;
+    AwaitPeriod();
+  } else {
+    TryAgain(result);
+  }
+  if (!result.ok() && !IsLasting(result)) return;
+  for (Done& done : std::exchange(waiting_, {})) done(result);
+}
+
+void ClusterMap::TryAgain(const absl::Status& problem) {
+  const ReconnectDecision decision = reconnect_(retries_++, problem);
+  if (!decision.pause()) return on_give_up_(decision.error().ok() ? problem : decision.error());
+  CallAfter(core::BoundedPause(*decision.pause()), &ClusterMap::ReadFirst);
+}
+
+void ClusterMap::AwaitPeriod() {
+  if (period_.count() > 0) CallAfter(period_, &ClusterMap::OnPeriod);
+}
+
+void ClusterMap::OnPeriod() {
+  RefreshBehind();
+  AwaitPeriod();
+}
+
+void ClusterMap::CallAfter(core::milliseconds pause, void (ClusterMap::*next)()) {
+  timer_.expires_after(pause);
+  timer_.async_wait([self = shared_from_this(), next](asio::error_code error) {
+    if (!error && !self->reader_->stopped()) (self.get()->*next)();
+  });
+}
 
 std::optional<core::NodeAddress> ClusterState::AnyMaster() {
   std::vector<const core::NodeAddress*> masters;
@@ -31,4 +133,4 @@ std::optional<core::NodeAddress> ClusterState::NodeFor(std::uint16_t slot, bool 
   return topology.nodes()[static_cast<std::size_t>(node)].address;
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster

@@ -3,21 +3,82 @@
 #define HOLDFAST_REDIS_CLUSTER_STATE_H_
 
 #include <asio/any_io_executor.hpp>
+#include <asio/steady_timer.hpp>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <unordered_map>
+#include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/time.h"
 #include "holdfast/redis_options.h"
 #include "redis/cluster/endpoints.h"
-#include "redis/cluster/map.h"
 #include "redis/cluster/nodes.h"
+#include "redis/cluster/topology_reader.h"
+#include "redis/core/cluster/topology.h"
 #include "redis/core/node_address.h"
+#include "redis/wire/session.h"
 
-namespace holdfast::net {
+namespace holdfast::cluster {
+
+// Finds out the topology, and reads it anew when something seems to have changed. Lives on one
+// strand, `executor`.
+class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
+ public:
+  using Done = absl::AnyInvocable<void(const absl::Status&)>;
+
+  // `period`: how often the topology is read although nothing seems to have changed; 0: never.
+  ClusterMap(const asio::any_io_executor& executor, const wire::SessionOptions& session,
+             std::shared_ptr<ClusterEndpoints> endpoints,
+             const std::shared_ptr<ClusterNodes>& nodes, core::milliseconds period);
+
+  // Tries until the topology is known, as the reconnect strategy says. Calls `on_give_up` if the
+  // strategy stops trying.
+  void Start(Done on_give_up);
+
+  bool known() const { return known_.load(std::memory_order_relaxed); }  // Any thread.
+  // Whether the last try to read the first topology has reached no node. Any thread.
+  bool unreachable() const { return unreachable_.load(std::memory_order_relaxed); }
+  core::Topology& topology() { return reader_->topology(); }
+
+  // Reads the topology again. If `first` has a port, that node is asked first, and is also asked
+  // for masters without slots. `done` gets the result, never inside this call, and has no deadline.
+  // If the topology is not known yet, `done` is called only on success, or on an error that waiting
+  // cannot fix.
+  void Refresh(const core::NodeAddress& first, Done done);
+  // The same, if the topology is known, without a result.
+  void RefreshBehind();
+
+  // Why the topology is not known, or was not read anew.
+  absl::Status problem() const;
+
+  // All callbacks that are still due get `why`.
+  void Stop(const absl::Status& why);
+
+ private:
+  void ReadFirst();
+  void OnFirstRead(const absl::Status& result);
+  void TryAgain(const absl::Status& problem);
+  void AwaitPeriod();
+  void OnPeriod();
+  void CallAfter(core::milliseconds pause, void (ClusterMap::*next)());
+
+  const asio::any_io_executor executor_;
+  const ReconnectStrategy reconnect_;
+  const core::milliseconds period_;
+  const std::shared_ptr<TopologyReader> reader_;
+  std::atomic<bool> known_ = false;
+  std::atomic<bool> unreachable_ = false;
+  Done on_give_up_;
+  std::vector<Done> waiting_;  // For the first topology.
+  int retries_ = 0;
+  asio::steady_timer timer_;  // For the next try, or the next period.
+};
 
 class ClusterCommand;
 
@@ -47,6 +108,6 @@ struct ClusterState {
   std::optional<core::NodeAddress> NodeFor(std::uint16_t slot, bool or_replica);
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::cluster
 
 #endif  // HOLDFAST_REDIS_CLUSTER_STATE_H_

@@ -14,7 +14,6 @@
 #include "holdfast/endpoint.h"
 #include "holdfast/redis.h"
 #include "lock/core/nodes/server_info.h"
-#include "lock/core/nodes/warnings.h"
 #include "net/dialer.h"
 
 namespace holdfast::cli {

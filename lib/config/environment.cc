@@ -10,7 +10,7 @@
 #include "config/sentinels.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
-#include "lock/core/nodes/warnings.h"
+#include "lock/core/nodes/server_info.h"
 
 namespace holdfast {
 namespace detail {

@@ -8,7 +8,7 @@
 #include "base/backoff.h"
 #include "base/text.h"
 #include "lock/core/nodes/group_rules.h"
-#include "lock/core/nodes/one_slot.h"
+#include "lock/core/nodes/handshake.h"
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/errors.h"
 #include "redis/core/pipeline.h"

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "lock/core/nodes/quorum.h"
 #include "lock/core/nodes/seats.h"
-#include "lock/core/nodes/warnings.h"
+#include "lock/core/nodes/server_info.h"
 #include "lock/core/share.h"
 #include "redis/core/limits.h"
 #include "redis/core/sentinel.h"

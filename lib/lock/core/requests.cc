@@ -4,7 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
 #include "base/text.h"
-#include "lock/core/nodes/one_slot.h"
+#include "lock/core/nodes/handshake.h"
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {

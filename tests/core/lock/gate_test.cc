@@ -1,4 +1,4 @@
-// How long a client's first operations wait for its connections (lib/lock/core/nodes/gate.h).
+// How long a client's first operations wait for its connections (lib/lock/core/nodes/node_table.h).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -6,8 +6,8 @@
 #include "absl/cleanup/cleanup.h"
 #include "base/text.h"
 #include "lock/core/nodes/fingerprint.h"
+#include "lock/core/nodes/handshake.h"
 #include "lock/core/nodes/heartbeat.h"
-#include "lock/core/nodes/one_slot.h"
 #include "lock/core/nodes/prefixes.h"
 #include "lock/core/scripts/scripts.h"
 

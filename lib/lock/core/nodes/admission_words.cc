@@ -9,7 +9,7 @@
 #include "lock/core/nodes/first_wait.h"
 #include "lock/core/nodes/prefixes.h"
 #include "lock/core/nodes/seats.h"
-#include "lock/core/nodes/warnings.h"
+#include "lock/core/nodes/server_info.h"
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {

@@ -1,10 +1,11 @@
 #include "lock/core/nodes/handshake.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "base/text.h"
-#include "lock/core/nodes/one_slot.h"
+#include "lock/core/nodes/seats.h"
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/auth.h"
 #include "redis/core/errors.h"
@@ -71,6 +72,20 @@ std::string_view SettingOf(ReplyView reply, std::string_view name) {
 }
 
 }  // namespace
+
+// Redis and most services have an error code for this; other proxies only say "keys must be in same
+// slot".
+bool IsCrossSlot(std::string_view error_reply) {
+  return error_reply.starts_with("CROSSSLOT") || error_reply.find("same slot") != error_reply.npos;
+}
+
+// The slots are a third of the key space apart, because some services only check whether the keys
+// are on different servers.
+void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline) {
+  std::string keys[kWitnesses];
+  for (int i = 0; i < kWitnesses; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
+  PushCommand(pipeline, tag, deadline, {"EVAL", "return 0", "3", keys[0], keys[1], keys[2]});
+}
 
 NodeProblem LackOf(std::string_view error_reply) {
   // The quoted arguments may be a whole script, or a lock's token.

@@ -17,6 +17,19 @@
 
 namespace holdfast::core {
 
+// Support for services that spread their keys over several servers behind one address, and want all
+// keys of a script in one hash slot (docs/protocol.md, One slot).
+
+// The hash tag of all keys on such a service. It is the same for all clients.
+inline constexpr std::string_view kOneSlotTag = "{holdfast}";
+
+// Whether an error reply says that the keys of a script are in too many slots.
+bool IsCrossSlot(std::string_view error_reply);
+
+// Sends a script that does nothing, with keys in three slots. Only an IsCrossSlot() error matters
+// as an answer.
+void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline);
+
 // The facts about a server that the handshake finds out.
 struct Greeting {
   // The node's Unix time minus this machine's clock, in milliseconds. The value is never too small,

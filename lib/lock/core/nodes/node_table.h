@@ -6,6 +6,8 @@
 #ifndef HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 #define HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 
+#include <algorithm>
+#include <bitset>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -15,14 +17,94 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "base/time.h"
 #include "holdfast/nodes.h"
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/backlog.h"
 #include "lock/core/nodes/context.h"
-#include "lock/core/nodes/gate.h"
-#include "lock/core/nodes/transport.h"
+#include "lock/core/nodes/quorum.h"
+#include "redis/core/pipeline.h"
+#include "redis/core/script_call.h"
 
 namespace holdfast::core {
+
+// Sends commands to the nodes, in one ordered stream for each node.
+class Transport {
+ public:
+  // Sends `call`. The answer to each of `tags` is a call of Engine::OnNodeReply or OnNodeNoReply.
+  // Returns false if the node cannot take the command, for example because it has too many
+  // unanswered commands and this one is not `urgent`.
+  virtual bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
+                    TimePoint now) = 0;
+
+  // Keeps the pauses between tries to connect to `node` short until `until`, because a caller waits
+  // for the node.
+  virtual void Hurry(int /*node*/, TimePoint /*until*/) {}
+
+  // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
+  // broken connections, but ends if the server refuses it. Until then, a repeated call has no
+  // effect. On a cluster, the seat's hash tag precedes the channel. Reports to
+  // Engine::OnListening() and Engine::OnNotice(), but not inside this call.
+  virtual void Listen(int /*node*/, const std::string& /*channel*/) {}
+
+ protected:
+  ~Transport() = default;
+};
+
+// A node that is not connected votes "down" at once, which would make the first attempt of each
+// client fail. So the first operations wait until one of these conditions is met, and then the gate
+// stays open:
+//   - the first try to connect has ended for all nodes, and those whose quarantine was over were
+//     opened;
+//   - a quorum is ready, and the other nodes had as much time again (20 to 200 ms);
+//   - `longest` is over.
+//
+// Operations that are about the nodes themselves need an answer for each node. They wait until the
+// first try has ended for all nodes, or until `longest` is over.
+class Gate {
+ public:
+  Gate(int nodes, int quorum, TimePoint now, milliseconds longest)
+      : nodes_(nodes),
+        quorum_(quorum),
+        started_(now),
+        opens_at_(now + longest),
+        all_settled_at_(now + longest) {}
+
+  // The first try to connect to `node` has ended, and `ready` nodes may vote now.
+  void Settle(int node, int ready, TimePoint now) {
+    settled_.set(node);
+    if (static_cast<int>(settled_.count()) == nodes_) {
+      opens_at_ = std::min(opens_at_, now);
+      all_settled_at_ = std::min(all_settled_at_, now);
+    }
+    if (ready < quorum_ || quorum_seen_) return;
+    quorum_seen_ = true;
+    const nanoseconds again =
+        std::clamp<nanoseconds>(now - started_, milliseconds(20), milliseconds(200));
+    opens_at_ = std::min(opens_at_, now + again);
+  }
+
+  TimePoint opens_at() const { return opens_at_; }
+  bool open() const { return open_; }
+  void Open() { open_ = true; }
+
+  TimePoint all_settled_at() const { return all_settled_at_; }
+  bool all_settled() const { return all_settled_; }
+  // Whether the first try of some node is still awaited.
+  bool awaits_nodes(TimePoint now) const { return !all_settled_ && now < all_settled_at_; }
+  void SettleAll() { all_settled_ = true; }
+
+ private:
+  int nodes_;
+  int quorum_;
+  TimePoint started_;
+  TimePoint opens_at_;
+  TimePoint all_settled_at_;
+  bool open_ = false;
+  bool all_settled_ = false;
+  bool quorum_seen_ = false;
+  std::bitset<kMaxNodes> settled_;
+};
 
 using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 

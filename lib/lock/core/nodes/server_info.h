@@ -1,13 +1,18 @@
-// The parts of a server's INFO that show whether its votes can be trusted.
+// The parts of a server's INFO that show whether its votes can be trusted, and the names by which
+// users acknowledge warnings (docs/operations.md, Warnings).
 #ifndef HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
 #define HOLDFAST_LOCK_CORE_NODES_SERVER_INFO_H_
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
+
 namespace holdfast::core {
 
+// The parts of a server's INFO that show whether its votes can be trusted.
 struct ServerInfo {
   // 40 hexadecimal digits, which are new at each start. Empty if the server does not show them.
   std::string run_id = {};
@@ -37,6 +42,24 @@ struct ServerInfo {
 // invalid values count as absent. Returns false, with `into` unchanged, if the text is not such an
 // answer.
 bool ParseInfo(std::string_view text, ServerInfo& into);
+
+enum class WarningKind {
+  kEviction,
+  kFailOver,
+  kFewSentinels,
+  kHiddenFailOver,
+  kIoThreads,
+  kKeyPrefix,
+  kSeveralMasters,
+  kSharedMaster
+};
+
+// Returns `text` with its name and the way to acknowledge it. Returns "" if `text` is empty, or if
+// the name is among the `acknowledged` ones.
+std::string NamedWarning(WarningKind kind, const std::string& text,
+                         std::span<const std::string> acknowledged);
+
+absl::Status CheckWarningNames(std::span<const std::string> names);
 
 }  // namespace holdfast::core
 

@@ -9,8 +9,8 @@
 
 #include "base/text.h"
 #include "lock/connector.h"
-#include "lock/core/histogram.h"
 #include "lock/core/nodes/seats.h"
+#include "metrics/histogram.h"
 #include "net/async.h"
 #include "net/system.h"
 #include "redis/state.h"

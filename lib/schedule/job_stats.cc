@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
-#include "lock/core/prometheus.h"
+#include "metrics/prometheus.h"
 
 namespace holdfast {
 namespace {

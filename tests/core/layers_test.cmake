@@ -8,6 +8,7 @@ cmake_minimum_required(VERSION 3.25)
 # list, so there is no circle. lock/core stands for its subfolders, too.
 set(folders
   "base:"
+  "metrics: base"
   "net: base"
   "redis/core: base"
   "redis/core/cluster: base redis/core"
@@ -16,12 +17,12 @@ set(folders
   "redis: base net redis/core redis/core/cluster redis/wire redis/cluster"
   "lock/core/scripts: redis/core"
   "lock/core/nodes: base redis/core lock/core/scripts"
-  "lock/core: base redis/core lock/core/scripts lock/core/nodes"
+  "lock/core: base metrics redis/core lock/core/scripts lock/core/nodes"
   "lock/core/jobs: base lock/core"
-  "lock: base net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core"
+  "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core"
   "lock/admin: base net lock/core lock/core/jobs lock"
   "cache: base net redis/core redis"
-  "schedule: base net lock/core lock/core/jobs lock lock/admin"
+  "schedule: base metrics net lock/core lock/core/jobs lock lock/admin"
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
@@ -31,7 +32,7 @@ set(folders
   "cli/run: base net lock/core/jobs cli"
   "cli/schedule: base net lock/core lock/core/jobs schedule config cli"
   "cli/nodes: net lock/core cli"
-  "cli/bench: base net lock/core cli cli/nodes")
+  "cli/bench: base metrics net lock/core cli cli/nodes")
 set(most_floors 9)
 
 # The parts of the engine in lock/core, from the bottom up. Each may include only those before it, and no
@@ -40,7 +41,7 @@ set(parts answers requests outbox rounds leases extensions repairs releases quer
   polling wait_queue throttle acquirer engine)
 
 # The parts without I/O, and what no line of them may match.
-set(pure base redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core lock/core/jobs testing/model)
+set(pure base metrics redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core lock/core/jobs testing/model)
 set(forbidden
   "#include *[<\"]asio"
   "#include *<(thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|stop_token)>"

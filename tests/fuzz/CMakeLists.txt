@@ -19,7 +19,7 @@ if(HOLDFAST_SANITIZE MATCHES "^fuzzer")
   target_link_libraries(fuzz_support PUBLIC ${HIREDIS_LIBRARY} yaml-cpp)
   # Loops over all slots, and over all buckets: half of the time would go into noting comparisons.
   set_source_files_properties(
-    ${fuzz_library}/redis/core/cluster/topology.cc ${fuzz_library}/lock/core/histogram.cc
+    ${fuzz_library}/redis/core/cluster/topology.cc ${fuzz_library}/metrics/histogram.cc
     TARGET_DIRECTORY holdfast_core PROPERTIES COMPILE_OPTIONS -fno-sanitize-coverage=trace-cmp)
   add_custom_target(holdfast_fuzz)
   foreach(name ${fuzz_names})

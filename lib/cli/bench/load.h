@@ -22,7 +22,7 @@
 #include "cli/bench/contest.h"
 #include "cli/sharing.h"
 #include "holdfast/client.h"
-#include "lock/core/histogram.h"
+#include "metrics/histogram.h"
 
 namespace holdfast::cli {
 

@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "cli/bench/quantiles.h"
 #include "cli/report.h"
-#include "lock/core/histogram.h"
+#include "metrics/histogram.h"
 
 namespace holdfast::cli {
 namespace {

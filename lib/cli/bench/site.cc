@@ -9,7 +9,7 @@
 #include "holdfast/command.h"
 #include "holdfast/errors.h"
 #include "holdfast/reply.h"
-#include "lock/core/histogram.h"
+#include "metrics/histogram.h"
 
 namespace holdfast::cli {
 namespace {

@@ -11,9 +11,9 @@
 #include "holdfast/errors.h"
 #include "holdfast/observer.h"
 #include "holdfast/stats.h"
-#include "lock/core/histogram.h"
 #include "lock/core/nodes/context.h"
 #include "lock/core/records.h"
+#include "metrics/histogram.h"
 
 namespace holdfast::core {
 

@@ -1,5 +1,5 @@
 // The histogram beside exact quantiles.
-#include "lock/core/histogram.h"
+#include "metrics/histogram.h"
 
 #include <gtest/gtest.h>
 

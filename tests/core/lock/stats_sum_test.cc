@@ -5,8 +5,8 @@
 #include <cstring>
 #include <vector>
 
-#include "lock/core/histogram.h"
 #include "lock/core/report.h"
+#include "metrics/histogram.h"
 
 namespace holdfast::core::stats_sum_test {
 namespace {

@@ -1,6 +1,6 @@
 // Labels in the text format of Prometheus.
-#ifndef HOLDFAST_LOCK_CORE_PROMETHEUS_H_
-#define HOLDFAST_LOCK_CORE_PROMETHEUS_H_
+#ifndef HOLDFAST_METRICS_PROMETHEUS_H_
+#define HOLDFAST_METRICS_PROMETHEUS_H_
 
 #include <string>
 #include <string_view>
@@ -13,4 +13,4 @@ std::string MetricLabel(std::string_view name, std::string_view value);
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_PROMETHEUS_H_
+#endif  // HOLDFAST_METRICS_PROMETHEUS_H_

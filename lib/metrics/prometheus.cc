@@ -1,5 +1,5 @@
 // Writes Stats in the text format of Prometheus.
-#include "lock/core/prometheus.h"
+#include "metrics/prometheus.h"
 
 #include <algorithm>
 #include <charconv>

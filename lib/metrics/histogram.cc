@@ -1,4 +1,4 @@
-#include "lock/core/histogram.h"
+#include "metrics/histogram.h"
 
 #include <cmath>
 

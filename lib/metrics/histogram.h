@@ -1,6 +1,6 @@
 // Durations in fixed memory: a log-linear histogram in the manner of HdrHistogram.
-#ifndef HOLDFAST_LOCK_CORE_HISTOGRAM_H_
-#define HOLDFAST_LOCK_CORE_HISTOGRAM_H_
+#ifndef HOLDFAST_METRICS_HISTOGRAM_H_
+#define HOLDFAST_METRICS_HISTOGRAM_H_
 
 #include <algorithm>
 #include <array>
@@ -67,4 +67,4 @@ class Histogram {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_HISTOGRAM_H_
+#endif  // HOLDFAST_METRICS_HISTOGRAM_H_

@@ -95,7 +95,7 @@ function(compile_in_units target)
   foreach(source IN LISTS sources)
     if(FOLDERS IN_LIST ARGN)
       cmake_path(GET source PARENT_PATH folder)
-      string(REGEX REPLACE "/core/(cluster|nodes)$" /core folder "${folder}")  # The engine is faster as one unit.
+      string(REGEX REPLACE "/core/(cluster|engine|nodes)$" /core folder "${folder}")  # The engine is faster as one unit.
       string(MAKE_C_IDENTIFIER "in${folder}" unit)
     endif()
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
 

@@ -18,7 +18,7 @@
 #include "holdfast/options.h"
 #include "holdfast/stats.h"
 #include "lock/cluster_seats.h"
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "lock/group.h"
 #include "lock/voters.h"
 #include "net/async.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "lock/connection.h"
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "lock/notices.h"
 #include "net/clock.h"
 #include "net/poll_set.h"

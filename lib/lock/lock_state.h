@@ -21,8 +21,8 @@
 #include "holdfast/lock.h"
 #include "holdfast/names.h"
 #include "lock/client_state.h"
+#include "lock/core/engine/records.h"
 #include "lock/core/limits.h"
-#include "lock/core/records.h"
 #include "lock/lease_term.h"
 
 namespace holdfast::detail {

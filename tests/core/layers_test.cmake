@@ -5,7 +5,7 @@
 cmake_minimum_required(VERSION 3.25)
 
 # Each folder and what it may include, from the ground up: only folders that stand above it in this
-# list, so there is no circle. lock/core stands for its subfolders, too.
+# list, so there is no circle. lock/core stands for its scripts and nodes, too.
 set(folders
   "base:"
   "metrics: base"
@@ -17,9 +17,10 @@ set(folders
   "redis: base net redis/core redis/core/cluster redis/wire redis/cluster"
   "lock/core/scripts: redis/core"
   "lock/core/nodes: base redis/core lock/core/scripts"
-  "lock/core: base metrics redis/core lock/core/scripts lock/core/nodes"
+  "lock/core: base redis/core lock/core/scripts lock/core/nodes"
+  "lock/core/engine: base metrics redis/core lock/core"
   "lock/core/jobs: base lock/core"
-  "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core"
+  "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
   "lock/admin: base net lock/core lock/core/jobs lock"
   "cache: base net redis/core redis"
   "schedule: base metrics net lock/core lock/core/jobs lock lock/admin"
@@ -33,15 +34,16 @@ set(folders
   "cli/schedule: base net lock/core lock/core/jobs schedule config cli"
   "cli/nodes: net lock/core cli"
   "cli/bench: base metrics net lock/core cli cli/nodes")
-set(most_floors 9)
+set(most_floors 10)
 
-# The parts of the engine in lock/core, from the bottom up. Each may include only those before it, and no
+# The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
 set(parts answers requests outbox rounds leases extensions repairs releases queries job_marks permits
   polling wait_queue throttle acquirer engine)
 
 # The parts without I/O, and what no line of them may match.
-set(pure base metrics redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core lock/core/jobs testing/model)
+set(pure base metrics redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core
+  lock/core/engine lock/core/jobs testing/model)
 set(forbidden
   "#include *[<\"]asio"
   "#include *<(thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|stop_token)>"
@@ -91,14 +93,14 @@ foreach(file IN LISTS files)
   endif()
   file(STRINGS ${LIB}/${file} lines REGEX "^#include \"")
   set(rank -1)
-  if(file MATCHES "^lock/core/([a-z_]+)\\.")
+  if(file MATCHES "^lock/core/engine/([a-z_]+)\\.")
     list(FIND parts ${CMAKE_MATCH_1} rank)
   endif()
   foreach(line IN LISTS lines)
-    if(line MATCHES "\"lock/core/([a-z_]+)\\.h\"")
+    if(line MATCHES "\"lock/core/engine/([a-z_]+)\\.h\"")
       set(part ${CMAKE_MATCH_1})
       list(FIND parts ${part} included_rank)
-      if(included_rank GREATER rank AND (folder STREQUAL lock/core OR NOT part STREQUAL engine))
+      if(included_rank GREATER rank AND (folder STREQUAL lock/core/engine OR NOT part STREQUAL engine))
         message(SEND_ERROR "${file} may not include the part ${part} of the engine")
       endif()
     endif()

@@ -15,7 +15,7 @@
 
 #include "core/separate.h"
 #include "fuzz/engine_request.h"
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 
 namespace holdfast::fuzz {
 

@@ -17,7 +17,7 @@
 
 #include "digest.h"
 #include "key_watch.h"
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "model_ear.h"
 #include "model_link.h"
 #include "model_node.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "model_link.h"
 #include "model_node.h"
 #include "stage.h"

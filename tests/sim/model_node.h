@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "lock/core/key_set.h"
 #include "lock/core/nodes/handshake.h"
 #include "refusal.h"

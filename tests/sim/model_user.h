@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "model_client.h"
 #include "stage.h"
 

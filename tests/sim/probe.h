@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "model_client.h"
 #include "stage.h"
 

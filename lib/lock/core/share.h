@@ -18,14 +18,14 @@ namespace holdfast::core {
 struct Share {
   bool shares = false;         // The lease is a reader or a permit.
   bool downgraded = false;     // The lease was acquired as an exclusive lock.
-  bool pinned = false;         // The attempt accepts no slot but `wish`.
+  bool pinned = false;         // The attempt accepts no slot but `preferred_slot`.
   int limit = 0;               // The number of permits. 0 for a reader, and for an attached permit.
-  int wish = 0;                // The slot at which nodes begin to search for a free one.
+  int preferred_slot = 0;      // The slot at which nodes begin to search for a free one.
   int slot = 0;                // The slot that a quorum has granted; 0 before, and for a reader.
   TimePoint asked = kLongAgo;  // When that quorum was asked.
 
-  // The wish as the scripts read it.
-  int signed_wish() const { return pinned ? -wish : wish; }
+  // The preferred slot as the scripts read it.
+  int slot_argument() const { return pinned ? -preferred_slot : preferred_slot; }
 };
 
 // The slot that a node has granted, followed by further slots that were free there.

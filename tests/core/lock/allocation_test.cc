@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "core/lock/engine_harness.h"
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/script_call.h"
 

@@ -19,7 +19,7 @@
 
 #include "core/replies.h"
 #include "core/separate.h"
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 
 namespace holdfast::core {
 

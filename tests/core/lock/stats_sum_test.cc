@@ -5,7 +5,7 @@
 #include <cstring>
 #include <vector>
 
-#include "lock/core/report.h"
+#include "lock/core/engine/report.h"
 #include "metrics/histogram.h"
 
 namespace holdfast::core::stats_sum_test {

@@ -1,5 +1,5 @@
 // Held locks: valid, extended, lost (docs/protocol.md, rules 1 and 6).
-#include "lock/core/validity.h"
+#include "lock/core/engine/validity.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

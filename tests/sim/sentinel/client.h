@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "sim/sentinel/connection.h"
 
 namespace holdfast::core::sentinel_sim {

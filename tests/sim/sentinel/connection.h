@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/engine.h"
+#include "lock/core/engine/engine.h"
 #include "lock/core/nodes/heartbeat.h"
 #include "sim/sentinel/group.h"
 

@@ -1,0 +1,247 @@
+#include "lock/core/engine/engine.h"
+
+#include <variant>
+
+#include "base/pool.h"
+#include "lock/core/failure.h"
+
+namespace holdfast::core {
+namespace {
+
+// Cleared timers are removed from the heap this long before their time. So the engine need not wake
+// up for each of them, nor remove all of them at once.
+constexpr milliseconds kSettleAhead{10};
+
+template <class... Functions>
+struct Overloaded : Functions... {
+  using Functions::operator()...;
+};
+template <class... Functions>
+Overloaded(Functions...) -> Overloaded<Functions...>;
+
+}  // namespace
+
+Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomness,
+               WallClock& wall_clock, TimePoint now)
+    : context_{std::move(options), randomness}, nodes_(context_, transport, wall_clock, now) {}
+
+void Engine::OnNodeReady(int node, const Greeting& greeting, TimePoint now) {
+  nodes_.OnReady(node, greeting, now);
+  // Rule 4: what the last connection may have left behind is released before any new request.
+  rounds_.ResendOwedTo(node, now);
+  nodes_.Update(node, now);
+  OnAdmission(now);
+}
+
+// The voters may have changed.
+void Engine::OnAdmission(TimePoint now) {
+  rounds_.StartGated(now);
+  repairs_.OnAdmission(now);
+}
+
+void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
+  nodes_.OnDown(node, std::move(problem), now);
+  OnAdmission(now);
+  queue_.ForgetPlaces(node);
+}
+
+void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
+  if (tag >= kGuardTag) {
+    const bool was_unknown = nodes_.admission().standing(node) == Admission::Standing::kUnknown;
+    nodes_.OnGuardReply(node, tag, reply, now);
+    OnAdmission(now);
+    // The subscription came before the admission, so the waiters have no places there yet.
+    const NodeSet ready = nodes_.admission().voters() & nodes_.listening();
+    if (was_unknown && ready.test(node)) OnListening(node, true, now);
+    return;
+  }
+  Round& round = rounds_.OnReply(node, tag, now);
+  if (reply.is_error()) {
+    rounds_.OnError(round, node, reply.text(), now);
+    queue_.OnError(round, node, reply.text());
+  } else {
+    rounds_.OnExecuted(node);
+    Count(round, node, RowOf(round).parse(round, reply), now);
+  }
+  Judge(round, now);
+}
+
+// Passes an answer to the part that turns it into a vote.
+void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) {
+  const Overloaded count = {
+      [&](answer::Ballot ballot) {
+        if (ballot.reason == nullptr) return round.votes.Cast(node, ballot.vote);
+        round.votes.Cast(node, ballot.vote, ballot.reason);
+      },
+      [&](answer::Shut) {
+        rounds_.OnShut(round, node, now);
+        OnAdmission(now);
+      },
+      [&](answer::Late late) { rounds_.OnLate(round, node, late.node_ms, now); },
+      [&](const answer::Granted& granted) {
+        leases_.CountGrant(round, node, granted.counters);
+        round.votes.Cast(node, Vote::kGranted);
+      },
+      [&](const Grant& grant) {
+        if (!permits_.Align(round.lease(), node, grant, now)) {
+          permits_.CountGrant(round, node, grant);
+        }
+      },
+      [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
+      [&](const answer::Busy& busy) { acquirer_.Count(round, node, busy, now); },
+      [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
+      [&](answer::Released released) {
+        releases_.Count(round, node, released, now);
+        if (!released.notification.empty()) OnNotice(node, released.notification, now);
+      },
+      [&](const answer::EarlierRun& run) { JobMarks::Count(round, node, run); },
+      [&](ReplyView reply) { Queries::Count(round, node, reply); }};
+  std::visit(count, answer);
+}
+
+// Passes a round to the part that decides it, and takes one pin off the round.
+void Engine::Judge(Round& round, TimePoint now) {
+  if (round.active()) {
+    switch (round.probe ? KindRow::kQueries : RowOf(round).judge) {
+      case KindRow::kAcquirer:
+        acquirer_.Judge(round, now);
+        break;
+      case KindRow::kExtensions:
+        extensions_.Judge(round, now);
+        break;
+      case KindRow::kReleases:
+        releases_.Judge(round, now);
+        break;
+      case KindRow::kQueries:
+        queries_.Judge(round, now);
+        break;
+      case KindRow::kNobody:
+        Assert(false, "a round without a judge runs in the background");
+    }
+  }
+  const Rounds::Freed freed = rounds_.Unpin(round, now);
+  if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.released);
+}
+
+void Engine::JudgeListed(TimePoint now) {
+  while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+}
+
+// A round must be in the cache before it can name its lease and its acquisition.
+void Engine::ExpectReplies(Tag soon, Tag later) const {
+  Prefetch(rounds_.at(later));
+  const Round& round = rounds_.at(soon);
+  Prefetch(round.lease());
+  if (round.acquisition) Prefetch<Progress>(*round.acquisition);
+}
+
+void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
+  // Admission requests are sent again on the next connection.
+  if (tag < kGuardTag) Judge(rounds_.OnNoReply(node, tag, now), now);
+}
+
+void Engine::OnListening(int node, bool listening, TimePoint now) {
+  nodes_.SetListening(node, listening);
+  if (!listening) return queue_.ForgetPlaces(node);
+  JudgeListed(now);  // An attempt that failed later would start its pause after the wake-up.
+  acquirer_.WakeWaiters(now);
+}
+
+void Engine::OnNotice(int node, std::string_view text, TimePoint now, bool persisted) {
+  const WaitQueue::Notified notified = queue_.OnNotification(node, text, persisted, now);
+  if (notified.dropped) return acquirer_.Requeue(*notified.round->acquisition, now);
+  if (notified.round != nullptr) Judge(Rounds::Pin(*notified.round), now);
+}
+
+// A request that cannot be sent must be judged, and a judgement may cause further requests.
+void Engine::SendPending(TimePoint now) {
+  do {
+    JudgeListed(now);
+  } while (rounds_.SendNext(now));
+}
+
+void Engine::OnTimer(TimePoint now) {
+  while (true) {
+    context_.timers.Settle(now + kSettleAhead);
+    if (context_.timers.none_before() > now) return;
+    const std::uint32_t id = context_.timers.Pop();
+    Fire(static_cast<Timer>(id % kTimerKinds), id / kTimerKinds, now);
+  }
+}
+
+void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
+  switch (timer) {
+    case Timer::kGate:
+      nodes_.OnGateTimer(now);
+      return rounds_.StartGated(now);
+    case Timer::kAdmission:
+      return nodes_.SendGuardRequests(now);
+    case Timer::kRound:
+      if (Round* const round = rounds_.OnTimer(number, now)) Judge(*round, now);
+      return;
+    case Timer::kLoss:
+      leases_.Expire(leases_.at(LeaseNo{number}));
+      return extensions_.Cancel(leases_.at(LeaseNo{number}), now);
+    case Timer::kAutoExtend:
+      return extensions_.OnAutoExtendTimer(leases_.at(LeaseNo{number}), now);
+    case Timer::kPresence:
+      if (queue_.ForgetStalePlaces(now)) acquirer_.WakeWaiters(now);
+      return queue_.OnPresenceTimer(now);
+    case Timer::kAcquisition:
+      return acquirer_.OnTimer(AcquisitionNo{number}, now);
+    case Timer::kRetry:
+      return rounds_.OnRetryTimer(static_cast<int>(number), now);
+  }
+}
+
+void Engine::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
+  nodes_.SetWitnesses(witnesses, now);
+  OnAdmission(now);
+}
+
+Stats Engine::GetStats(TimePoint now) const {
+  StatsSum sum;
+  AddTo(sum, now);
+  return sum.Total();
+}
+
+void Engine::AddTo(StatsSum& sum, TimePoint now) const {
+  Stats stats = context_.counters;
+  nodes_.CountNodes(stats, now);
+  acquirer_.CountWaiting(stats);
+  stats.held_without_spare = repairs_.CountWithoutSpare();
+  report_.AddTo(sum, stats);
+}
+
+void Engine::CancelAll(TimePoint now) {
+  acquirer_.CancelAll(now);
+  nodes_.CancelAll(now);
+  rounds_.StartGated(now);
+}
+
+bool Engine::in_use() const {
+  bool used = leases_.any_open();
+  if (!used) rounds_.ForEachActive([&](const Round&) { used = true; });
+  return used;
+}
+
+void Engine::Stop(TimePoint now) {
+  nodes_.Stop();  // No release waits for the return of a node.
+  rounds_.ForEachActive([&](const Round& round) { Fire(Timer::kRound, round.tag, now); });
+  JudgeListed(now);
+}
+
+void Engine::Abandon() {
+  leases_.Abandon();
+  const absl::Status closed = MakeFailure(
+      "lock",
+      {.kind = Failure::Kind::kCancelled, .summary = "the client was closed by an exception"});
+  acquirer_.Abandon(closed);
+  rounds_.ForEachActive([&](Round& round) {
+    if (round.done) round.done(closed);
+  });
+  queries_.Abandon();
+  nodes_.Abandon();
+}
+
+}  // namespace holdfast::core

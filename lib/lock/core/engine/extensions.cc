@@ -1,0 +1,131 @@
+#include "lock/core/engine/extensions.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace holdfast::core {
+namespace {
+
+// Locks are extended at a third of their ttl, so that two more tries fit before the loss.
+constexpr int kTries = 3;
+
+}  // namespace
+
+void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
+  Lease* const lease = leases_.FindOpen(id);
+  if (lease == nullptr) return done(Leases::ClosedStatus());
+  leases_.CheckExpiry(*lease, now);
+  if (!lease->held()) return done(leases_.LostStatus(*lease));
+  if (lease->unlocked()) return done(absl::OkStatus());
+  if (lease->attached()) leases_.SetMargin(*lease, ttl);
+  Round& round = NewRound(*lease, ttl, context_.Deadline(now));
+  round.done = std::move(done);
+  rounds_.Start(round, now);
+}
+
+Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) {
+  Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
+  round.ttl = ttl;
+  round.notified = lease.queue.late.notified;
+  ++lease.renewal.pending;
+  lease.renewal.latest = &round;
+  return round;
+}
+
+void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now) {
+  if (max_hold.count() > 0) lease.renewal.hold_until = now + max_hold;
+  // A late grant has used up much of the ttl already.
+  const TimePoint granted = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
+  lease.renewal.due = kNever;
+  lease.renewal.regular = granted + lease.ttl() / kTries;
+  RenewBy(lease, lease.renewal.regular);
+  RenewAfterPause(lease, now);  // R8: some node may not grant the lock.
+}
+
+// Rounds the time down, so that many extensions go to each node in one write.
+void Extensions::RenewBy(Lease& lease, TimePoint when) {
+  if (when >= lease.renewal.due) return;
+  lease.renewal.due = when;
+  const nanoseconds step =
+      std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / 200, milliseconds(1), milliseconds(50));
+  context_.SetTimer(Timer::kAutoExtend, lease.number,
+                    TimePoint(when.time_since_epoch() / step * step));
+}
+
+void Extensions::RenewAfterPause(Lease& lease, TimePoint now) {
+  const nanoseconds pause = nanoseconds(lease.ttl()) / 20;
+  RenewBy(lease, now + std::clamp<nanoseconds>(pause, milliseconds(5), milliseconds(500)));
+}
+
+void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
+  const bool early = std::exchange(lease.renewal.due, kNever) < lease.renewal.regular;
+  if (early && (nodes_.admission().voters() - lease.ConfirmedBeyond(now)).none()) {
+    return RenewBy(lease, lease.renewal.regular);
+  }
+  milliseconds ttl = lease.ttl();
+  if (lease.renewal.hold_until != kNever) {
+    // The last extension goes no further than max_hold. Then the lock expires.
+    ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.renewal.hold_until - now));
+    const TimePoint until = CertainUntil(now, ttl, context_.options.drift_factor);
+    if (ttl < kMinTtl || until <= lease.valid_until()) return;
+  }
+  Round& round = NewRound(lease, ttl, context_.Deadline(now));
+  round.automatic = true;
+  rounds_.Start(round, now);
+}
+
+void Extensions::Judge(Round& round, TimePoint now) {
+  Lease& lease = round.lease();
+  const Verdict verdict = round.votes.verdict();
+  // An extension that was too short to change the validity does not change the margin either.
+  if (verdict == Verdict::kWon && lease.held() && !lease.attached() &&
+      CertainUntil(round.sent(), round.ttl, context_.options.drift_factor) >= lease.valid_until()) {
+    leases_.SetMargin(lease, round.ttl);
+  }
+  if (!lease.held()) return Complete(round, leases_.LostStatus(lease, &round), now);
+  if (verdict == Verdict::kUndecided) return;
+  if (verdict == Verdict::kWon) {
+    if (!lease.attached()) return Complete(round, absl::OkStatus(), now);
+    const char* const why = "its validity ran out while it was extended";
+    return Complete(round, leases_.Failed(lease, Failure::Kind::kUndecided, why, &round), now);
+  }
+  // An attached lock may be on nodes that had not connected yet. They get a new round, because
+  // servers only count together if all were known when each got its request.
+  if (lease.attached() && round.done && round.missed_nodes(now) &&
+      KindOf(round.votes) != Failure::Kind::kLost) {
+    Round& again = NewRound(lease, round.ttl, round.deadline);
+    again.done = std::move(round.done);
+    --lease.renewal.pending;
+    rounds_.End(round);
+    return rounds_.StartWhenSettled(again, now);
+  }
+  Complete(round, leases_.FailureOf(round), now);
+}
+
+void Extensions::Cancel(Lease& lease, TimePoint now) {
+  const auto cancel = [&](Round& round) {
+    if (round.kind() != RequestKind::kExtend || &round.lease() != &lease) return;
+    rounds_.CastUnanswered(round, now);
+    Complete(round, leases_.LostStatus(lease, &round), now);
+  };
+  // Many locks may be lost at the same time, so the usual case of a single extension must be fast.
+  if (lease.renewal.pending == 1 && lease.renewal.latest) cancel(*lease.renewal.latest);
+  if (lease.renewal.pending > 0) rounds_.ForEachActive(cancel);
+}
+
+void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
+  Lease& lease = round.lease();
+  --lease.renewal.pending;
+  if (lease.renewal.latest && &*lease.renewal.latest == &round) lease.renewal.latest = nullptr;
+  // An automatic extension has not failed if the holder ends the lock. A downgrade has ttl 0.
+  const bool needless = round.automatic && lease.phase() == Lease::Phase::kEnded;
+  if (round.ttl.count() > 0 && !needless) report_.Extended(round, status, now);
+  if (round.automatic && lease.held()) {
+    // Until the loss there is always time for one more try.
+    lease.renewal.regular = status.ok() ? round.sent() + lease.ttl() / kTries : now;
+    status.ok() ? RenewBy(lease, lease.renewal.regular) : RenewAfterPause(lease, now);
+  }
+  rounds_.Complete(round, std::move(status));
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,45 @@
+// Extensions: prolongs leases, for a caller or automatically (docs/protocol.md, rules 6 and 9).
+// Owns: each lease's Renewal, and the timers of automatic extension.
+// Calls: Leases, Rounds, NodeTable.
+// Invariants: it judges and cancels only rounds of the kind kExtend. A failed extension releases
+//   nothing, so the lease lasts as long as it did before.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_EXTENSIONS_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_EXTENSIONS_H_
+
+#include "lock/core/engine/leases.h"
+#include "lock/core/engine/rounds.h"
+
+namespace holdfast::core {
+
+class Extensions {
+ public:
+  Extensions(Context& context, Report& report, const NodeTable& nodes, Rounds& rounds,
+             Leases& leases)
+      : context_(context), report_(report), nodes_(nodes), rounds_(rounds), leases_(leases) {}
+
+  void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
+  // Extends a new lease automatically, for at most `max_hold` unless that is 0.
+  void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
+  // These bring the next automatic extension of a held lease forward, if it has any. An early
+  // extension is skipped if all voters have the lease by then.
+  void RenewBy(Lease& lease, TimePoint when);
+  void RenewAfterPause(Lease& lease, TimePoint now);
+  void OnAutoExtendTimer(Lease& lease, TimePoint now);
+  void Judge(Round& round, TimePoint now);
+  // Fails the extensions of a lease that is lost or has ended.
+  void Cancel(Lease& lease, TimePoint now);
+
+ private:
+  Round& NewRound(Lease& lease, milliseconds ttl, TimePoint deadline);
+  void Complete(Round& round, absl::Status status, TimePoint now);
+
+  Context& context_;
+  Report& report_;
+  const NodeTable& nodes_;
+  Rounds& rounds_;
+  Leases& leases_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_EXTENSIONS_H_

@@ -1,0 +1,283 @@
+#include "lock/core/engine/leases.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/assert.h"
+#include "lock/core/engine/validity.h"
+#include "lock/core/failure.h"
+#include "lock/core/limits.h"
+
+namespace holdfast::core {
+namespace {
+
+// Writes 16 random bytes as hexadecimal digits.
+void DrawNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce) {
+  constexpr char kDigits[] = "0123456789abcdef";
+  std::array<std::uint8_t, kNonceDigits / 2> random;
+  randomness.Fill(std::as_writable_bytes(std::span(random)));
+  for (std::size_t i = 0; i < random.size(); ++i) {
+    nonce[2 * i] = kDigits[random[i] >> 4];
+    nonce[2 * i + 1] = kDigits[random[i] & 0x0F];
+  }
+}
+
+}  // namespace
+
+Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
+  const LeaseNo number = pool_.Take();
+  Lease& lease = pool_[number];
+  lease.number = number;
+  lease.keys.Assign(names, context_.options.key_prefix, context_.options.admission.tags);
+  lease.fences.assign(names.size(), 0);
+  lease.footprint = {};
+  lease.renewal = {};
+  lease.upkeep = {};
+  lease.queue = {};
+  lease.share = {};
+  lease.job = nullptr;
+  lease.state_ = {.ttl = ttl, .margin = LossMargin(ttl)};
+  ++lease.generation_;
+  lease.validity_.Reset(context_.nodes());
+  DrawNonce(context_.randomness, lease.nonce_);
+  return lease;
+}
+
+Lease& Leases::NewOfToken(std::span<const std::string> names, std::string_view token,
+                          TimePoint now) {
+  Lease& lease = New(names, context_.options.admission.max_ttl);
+  token.copy(lease.nonce_.data(), lease.nonce_.size());
+  lease.share = ShareOfToken(token).value_or(Share());
+  lease.state_.attached = true;
+  lease.footprint.may_have_keys = context_.all_nodes();
+  lease.footprint.gone_by = now + lease.ttl();
+  return lease;
+}
+
+LeaseId Leases::Open(Lease& lease) {
+  lease.state_.valid_until = lease.validity_.Until(context_.quorum());
+  OnValidityChanged(lease);
+  return HandOut(lease);
+}
+
+LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
+  nodes_.OnEarlierUse();  // They have granted the token.
+  Lease& lease = NewOfToken(names, token, now);
+  lease.state_.by_token = true;
+  lease.queue.gives_way = true;
+  return HandOut(lease);
+}
+
+LeaseId Leases::HandOut(Lease& lease) {
+  Assert(lease.phase() == Lease::Phase::kAcquiring, "a lease is granted once, before its end");
+  lease.state_.phase = Lease::Phase::kHeld;
+  lease.state_.open = true;
+  ++open_;
+  ++context_.counters.held;
+  return {lease.number, lease.generation_};
+}
+
+void Leases::Unlock(Lease& lease, TimePoint until) {
+  lease.state_.unlocked = true;
+  lease.state_.valid_until = until;
+  OnValidityChanged(lease);
+}
+
+void Leases::End(Lease& lease) {
+  if (lease.held()) --context_.counters.held;
+  lease.state_.phase = Lease::Phase::kEnded;
+  lease.state_.observer = nullptr;
+  context_.ClearTimer(Timer::kLoss, lease.number);
+  context_.ClearTimer(Timer::kAutoExtend, lease.number);
+}
+
+void Leases::Close(Lease& lease) {
+  Assert(lease.state_.open && lease.phase() == Lease::Phase::kEnded,
+         "a lease is closed once ended");
+  lease.state_.open = false;
+  --open_;
+  FreeIfUnused(lease);
+}
+
+void Leases::OnRoundFreed(Lease& lease, bool released) {
+  // The last notifications for the lease may still be on their way.
+  if (released && lease.queued() && !lease.attached()) released_.Add(lease.token());
+  FreeIfUnused(lease);
+}
+
+void Leases::FreeIfUnused(Lease& lease) {
+  if (lease.state_.open || lease.footprint.rounds > 0) return;
+  Assert(lease.renewal.pending == 0 && !lease.queue.wait, "a freed lease has no active round");
+  if (lease.queued()) queued_.erase(ToAbsl(lease.token()));
+  pool_.GiveBack(lease.number);
+}
+
+Lease* Leases::FindOpen(LeaseId id) const {
+  if (!pool_.InUse(id.slot)) return nullptr;
+  Lease& lease = pool_[id.slot];
+  return lease.state_.open && lease.generation_ == id.generation ? &lease : nullptr;
+}
+
+void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> counters) {
+  if (context_.options.fencing) {
+    if (round.counters.empty()) round.counters.resize(counters.size() * context_.nodes());
+    std::int64_t largest = 0;
+    for (std::size_t i = 0; i < counters.size(); ++i) {
+      round.counters[node * counters.size() + i] = counters[i];
+      largest = std::max(largest, counters[i]);
+    }
+    nodes_.OnCounterWritten(node, largest);
+  }
+  Confirm(round, node);
+}
+
+void Leases::Confirm(const Round& round, int node) {
+  nodes_.OnHeard(node, round.sent());
+  const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
+  round.lease().validity_.Confirm(node, until, nodes_.admission().incarnation(node),
+                                  round.incarnations_seen());
+}
+
+void Leases::CountLateGrant(Lease& lease, int node) {
+  LateGrants& late = lease.queue.late;
+  if (!late.awaited.test(node)) return;
+  late.notified.set(node);
+  const TimePoint until = CertainUntil(late.sent, lease.ttl(), context_.options.drift_factor);
+  lease.validity_.Confirm(node, until, nodes_.admission().incarnation(node),
+                          late.incarnations_seen);
+}
+
+void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now) {
+  Lease& lease = round.lease();
+  lease.queue.late.awaited.reset(node);
+  if (has_lock) {
+    // Rule 6: a confirmation that comes after the end of the old validity cannot renew the lock.
+    if (!lease.attached() && now >= lease.valid_until()) Expire(lease);
+    Confirm(round, node);
+  } else {
+    Deny(lease, node);
+  }
+  round.votes.Cast(node, has_lock ? Vote::kGranted : Vote::kAbsent);
+  Refresh(lease, now);
+}
+
+// A confirmation can only prolong a lease. A denial may leave it without a quorum, and then the
+// lease is lost at once.
+void Leases::Refresh(Lease& lease, TimePoint now) {
+  if (!lease.held() || lease.unlocked()) return;
+  const TimePoint until = lease.validity_.Until(context_.quorum());
+  // The validity of an attached lock is unknown until a quorum has confirmed it at the same time.
+  if (lease.attached() && (until == kLongAgo || now >= until - lease.state_.margin)) return;
+  if (now >= until) return Lose(lease, "it is gone on too many nodes");
+  if (until == lease.valid_until()) return;
+  lease.state_.attached = false;
+  lease.state_.valid_until = until;
+  OnValidityChanged(lease);
+}
+
+TimePoint Leases::LostAt(const Lease& lease) const {
+  return lease.validity_.Until(context_.quorum()) - lease.state_.margin;
+}
+
+void Leases::SetMargin(Lease& lease, milliseconds ttl) {
+  const bool changes = std::exchange(lease.state_.margin, LossMargin(ttl)) != LossMargin(ttl);
+  if (changes && !lease.attached()) OnValidityChanged(lease);
+}
+
+void Leases::CheckExpiry(Lease& lease, TimePoint now) {
+  if (!lease.attached() && now >= lease.valid_until() - lease.state_.margin) Expire(lease);
+}
+
+void Leases::Observe(LeaseId id, LeaseObserver* observer) {
+  Lease* const lease = FindOpen(id);
+  if (lease == nullptr) return;
+  lease->state_.observer = observer;
+  if (!lease->attached()) NotifyHolder(*lease);
+}
+
+void Leases::OnValidityChanged(Lease& lease) {
+  context_.SetTimer(Timer::kLoss, lease.number, lease.valid_until() - lease.state_.margin);
+  if (lease.state_.observer != nullptr) NotifyHolder(lease);
+}
+
+void Leases::NotifyHolder(Lease& lease) {
+  const TimePoint lost_at = lease.valid_until() - lease.state_.margin;
+  if (lease.state_.observer->OnValidity(lease.valid_until(), lost_at)) return;
+  Lose(lease, "its holder was told by the clock before this was read");
+}
+
+void Leases::Expire(Lease& lease) {
+  const TimePoint end = lease.renewal.hold_until;
+  // The last automatic extension ends a little before max_hold.
+  const bool at_limit =
+      end != kNever && lease.valid_until() + kMinTtl >= CertainUntil(end - lease.ttl(), lease.ttl(),
+                                                                     context_.options.drift_factor);
+  Lose(lease, at_limit || lease.state_.unlocked
+                  ? "it was held for its max_hold: raise that limit if the work needs longer"
+                  : "it was not extended in time");
+}
+
+void Leases::Lose(Lease& lease, const char* why) {
+  if (!lease.held()) return;
+  lease.state_.phase = Lease::Phase::kLost;
+  context_.ClearTimer(Timer::kAutoExtend, lease.number);
+  --context_.counters.held;
+  // This call may destroy the observer.
+  if (auto* const observer = std::exchange(lease.state_.observer, nullptr)) observer->OnLost();
+  report_.Lost(lease, why);
+}
+
+void Leases::Abandon() {
+  pool_.ForEach([](LeaseNo, Lease& lease) {
+    if (auto* const observer = std::exchange(lease.state_.observer, nullptr)) observer->OnLost();
+  });
+}
+
+void Leases::SetQueued(Lease& lease) {
+  lease.state_.queued = true;
+  queued_[std::string(lease.token())] = &lease;
+}
+
+Lease* Leases::FindQueued(std::string_view nonce) const {
+  const auto found = queued_.find(ToAbsl(nonce));
+  return found == queued_.end() ? nullptr : found->second;
+}
+
+// Chooses the smallest number, because the order of the map differs from process to process.
+Lease* Leases::FindWaiting() const {
+  Lease* first = nullptr;
+  for (const auto& [nonce, lease] : queued_) {
+    if (lease->queue.wait && (first == nullptr || lease->number < first->number)) first = lease;
+  }
+  return first;
+}
+
+absl::Status Leases::FailureOf(const Round& round) const {
+  return MakeFailure(round.lease().keys.Text(),
+                     core::FailureOf(round.votes, context_.options.admission.nodes));
+}
+
+absl::Status Leases::Failed(const Lease& lease, Failure::Kind kind, const char* summary,
+                            const Round* round) const {
+  Failure failure = {.kind = kind, .summary = summary};
+  if (round != nullptr) failure.votes = InWords(round->votes, context_.options.admission.nodes);
+  return MakeFailure(lease.keys.Text(), failure);
+}
+
+absl::Status Leases::LostStatus(const Lease& lease, const Round* round) const {
+  if (lease.phase() == Lease::Phase::kEnded) {
+    return Failed(lease, Failure::Kind::kLost, "it was released");
+  }
+  if (round == nullptr) {
+    return Failed(lease, Failure::Kind::kLost, "lost: it expired, or is gone on too many nodes");
+  }
+  if (round->votes.Blocks(round->votes.count(Vote::kAbsent))) return FailureOf(*round);
+  return Failed(lease, Failure::Kind::kLost, "lost: it could not be extended in time", round);
+}
+
+absl::Status Leases::ClosedStatus() {
+  return MakeFailure("lock", {.kind = Failure::Kind::kLost, .summary = "it was released before"});
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,134 @@
+// Leases: whether a lock is held, and until when (docs/protocol.md, rules 1 and 6).
+// Owns: the pool of leases; the phase, validity and loss timer of each; the index of queued leases
+//   by nonce.
+// Calls: NodeTable. It sends no request.
+// Invariants:
+//   - The phase only moves forward, so a loss is final. The holder is notified of it once.
+//   - A lease is freed when no caller has it and no round refers to it.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_LEASES_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_LEASES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/status/status.h"
+#include "base/pool.h"
+#include "base/text.h"
+#include "lock/core/engine/records.h"
+#include "lock/core/engine/report.h"
+#include "lock/core/nodes/node_table.h"
+
+namespace holdfast::core {
+
+// Remembers the last nonces that were added.
+class RecentNonces {
+ public:
+  explicit RecentNonces(std::size_t most) : most_(most) {}
+
+  void Add(std::string_view nonce) {
+    if (!all_.emplace(nonce).second) return;
+    order_.emplace_back(nonce);
+    if (order_.size() <= most_) return;
+    all_.erase(order_.front());
+    order_.pop_front();
+  }
+  bool Has(std::string_view nonce) const { return all_.contains(ToAbsl(nonce)); }
+
+ private:
+  std::size_t most_;
+  std::deque<std::string> order_;
+  absl::flat_hash_set<std::string> all_;
+};
+
+class Leases {
+ public:
+  Leases(Context& context, Report& report, NodeTable& nodes)
+      : context_(context), report_(report), nodes_(nodes) {}
+
+  // Returns a lease with a new nonce. The caller must start a round for it.
+  Lease& New(std::span<const std::string> names, milliseconds ttl);
+  // The same for a lock of which only the token is known.
+  Lease& NewOfToken(std::span<const std::string> names, std::string_view token, TimePoint now);
+  // Return the id of a lease that a caller holds from now on.
+  LeaseId Open(Lease& lease);
+  LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
+  // A job continues without its lock, until `until`.
+  void Unlock(Lease& lease, TimePoint until);
+  // The holder has no claim on the lease any more.
+  void End(Lease& lease);
+  // The caller has given up the id of an ended lease. This may free the lease.
+  void Close(Lease& lease);
+  // `released`: all nodes have confirmed the release. This may free the lease.
+  void OnRoundFreed(Lease& lease, bool released);
+
+  Lease* FindOpen(LeaseId id) const;  // Null if the lease was closed.
+  Lease& at(LeaseNo number) const { return pool_[number]; }
+  template <class Function>
+  void ForEach(const Function& function) const {
+    pool_.ForEach([&](LeaseNo, Lease& lease) { function(lease); });
+  }
+  bool any_open() const { return open_ > 0; }
+  std::size_t in_use() const { return pool_.in_use(); }
+
+  // Records the counters and the validity of a grant. The caller casts the vote.
+  void CountGrant(Round& round, int node, std::span<const std::int64_t> counters);
+  // The same for a grant that a node reports after the lease has got its quorum.
+  void CountLateGrant(Lease& lease, int node);
+  void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
+  static void Deny(Lease& lease, int node) { lease.validity_.Deny(node); }
+  // Returns when a holder would be notified of the loss, by the confirmations so far.
+  TimePoint LostAt(const Lease& lease) const;
+  // Adapts the loss margin to the ttl of an extension.
+  void SetMargin(Lease& lease, milliseconds ttl);
+  // Reports the loss now if it is due, because the timer may be late.
+  void CheckExpiry(Lease& lease, TimePoint now);
+  void Expire(Lease& lease);
+  void Observe(LeaseId id, LeaseObserver* observer);
+  void Abandon();
+
+  // Nodes may have the lease in a queue from now on, and send notifications for its nonce.
+  void SetQueued(Lease& lease);
+  Lease* FindQueued(std::string_view nonce) const;  // Null for unknown nonces.
+  Lease* FindWaiting() const;                       // Any lease that waits in a queue, or null.
+  void OnDetached(const Lease& lease) { detached_.Add(lease.token()); }
+  // Whether the lock with this nonce needs no release, or may belong to another process by now.
+  bool IsRetired(std::string_view nonce) const {
+    return released_.Has(nonce) || detached_.Has(nonce);
+  }
+
+  // Returns the error that follows from the votes of a round.
+  absl::Status FailureOf(const Round& round) const;
+  // `round` has the votes, and may be null.
+  absl::Status Failed(const Lease& lease, Failure::Kind kind, const char* summary,
+                      const Round* round = nullptr) const;
+  absl::Status LostStatus(const Lease& lease, const Round* round = nullptr) const;
+  static absl::Status ClosedStatus();
+
+ private:
+  LeaseId HandOut(Lease& lease);
+  void Confirm(const Round& round, int node);
+  void Refresh(Lease& lease, TimePoint now);
+  void OnValidityChanged(Lease& lease);
+  void NotifyHolder(Lease& lease);
+  void Lose(Lease& lease, const char* why);
+  void FreeIfUnused(Lease& lease);
+
+  Context& context_;
+  Report& report_;
+  NodeTable& nodes_;
+  Pool<Lease, LeaseNo> pool_;
+  int open_ = 0;
+  absl::flat_hash_map<std::string, Lease*> queued_;
+  RecentNonces detached_{100'000};
+  RecentNonces released_{1'000};
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_LEASES_H_

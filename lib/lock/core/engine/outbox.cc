@@ -1,0 +1,70 @@
+#include "lock/core/engine/outbox.h"
+
+#include <algorithm>
+
+namespace holdfast::core {
+
+void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
+  const bool sends_ttl = RowOf(round).sends_ttl();
+  entries_.push_back({&round,
+                      {.joined = MayBeJoined(round) && (round.alone & nodes).none(),
+                       .with_text = with_text,
+                       .nodes = nodes,
+                       .form = &FormOf(round),
+                       .names = round.lease().keys.size(),
+                       .ttl = sends_ttl ? round.ttl : milliseconds(0),
+                       .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
+}
+
+// Thousands of requests may be refused at once, and a script has up to 30 KB. Joined requests share
+// their text anyway.
+bool Outbox::NeedsText(const Round& round, int node) {
+  const Script* const script = FormOf(round).script;
+  if (script == nullptr || MayBeJoined(round)) return true;
+  const auto is_same = [&](const Text& text) { return text.script == script && text.node == node; };
+  if (std::ranges::any_of(texts_, is_same)) return false;
+  texts_.push_back({script, &round, node});
+  return true;
+}
+
+bool Outbox::Next() {
+  rounds_.clear();
+  tags_.clear();
+  call_.Clear();
+  if (next_ == entries_.size()) {
+    entries_.clear();
+    next_ = 0;
+    return false;
+  }
+  terms_ = entries_[next_].terms;
+  for (std::size_t count = CountJoined(); count > 0; --count) {
+    rounds_.push_back(entries_[next_++].round);
+    tags_.push_back(rounds_.back()->tag);
+  }
+  return true;
+}
+
+// Returns how many of the next requests can be sent in one call.
+std::size_t Outbox::CountJoined() const {
+  if (!terms_.joined) return 1;
+  const std::size_t most =
+      std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / (2 * terms_.names)});
+  std::size_t count = 1;
+  while (count < most && entries_[next_ + count].terms == terms_) ++count;
+  return count;
+}
+
+const ScriptCall& Outbox::CallFor(const Recipient& to) {
+  const CallForm& form = *terms_.form;
+  const Round& first = *rounds_.front();
+  if (form.reusable && !has_seats_ && !call_.empty() && in_one_slot_ == to.one_slot) {
+    WriteDeadline(first, to, call_);
+    return call_;
+  }
+  in_one_slot_ = to.one_slot;
+  call_.Clear(form.script != nullptr ? *form.script : *first.query->query.script, terms_.with_text);
+  form.write(rounds_, to, call_);
+  return call_;
+}
+
+}  // namespace holdfast::core

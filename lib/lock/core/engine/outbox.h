@@ -1,0 +1,80 @@
+// Collects the requests of rounds, and joins those that have enough in common into one call of a
+// script. Each node gets the requests in the order in which they were added.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "lock/core/engine/requests.h"
+#include "lock/core/scripts/scripts.h"
+
+namespace holdfast::core {
+
+class Outbox {
+ public:
+  // `has_seats`: the nodes are seats, whose keys differ.
+  explicit Outbox(bool has_seats) : has_seats_(has_seats) {}
+
+  void Add(Round& round, NodeSet nodes, bool with_text);
+  // After NOSCRIPT. Returns false if another request is already taking the script's text to the
+  // node. Otherwise this request must do so, and OnTextDone() must follow its answer or failure.
+  bool NeedsText(const Round& round, int node);
+  void OnTextDone(const Round& round, int node) {
+    if (texts_.empty()) return;
+    std::erase_if(texts_,
+                  [&](const Text& text) { return text.round == &round && text.node == node; });
+  }
+  bool empty() const { return entries_.empty(); }
+
+  // Moves on to the next requests that can be sent in one call. Returns false if there are none.
+  bool Next();
+  // The rounds of the current call, their tags, and the nodes that get the call.
+  std::span<Round* const> rounds() const { return rounds_; }
+  std::span<const Tag> tags() const { return tags_; }
+  NodeSet nodes() const { return terms_.nodes; }
+  // Returns the current call for one of these nodes. The result is valid until the next CallFor().
+  const ScriptCall& CallFor(const Recipient& to);
+
+ private:
+  // The properties that all requests of one call have in common.
+  struct Terms {
+    bool joined = false;
+    bool with_text = false;  // For nodes that do not know the script.
+    NodeSet nodes;
+    const CallForm* form = nullptr;  // The lease may have changed when the call is written.
+    std::size_t names = 0;
+    milliseconds ttl{0};
+    std::int64_t deadline_ms = 0;
+
+    friend bool operator==(const Terms&, const Terms&) = default;
+  };
+  struct Entry {
+    Round* round;
+    Terms terms;
+  };
+
+  struct Text {
+    const Script* script;
+    const Round* round;
+    int node;
+  };
+
+  std::size_t CountJoined() const;
+
+  const bool has_seats_;
+  std::vector<Text> texts_;  // On their way.
+  std::vector<Entry> entries_;
+  std::size_t next_ = 0;  // The next entry to send.
+  Terms terms_;           // Of the current call.
+  std::vector<Round*> rounds_;
+  std::vector<Tag> tags_;
+  ScriptCall call_{kAcquireScript, false};
+  bool in_one_slot_ = false;  // Whether the keys in `call_` have kOneSlotTag.
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_

@@ -1,0 +1,148 @@
+#include "lock/core/engine/outcome.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "lock/core/nodes/first_wait.h"
+
+namespace holdfast::core {
+namespace {
+
+std::string Of(int count, int nodes) {
+  return std::to_string(count) + " of " + std::to_string(nodes) + (nodes == 1 ? " node" : " nodes");
+}
+
+std::string Needed(int quorum) {
+  return "and " + std::to_string(quorum) + (quorum == 1 ? " vote is needed" : " votes are needed");
+}
+
+// Returns the number of nodes that cannot answer questions about the lock.
+int Silent(const Tally& tally) {
+  return tally.count(Vote::kDown) + tally.count(Vote::kNoAnswer) + tally.count(Vote::kDenied) +
+         tally.count(Vote::kError) + tally.count(Vote::kQuarantined) + tally.count(Vote::kRefused);
+}
+
+// Returns the number of nodes that will not vote until somebody changes a setting.
+int Barred(const Tally& tally) { return tally.count(Vote::kRefused) + tally.count(Vote::kDenied); }
+
+std::string HeldText(const NodeView& view) {
+  std::string text = Printable(view.reason);  // The name that is held, if there are several.
+  if (!view.holder.empty()) text += (text.empty() ? "" : " by ") + Printable(view.holder);
+  if (view.ttl) text += (text.empty() ? "" : ", ") + HumanDuration(*view.ttl) + " left";
+  return text;
+}
+
+// Returns the holder that most of the refusing nodes name. After a split vote there may be several.
+std::string HolderOf(const Votes& votes) {
+  std::string best;
+  int most = 0;
+  const auto refused = [&](int node) { return votes.vote(node) == Vote::kHeld; };
+  for (int node = 0; node < votes.nodes(); ++node) {
+    if (!refused(node)) continue;
+    int count = 0;
+    for (int other = 0; other < votes.nodes(); ++other) {
+      count += refused(other) && votes.views[other].holder == votes.views[node].holder ? 1 : 0;
+    }
+    if (count > most) best = votes.views[node].holder;
+    most = std::max(most, count);
+  }
+  return best;
+}
+
+std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
+  const int nodes = tally.nodes();
+  const auto of = [&](Vote vote) { return Of(tally.count(vote), nodes); };
+  switch (kind) {
+    case Failure::Kind::kOther:
+      return "permission denied by " + of(Vote::kDenied);
+    case Failure::Kind::kMisconfigured:
+      return "misconfigured: " + Of(Barred(tally), nodes) + " must not vote for this client, " +
+             Needed(tally.quorum());
+    case Failure::Kind::kLost:
+      return "lost: no longer held under this token on " + of(Vote::kAbsent);
+    case Failure::Kind::kNoQuorum:
+      return "no quorum: " + Of(Silent(tally), nodes) + " cannot vote, " + Needed(tally.quorum());
+    default:
+      return "undecided: " + of(Vote::kGranted) + " agreed in time, " + Needed(tally.quorum());
+  }
+}
+
+}  // namespace
+
+std::optional<milliseconds> FreeIn(const Votes& votes) {
+  std::vector<milliseconds> free;
+  for (int node = 0; node < votes.nodes(); ++node) {
+    const Vote vote = votes.vote(node);
+    if (vote == Vote::kGranted) free.emplace_back(0);
+    if (vote == Vote::kHeld && votes.views[node].ttl) free.push_back(*votes.views[node].ttl);
+  }
+  const auto quorum = static_cast<std::size_t>(votes.quorum());
+  if (free.size() < quorum) return std::nullopt;
+  std::sort(free.begin(), free.end());
+  return free[quorum - 1];
+}
+
+void Votes::Reset(int nodes, int quorum) {
+  Tally::Reset(nodes, quorum);
+  std::fill_n(took.begin(), nodes, nanoseconds(-1));
+  queue_position = queue_length = holders = max_holders = 0;
+  other_limit.reset();
+}
+
+Failure::Kind KindOf(const Tally& tally) {
+  const int quorum = tally.quorum();
+  // Whether `count` nodes are enough to prevent a quorum.
+  const auto decides = [&](int count) { return tally.nodes() - count < quorum; };
+  if (decides(tally.count(Vote::kDenied))) return Failure::Kind::kOther;
+  if (decides(Barred(tally))) return Failure::Kind::kMisconfigured;
+  if (decides(tally.count(Vote::kAbsent))) return Failure::Kind::kLost;
+  if (decides(Silent(tally))) return Failure::Kind::kNoQuorum;
+  const int others =
+      tally.count(Vote::kGranted) + tally.count(Vote::kPending) + tally.count(Vote::kNoAnswer);
+  if (tally.count(Vote::kHeld) > 0 && others < quorum) return Failure::Kind::kHeld;
+  return Failure::Kind::kUndecided;
+}
+
+std::vector<NodeVote> InWords(const Votes& votes, std::span<const std::string> nodes) {
+  std::vector<NodeVote> words;
+  for (int node = 0; node < votes.nodes(); ++node) {
+    const Vote vote = votes.vote(node);
+    std::string reason = votes.reason(node);
+    if (vote == Vote::kHeld) reason = HeldText(votes.views[node]);
+    if (vote == Vote::kPending) reason = "no answer yet when the others had decided";
+    NodeVote& cast = words.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
+    if (votes.took[node].count() >= 0) cast.round_trip = votes.took[node];
+  }
+  return words;
+}
+
+Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
+  Failure failure;
+  failure.kind = KindOf(votes);
+  failure.votes = InWords(votes, nodes);
+  failure.max_holders = votes.max_holders;
+  if (votes.RefusesLimit()) {
+    failure.summary = absl::StrCat(
+        "its number of permits is ", votes.max_holders, ", not ", votes.asked_holders,
+        ": ask with the same number, or change it by `holdfast resize` or Client::Resize");
+    return failure;
+  }
+  if (failure.kind != Failure::Kind::kHeld) {
+    failure.summary = FirstWaitIn(failure.votes, &NodeVote::reason);
+    if (failure.summary.empty()) failure.summary = SummaryOf(failure.kind, votes);
+    return failure;
+  }
+  failure.holder = HolderOf(votes);
+  failure.holders = votes.holders;
+  failure.remaining = FreeIn(votes);
+  failure.queue_position = votes.queue_position;
+  failure.queue_length = votes.queue_length;
+  failure.summary = "held by " + (failure.holder.empty() ? "a key of another program"
+                                                         : Printable(failure.holder));
+  return failure;
+}
+
+}  // namespace holdfast::core

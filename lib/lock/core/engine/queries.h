@@ -1,0 +1,51 @@
+// Queries: the operations that hold no lock for a caller. They wait for all nodes, not a quorum.
+// Owns: the running probes, and each round's RunningQuery.
+// Calls: Leases, Rounds, NodeTable.
+// Invariant: a probe releases its lock on every node that may have it.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_QUERIES_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_QUERIES_H_
+
+#include <string>
+#include <vector>
+
+#include "lock/core/engine/leases.h"
+#include "lock/core/engine/rounds.h"
+
+namespace holdfast::core {
+
+class Queries {
+ public:
+  Queries(Context& context, NodeTable& nodes, Rounds& rounds, Leases& leases)
+      : context_(context), nodes_(nodes), rounds_(rounds), leases_(leases) {}
+
+  // See the functions of Engine.
+  void Run(Query query, QueryDone done, TimePoint now);
+  void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now);
+  void Probe(VotesDone done, TimePoint now);
+  void Abandon();
+
+  static void Count(Round& round, int node, ReplyView reply);
+  void Judge(Round& round, TimePoint now);
+
+ private:
+  struct RunningProbe {
+    std::vector<NodeVote> votes;  // The first failure of each node.
+    VotesDone done;
+    const Round* round = nullptr;
+  };
+
+  void FinishQuery(Round& round, TimePoint now);
+  void StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,
+                       TimePoint now);
+  void ContinueProbe(Round& last, TimePoint now);
+
+  Context& context_;
+  NodeTable& nodes_;
+  Rounds& rounds_;
+  Leases& leases_;
+  std::vector<RunningProbe> probes_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_QUERIES_H_

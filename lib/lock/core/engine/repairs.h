@@ -1,0 +1,46 @@
+// Repairs: puts the keys of a held lock on voting nodes that lack them (docs/protocol.md, Repair).
+// Owns: each lease's Upkeep; the voters that it has last seen.
+// Calls: Extensions, Leases, Rounds, NodeTable.
+// Invariant: a repair follows an extension that a quorum has confirmed, and runs in the background.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_REPAIRS_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_REPAIRS_H_
+
+#include <cstdint>
+
+#include "lock/core/engine/extensions.h"
+
+namespace holdfast::core {
+
+class Repairs {
+ public:
+  Repairs(Context& context, Report& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
+          Extensions& extensions)
+      : context_(context),
+        report_(report),
+        nodes_(nodes),
+        rounds_(rounds),
+        leases_(leases),
+        extensions_(extensions) {}
+
+  // Counts the answer to an extension or to a repair.
+  void Count(Round& round, int node, answer::Extended answer, TimePoint now);
+  // Must be called when the voters may have changed.
+  void OnAdmission(TimePoint now);
+  // Returns how many held locks would be lost if one more node stopped.
+  std::uint64_t CountWithoutSpare() const;
+
+ private:
+  void Start(const Round& extension, NodeSet lacking, TimePoint now);
+
+  Context& context_;
+  Report& report_;
+  NodeTable& nodes_;
+  Rounds& rounds_;
+  Leases& leases_;
+  Extensions& extensions_;
+  NodeSet voters_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_REPAIRS_H_

@@ -1,0 +1,153 @@
+#include "lock/core/engine/report.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <vector>
+
+#include "base/text.h"
+
+namespace holdfast::core {
+
+namespace {
+
+LockEvent EventOf(const std::string& name, const Lease& lease) {
+  return {.name = name, .fence = static_cast<std::uint64_t>(lease.fences.front())};
+}
+
+std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
+  switch (kind) {
+    case Failure::Kind::kCancelled:
+      return stats.cancelled;
+    case Failure::Kind::kHeld:
+      return stats.refused_held;
+    case Failure::Kind::kUndecided:
+      return stats.refused_undecided;
+    case Failure::Kind::kNoQuorum:
+      return stats.refused_no_quorum;
+    default:
+      return stats.refused_other;
+  }
+}
+
+}  // namespace
+
+void Report::Acquired(const Lease& lease, const Acquisition& acquisition, TimePoint now) {
+  const nanoseconds took = now - acquisition.started;
+  ++counters_.acquired;
+  acquire_times_.Record(took);
+  if (acquisition.place.position > 0) queue_times_.Record(took);
+  if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
+}
+
+void Report::Refused(std::span<const std::string> names, Failure::Kind kind,
+                     const absl::Status& status) {
+  ++CounterOf(kind, counters_);
+  if (kind == Failure::Kind::kAlreadyRun) ++counters_.already_run;
+  if (observer_ != nullptr) observer_->OnRefused({.name = Joined(names)}, status);
+}
+
+void Report::Extended(const Round& round, const absl::Status& status, TimePoint now) {
+  ++(status.ok() ? counters_.extended : counters_.extend_failed);
+  if (status.ok()) {
+    counters_.auto_extended += round.automatic ? 1 : 0;
+    extend_times_.Record(now - round.sent());
+  }
+  if (observer_ == nullptr) return;
+  const Lease& lease = round.lease();
+  const std::string name = lease.keys.Text();
+  if (!status.ok()) return observer_->OnExtendFailed(EventOf(name, lease), status, round.automatic);
+  observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.automatic);
+}
+
+void Report::Released(const Lease& lease, const absl::Status& status) {
+  ++(status.ok() ? counters_.released : counters_.release_failed);
+  if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnReleased(EventOf(name, lease), status);
+}
+
+void Report::RepairEnded(const Lease& lease, std::string_view node) {
+  if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnRepairEnded(EventOf(name, lease), "its key was deleted or evicted on " +
+                                                     std::string(node) +
+                                                     ", so the lock is no longer repaired, and one "
+                                                     "more server failure may lose it; release it "
+                                                     "before you restart a server");
+}
+
+void Report::Lost(const Lease& lease, const char* why) {
+  ++counters_.lost;
+  if (observer_ == nullptr) return;
+  const std::string name = lease.keys.Text();
+  observer_->OnLost(EventOf(name, lease), why);
+}
+
+namespace {
+
+constexpr std::uint64_t Stats::*kCounters[] = {
+    &Stats::attempts,
+    &Stats::acquired,
+    &Stats::refused_held,
+    &Stats::refused_undecided,
+    &Stats::refused_no_quorum,
+    &Stats::refused_other,
+    &Stats::cancelled,
+    &Stats::final_in_one_round_trip,
+    &Stats::finalised,
+    &Stats::finalise_failed,
+    &Stats::extended,
+    &Stats::extend_failed,
+    &Stats::auto_extended,
+    &Stats::lost,
+    &Stats::released,
+    &Stats::release_failed,
+    &Stats::node_ups,
+    &Stats::node_downs,
+    &Stats::node_quarantines,
+    &Stats::held,
+    &Stats::waiting,
+    &Stats::queued,
+    &Stats::repaired,
+    &Stats::repair_refused,
+    &Stats::held_without_spare,
+    &Stats::already_run,
+};
+constexpr std::uint64_t Stats::*kMaxima[] = {&Stats::queue_position, &Stats::queue_length};
+constexpr std::uint64_t Stats::*kOfWorstGroup[] = {&Stats::nodes, &Stats::nodes_voting,
+                                                   &Stats::quorum};
+static_assert(sizeof(Stats) ==
+                  (std::size(kCounters) + std::size(kMaxima) + std::size(kOfWorstGroup)) *
+                          sizeof(std::uint64_t) +
+                      4 * sizeof(LatencySummary) + sizeof(std::vector<NodeStats>),
+              "all counters are in the list");
+
+}  // namespace
+
+void StatsSum::Add(const Stats& counters, const Histogram& acquire, const Histogram& extend,
+                   const Histogram& release, const Histogram& queue_wait) {
+  for (const auto counter : kCounters) counters_.*counter += counters.*counter;
+  for (const auto gauge : kMaxima) counters_.*gauge = std::max(counters_.*gauge, counters.*gauge);
+  if (counters_.nodes == 0 || counters.nodes_voting < counters_.nodes_voting) {
+    for (const auto gauge : kOfWorstGroup) counters_.*gauge = counters.*gauge;
+  }
+  std::ranges::copy(counters.per_node, std::back_inserter(counters_.per_node));
+  acquire_.Add(acquire);
+  extend_.Add(extend);
+  release_.Add(release);
+  queue_wait_.Add(queue_wait);
+}
+
+Stats StatsSum::Total() const {
+  Stats total = counters_;
+  total.acquire = acquire_.Summary();
+  total.extend = extend_.Summary();
+  total.release = release_.Summary();
+  total.queue_wait = queue_wait_.Summary();
+  return total;
+}
+
+}  // namespace holdfast::core

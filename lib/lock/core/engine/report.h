@@ -1,0 +1,70 @@
+// Notifies the observer, and counts events.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_REPORT_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_REPORT_H_
+
+#include <span>
+#include <string>
+
+#include "absl/status/status.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "holdfast/errors.h"
+#include "holdfast/observer.h"
+#include "holdfast/stats.h"
+#include "lock/core/engine/records.h"
+#include "lock/core/nodes/context.h"
+#include "metrics/histogram.h"
+
+namespace holdfast::core {
+
+class StatsSum {
+ public:
+  // The latencies in `counters` are ignored.
+  void Add(const Stats& counters, const Histogram& acquire, const Histogram& extend,
+           const Histogram& release, const Histogram& queue_wait);
+
+  Stats Total() const;
+
+ private:
+  Stats counters_;
+  Histogram acquire_;
+  Histogram extend_;
+  Histogram release_;
+  Histogram queue_wait_;
+};
+
+// Creates texts only if there is an observer.
+class Report {
+ public:
+  explicit Report(Context& context)
+      : observer_(context.options.observer), counters_(context.counters) {}
+
+  bool observed() const { return observer_ != nullptr; }
+
+  void Acquired(const Lease& lease, const Acquisition& acquisition, TimePoint now);
+  void Refused(std::span<const std::string> names, Failure::Kind kind, const absl::Status& status);
+  void AttemptFailed(std::span<const std::string> names, const absl::Status& status) {
+    if (observer_ != nullptr) observer_->OnAttemptFailed({.name = Joined(names)}, status);
+  }
+  void Extended(const Round& round, const absl::Status& status, TimePoint now);
+  void Released(const Lease& lease, const absl::Status& status);
+  void ReleaseTook(nanoseconds took) { release_times_.Record(took); }
+  void RepairEnded(const Lease& lease, std::string_view node);
+  void Lost(const Lease& lease, const char* why);
+
+  void AddTo(StatsSum& sum, const Stats& counters) const {
+    sum.Add(counters, acquire_times_, extend_times_, release_times_, queue_times_);
+  }
+
+ private:
+  Observer* const observer_;
+  Stats& counters_;
+  Histogram acquire_times_;
+  Histogram extend_times_;
+  Histogram release_times_;
+  Histogram queue_times_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_REPORT_H_

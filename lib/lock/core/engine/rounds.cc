@@ -1,0 +1,487 @@
+#include "lock/core/engine/rounds.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "redis/core/errors.h"
+
+namespace holdfast::core {
+namespace {
+
+// How soon a release is sent again.
+constexpr milliseconds kReleaseRetry{500};
+
+// A queue that gets no new place expires after this time (scripts/parts/node.lua).
+constexpr milliseconds kQueueTime{610'000};
+
+// How often a joined call is split for a node that seems to deny everything.
+constexpr milliseconds kSplitInterval{1'000};
+
+// How long a release waits for nodes whose connections broke.
+constexpr milliseconds kReturnTime{1'000};
+
+bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
+
+// Returns until when a release is repeated. The mark of a job outlives its lock.
+TimePoint OwedUntil(const Lease& lease) {
+  return lease.footprint.gone_by + std::chrono::hours(lease.has_mark_to_undo() ? 1 : 0);
+}
+
+// Q4: a place outlives the keys of its attempt.
+bool MayKeepPlace(const Lease& lease, NodeSet nodes) {
+  for (const int node : nodes) {
+    if (lease.queue.has_requested_place(node)) return true;
+  }
+  return false;
+}
+
+// Whether the script was not executed because of one of its keys: the user may not access the key,
+// or the key is missing while its hash slot is being moved. The key may belong to another request
+// that was joined. (If the error came from inside the script, the script may have made changes.)
+bool IsRefusedForKeys(std::string_view error) {
+  const bool ran =
+      error.find("@user_script") != error.npos || error.find("in script") != error.npos;
+  const bool forbidden = error.starts_with("NOPERM") && !ran;
+  return forbidden || error.starts_with("TRYAGAIN") || error.starts_with("ASK ");
+}
+
+}  // namespace
+
+Rounds::Rounds(Context& context, NodeTable& nodes)
+    : context_(context), nodes_(nodes), outbox_(!context.options.admission.tags.empty()) {}
+
+Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
+  const Tag tag = pool_.Take();
+  Round& round = pool_[tag];
+  round.tag = tag;
+  static_cast<RoundRequest&>(round) = {};
+  round.ttl = lease.ttl();
+  round.deadline = deadline;
+  round.state_ = {};
+  round.state_.kind = kind;
+  round.state_.active = true;
+  round.state_.lease = &lease;
+  round.debt_ = {};
+  round.queue = {};
+  round.job = {};
+  round.votes.Reset(context_.nodes(), context_.quorum());
+  round.counters.resize(0);  // Unlike clear(), it keeps the memory.
+  ++lease.footprint.rounds;
+  return round;
+}
+
+void Rounds::Start(Round& round, TimePoint now) {
+  nodes_.gate().open() ? Launch(round, now) : AwaitGate(round);
+}
+
+void Rounds::StartWhenSettled(Round& round, TimePoint now) {
+  nodes_.gate().awaits_nodes(now) ? AwaitGate(round) : Launch(round, now);
+}
+
+void Rounds::StartInBackground(Round& round, NodeSet nodes, TimePoint now) {
+  round.state_.active = false;
+  round.skipped = context_.all_nodes() - nodes;
+  Launch(round, now);
+}
+
+void Rounds::AwaitGate(Round& round) {
+  round.state_.gate_index = static_cast<int>(gated_.size());
+  gated_.push_back(&round);
+  context_.SetTimer(Timer::kRound, round.tag, round.deadline);
+}
+
+void Rounds::LeaveGate(Round& round) {
+  if (round.state_.gate_index >= 0) gated_[std::exchange(round.state_.gate_index, -1)] = nullptr;
+}
+
+void Rounds::StartGated(TimePoint now) {
+  if (!nodes_.TakeGateEvent()) return;
+  for (Round* const round : gated_) {
+    if (round != nullptr) Launch(*round, now);
+  }
+  gated_.clear();
+}
+
+void Rounds::Launch(Round& round, TimePoint now) {
+  const KindRow::Keys keys = RowOf(round).keys;
+  LeaveGate(round);
+  round.state_.sent = now;
+  round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
+  round.state_.hasty = nodes_.gate().awaits_nodes(now);
+  round.deadline = std::min(round.deadline, context_.Deadline(now));
+  if (keys == KindRow::kCreates) {
+    round.deadline =
+        std::min(round.deadline, CertainUntil(now, round.ttl, context_.options.drift_factor));
+  }
+  context_.SetTimer(Timer::kRound, round.tag, round.deadline);
+  const NodeSet wanted = context_.all_nodes() - round.skipped;
+  const NodeSet needed = IsRelease(round) ? wanted & round.lease().footprint.may_have_keys : wanted;
+  if (keys == KindRow::kDeletes) round.debt_.owed = needed;
+  const NodeSet reached = needed & AudienceOf(round, now);
+  if (reached == wanted) return AddRequest(round, reached, false, now);
+  // Rule 5: a node that is not connected, or not admitted, votes at once, so that no caller waits
+  // for it.
+  for (const int node : wanted - reached) {
+    if (!needed.test(node)) {
+      round.votes.Cast(node, Vote::kAbsent);
+    } else if (!AwaitsReturn(round, node)) {
+      CastProblem(round, node, now);
+    }
+  }
+  if (IsRelease(round)) AwaitReturn(round, now);
+  // An attempt that is lost already is not sent, because the nodes would have to release it again.
+  const bool in_vain =
+      keys == KindRow::kCreates && !round.probe && round.votes.verdict() == Verdict::kLost;
+  if (reached.any() && !in_vain) AddRequest(round, reached, false, now);
+  JudgeLater(round);
+}
+
+NodeSet Rounds::AudienceOf(const Round& round, TimePoint now) const {
+  const KindRow::Audience audience = RowOf(round).audience;
+  if (audience == KindRow::kConnected) return nodes_.connected();
+  // If the lock was taken over by its token, a quarantined node may have forgotten its release.
+  if (audience == KindRow::kVoters || round.lease().attached()) return nodes_.admission().voters();
+  return nodes_.admission().extenders(now);
+}
+
+// From here on the request counts as sent and unanswered, because later requests to these nodes
+// depend on that.
+void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
+  const KindRow& row = RowOf(round);
+  Footprint& footprint = round.lease().footprint;
+  // Each script for readers and permits may hand the lock over.
+  if (round.hint == 0 && round.lease().share.shares) round.hint = nodes_.NextHint(now);
+  outbox_.Add(round, nodes, with_text);
+  round.state_.pins += nodes.count();
+  // A request that is sent again may need another script, or meet another server.
+  round.state_.given_text.Assign(nodes, with_text);
+  if (row.keys == KindRow::kDeletes) {
+    round.debt_.in_flight |= nodes;
+    round.debt_.early.Assign(nodes, false);
+    round.debt_.final.Assign(nodes, now > footprint.unanswered_until);
+  }
+  if (!row.sends_ttl()) return;
+  if (row.keys == KindRow::kProlongs) footprint.extended = true;
+  footprint.may_have_keys |= nodes;
+  // A node may execute the request until the round's deadline, or a little later, because the
+  // offset of the node's clock can be wrong by a round trip.
+  footprint.unanswered_until = std::max(footprint.unanswered_until, round.deadline + kReleaseRetry);
+  footprint.gone_by = std::max(footprint.gone_by, round.deadline + round.ttl);
+}
+
+void Rounds::CutShort(Round& round, TimePoint time) {
+  context_.SetTimer(Timer::kRound, round.tag, std::min(time, round.deadline));
+}
+
+void Rounds::End(Round& round) {
+  Assert(round.active(), "a round ends once");
+  round.state_.active = false;
+  round.acquisition = nullptr;
+  LeaveGate(round);
+  context_.ClearTimer(Timer::kRound, round.tag);
+  if (round.state_.pins == 0) JudgeLater(round);
+}
+
+void Rounds::Complete(Round& round, absl::Status status) {
+  End(round);
+  if (!round.done) return;
+  ++context_.callbacks;
+  round.done(std::move(status));
+}
+
+Round* Rounds::NextToJudge() {
+  if (judged_ < unjudged_.size()) return unjudged_[judged_++];
+  unjudged_.clear();
+  judged_ = 0;
+  return nullptr;
+}
+
+Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
+  Assert(round.state_.pins > 0, "a round has a pin while it is judged");
+  if (--round.state_.pins > 0 || round.active()) return {};
+  Lease& lease = round.lease();
+  const NodeSet owed = round.debt_.owed;
+  TimePoint owed_until = OwedUntil(lease);
+  if (owed.any() && now >= owed_until && MayKeepPlace(lease, owed & round.debt_.refused)) {
+    owed_until += kQueueTime;
+    round.state_.overdue = true;
+  }
+  if (owed.any() && now < owed_until) {
+    // A node that is down needs no timer, because it gets the release when it is connected again.
+    const bool repeats = ((owed & nodes_.connected()) - round.debt_.refused).any();
+    const TimePoint retry = repeats ? now + kReleaseRetry : kNever;
+    context_.SetTimer(Timer::kRound, round.tag, std::min(retry, owed_until));
+    return {};
+  }
+  Assert(!round.done, "a round calls back before it is freed");
+  context_.ClearTimer(Timer::kRound, round.tag);
+  --lease.footprint.rounds;
+  round.query = nullptr;
+  const bool released = IsRelease(round) && owed.none();
+  pool_.GiveBack(round.tag);
+  return {&lease, released};
+}
+
+Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
+  Round& round = pool_[tag];
+  nodes_.backlogs().OnAnswer(node, now);
+  outbox_.OnTextDone(round, node);
+  round.debt_.in_flight.reset(node);
+  round.votes.took[node] = now - round.sent();
+  return round;
+}
+
+Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
+  Round& round = pool_[tag];
+  nodes_.backlogs().OnNoAnswer(node, now);
+  outbox_.OnTextDone(round, node);
+  round.debt_.in_flight.reset(node);
+  round.debt_.had_lock.set(node);
+  round.lease().footprint.unanswered.set(node);
+  if (AwaitsReturn(round, node)) {
+    AwaitReturn(round, now);
+  } else {
+    round.votes.Cast(node, nodes_.last_problem(node).vote, nodes_.last_problem(node).reason);
+  }
+  return round;
+}
+
+Round* Rounds::OnTimer(Tag tag, TimePoint now) {
+  Round& round = pool_[tag];
+  // A round that still waits for the gate starts now, with the nodes that are connected.
+  if (round.state_.gate_index >= 0) {
+    Launch(round, now);
+    return nullptr;
+  }
+  if (round.active()) {
+    round.state_.overdue = true;
+    CastUnanswered(round, now);
+  }
+  ResendOwed(round, now);
+  return &Pin(round);
+}
+
+void Rounds::ResendOwedTo(int node, TimePoint now) {
+  pool_.ForEach([&](Tag, Round& round) {
+    round.debt_.refused.reset(node);
+    if (round.debt_.owed.test(node)) ResendOwed(round, now);
+  });
+}
+
+// Rule 12: the refused releases take turns, so that their number does not add to the node's load.
+// The first one that succeeds brings on all others (CountRelease).
+void Rounds::OnRetryTimer(int node, TimePoint now) {
+  Round* oldest = nullptr;
+  pool_.ForEach([&](Tag, Round& round) {
+    if (!round.debt_.refused.test(node)) return;
+    if (oldest == nullptr || round.debt_.refused_at < oldest->debt_.refused_at) oldest = &round;
+  });
+  if (oldest == nullptr || !nodes_.connected().test(node)) return void(retrying_.reset(node));
+  context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
+  if (oldest->debt_.in_flight.test(node)) return;
+  AddRequest(*oldest, NodeSet().set(node), false, now);
+}
+
+void Rounds::OnReleaseRefused(Round& round, int node, TimePoint now) {
+  Round::ReleaseDebt& debt = round.debt_;
+  if (!round.lease().footprint.may_have_keys.test(node)) debt.owed.reset(node);
+  debt.refused.Assign(NodeSet().set(node), debt.owed.test(node));
+  debt.refused_at = now;
+  if (retrying_.test(node)) return;
+  retrying_.set(node);
+  context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
+}
+
+// Rule 12: a node that denies all requests would get each joined call again in pieces. If the other
+// nodes are enough for a quorum, it gets only one such call in an interval.
+bool Rounds::MaySplit(int node, TimePoint now) {
+  const NodeSet others = nodes_.admission().voters() - denying_;
+  if (!denying_.test(node) || others.count() < context_.quorum()) return true;
+  if (now >= split_at_ + kSplitInterval) split_at_ = now;
+  return now == split_at_;
+}
+
+void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
+  const KindRow& row = RowOf(round);
+  const bool resends = MayResend(round, node, now);
+  const NodeSet this_node = NodeSet().set(node);
+  if (error.starts_with("NOSCRIPT") && resends) {
+    return AddRequest(round, this_node, outbox_.NeedsText(round, node), now);
+  }
+  NodeProblem problem = ProblemOf(error);
+  const bool lacks_command = problem.vote == Vote::kError && LacksCommand(error);
+  if (round.kind() == RequestKind::kWait) {
+    // Only the commands or keys of queues may be missing.
+    if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
+  } else if (lacks_command && row.judge == KindRow::kAcquirer) {
+    nodes_.OnLackOfCommand(node);
+    problem = LackOf(error);
+  }
+  if (IsRefusedForKeys(error)) {
+    if (row.joined && !round.alone.test(node)) {
+      round.alone.set(node);
+      if (resends && MaySplit(node, now)) return AddRequest(round, this_node, false, now);
+      problem.vote = Vote::kError;  // Another request may have caused the error.
+    } else {
+      denying_.set(node);
+    }
+    // Rule 4: the node has executed nothing, so it needs no release.
+    if (row.keys == KindRow::kCreates) round.lease().footprint.may_have_keys.reset(node);
+  }
+  if (row.keys == KindRow::kDeletes) OnReleaseRefused(round, node, now);
+  // The node will be connected again, perhaps to the server that has the lock.
+  if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
+  round.votes.Cast(node, problem.vote, std::move(problem.reason));
+}
+
+// A request that was not executed is sent again only while its answer matters: an acquire that came
+// after the release of its attempt would leave a lock behind.
+bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
+  const KindRow::Resend resend = RowOf(round).resend;
+  if (round.state_.given_text.test(node)) return false;
+  if (resend == KindRow::kAlways) return true;
+  if (resend == KindRow::kWhileOwed) return round.debt_.owed.test(node);
+  const bool held = resend == KindRow::kWhileHeld && round.lease().held() && now <= round.deadline;
+  return (round.active() || held) && AudienceOf(round, now).test(node);
+}
+
+void Rounds::OnShut(Round& round, int node, TimePoint now) {
+  round.votes.Cast(node, Vote::kQuarantined, "it lost its data, or was set up anew");
+  nodes_.OnShut(node, now);
+}
+
+void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now) {
+  // If the request was in time by this host's clock, the node's clock was set forward.
+  if (now <= round.deadline) nodes_.ResetClock(node, node_ms, round.sent());
+  round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
+}
+
+void Rounds::CountRelease(Round& round, int node, answer::Released released, TimePoint now) {
+  Round::ReleaseDebt& debt = round.debt_;
+  // If the lock is gone at a second release, the first one may have deleted it.
+  if (released.had_lock) debt.had_lock.set(node);
+  if (debt.refused.test(node)) {
+    debt.in_flight.set(node);  // This release needs no repetition.
+    ResendOwedTo(node, now);
+    debt.in_flight.reset(node);
+  }
+  if (released.others_wait) return AddRequest(round, NodeSet().set(node), false, now);
+  round.votes.Cast(node, debt.had_lock.test(node) ? Vote::kGranted : Vote::kAbsent);
+  if (debt.early.test(node)) {
+    if (nodes_.admission().settled(node)) AddRequest(round, NodeSet().set(node), false, now);
+    return;
+  }
+  // Requests of a broken connection may still be executed after this release. So the confirmation
+  // is final only if the release was sent when no such request could follow.
+  const bool is_final = !round.lease().footprint.unanswered.test(node) || debt.final.test(node);
+  if (is_final) debt.owed.reset(node);
+  debt.confirmed.set(node);
+}
+
+void Rounds::CastProblem(Round& round, int node, TimePoint now) {
+  NodeProblem problem = nodes_.ProblemOf(node, now);
+  round.votes.Cast(node, problem.vote, std::move(problem.reason));
+}
+
+void Rounds::CastUnanswered(Round& round, TimePoint now) {
+  const NodeSet audience = AudienceOf(round, now);
+  for (const int node : context_.all_nodes() - round.skipped) {
+    if (round.votes.vote(node) != Vote::kPending) continue;
+    if (audience.test(node)) {
+      round.votes.Cast(node, Vote::kNoAnswer, "connected, but silent until the deadline");
+    } else {
+      CastProblem(round, node, now);
+    }
+  }
+}
+
+// Rule 4: a release is owed until the node confirms it, however often that takes.
+void Rounds::ResendOwed(Round& round, TimePoint now) {
+  const Round::ReleaseDebt& debt = round.debt_;
+  const NodeSet due = (debt.owed & nodes_.connected()) - debt.in_flight - debt.refused;
+  if (due.any()) AddRequest(round, due, false, now);
+}
+
+// Rule 4: a broken connection is usually restored soon. A release waits for that, to get the real
+// result, but not for a node that was never connected.
+bool Rounds::AwaitsReturn(const Round& round, int node) const {
+  return round.active() && (round.debt_.owed & nodes_.returning()).test(node);
+}
+
+void Rounds::AwaitReturn(Round& round, TimePoint now) {
+  const NodeSet away = (round.debt_.owed & nodes_.returning()) - nodes_.connected();
+  if (!round.active() || away.none()) return;
+  round.deadline = std::min(round.deadline, now + kReturnTime);
+  context_.SetTimer(Timer::kRound, round.tag, round.deadline);
+  if (nodes_.connected().count() >= context_.quorum()) return;
+  for (const int node : away) nodes_.Hurry(node, round.deadline);
+}
+
+Leftover Rounds::leftover() const {
+  Leftover most = Leftover::kNothing;
+  pool_.ForEach([&](Tag, const Round& round) {
+    const NodeSet left = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
+    if (round.state_.overdue || left.none()) return;
+    const bool keeps_others_out = context_.nodes() - left.count() < context_.quorum();
+    most = std::max(most, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
+  });
+  return most;
+}
+
+bool Rounds::SendNext(TimePoint now) {
+  if (!outbox_.Next()) return false;
+  NodeSet not_sent;
+  for (const int node : outbox_.nodes()) {
+    if (!SendTo(node, now)) not_sent.set(node);
+  }
+  if (not_sent.none()) return true;
+  for (Round* const round : outbox_.rounds()) OnNotSent(*round, not_sent, now);
+  return true;
+}
+
+bool Rounds::SendTo(int node, TimePoint now) {
+  Round& first = *outbox_.rounds().front();
+  const NodeSet audience = AudienceOf(first, now);  // It may have changed since AddRequest().
+  if (!audience.test(node)) return false;
+  if (RowOf(first).keys == KindRow::kCreates &&
+      nodes_.backlogs().IsLeftBehind(node, audience, context_.quorum())) {
+    return false;
+  }
+  const Recipient to = nodes_.PrepareRequest(node, first.kind() == RequestKind::kWait, now);
+  if (to.notifies) {
+    first.queue.requested.set(node);
+    first.lease().queue.subscribers.resize(context_.nodes());
+    first.lease().queue.subscribers[node] = to.subscriber;
+  }
+  // A release that directly follows a new connection has no pass yet, so the node hands nothing
+  // over. Such a release stays owed, and is repeated after the admission.
+  if (IsRelease(first) && to.pass.empty() && !nodes_.admission().settled(node)) {
+    for (Round* const round : outbox_.rounds()) {
+      const Lease& lease = round->lease();
+      const bool hands_over = (lease.queued() || lease.share.shares) && !lease.queue.retaken;
+      if (hands_over) round->debt_.early.set(node);
+    }
+  }
+  return nodes_.Send(node, outbox_.tags(), outbox_.CallFor(to), IsRelease(first), now);
+}
+
+void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
+  round.state_.pins -= nodes.count();
+  round.state_.given_text.Assign(nodes, false);
+  for (const int node : nodes) outbox_.OnTextDone(round, node);
+  round.debt_.in_flight.Assign(nodes, false);
+  // Rule 4: a node that was sent nothing need not release anything. (If the request was sent to it
+  // before, the node did not execute it.)
+  if (RowOf(round).keys == KindRow::kCreates) {
+    round.lease().footprint.may_have_keys.Assign(nodes, false);
+  }
+  std::string reason = "too many commands are unanswered";
+  if (!context_.options.admission.tags.empty()) reason += ", or its server was silent for too long";
+  const NodeSet audience = AudienceOf(round, now);
+  for (const int node : nodes& audience) round.votes.Cast(node, Vote::kNoAnswer, reason);
+  for (const int node : nodes - audience) CastProblem(round, node, now);
+  JudgeLater(round);
+}
+
+}  // namespace holdfast::core

@@ -122,7 +122,8 @@ add_library(holdfast ${library_sources})
 
 # The protocol, without any I/O: this target does not know of Asio's settings, and
 # tests/core/layers_test.cmake holds it to that.
-file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS lib/base/*.cc lib/metrics/*.cc lib/redis/core/*.cc lib/lock/core/*.cc)
+file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS lib/base/*.cc lib/metrics/*.cc lib/redis/core/*.cc
+  lib/lock/core/*.cc lib/jobs/*.cc)
 add_library(holdfast_core OBJECT ${core_sources} ${PROJECT_BINARY_DIR}/scripts.cc)
 target_include_directories(holdfast_core PUBLIC lib include PRIVATE ${HIREDIS_INCLUDE_DIR})
 target_link_libraries(holdfast_core PUBLIC absl::status absl::statusor absl::any_invocable absl::flat_hash_map

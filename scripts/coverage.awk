@@ -101,7 +101,7 @@ FNR == 1 { ++input }
 
 # FILE FUNCTIONS MISSED ...
 input == 1 {
-  if ($1 !~ /(^|\/)lib\/(base|metrics|redis\/core|lock\/core)\//) next
+  if ($1 !~ /(^|\/)lib\/(base|jobs|metrics|redis\/core|lock\/core)\//) next
   sub(/.*lib\//, "", $1)
   functions[$1] = $2
   functions_missed[$1] = $3
@@ -112,7 +112,7 @@ input == 1 {
 /^[^ |].*:$/ {
   EndFile()
   file = ""
-  if ($0 !~ /\/lib\/(base|metrics|redis\/core|lock\/core)\//) next
+  if ($0 !~ /\/lib\/(base|jobs|metrics|redis\/core|lock\/core)\//) next
   file = $0
   gsub(/.*\/lib\/|:$/, "", file)
   names[++files] = file

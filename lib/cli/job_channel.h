@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 
 namespace holdfast::cli {
 

@@ -15,7 +15,7 @@ core::JobTime UnixNow() {
 
 JobDriver::JobDriver(const asio::any_io_executor& strand, Client client,
                      core::JobListener& listener, std::size_t max_running)
-    : strand_(strand), board_(*this, listener, {.max_running = max_running}), timer_(strand) {
+    : strand_(strand), scheduler_(*this, listener, {.max_running = max_running}), timer_(strand) {
   UseClient(std::move(client));
 }
 
@@ -35,28 +35,28 @@ void JobDriver::UseClient(Client client) {
 
 void JobDriver::Put(const std::string& name, const std::optional<CronTimes>& times,
                     const JobOptions& options, core::JobTime start) {
-  board_.Put(
+  scheduler_.Put(
       {name, times ? admin::StoredTimes(*times) : "", times ? admin::NextTimeOf(*times) : nullptr,
        DelayOf(name, options.spread), options.overlap, options.missed},
       start);
   Wake();
 }
 
-void JobDriver::Remove(const std::string& name) { board_.Remove(name); }
+void JobDriver::Remove(const std::string& name) { scheduler_.Remove(name); }
 
 void JobDriver::Stop(std::function<void()> on_idle) {
   on_idle_ = std::move(on_idle);
-  board_.Stop();
+  scheduler_.Stop();
   Wake();
 }
 
 void JobDriver::OnRun(std::uint64_t attempt, const core::StartedRun& run) {
-  board_.OnRun(attempt, run);
+  scheduler_.OnRun(attempt, run);
   Wake();
 }
 
 void JobDriver::OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start) {
-  board_.OnAttemptOver(attempt, error, failed_start);
+  scheduler_.OnAttemptOver(attempt, error, failed_start);
   Wake();
 }
 
@@ -71,13 +71,13 @@ void JobDriver::Wake() {
 void JobDriver::Advance() {
   woken_ = false;
   if (next_client_) {
-    if (board_.is_syncing()) return;
+    if (scheduler_.is_syncing()) return;
     state_ = &AdminCalls::StateOf(*next_client_);
     client_ = std::exchange(next_client_, std::nullopt);
-    board_.UseNodes(state().options().key_prefix, state().options().max_ttl);
+    scheduler_.UseNodes(state().options().key_prefix, state().options().max_ttl);
   }
   if (!client_) return;
-  const core::JobTime next = board_.Advance();
+  const core::JobTime next = scheduler_.Advance();
   timer_.expires_after(next - std::chrono::system_clock::now());
   timer_.async_wait([this, alive = std::weak_ptr(alive_)](const asio::error_code& error) {
     if (!error && !alive.expired()) Wake();

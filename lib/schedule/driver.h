@@ -1,4 +1,4 @@
-// Runs a JobBoard in an event loop, with the connections of a client and the system's clock.
+// Runs a SchedulerCore in an event loop, with the connections of a client and the system's clock.
 #ifndef HOLDFAST_SCHEDULE_DRIVER_H_
 #define HOLDFAST_SCHEDULE_DRIVER_H_
 
@@ -16,7 +16,7 @@
 #include "holdfast/client.h"
 #include "holdfast/cron.h"
 #include "holdfast/scheduler.h"
-#include "lock/core/jobs/job_board.h"
+#include "jobs/scheduler_core.h"
 
 namespace holdfast::detail {
 
@@ -41,9 +41,9 @@ class JobDriver final : private core::JobHost {
   void Stop(std::function<void()> on_idle = nullptr);
   // Changes to this client, once it has tried all nodes and the syncs in progress have ended.
   void UseClient(Client client);
-  bool idle() const { return connecting_ == 0 && !woken_ && board_.idle(); }
+  bool idle() const { return connecting_ == 0 && !woken_ && scheduler_.idle(); }
 
-  bool MayStart(std::uint64_t attempt) { return board_.MayStart(attempt); }
+  bool MayStart(std::uint64_t attempt) { return scheduler_.MayStart(attempt); }
   void OnRun(std::uint64_t attempt, const core::StartedRun& run);
   void OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start);
 
@@ -64,7 +64,7 @@ class JobDriver final : private core::JobHost {
   std::optional<Client> client_;
   ClientState* state_ = nullptr;  // Of client_.
   std::optional<Client> next_client_;
-  core::JobBoard board_;
+  core::SchedulerCore scheduler_;
   asio::steady_timer timer_;
   // Expires with this object, for a handler of the timer that is already queued then.
   const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);

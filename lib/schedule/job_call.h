@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "holdfast/detail/stoppable.h"
-#include "lock/core/jobs/job_host.h"
+#include "jobs/job_host.h"
 #include "net/async.h"
 #include "schedule/driver.h"
 #include "schedule/job_loop.h"
@@ -29,7 +29,7 @@ class JobCall : public std::enable_shared_from_this<JobCall> {
     JobDriver& driver;
     std::stop_token stop;   // The scheduler stops.
     std::stop_token hurry;  // The scheduler's patience is over.
-    // The last call, with the arguments of JobBoard::OnAttemptOver.
+    // The last call, with the arguments of SchedulerCore::OnAttemptOver.
     std::function<void(const std::string& error, bool failed_start)> on_over;
   };
 

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
 #include "holdfast/cron.h"
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 
 namespace holdfast {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "holdfast/detail/async_call.h"
 #include "holdfast/sync/scheduler.h"
-#include "lock/core/jobs/job_host.h"
+#include "jobs/job_host.h"
 #include "net/background.h"
 
 namespace holdfast::detail {

@@ -19,19 +19,19 @@ set(folders
   "lock/core/nodes: base redis/core lock/core/scripts"
   "lock/core: base redis/core lock/core/scripts lock/core/nodes"
   "lock/core/engine: base metrics redis/core lock/core"
-  "lock/core/jobs: base lock/core"
+  "jobs: base lock/core"
   "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
-  "lock/admin: base net lock/core lock/core/jobs lock"
+  "lock/admin: base net lock/core jobs lock"
   "cache: base net redis/core redis"
-  "schedule: base metrics net lock/core lock/core/jobs lock lock/admin"
+  "schedule: base metrics net lock/core jobs lock lock/admin"
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
   "c: base net config"
-  "cli: base net lock/core lock/core/jobs config"
+  "cli: base net lock/core jobs config"
   "cli/locks: base lock/core cli"
-  "cli/run: base net lock/core/jobs cli"
-  "cli/schedule: base net lock/core lock/core/jobs schedule config cli"
+  "cli/run: base net jobs cli"
+  "cli/schedule: base net lock/core jobs schedule config cli"
   "cli/nodes: net lock/core cli"
   "cli/bench: base metrics net lock/core cli cli/nodes")
 set(most_floors 10)
@@ -43,7 +43,7 @@ set(parts answers requests outbox rounds leases extensions repairs releases quer
 
 # The parts without I/O, and what no line of them may match.
 set(pure base metrics redis/core redis/core/cluster lock/core/scripts lock/core/nodes lock/core
-  lock/core/engine lock/core/jobs testing/model)
+  lock/core/engine jobs testing/model)
 set(forbidden
   "#include *[<\"]asio"
   "#include *<(thread|mutex|shared_mutex|condition_variable|future|atomic|semaphore|stop_token)>"

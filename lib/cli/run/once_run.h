@@ -13,7 +13,7 @@
 #include "cli/run/prefix_relay.h"
 #include "cli/run/run_command.h"
 #include "cli/session.h"
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 
 namespace holdfast::cli {
 

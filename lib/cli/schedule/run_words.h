@@ -9,7 +9,7 @@
 #include "cli/job_log.h"
 #include "cli/job_process.h"
 #include "cli/schedule/jobs.h"
-#include "lock/core/jobs/job_host.h"
+#include "jobs/job_host.h"
 
 namespace holdfast::cli {
 

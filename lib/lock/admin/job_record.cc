@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "jobs/job_nodes.h"
 #include "lock/admin/judge.h"
-#include "lock/core/jobs/job_nodes.h"
 
 namespace holdfast::admin {
 namespace {

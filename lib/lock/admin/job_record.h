@@ -6,7 +6,7 @@
 
 #include "holdfast/admin.h"
 #include "holdfast/cron.h"
-#include "lock/core/jobs/job_rules.h"
+#include "jobs/job_rules.h"
 #include "lock/core/query.h"
 
 namespace holdfast::admin {

@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "holdfast/client.h"
 #include "holdfast/detail/admin_calls.h"
+#include "jobs/job_sync.h"
 #include "lock/admin/job_record.h"
 #include "lock/admin/operation.h"
 #include "lock/core/failure.h"
-#include "lock/core/jobs/job_sync.h"
 
 namespace holdfast::admin {
 namespace {

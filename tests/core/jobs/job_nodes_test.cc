@@ -1,5 +1,5 @@
 // Syncs and verdicts for answers of the nodes that the scenes rarely produce.
-#include "lock/core/jobs/job_nodes.h"
+#include "jobs/job_nodes.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "core/replies.h"
-#include "lock/core/jobs/job_rules.h"
-#include "lock/core/jobs/job_sync.h"
+#include "jobs/job_rules.h"
+#include "jobs/job_sync.h"
 #include "redis/core/reply.h"
 
 namespace holdfast::core::job_nodes_test {

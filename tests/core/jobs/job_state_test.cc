@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/seed.h"
-#include "lock/core/jobs/mark_list.h"
+#include "jobs/mark_list.h"
 #include "sim/random.h"
 
 namespace holdfast::core::job_state_test {

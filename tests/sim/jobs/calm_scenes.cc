@@ -221,7 +221,7 @@ void Director::Crowd() {
   while (world.now() < T(4)) {
     Wait(1s, 8s);
     Host& host = hosts[Below(static_cast<int>(hosts.size()))];
-    if (Chance(50)) host.Tell([](JobBoard& board) { board.Remove("job1"); });
+    if (Chance(50)) host.Tell([](SchedulerCore& board) { board.Remove("job1"); });
     Wait(0s, 500ms);
     host.Load();
   }

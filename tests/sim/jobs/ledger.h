@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/jobs/job_rules.h"
+#include "jobs/job_rules.h"
 #include "sim/jobs/world.h"
 
 namespace holdfast::core::job_sim {

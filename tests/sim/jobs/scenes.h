@@ -1,4 +1,4 @@
-// The simulator of schedulers: the real JobBoard and the real scripts, in scenes from a seed.
+// The simulator of schedulers: the real SchedulerCore and the real scripts, in scenes from a seed.
 #ifndef HOLDFAST_TESTS_SIM_JOBS_SCENES_H_
 #define HOLDFAST_TESTS_SIM_JOBS_SCENES_H_
 

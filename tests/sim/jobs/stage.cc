@@ -12,31 +12,31 @@ Host::Host(Stage& stage, Process& its_process)
     : process(its_process),
       stage_(stage),
       world_(stage.world),
-      board_(*this, *this, {"", world_.max_ttl, stage.max_running}),
+      scheduler_(*this, *this, {"", world_.max_ttl, stage.max_running}),
       started_(world_.now()) {}
 
 void Host::Load() {
   times_ = stage_.job().spec.times;
   world_.Say(process.name, "loads ", times_);
-  for (const Ledger& job : stage_.jobs) board_.Put(job.spec, Now());
+  for (const Ledger& job : stage_.jobs) scheduler_.Put(job.spec, Now());
   WakeIn(0ms);
 }
 
-void Host::Tell(const std::function<void(JobBoard&)>& change) {
-  change(board_);
+void Host::Tell(const std::function<void(SchedulerCore&)>& change) {
+  change(scheduler_);
   WakeIn(0ms);
 }
 
 void Host::Stop() {
   stopping_ = true;
-  Tell([](JobBoard& board) { board.Stop(); });
+  Tell([](SchedulerCore& board) { board.Stop(); });
 }
 
 void Host::WakeIn(milliseconds delay) {
   world_.After(process, delay, [this, timer = ++timer_] {
     if (timer != timer_) return;
-    const JobTime next = board_.Advance();
-    if (stopping_ && board_.idle()) return stage_.Kill(process);
+    const JobTime next = scheduler_.Advance();
+    if (stopping_ && scheduler_.idle()) return stage_.Kill(process);
     if (next <= Now()) world_.Fail("the board asks to be called again at once");
     WakeIn(next - Now());
   });
@@ -71,7 +71,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
   const std::uint64_t id = attempt.id;
   AttemptPlan plan = {attempt.planned, attempt.wait};
   plan.may_start = [this, id, &job, due = attempt.planned + job.spec.delay] {
-    if (!board_.MayStart(id)) return false;
+    if (!scheduler_.MayStart(id)) return false;
     if (job.spec.missed == Missed::kNone && job.spec.overlap != Overlap::kQueue &&
         Now() > due + 60s) {
       world_.Fail("a job with `missed: none` starts more than a minute late");
@@ -79,7 +79,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
     return true;
   };
   plan.on_run = [this, id](const StartedRun& run) {
-    Tell([&](JobBoard& board) { board.OnRun(id, run); });
+    Tell([&](SchedulerCore& board) { board.OnRun(id, run); });
   };
   plan.on_over = [this, id](bool failed_start) { EndAttempt(id, failed_start); };
   job_sim::StartAttempt(world_, process, job, stage_.mishaps, std::move(plan));
@@ -87,7 +87,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
 
 void Host::EndAttempt(std::uint64_t id, bool failed_start) {
   --attempts_;
-  Tell([&](JobBoard& board) { board.OnAttemptOver(id, "", failed_start); });
+  Tell([&](SchedulerCore& board) { board.OnAttemptOver(id, "", failed_start); });
 }
 
 void Host::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {

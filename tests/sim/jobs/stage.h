@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/jobs/job_board.h"
+#include "jobs/scheduler_core.h"
 #include "sim/jobs/attempt.h"
 #include "sim/jobs/ledger.h"
 #include "sim/jobs/world.h"
@@ -17,7 +17,7 @@ namespace holdfast::core::job_sim {
 
 class Stage;
 
-// A scheduler process with the real JobBoard.
+// A scheduler process with the real SchedulerCore.
 class Host : JobHost, JobListener {
  public:
   Host(Stage& stage, Process& its_process);
@@ -25,7 +25,7 @@ class Host : JobHost, JobListener {
   // Takes the jobs as they are deployed now.
   void Load();
   // Changes the board, as JobDriver does.
-  void Tell(const std::function<void(JobBoard&)>& change);
+  void Tell(const std::function<void(SchedulerCore&)>& change);
   void EndAttempt(std::uint64_t id, bool failed_start = false);
   // Ends the process once the board is idle.
   void Stop();
@@ -54,7 +54,7 @@ class Host : JobHost, JobListener {
 
   Stage& stage_;
   World& world_;
-  JobBoard board_;
+  SchedulerCore scheduler_;
   const JobTime started_;
   std::string times_;  // Of the first job.
   std::uint64_t timer_ = 0;

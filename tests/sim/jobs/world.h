@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 #include "lock/core/query.h"
 #include "sim/random.h"
 #include "testing/model/lua_node.h"

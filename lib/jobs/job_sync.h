@@ -1,6 +1,6 @@
 // J1: merges a copy of a job's record with the records of the nodes, in both directions.
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_SYNC_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_SYNC_H_
+#ifndef HOLDFAST_JOBS_JOB_SYNC_H_
+#define HOLDFAST_JOBS_JOB_SYNC_H_
 
 #include <functional>
 #include <memory>
@@ -8,8 +8,8 @@
 #include <string>
 
 #include "absl/functional/any_invocable.h"
-#include "lock/core/jobs/job_nodes.h"
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_nodes.h"
+#include "jobs/job_state.h"
 #include "lock/core/query.h"
 
 namespace holdfast::core {
@@ -43,4 +43,4 @@ void ChangeJob(SendJobQuery send, const std::string& lock_key, JobChange change,
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_SYNC_H_
+#endif  // HOLDFAST_JOBS_JOB_SYNC_H_

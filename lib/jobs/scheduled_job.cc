@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_tracker.h"
+#include "jobs/scheduled_job.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +10,7 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr JobTracker::Turn kSyncAtOnce = {.sync_at = JobTime()};
+constexpr ScheduledJob::Turn kSyncAtOnce = {.sync_at = JobTime()};
 
 constexpr milliseconds kShortestJobPoll{20};
 constexpr milliseconds kLongestJobPoll{2'000};
@@ -32,13 +32,13 @@ std::string ScheduleText(const std::string& times) {
 
 }  // namespace
 
-void JobTracker::Define(JobSpec spec, JobTime start) {
+void ScheduledJob::Define(JobSpec spec, JobTime start) {
   spec_ = std::move(spec);
   start_ = start;
   work_.retry_at = {};
 }
 
-JobTracker::Turn JobTracker::Decide(const JobNodes& nodes) {
+ScheduledJob::Turn ScheduledJob::Decide(const JobNodes& nodes) {
   const JobTime now = host_.Now();
   // The clock may have been set back.
   for (JobTime* const time : {&start_, &work_.since, &noticed_at_}) *time = std::min(*time, now);
@@ -58,7 +58,7 @@ JobTracker::Turn JobTracker::Decide(const JobNodes& nodes) {
   return turn;
 }
 
-JobTracker::Turn JobTracker::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
+ScheduledJob::Turn ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
   const std::optional<JobGap> closed = std::exchange(closing_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
   if (!reported_ && stored.number > 0) reported_ = state_.settled();
@@ -91,7 +91,7 @@ JobTracker::Turn JobTracker::DecideWithQuorum(const JobNodes& nodes, JobTime now
   return Follow(rules.Judge(spec_, now, own));
 }
 
-JobTracker::Turn JobTracker::Register(const JobNodes& nodes) {
+ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
   const std::optional<JobGap> closed = std::exchange(closing_, std::nullopt);
   const JobSchedule stored = state_.schedule();
   // J7: the schedule that was deployed last is in force.
@@ -130,7 +130,7 @@ JobTracker::Turn JobTracker::Register(const JobNodes& nodes) {
   return kSyncAtOnce;
 }
 
-JobTracker::Turn JobTracker::Follow(JobVerdict verdict) {
+ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
   if (verdict.kind == JobVerdict::Kind::kWait) return Wait(verdict.why);
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
     work_.start_by = verdict.start_by;
@@ -155,7 +155,7 @@ JobTracker::Turn JobTracker::Follow(JobVerdict verdict) {
 }
 
 // The board syncs all jobs when the nodes return.
-JobTracker::Turn JobTracker::AwaitServers(const JobNodes& nodes) {
+ScheduledJob::Turn ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.after) return {};
   const JobTime time = state_.schedule().times == spec_.times
                            ? FirstOpenTime(state_, spec_.after)
@@ -165,7 +165,7 @@ JobTracker::Turn JobTracker::AwaitServers(const JobNodes& nodes) {
   return Wait(nodes.Troubles());
 }
 
-JobTracker::Turn JobTracker::Wait(const std::string& why) {
+ScheduledJob::Turn ScheduledJob::Wait(const std::string& why) {
   const JobTime now = host_.Now();
   const milliseconds waited = now - work_.since;
   if (!why.empty()) work_.detail = why;
@@ -178,12 +178,12 @@ JobTracker::Turn JobTracker::Wait(const std::string& why) {
   return {std::min(now + std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll), NextDue(now))};
 }
 
-void JobTracker::WorkOn(JobTime time) {
+void ScheduledJob::WorkOn(JobTime time) {
   if (time != work_.time) work_ = {.time = time, .since = host_.Now()};
 }
 
 // The board syncs again when it has a slot. Until then, only a later time can change the verdict.
-JobTracker::Turn JobTracker::AwaitSlot(bool is_full) {
+ScheduledJob::Turn ScheduledJob::AwaitSlot(bool is_full) {
   if (is_full) {
     work_.detail = "this host is running its maximum number of jobs";
     Notify(absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ", work_.detail),
@@ -192,7 +192,7 @@ JobTracker::Turn JobTracker::AwaitSlot(bool is_full) {
   return {std::min(NextDue(host_.Now()), std::min(work_.start_by, kJobNever) + seconds(1))};
 }
 
-void JobTracker::BeginAttempt(std::uint64_t id) {
+void ScheduledJob::BeginAttempt(std::uint64_t id) {
   const JobTime now = host_.Now();
   const JobTime due = work_.time + spec_.delay;
   const milliseconds wait = std::clamp(std::max(NextDue(due) - now, now - work_.since),
@@ -203,11 +203,11 @@ void JobTracker::BeginAttempt(std::uint64_t id) {
 }
 
 // J4: the wait for the lock may have taken long.
-bool JobTracker::MayStart(std::uint64_t id) {
+bool ScheduledJob::MayStart(std::uint64_t id) {
   return attempt_ && attempt_->id == id && spec_.after && host_.Now() <= work_.start_by;
 }
 
-void JobTracker::OnRun(std::uint64_t id, const StartedRun& run) {
+void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
   if (attempt_ && attempt_->id == id) attempt_.reset();
   state_.Note(run);
   if (run.run.ended) {
@@ -218,7 +218,7 @@ void JobTracker::OnRun(std::uint64_t id, const StartedRun& run) {
   ran_here_.push_back(run.run.planned);
 }
 
-void JobTracker::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
+void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
   own_runs_.erase(id);
   if (!attempt_ || attempt_->id != id) return;
   const JobTime now = host_.Now();
@@ -231,7 +231,7 @@ void JobTracker::OnAttemptOver(std::uint64_t id, const std::string& error, bool 
   work_.detail = error;
 }
 
-void JobTracker::ReportOutcomes() {
+void ScheduledJob::ReportOutcomes() {
   if (!reported_) return;
   const JobTime last = state_.settled();
   const JobTime before = std::exchange(*reported_, last);
@@ -255,7 +255,7 @@ void JobTracker::ReportOutcomes() {
 
 // A notice that `repeats` comes again for later scheduled times, ever more rarely, and ignores
 // changes of detail.
-void JobTracker::Notify(const std::string& text, bool repeats) {
+void ScheduledJob::Notify(const std::string& text, bool repeats) {
   const JobTime now = host_.Now();
   const std::size_t hash =
       std::hash<std::string>()(repeats ? text.substr(0, text.find(" (")) : text);
@@ -266,11 +266,11 @@ void JobTracker::Notify(const std::string& text, bool repeats) {
   listener_.OnNotice(spec_.name, text);
 }
 
-JobTime JobTracker::NextNotice() const {
+JobTime ScheduledJob::NextNotice() const {
   return std::max(NextDue(noticed_at_), noticed_at_ + notice_pause_);
 }
 
-JobTime JobTracker::NextDue(JobTime time) const {
+JobTime ScheduledJob::NextDue(JobTime time) const {
   return spec_.after ? spec_.after(time - spec_.delay) + spec_.delay : kJobNever;
 }
 

@@ -1,6 +1,6 @@
 // What the nodes store of one job, as scripts/job.lua reports it.
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_NODES_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_NODES_H_
+#ifndef HOLDFAST_JOBS_JOB_NODES_H_
+#define HOLDFAST_JOBS_JOB_NODES_H_
 
 #include <algorithm>
 #include <functional>
@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/jobs/job_state.h"
-#include "lock/core/jobs/mark_list.h"
+#include "jobs/job_state.h"
+#include "jobs/mark_list.h"
 #include "lock/core/query.h"
 
 namespace holdfast::core {
@@ -105,4 +105,4 @@ class JobNodes {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_NODES_H_
+#endif  // HOLDFAST_JOBS_JOB_NODES_H_

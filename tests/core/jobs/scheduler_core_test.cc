@@ -12,15 +12,15 @@ namespace {
 using ::testing::Contains;
 using ::testing::HasSubstr;
 
-class JobBoardTest : public ::testing::Test {
+class SchedulerCoreTest : public ::testing::Test {
  protected:
-  JobBoardTest() {
+  SchedulerCoreTest() {
     stage_.most_skew = 0ms;
     world_.max_ttl = 30s;
     world_.AddServers(3, true);
     Until(kEpoch + 2s);
   }
-  ~JobBoardTest() override {
+  ~SchedulerCoreTest() override {
     for (Ledger& job : stage_.jobs) job.CheckEnd();
     EXPECT_EQ(world_.finding(), "");
   }
@@ -64,14 +64,14 @@ class JobBoardTest : public ::testing::Test {
   World& world_ = stage_.world;
 };
 
-TEST_F(JobBoardTest, ManyJobsThatAreDueAtOnceAllRun) {
+TEST_F(SchedulerCoreTest, ManyJobsThatAreDueAtOnceAllRun) {
   for (int i = 0; i < 70; ++i) AddJob().Owe(Owed::kPunctualRun, world_.now());
   stage_.StartHost();
   Until(T(1) + 4s);
   EXPECT_EQ(stage_.jobs.back().runs(), 1U);
 }
 
-TEST_F(JobBoardTest, CatchUpIsLimitedToTheLast100Times) {
+TEST_F(SchedulerCoreTest, CatchUpIsLimitedToTheLast100Times) {
   AddJob(Missed::kAll);
   Register();
   Until(T(150) + 1s);
@@ -81,7 +81,7 @@ TEST_F(JobBoardTest, CatchUpIsLimitedToTheLast100Times) {
   EXPECT_TRUE(stage_.job().HasRun(T(51)));
 }
 
-TEST_F(JobBoardTest, CatchUpIsLimitedTo31Days) {
+TEST_F(SchedulerCoreTest, CatchUpIsLimitedTo31Days) {
   stage_.period = 20 * 24h;
   const JobTime first = AddJob(Missed::kAll).spec.after(world_.now());
   Register();
@@ -93,7 +93,7 @@ TEST_F(JobBoardTest, CatchUpIsLimitedTo31Days) {
   EXPECT_TRUE(stage_.job().HasRun(first + stage_.period));
 }
 
-TEST_F(JobBoardTest, The31DaysCountByTheClocksOfTheServers) {
+TEST_F(SchedulerCoreTest, The31DaysCountByTheClocksOfTheServers) {
   stage_.period = 20 * 24h;
   const JobTime first = AddJob(Missed::kAll).spec.after(world_.now());
   Register();
@@ -106,7 +106,7 @@ TEST_F(JobBoardTest, The31DaysCountByTheClocksOfTheServers) {
   EXPECT_TRUE(stage_.job().HasRun(first + stage_.period));
 }
 
-TEST_F(JobBoardTest, LastTimeThatTheServersRefuseIsGivenUpAtOnce) {
+TEST_F(SchedulerCoreTest, LastTimeThatTheServersRefuseIsGivenUpAtOnce) {
   for (const Missed missed : {Missed::kAll, Missed::kLatest, Missed::kNone}) {
     AddJob(missed).Owe(Owed::kPunctualRun, T(1));
   }
@@ -124,7 +124,7 @@ TEST_F(JobBoardTest, LastTimeThatTheServersRefuseIsGivenUpAtOnce) {
   EXPECT_EQ(Gaps(), "10-10 forgotten");
 }
 
-TEST_F(JobBoardTest, ServersThatRefuseWritesForLongCostNoRun) {
+TEST_F(SchedulerCoreTest, ServersThatRefuseWritesForLongCostNoRun) {
   AddJob(Missed::kAll).Owe(Owed::kRun, world_.now());
   stage_.StartHost();
   Until(T(1) - 1s);
@@ -133,7 +133,7 @@ TEST_F(JobBoardTest, ServersThatRefuseWritesForLongCostNoRun) {
   EXPECT_EQ(Gaps(), "");
 }
 
-TEST_F(JobBoardTest, ForeignLockIsNamedUntilTheTimeIsSuperseded) {
+TEST_F(SchedulerCoreTest, ForeignLockIsNamedUntilTheTimeIsSuperseded) {
   AddJob();
   SetOnAll("job0", "of another program");
   const Host& host = stage_.StartHost();
@@ -143,7 +143,7 @@ TEST_F(JobBoardTest, ForeignLockIsNamedUntilTheTimeIsSuperseded) {
   EXPECT_THAT(host.gaps.at(0).second, HasSubstr("another program"));
 }
 
-TEST_F(JobBoardTest, CommandThatCannotStartIsTriedAgainAndThenMissed) {
+TEST_F(SchedulerCoreTest, CommandThatCannotStartIsTriedAgainAndThenMissed) {
   AddJob();
   stage_.mishaps.failed_starts = 100;
   stage_.StartHost();
@@ -154,7 +154,7 @@ TEST_F(JobBoardTest, CommandThatCannotStartIsTriedAgainAndThenMissed) {
   EXPECT_TRUE(stage_.job().HasRun(T(2)));
 }
 
-TEST_F(JobBoardTest, QueuedRunIsNotLateWhileThePreviousRunLasts) {
+TEST_F(SchedulerCoreTest, QueuedRunIsNotLateWhileThePreviousRunLasts) {
   stage_.period = 100s;
   AddJob(Missed::kNone, Overlap::kQueue);
   Register();
@@ -172,7 +172,7 @@ TEST_F(JobBoardTest, QueuedRunIsNotLateWhileThePreviousRunLasts) {
   EXPECT_EQ(Gaps(), "");
 }
 
-TEST_F(JobBoardTest, DisabledJobClosesItsOpenTimesAndIsNotCaughtUp) {
+TEST_F(SchedulerCoreTest, DisabledJobClosesItsOpenTimesAndIsNotCaughtUp) {
   AddJob(Missed::kAll);
   Register();
   Until(T(2) + 3s);
@@ -190,7 +190,7 @@ TEST_F(JobBoardTest, DisabledJobClosesItsOpenTimesAndIsNotCaughtUp) {
   EXPECT_TRUE(stage_.job().HasRun(T(5)));
 }
 
-TEST_F(JobBoardTest, RetiredJobStandsByUntilItIsLoadedAgain) {
+TEST_F(SchedulerCoreTest, RetiredJobStandsByUntilItIsLoadedAgain) {
   AddJob();
   EXPECT_EQ(Order(JobChange::kRetire), false) << "nothing is known of the job";
   Host& host = stage_.StartHost();
@@ -209,7 +209,7 @@ TEST_F(JobBoardTest, RetiredJobStandsByUntilItIsLoadedAgain) {
   EXPECT_TRUE(stage_.job().HasRun(T(2)));
 }
 
-TEST_F(JobBoardTest, ChangedSpreadKeepsTheCatchUp) {
+TEST_F(SchedulerCoreTest, ChangedSpreadKeepsTheCatchUp) {
   AddJob(Missed::kAll).Owe(Owed::kRun, T(1) - 1s);
   Register();
   Until(T(2) + 5s);
@@ -219,7 +219,7 @@ TEST_F(JobBoardTest, ChangedSpreadKeepsTheCatchUp) {
   EXPECT_EQ(Record().schedule().delay, 1s);
 }
 
-TEST_F(JobBoardTest, ScheduleOfALaterReleaseIsReplaced) {
+TEST_F(SchedulerCoreTest, ScheduleOfALaterReleaseIsReplaced) {
   AddJob().Owe(Owed::kRun, world_.now());
   SetOnAll("holdfast:job:job0", "schedule:4:1:1:0:Mars daily\n");
   stage_.StartHost();
@@ -227,7 +227,7 @@ TEST_F(JobBoardTest, ScheduleOfALaterReleaseIsReplaced) {
   EXPECT_EQ(Record().schedule().number, 5);
 }
 
-TEST_F(JobBoardTest, HostWhoseClockIsAheadWaitsForTheServers) {
+TEST_F(SchedulerCoreTest, HostWhoseClockIsAheadWaitsForTheServers) {
   AddJob().Owe(Owed::kPunctualRun, world_.now());
   Host& host = stage_.hosts.emplace_back(stage_, stage_.NewProcess("host"));
   host.process.skew = 1h;
@@ -237,7 +237,7 @@ TEST_F(JobBoardTest, HostWhoseClockIsAheadWaitsForTheServers) {
   EXPECT_EQ(Gaps(), "");
 }
 
-TEST_F(JobBoardTest, StalledAttemptDoesNotHoldUpTheJob) {
+TEST_F(SchedulerCoreTest, StalledAttemptDoesNotHoldUpTheJob) {
   AddJob();
   Host& host = stage_.StartHost();
   Until(T(1) - 1s);
@@ -247,24 +247,24 @@ TEST_F(JobBoardTest, StalledAttemptDoesNotHoldUpTheJob) {
   Until(T(7) + 3s);
   EXPECT_EQ(Gaps(), "10-60 superseded");
   EXPECT_TRUE(stage_.job().HasRun(T(7)));
-  host.Tell([](JobBoard& board) { EXPECT_FALSE(board.MayStart(1)); });
+  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStart(1)); });
   host.EndAttempt(1);
 }
 
-TEST_F(JobBoardTest, StalledAttemptDoesNotDisturbItsSuccessor) {
+TEST_F(SchedulerCoreTest, StalledAttemptDoesNotDisturbItsSuccessor) {
   AddJob();
   stage_.mishaps.hangs = true;
   Host& host = stage_.StartHost();
   Until(T(7) + 3s);
-  host.Tell([](JobBoard& board) { EXPECT_FALSE(board.MayStart(1)); });
+  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStart(1)); });
   host.EndAttempt(1);
-  host.Tell([](JobBoard& board) { EXPECT_TRUE(board.MayStart(2)); });
+  host.Tell([](SchedulerCore& board) { EXPECT_TRUE(board.MayStart(2)); });
   stage_.Deploy("");
   host.Load();
-  host.Tell([](JobBoard& board) { EXPECT_FALSE(board.MayStart(2)) << "the job is disabled"; });
+  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStart(2)) << "the job is disabled"; });
 }
 
-TEST_F(JobBoardTest, OpenTimesOfAPausedJobAreSkippedWhenItsScheduleChanges) {
+TEST_F(SchedulerCoreTest, OpenTimesOfAPausedJobAreSkippedWhenItsScheduleChanges) {
   AddJob();
   Register();
   Order(JobChange::kPause);
@@ -275,14 +275,14 @@ TEST_F(JobBoardTest, OpenTimesOfAPausedJobAreSkippedWhenItsScheduleChanges) {
   EXPECT_EQ(Gaps(), "10-20 paused");
 }
 
-TEST_F(JobBoardTest, RemovedOrStoppedJobsStartNothing) {
+TEST_F(SchedulerCoreTest, RemovedOrStoppedJobsStartNothing) {
   stage_.max_running = 1;
   for (int i = 0; i < 3; ++i) AddJob(Missed::kNone);
   stage_.mishaps.hangs = true;
   Host& host = stage_.StartHost();
   Until(T(1) + 1s);
   EXPECT_THAT(host.notices, Contains(HasSubstr("its maximum number of jobs")));
-  host.Tell([](JobBoard& board) {
+  host.Tell([](SchedulerCore& board) {
     EXPECT_TRUE(board.MayStart(1));
     for (const char* name : {"job0", "job1", "job2", "unknown"}) board.Remove(name);
     EXPECT_FALSE(board.MayStart(1));
@@ -291,21 +291,21 @@ TEST_F(JobBoardTest, RemovedOrStoppedJobsStartNothing) {
   Until(T(1) + 2s);
   host.Load();
   Until(T(1) + 3s);
-  host.Tell([](JobBoard& board) {
+  host.Tell([](SchedulerCore& board) {
     board.Stop();
     EXPECT_FALSE(board.MayStart(2));
     EXPECT_FALSE(board.idle());
   });
   host.EndAttempt(2);
   Until(T(2) + 1s);
-  host.Tell([](JobBoard& board) { EXPECT_TRUE(board.idle()); });
+  host.Tell([](SchedulerCore& board) { EXPECT_TRUE(board.idle()); });
 }
 
-TEST_F(JobBoardTest, JobsGoOnAfterTheHostHasConnectedAgain) {
+TEST_F(SchedulerCoreTest, JobsGoOnAfterTheHostHasConnectedAgain) {
   AddJob().Owe(Owed::kPunctualRun, world_.now());
   Host& host = stage_.StartHost();
   Until(T(1) + 4s);
-  host.Tell([this](JobBoard& board) {
+  host.Tell([this](SchedulerCore& board) {
     ASSERT_FALSE(board.is_syncing());
     board.UseNodes("", world_.max_ttl);
   });
@@ -313,7 +313,7 @@ TEST_F(JobBoardTest, JobsGoOnAfterTheHostHasConnectedAgain) {
   EXPECT_EQ(stage_.job().runs(), 2U);
 }
 
-TEST_F(JobBoardTest, LossyNetworkDoesNotFloodTheLog) {
+TEST_F(SchedulerCoreTest, LossyNetworkDoesNotFloodTheLog) {
   AddJob().keeps = false;
   const Host& host = stage_.StartHost();
   world_.lost_percent = 35;
@@ -323,7 +323,7 @@ TEST_F(JobBoardTest, LossyNetworkDoesNotFloodTheLog) {
   EXPECT_LE(host.notices.size(), 30U);
 }
 
-TEST_F(JobBoardTest, CommandWithoutAQuorumFails) {
+TEST_F(SchedulerCoreTest, CommandWithoutAQuorumFails) {
   AddJob();
   world_.servers[0].down_till = world_.servers[1].down_till = T(1);
   EXPECT_EQ(Order(JobChange::kPause), std::nullopt);

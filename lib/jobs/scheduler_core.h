@@ -1,7 +1,8 @@
-// JobBoard: the jobs of one scheduler. Decides when each job is synced, and bounds the syncs and
-// the runs in progress. The library's Scheduler, the program and the simulator all run this class.
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_BOARD_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_BOARD_H_
+// SchedulerCore: the jobs of one scheduler. Decides when each job is synced, and bounds the syncs
+// and the runs in progress. The library's Scheduler, the program and the simulator all run this
+// class.
+#ifndef HOLDFAST_JOBS_SCHEDULER_CORE_H_
+#define HOLDFAST_JOBS_SCHEDULER_CORE_H_
 
 #include <cstdint>
 #include <deque>
@@ -11,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "lock/core/jobs/job_host.h"
-#include "lock/core/jobs/job_sync.h"
-#include "lock/core/jobs/job_tracker.h"
+#include "jobs/job_host.h"
+#include "jobs/job_sync.h"
+#include "jobs/scheduled_job.h"
 
 namespace holdfast::core {
 
@@ -25,9 +26,9 @@ struct JobBoardOptions {
 
 // Calls only note what has to be done. After any of them, and after any answer of the nodes, the
 // owner calls Advance(). The board must not be destroyed while it waits for answers.
-class JobBoard {
+class SchedulerCore {
  public:
-  JobBoard(JobHost& host, JobListener& listener, JobBoardOptions options)
+  SchedulerCore(JobHost& host, JobListener& listener, JobBoardOptions options)
       : host_(host), listener_(listener), options_(std::move(options)) {}
 
   // Adds a job, or replaces its definition. Runs in progress continue, also after Remove().
@@ -55,7 +56,7 @@ class JobBoard {
 
  private:
   struct Entry {
-    JobTracker tracker;
+    ScheduledJob tracker;
     JobTime sync_at = kJobNever;
     int attempts = 0;
     bool syncing = false;
@@ -110,4 +111,4 @@ class JobBoard {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_BOARD_H_
+#endif  // HOLDFAST_JOBS_SCHEDULER_CORE_H_

@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_board.h"
+#include "jobs/scheduler_core.h"
 
 #include <algorithm>
 
@@ -20,7 +20,7 @@ constexpr milliseconds kOutageNoticePause{10'000};
 
 }  // namespace
 
-void JobBoard::Put(JobSpec spec, JobTime start) {
+void SchedulerCore::Put(JobSpec spec, JobTime start) {
   Entry& entry = entries_.try_emplace(spec.name, Entry{{host_, listener_}}).first->second;
   // The timers refer to the name.
   Schedule(entry, kJobNever);
@@ -29,28 +29,28 @@ void JobBoard::Put(JobSpec spec, JobTime start) {
   SyncSoon(entry);
 }
 
-void JobBoard::Remove(const std::string& name) {
+void SchedulerCore::Remove(const std::string& name) {
   const auto found = entries_.find(name);
   if (found == entries_.end()) return;
   found->second.removed = true;
   EraseIfDone(found->second);
 }
 
-void JobBoard::UseNodes(std::string key_prefix, milliseconds max_ttl) {
+void SchedulerCore::UseNodes(std::string key_prefix, milliseconds max_ttl) {
   options_.key_prefix = std::move(key_prefix);
   options_.max_ttl = max_ttl;
   troubled_.clear();
   for (auto& [name, entry] : entries_) SyncSoon(entry);
 }
 
-bool JobBoard::EraseIfDone(Entry& entry) {
+bool SchedulerCore::EraseIfDone(Entry& entry) {
   if (!entry.removed || entry.syncing || entry.unsaved || entry.attempts > 0) return false;
   Schedule(entry, kJobNever);
   entries_.erase(entries_.find(entry.tracker.spec().name));
   return true;
 }
 
-void JobBoard::Schedule(Entry& entry, JobTime time) {
+void SchedulerCore::Schedule(Entry& entry, JobTime time) {
   const std::string_view name = entry.tracker.spec().name;
   timers_.erase({entry.sync_at, name});
   entry.sync_at = std::min(time, kJobNever);
@@ -58,12 +58,12 @@ void JobBoard::Schedule(Entry& entry, JobTime time) {
 }
 
 // The present time, not an earlier one, so that a busy job cannot starve the others.
-void JobBoard::SyncSoon(Entry& entry) {
+void SchedulerCore::SyncSoon(Entry& entry) {
   entry.outdated = entry.syncing;
   if (!entry.syncing) Schedule(entry, std::min(entry.sync_at, host_.Now()));
 }
 
-JobTime JobBoard::Advance() {
+JobTime SchedulerCore::Advance() {
   const JobTime now = host_.Now();
   const milliseconds tick =
       std::min(options_.max_ttl / 3, troubled_.empty() ? kLongestTick : kDegradedTick);
@@ -93,7 +93,7 @@ JobTime JobBoard::Advance() {
   return std::min(last_tick_ + tick, has_timer ? timers_.begin()->first : kJobNever);
 }
 
-void JobBoard::Sweep() {
+void SchedulerCore::Sweep() {
   to_sweep_ = stopped_ ? 0 : std::min(to_sweep_, entries_.size());
   for (; to_sweep_ > 0 && syncing_ < kMostSyncs; --to_sweep_) {
     auto next = entries_.upper_bound(swept_);
@@ -103,7 +103,7 @@ void JobBoard::Sweep() {
   }
 }
 
-void JobBoard::Sync(Entry& entry, bool for_slot) {
+void SchedulerCore::Sync(Entry& entry, bool for_slot) {
   // The result of the running sync still counts. Otherwise a slow node could prevent all decisions.
   entry.sync_again = entry.syncing;
   if (entry.syncing) return;
@@ -127,11 +127,11 @@ void JobBoard::Sync(Entry& entry, bool for_slot) {
           });
 }
 
-void JobBoard::OnSynced(Entry& entry, const JobSyncResult& result) {
+void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   if (std::exchange(entry.outdated, false)) return SyncSoon(entry);
   if (EraseIfDone(entry) || entry.removed) return;
   if (stopped_) return;
-  JobTracker::Turn turn = entry.tracker.Decide(result.nodes);
+  ScheduledJob::Turn turn = entry.tracker.Decide(result.nodes);
   if (turn.wants_attempt && HasSlot()) {
     attempts_[++last_attempt_] = {&entry};
     ++entry.attempts;
@@ -151,7 +151,7 @@ void JobBoard::OnSynced(Entry& entry, const JobSyncResult& result) {
 }
 
 // J1: a node that has restarted or returned needs all records before the next node restarts.
-void JobBoard::Watch(int group, const JobNodes& nodes) {
+void SchedulerCore::Watch(int group, const JobNodes& nodes) {
   std::vector<std::string>& lives = lives_[group];
   const bool is_first = lives.empty();
   lives.resize(std::max(lives.size(), nodes.all().size()));
@@ -171,7 +171,7 @@ void JobBoard::Watch(int group, const JobNodes& nodes) {
   ReportHealth(group, nodes);
 }
 
-void JobBoard::ReportHealth(int group, const JobNodes& nodes) {
+void SchedulerCore::ReportHealth(int group, const JobNodes& nodes) {
   Health health = Health::kAllVote;
   for (const auto& each : troubled_) health = std::max(health, each.second);
   if (health < reported_) {
@@ -190,20 +190,20 @@ void JobBoard::ReportHealth(int group, const JobNodes& nodes) {
   listener_.OnNotice("", wait.empty() ? lead + nodes.Troubles() : "jobs are waiting: " + wait);
 }
 
-bool JobBoard::is_full(std::size_t reserved) const {
+bool SchedulerCore::is_full(std::size_t reserved) const {
   return options_.max_running > 0 && attempts_.size() + reserved >= options_.max_running;
 }
 
-bool JobBoard::HasSlot(std::size_t reserved) const {
+bool SchedulerCore::HasSlot(std::size_t reserved) const {
   return !is_full(reserved) && starting_ + reserved < kMostStarting;
 }
 
-bool JobBoard::MayStart(std::uint64_t attempt) {
+bool SchedulerCore::MayStart(std::uint64_t attempt) {
   Entry& entry = *attempts_.at(attempt).entry;
   return !stopped_ && !entry.removed && entry.tracker.MayStart(attempt);
 }
 
-void JobBoard::OnRun(std::uint64_t attempt, const StartedRun& run) {
+void SchedulerCore::OnRun(std::uint64_t attempt, const StartedRun& run) {
   Attempt& known = attempts_.at(attempt);
   if (!std::exchange(known.started, true)) --starting_;
   known.entry->tracker.OnRun(attempt, run);
@@ -211,7 +211,8 @@ void JobBoard::OnRun(std::uint64_t attempt, const StartedRun& run) {
   SyncSoon(*known.entry);
 }
 
-void JobBoard::OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start) {
+void SchedulerCore::OnAttemptOver(std::uint64_t attempt, const std::string& error,
+                                  bool failed_start) {
   const Attempt known = attempts_.extract(attempt).mapped();
   if (!known.started) --starting_;
   Entry& entry = *known.entry;

@@ -1,12 +1,12 @@
-// What a JobBoard needs from the process that it runs in.
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_HOST_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_HOST_H_
+// What a SchedulerCore needs from the process that it runs in.
+#ifndef HOLDFAST_JOBS_JOB_HOST_H_
+#define HOLDFAST_JOBS_JOB_HOST_H_
 
 #include <cstdint>
 #include <string>
 
-#include "lock/core/jobs/job_rules.h"
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_rules.h"
+#include "jobs/job_state.h"
 #include "lock/core/query.h"
 
 namespace holdfast::core {
@@ -25,7 +25,7 @@ class JobListener {
  public:
   virtual ~JobListener() = default;
 
-  // The listener reports the progress to the board: see JobBoard::MayStart.
+  // The listener reports the progress to the board: see SchedulerCore::MayStart.
   virtual void StartAttempt(const JobAttempt& attempt) = 0;
 
   // The outcomes of scheduled times that this scheduler has not run. `detail` is what this
@@ -54,4 +54,4 @@ class JobHost {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_HOST_H_
+#endif  // HOLDFAST_JOBS_JOB_HOST_H_

@@ -1,6 +1,6 @@
 // The record of a job: the facts that nodes and schedulers merge (docs/protocol.md, Job records).
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_STATE_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_STATE_H_
+#ifndef HOLDFAST_JOBS_JOB_STATE_H_
+#define HOLDFAST_JOBS_JOB_STATE_H_
 
 #include <chrono>
 #include <cstdint>
@@ -133,4 +133,4 @@ class JobState {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_STATE_H_
+#endif  // HOLDFAST_JOBS_JOB_STATE_H_

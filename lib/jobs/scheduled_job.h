@@ -1,7 +1,7 @@
-// JobTracker: one scheduler's copy of a job's record, and its part in registering the schedule and
-// in giving each scheduled time an outcome (docs/protocol.md, Job records).
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_TRACKER_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_TRACKER_H_
+// ScheduledJob: one scheduler's copy of a job's record, and its part in registering the schedule
+// and in giving each scheduled time an outcome (docs/protocol.md, Job records).
+#ifndef HOLDFAST_JOBS_SCHEDULED_JOB_H_
+#define HOLDFAST_JOBS_SCHEDULED_JOB_H_
 
 #include <cstdint>
 #include <map>
@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "lock/core/jobs/job_host.h"
-#include "lock/core/jobs/job_nodes.h"
-#include "lock/core/jobs/job_rules.h"
+#include "jobs/job_host.h"
+#include "jobs/job_nodes.h"
+#include "jobs/job_rules.h"
 
 namespace holdfast::core {
 
-class JobTracker {
+class ScheduledJob {
  public:
   // What the board does next for this job.
   struct Turn {
@@ -23,7 +23,7 @@ class JobTracker {
     bool wants_attempt = false;   // The board calls BeginAttempt() or AwaitSlot().
   };
 
-  JobTracker(JobHost& host, JobListener& listener) : host_(host), listener_(listener) {}
+  ScheduledJob(JobHost& host, JobListener& listener) : host_(host), listener_(listener) {}
 
   // `start` is when the scheduler got this definition (J6).
   void Define(JobSpec spec, JobTime start);
@@ -38,7 +38,7 @@ class JobTracker {
   void BeginAttempt(std::uint64_t id);
   Turn AwaitSlot(bool is_full);
 
-  // See JobBoard.
+  // See SchedulerCore.
   bool MayStart(std::uint64_t id);
   void OnRun(std::uint64_t id, const StartedRun& run);
   void OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start);
@@ -90,4 +90,4 @@ class JobTracker {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_TRACKER_H_
+#endif  // HOLDFAST_JOBS_SCHEDULED_JOB_H_

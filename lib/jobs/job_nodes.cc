@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_nodes.h"
+#include "jobs/job_nodes.h"
 
 #include <utility>
 

@@ -1,14 +1,14 @@
 // J4, J5: decides what to do about the oldest scheduled time of a job that has no outcome.
-#ifndef HOLDFAST_LOCK_CORE_JOBS_JOB_RULES_H_
-#define HOLDFAST_LOCK_CORE_JOBS_JOB_RULES_H_
+#ifndef HOLDFAST_JOBS_JOB_RULES_H_
+#define HOLDFAST_JOBS_JOB_RULES_H_
 
 #include <functional>
 #include <optional>
 #include <string>
 
 #include "holdfast/options.h"
-#include "lock/core/jobs/job_nodes.h"
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_nodes.h"
+#include "jobs/job_state.h"
 
 namespace holdfast::core {
 
@@ -77,4 +77,4 @@ class JobRules {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_JOB_RULES_H_
+#endif  // HOLDFAST_JOBS_JOB_RULES_H_

@@ -1,4 +1,4 @@
-#include "lock/core/jobs/mark_list.h"
+#include "jobs/mark_list.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 
 #include <algorithm>
 #include <array>

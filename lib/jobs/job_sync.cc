@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_sync.h"
+#include "jobs/job_sync.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "lock/core/jobs/job_rules.h"
+#include "jobs/job_rules.h"
 
 #include <algorithm>
 #include <deque>

@@ -1,14 +1,14 @@
 // One node's votes on a job: the lines of its key holdfast:fired:…, which scripts/fire.lua
 // describes.
-#ifndef HOLDFAST_LOCK_CORE_JOBS_MARK_LIST_H_
-#define HOLDFAST_LOCK_CORE_JOBS_MARK_LIST_H_
+#ifndef HOLDFAST_JOBS_MARK_LIST_H_
+#define HOLDFAST_JOBS_MARK_LIST_H_
 
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "lock/core/jobs/job_state.h"
+#include "jobs/job_state.h"
 
 namespace holdfast::core {
 
@@ -62,4 +62,4 @@ class MarkList {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_JOBS_MARK_LIST_H_
+#endif  // HOLDFAST_JOBS_MARK_LIST_H_

@@ -73,7 +73,7 @@ class CoLeader {
   LeaderStats GetStats() const;
 
  private:
-  class Campaign;
+  class ElectionLoop;
   struct Parts {
     Client client;
     std::shared_ptr<detail::Candidate> candidate;

@@ -81,10 +81,10 @@ core::EngineOptions MakeEngineOptions(const ClientOptions& options,
   return engine;
 }
 
-net::ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
-                                             std::shared_ptr<const net::TlsContext> tls,
-                                             std::shared_ptr<net::PollSet> polls) {
-  net::ConnectionOptions connection;
+ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
+                                        std::shared_ptr<const net::TlsContext> tls,
+                                        std::shared_ptr<net::PollSet> polls) {
+  ConnectionOptions connection;
   connection.client_name = options.client_name;
   connection.link.connect_timeout = options.connect_timeout;
   connection.link.command_timeout = options.command_timeout;
@@ -99,10 +99,10 @@ net::ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
   return connection;
 }
 
-net::ClusterSeats::Options MakeSeatsOptions(const ClientOptions& options,
-                                            const std::vector<Endpoint>& roots,
-                                            const wire::LinkOptions& link) {
-  net::ClusterSeats::Options seats;
+ClusterSeats::Options MakeSeatsOptions(const ClientOptions& options,
+                                       const std::vector<Endpoint>& roots,
+                                       const wire::LinkOptions& link) {
+  ClusterSeats::Options seats;
   seats.roots = roots;
   seats.link = link;
   seats.client_name = options.client_name;
@@ -133,12 +133,12 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
   MakeGroups(voters, MakeConnectionOptions(options_, std::move(tls), polls_));
 }
 
-void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions& connection) {
+void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& connection) {
   for (const std::vector<Endpoint>& roots : voters.clusters) {
     wire::LinkOptions link = connection.link;
     link.logins = voters.logins[voters.nodes.size() + clusters_.size()];
     clusters_.push_back(
-        std::make_shared<net::ClusterSeats>(strand_, MakeSeatsOptions(options_, roots, link)));
+        std::make_shared<ClusterSeats>(strand_, MakeSeatsOptions(options_, roots, link)));
   }
   const auto make = [&](core::AdmissionOptions admission, Observer* observer) {
     const bool has_witnesses = core::AreHere(admission.witnesses);
@@ -166,7 +166,7 @@ void ClientState::MakeGroups(const Voters& voters, const net::ConnectionOptions&
 // seat of each cluster, and to the Sentinel groups.
 std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
                                                const std::vector<std::string>& tags,
-                                               const net::ConnectionOptions& connection) const {
+                                               const ConnectionOptions& connection) const {
   std::vector<wire::Route> routes;
   const auto add = [&](std::shared_ptr<wire::Locator> locator) {
     routes.push_back(

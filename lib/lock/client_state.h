@@ -148,9 +148,9 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
     for (const auto& group : groups_) group->Enter(call);
   }
 
-  void MakeGroups(const Voters& voters, const net::ConnectionOptions& connection);
+  void MakeGroups(const Voters& voters, const ConnectionOptions& connection);
   std::vector<wire::Route> RoutesOf(const Voters& voters, const std::vector<std::string>& tags,
-                                    const net::ConnectionOptions& connection) const;
+                                    const ConnectionOptions& connection) const;
   void ShareWitnesses();
   core::Leftover Leftover() const;
   void Drain(core::TimePoint since);
@@ -163,7 +163,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   std::atomic<std::uint64_t> next_call_id_ = 1;
   std::weak_ptr<ClientHandle> handle_;
   const std::shared_ptr<net::PollSet> polls_;
-  std::vector<std::shared_ptr<net::ClusterSeats>> clusters_;
+  std::vector<std::shared_ptr<ClusterSeats>> clusters_;
   std::vector<std::unique_ptr<LockGroup>> groups_;
   std::unique_ptr<LockGroup> no_locks_;  // The witnesses' own group, if no other includes them.
   LockGroup* witnesses_ = nullptr;       // The group with the witnesses; null if nobody needs them.

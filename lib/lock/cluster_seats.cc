@@ -5,7 +5,7 @@
 
 #include "redis/core/slots.h"
 
-namespace holdfast::net {
+namespace holdfast::detail {
 namespace {
 
 cluster::TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
@@ -94,4 +94,4 @@ bool ClusterSeats::MayUse(int master) const {
   }
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::detail

@@ -15,7 +15,7 @@
 #include "redis/wire/link.h"
 #include "redis/wire/locator.h"
 
-namespace holdfast::net {
+namespace holdfast::detail {
 
 // There is one object for each cluster. It must be created by std::make_shared, and its locators
 // keep it alive. The object and its locators are for one strand, `executor`.
@@ -49,6 +49,6 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
   const std::shared_ptr<cluster::TopologyReader> reader_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::detail
 
 #endif  // HOLDFAST_LOCK_CLUSTER_SEATS_H_

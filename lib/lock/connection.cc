@@ -15,7 +15,7 @@
 #include "redis/core/redirect.h"
 #include "redis/core/resp.h"
 
-namespace holdfast::net {
+namespace holdfast::detail {
 namespace {
 
 using Redirection = core::Redirect::Kind;
@@ -77,7 +77,7 @@ void Connection::Locate() {
     if (found.ok()) return self->Connect(*std::move(found));
     self->OnProblem({VoteFor(found.status()), std::string(found.status().message())});
   };
-  locator_->Locate(Now() + options_.link.connect_timeout, std::move(located));
+  locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));
 }
 
 void Connection::Connect(Endpoint endpoint) {
@@ -123,7 +123,7 @@ void Connection::OnStillConnecting(core::NodeProblem missing) {
 }
 
 void Connection::OnOpen() {
-  opened_at_ = Now();
+  opened_at_ = net::Now();
   handshake_.Start(link_->endpoint(), options_.client_name, is_seat(), link_->pipeline(),
                    opened_at_, link_->connect_deadline());
 }
@@ -216,7 +216,7 @@ void Connection::CheckForEarlierRelease(core::TimePoint now) {
 
 // Reads the clock again, because the process may have been stopped since the caller read it.
 bool Connection::IsFresh() {
-  const core::TimePoint now = Now();
+  const core::TimePoint now = net::Now();
   if (!heartbeat_->IsStale(now)) return true;
   GiveUp({Vote::kDown, "silent for " + core::HumanDuration(heartbeat_->SilenceAt(now))}, false);
   return false;
@@ -281,16 +281,16 @@ void Connection::ReadDemotion(std::string_view error) {
 }
 
 void Connection::CountChange() {
-  if (Now() >= opened_at_ + kProven) changes_ = 0;
+  if (net::Now() >= opened_at_ + kProven) changes_ = 0;
   ++changes_;
 }
 
 void Connection::IdentifyAgain() {
   Identify();
-  CallAt(Now() + options_.identity_interval, &Connection::IdentifyAgain);
+  CallAt(net::Now() + options_.identity_interval, &Connection::IdentifyAgain);
 }
 
-void Connection::Identify() { Ask(kIdentityTag, {{"INFO"}}, Now()); }
+void Connection::Identify() { Ask(kIdentityTag, {{"INFO"}}, net::Now()); }
 
 // NOSCRIPT is harmless for a script that the handshake does not load. But a proxy may also lead to
 // a server that was restarted, and may have forgotten locks. INFO goes out before the script is
@@ -319,7 +319,7 @@ void Connection::ReadIdentity(core::ReplyView reply) {
 }
 
 void Connection::Beat() {
-  const core::TimePoint now = Now();
+  const core::TimePoint now = net::Now();
   if (now >= heartbeat_->due()) {
     if (!IsFresh()) return;
     // A key also shows whether the server still has the seat's slot.
@@ -331,7 +331,7 @@ void Connection::Beat() {
 
 // Makes the call at `due`, if the present link is still in use then.
 void Connection::CallAt(core::TimePoint due, void (Connection::*call)()) {
-  timer_.expires_after(due - Now());
+  timer_.expires_after(due - net::Now());
   timer_.async_wait([self = shared_from_this(), link = link_, call](asio::error_code error) {
     if (!error && self->link_ == link && !self->given_up_) (self.get()->*call)();
   });
@@ -349,7 +349,7 @@ void Connection::OnNoReply(core::Tag tag) {
 
 void Connection::OnEnd(core::NodeProblem problem) {
   if (!may_move() && state_ == State::kConnecting && TryNextAddress(problem)) return;
-  if (!may_move() && state_ == State::kReady && Now() >= opened_at_ + kProven) {
+  if (!may_move() && state_ == State::kReady && net::Now() >= opened_at_ + kProven) {
     failures_ = 0;
     moved_ = true;
   }
@@ -373,7 +373,7 @@ void Connection::OnProblem(core::NodeProblem problem) {
 core::nanoseconds Connection::Pause() {
   if (std::exchange(moved_, false) && failures_ == 1) return core::nanoseconds(0);
   const core::nanoseconds pause = core::ReconnectPause(failures_, listener_.Random());
-  return Now() < hurried_until_ ? std::min<core::nanoseconds>(pause, kHurriedPause) : pause;
+  return net::Now() < hurried_until_ ? std::min<core::nanoseconds>(pause, kHurriedPause) : pause;
 }
 
 void Connection::ConnectAgain() {
@@ -383,4 +383,4 @@ void Connection::ConnectAgain() {
   });
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::detail

@@ -23,7 +23,7 @@
 #include "redis/wire/link.h"
 #include "redis/wire/locator.h"
 
-namespace holdfast::net {
+namespace holdfast::detail {
 
 struct ConnectionOptions {
   std::string client_name = {};  // The name in CLIENT LIST; empty: no name.
@@ -187,6 +187,6 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   bool moved_ = false;                        // The next try may be made at once.
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::detail
 
 #endif  // HOLDFAST_LOCK_CONNECTION_H_

@@ -8,7 +8,7 @@
 namespace holdfast::detail {
 
 LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
-                     std::vector<wire::Route> routes, const net::ConnectionOptions& connection,
+                     std::vector<wire::Route> routes, const ConnectionOptions& connection,
                      const asio::any_io_executor& strand)
     : owner_(owner),
       polls_(polls),
@@ -18,10 +18,10 @@ LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions opti
       routes_(std::move(routes)) {
   engine_.emplace(options_, *this, randomness_, wall_clock_, net::Now());
   for (int node = 0; node < engine_->node_count(); ++node) {
-    net::ConnectionOptions of_node = connection;
+    ConnectionOptions of_node = connection;
     of_node.link.logins = routes_[node].logins;
-    connections_.push_back(std::make_shared<net::Connection>(
-        strand, node, routes_[node].locator, TagOf(node), std::move(of_node), *this));
+    connections_.push_back(std::make_shared<Connection>(strand, node, routes_[node].locator,
+                                                        TagOf(node), std::move(of_node), *this));
   }
 }
 
@@ -89,9 +89,8 @@ void LockGroup::Hurry(int node, core::TimePoint until) { connections_[node]->Hur
 
 void LockGroup::Listen(int node, const std::string& channel) {
   if (notices_ == nullptr) {
-    notices_ =
-        std::make_shared<net::Notices>(strand_, *this, engine_->node_count(),
-                                       connection_options_.link, connection_options_.client_name);
+    notices_ = std::make_shared<Notices>(strand_, *this, engine_->node_count(),
+                                         connection_options_.link, connection_options_.client_name);
   }
   const std::string tag = TagOf(node);
   notices_->Listen(node, {routes_[node].locator, tag + channel, !tag.empty(),

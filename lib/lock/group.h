@@ -24,8 +24,8 @@ namespace holdfast::detail {
 // Passes the engine's commands to the connections, and their events to the engine. A client has one
 // group, or on a cluster one for each group of seats. Only for the client's strand.
 class LockGroup final : public core::Transport,
-                        public net::Connection::Listener,
-                        public net::Notices::Owner,
+                        public Connection::Listener,
+                        public Notices::Owner,
                         public net::PollSet::Asker {
  public:
   class Owner {
@@ -42,7 +42,7 @@ class LockGroup final : public core::Transport,
 
   // `routes` has one route for each node of the engine.
   LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
-            std::vector<wire::Route> routes, const net::ConnectionOptions& connection,
+            std::vector<wire::Route> routes, const ConnectionOptions& connection,
             const asio::any_io_executor& strand);
   LockGroup(const LockGroup&) = delete;
   LockGroup& operator=(const LockGroup&) = delete;
@@ -107,13 +107,13 @@ class LockGroup final : public core::Transport,
   net::PollSet& polls_;
   const core::EngineOptions options_;
   const asio::any_io_executor strand_;
-  const net::ConnectionOptions connection_options_;
+  const ConnectionOptions connection_options_;
   net::SystemRandomness randomness_;
   net::SystemWallClock wall_clock_;
   std::optional<core::Engine> engine_;  // Always has a value.
   std::vector<wire::Route> routes_;
-  std::vector<std::shared_ptr<net::Connection>> connections_;
-  std::shared_ptr<net::Notices> notices_;  // Null until a caller waits in a queue.
+  std::vector<std::shared_ptr<Connection>> connections_;
+  std::shared_ptr<Notices> notices_;  // Null until a caller waits in a queue.
   bool closed_ = false;
   bool abandoned_ = false;
   bool asks_ = false;        // Ask() is scheduled.

@@ -1,11 +1,91 @@
+// Leader and CoLeader.
 #include "holdfast/sync/leader.h"
 
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/post.hpp>
+#include <cstdint>
+#include <mutex>
 #include <optional>
+#include <stop_token>
+#include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
-#include "lock/candidate.h"
+#include "holdfast/co_leader.h"
+#include "holdfast/held.h"
+#include "holdfast/options.h"
+#include "holdfast/stats.h"
+#include "net/async.h"
 #include "net/background.h"
 #include "net/system.h"
+
+namespace holdfast::detail {
+
+// The rules and the state of a leader election, for Leader and CoLeader.
+// Any thread may call the members.
+class Candidate {
+ public:
+  // The candidate leads while this object lives and its lock is valid. The lock must outlive it.
+  class LeaderTerm {
+   public:
+    LeaderTerm(Candidate& candidate, Held held, const std::stop_token& stop)
+        : candidate_(candidate), held_(std::move(held)), stop_(stop), over_({stop, held_.lost()}) {
+      const std::lock_guard lock(candidate_.mutex_);
+      candidate_.held_ = &held_;
+      ++candidate_.terms_;
+    }
+    ~LeaderTerm() {
+      const std::lock_guard lock(candidate_.mutex_);
+      candidate_.held_ = nullptr;
+    }
+
+    const Term& term() const { return term_; }
+    // For the moment when the function has returned. If false, its result ends the run.
+    bool RunsAgain() const { return held_.valid_for().count() == 0 && !stop_.stop_requested(); }
+
+   private:
+    Candidate& candidate_;
+    const Held held_;
+    const std::stop_token stop_;
+    const net::AnyStop over_;
+    const Term term_{held_.fence(), over_.token()};
+  };
+
+  Candidate(std::string name, const LeaderOptions& options)
+      : name_(std::move(name)),
+        acquire_{.ttl = options.ttl,
+                 .wait = kWaitForever,
+                 .retry_delay = options.retry_delay,
+                 .gives_way = false,  // Another machine leads at once.
+                 .auto_extend = true} {}
+
+  const std::string& name() const { return name_; }
+  const AcquireOptions& acquire() const { return acquire_; }
+
+  absl::StatusOr<SoleRun::Ticket> BeginRun() { return run_.Begin("the leader"); }
+  bool running() const { return run_.running(); }
+
+  std::uint64_t term() const {
+    const std::lock_guard lock(mutex_);
+    return Leads() ? held_->fence() : 0;
+  }
+  LeaderStats GetStats() const {
+    const std::lock_guard lock(mutex_);
+    return {.name = name_, .leading = Leads(), .terms = terms_};
+  }
+
+ private:
+  bool Leads() const { return held_ != nullptr && held_->valid_for().count() > 0; }
+
+  const std::string name_;
+  const AcquireOptions acquire_;
+  SoleRun run_;
+  mutable std::mutex mutex_;  // Guards the members below.
+  const Held* held_ = nullptr;
+  std::uint64_t terms_ = 0;
+};
+
+}  // namespace holdfast::detail
 
 namespace holdfast {
 namespace {
@@ -15,10 +95,11 @@ absl::Status StandUntil(const BlockingClient& client, detail::Candidate& candida
   while (!stop.stop_requested()) {
     absl::StatusOr<BlockingLock> lock = client.Acquire(candidate.name(), candidate.acquire(), stop);
     if (!lock.ok()) return stop.stop_requested() ? absl::OkStatus() : lock.status();
-    std::optional<detail::Candidate::Office> office(std::in_place, candidate, Held(*lock), stop);
-    absl::Status result = function(office->term());
-    const bool again = office->StandsAgain();
-    office.reset();
+    std::optional<detail::Candidate::LeaderTerm> leader_term(std::in_place, candidate, Held(*lock),
+                                                             stop);
+    absl::Status result = function(leader_term->term());
+    const bool again = leader_term->RunsAgain();
+    leader_term.reset();
     lock->Release().IgnoreError();
     if (!again || stop.stop_requested()) return result;
   }
@@ -34,7 +115,8 @@ Leader::Leader(BlockingClient client, std::string name, LeaderOptions options)
 
 Leader::~Leader() { Stop().IgnoreError(); }
 
-absl::Status Leader::Stand(const detail::StatusCall<Term>& function, const std::stop_token& stop) {
+absl::Status Leader::RunElection(const detail::StatusCall<Term>& function,
+                                 const std::stop_token& stop) {
   const auto ticket = candidate_->BeginRun();
   if (!ticket.ok()) return ticket.status();
   return StandUntil(client_, *candidate_, function, stop);
@@ -61,5 +143,98 @@ bool Leader::running() const { return candidate_->running(); }
 std::uint64_t Leader::term() const { return candidate_->term(); }
 
 LeaderStats Leader::GetStats() const { return candidate_->GetStats(); }
+
+// One call of Run(). All members run on the strand.
+class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop> {
+ public:
+  ElectionLoop(asio::any_io_executor strand, const Parts& parts, const std::stop_token& stop,
+               const std::stop_token& cancelled)
+      : strand_(std::move(strand)),
+        parts_(parts),
+        stop_({stop, cancelled, parts.destroyed.get_token()}) {}
+
+  void Begin(detail::SoleRun::Ticket ticket, detail::Completion<absl::Status> done) {
+    net::AwaitStop(
+        strand_, {ended_.get_token()},
+        [self = shared_from_this(), ticket = std::move(ticket), done = std::move(done)]() mutable {
+          ticket = nullptr;
+          done(self->result_);
+        });
+    signal_.emplace(strand_, stop_.token());
+    RunElection();
+  }
+
+ private:
+  void RunElection() {
+    if (stop_.requested()) return End(absl::OkStatus());
+    parts_.client.Acquire(
+        parts_.candidate->name(), parts_.candidate->acquire(),
+        asio::bind_cancellation_slot(signal_->slot(), net::WeakHandler(strand_, weak_from_this(),
+                                                                       &ElectionLoop::OnAcquired)));
+  }
+
+  void OnAcquired(absl::StatusOr<Lock> lock) {
+    if (!lock.ok()) return End(stop_.requested() ? absl::OkStatus() : lock.status());
+    lock_ = *std::move(lock);
+    leader_term_.emplace(*parts_.candidate, Held(*lock_), stop_.token());
+    (*parts_.function)(
+        strand_, leader_term_->term(),
+        [self = shared_from_this()](const detail::CallEnd& end) { self->OnReturned(end); });
+  }
+
+  void OnReturned(const detail::CallEnd& end) {
+    const bool interrupted = detail::WasInterrupted(end, leader_term_->term().stop());
+    result_ = interrupted ? absl::OkStatus() : detail::StatusOfCall(end, "the function");
+    again_ = leader_term_->RunsAgain() && (interrupted || end.error == nullptr);
+    leader_term_.reset();
+    lock_->Release(net::WeakHandler(strand_, weak_from_this(), &ElectionLoop::OnReleased));
+  }
+
+  // A lock that could not be released expires.
+  void OnReleased(const absl::Status&) {
+    lock_.reset();
+    again_ && !stop_.requested() ? RunElection() : End(result_);
+  }
+
+  void End(absl::Status result) {
+    result_ = std::move(result);
+    signal_.reset();
+    ended_.request_stop();
+  }
+
+  const asio::any_io_executor strand_;
+  const Parts parts_;
+  const net::AnyStop stop_;
+  std::optional<detail::StopSignal> signal_;  // Cancels the wait for the lock.
+  std::optional<Lock> lock_;
+  std::optional<detail::Candidate::LeaderTerm> leader_term_;
+  absl::Status result_;
+  bool again_ = false;
+  std::stop_source ended_;
+};
+
+CoLeader::Parts CoLeader::MakeParts(Client client, std::string name,
+                                    detail::AsyncCall<Term> function,
+                                    const LeaderOptions& options) {
+  return {std::move(client), std::make_shared<detail::Candidate>(std::move(name), options),
+          std::make_shared<const detail::AsyncCall<Term>>(std::move(function)), std::stop_source()};
+}
+
+CoLeader::~CoLeader() { parts_.destroyed.request_stop(); }
+
+void CoLeader::StartRun(const Parts& parts, const std::stop_token& stop,
+                        const std::stop_token& cancelled, detail::Completion<absl::Status> done) {
+  auto ticket = parts.candidate->BeginRun();
+  if (!ticket.ok()) return done(ticket.status());
+  const asio::any_io_executor strand = net::MakeStrand(parts.client.get_executor());
+  asio::post(strand, [loop = std::make_shared<ElectionLoop>(strand, parts, stop, cancelled),
+                      ticket = *std::move(ticket), done = std::move(done)]() mutable {
+    loop->Begin(std::move(ticket), std::move(done));
+  });
+}
+
+std::uint64_t CoLeader::term() const { return parts_.candidate->term(); }
+
+LeaderStats CoLeader::GetStats() const { return parts_.candidate->GetStats(); }
 
 }  // namespace holdfast

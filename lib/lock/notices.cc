@@ -6,7 +6,7 @@
 #include "holdfast/redis_options.h"
 #include "holdfast/subscription.h"
 
-namespace holdfast::net {
+namespace holdfast::detail {
 namespace {
 
 constexpr core::milliseconds kPing{10'000};
@@ -106,4 +106,4 @@ void Notices::Close() {
   }
 }
 
-}  // namespace holdfast::net
+}  // namespace holdfast::detail

@@ -13,7 +13,7 @@
 #include "redis/wire/locator.h"
 #include "redis/wire/subscriber.h"
 
-namespace holdfast::net {
+namespace holdfast::detail {
 
 // Keeps one subscription for each node, until Close(). For one strand, `executor`.
 class Notices final : public std::enable_shared_from_this<Notices> {
@@ -69,6 +69,6 @@ class Notices final : public std::enable_shared_from_this<Notices> {
   std::vector<Ear> ears_;
 };
 
-}  // namespace holdfast::net
+}  // namespace holdfast::detail
 
 #endif  // HOLDFAST_LOCK_NOTICES_H_

@@ -14,8 +14,6 @@
 namespace holdfast::detail {
 namespace {
 
-using Endpoint;
-
 // Finds servers that are named twice. With two votes, one server could make a quorum out of fewer
 // machines.
 class Known {

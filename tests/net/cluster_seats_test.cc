@@ -82,8 +82,8 @@ class Node {
 // Three seats of a cluster, and where they are found.
 class ClusterSeatsTest : public ::testing::Test {
  protected:
-  void Make(net::ClusterSeats::Options options) {
-    seats_ = std::make_shared<net::ClusterSeats>(io_.get_executor(), std::move(options));
+  void Make(detail::ClusterSeats::Options options) {
+    seats_ = std::make_shared<detail::ClusterSeats>(io_.get_executor(), std::move(options));
     for (const std::string tag : {"{a}", "{b}", "{c}"}) {
       locators_.push_back(seats_->LocatorFor(tag));
     }
@@ -115,7 +115,7 @@ class ClusterSeatsTest : public ::testing::Test {
   }
 
   asio::io_context io_;
-  std::shared_ptr<net::ClusterSeats> seats_;
+  std::shared_ptr<detail::ClusterSeats> seats_;
   std::vector<std::shared_ptr<wire::Locator>> locators_;
   std::vector<std::string> answers_;
   absl::StatusCode code_ = absl::StatusCode::kUnknown;

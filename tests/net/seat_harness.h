@@ -59,14 +59,14 @@ inline constexpr char kGuardKey[] = "{fjl}holdfast:guard";
 
 // Hears of one connection, as lines: "ready 127.0.0.1:7000", "down it is a replica", "reply 1 OK",
 // "no reply 2".
-class Listened final : public net::Connection::Listener {
+class Listened final : public detail::Connection::Listener {
  public:
-  Listened(const std::shared_ptr<ListedLocator>& locator, net::ConnectionOptions options = {})
+  Listened(const std::shared_ptr<ListedLocator>& locator, detail::ConnectionOptions options = {})
       : Listened(locator, locator->tag, std::move(options)) {}
   Listened(std::shared_ptr<wire::Locator> locator, const std::string& tag,
-           net::ConnectionOptions options = {})
-      : connection(std::make_shared<net::Connection>(io.get_executor(), 0, std::move(locator), tag,
-                                                     std::move(options), *this)) {
+           detail::ConnectionOptions options = {})
+      : connection(std::make_shared<detail::Connection>(io.get_executor(), 0, std::move(locator),
+                                                        tag, std::move(options), *this)) {
     connection->Start();
   }
   ~Listened() {
@@ -114,7 +114,7 @@ class Listened final : public net::Connection::Listener {
   std::vector<std::string> heard;
   std::function<void()> on_ready;
   std::function<void()> on_reply;
-  std::shared_ptr<net::Connection> connection;
+  std::shared_ptr<detail::Connection> connection;
 };
 
 }  // namespace holdfast::testing

@@ -20,7 +20,7 @@ using ::testing::SizeIs;
 using ::testing::StartsWith;
 using namespace std::chrono_literals;
 
-net::ConnectionOptions NodeTimeout(core::milliseconds timeout) {
+detail::ConnectionOptions NodeTimeout(core::milliseconds timeout) {
   return {.cluster_node_timeout = timeout};
 }
 
@@ -77,7 +77,7 @@ TEST(SeatHeartbeat, RedirectionOfTheHeartbeatEndsTheConnection) {
 
 TEST(SeatHeartbeat, SilentServerIsGivenUpLongBeforeTheCommandTimeout) {
   FakePeer peer(AnswerTo("exists", {}));
-  net::ConnectionOptions options = NodeTimeout(400ms);
+  detail::ConnectionOptions options = NodeTimeout(400ms);
   options.link.command_timeout = 1h;
   Listened seat(SeatAt(peer), options);
   ASSERT_TRUE(seat.AwaitLine("ready"));

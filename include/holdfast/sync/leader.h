@@ -77,7 +77,7 @@ class Leader {
   // Exceptions: if the function throws, Run gives up leadership and rethrows.
   template <class Function>
   absl::Status Run(Function function, const std::stop_token& stop = {}) {
-    return Stand(detail::ToStatusCall<Term>(std::move(function)), stop);
+    return RunElection(detail::ToStatusCall<Term>(std::move(function)), stop);
   }
 
   // Calls Run(function) on a background thread, and returns at once.
@@ -110,7 +110,7 @@ class Leader {
   LeaderStats GetStats() const;
 
  private:
-  absl::Status Stand(const detail::StatusCall<Term>& function, const std::stop_token& stop);
+  absl::Status RunElection(const detail::StatusCall<Term>& function, const std::stop_token& stop);
   absl::Status StandInBackground(detail::StatusCall<Term> function);
 
   const BlockingClient client_;

@@ -52,7 +52,7 @@ struct TestLocator final : wire::Locator {
 };
 
 // Starts one connection, whose name on the server is "located", on a loop that the test runs.
-class LocatorTest : public ::testing::Test, public net::Connection::Listener {
+class LocatorTest : public ::testing::Test, public detail::Connection::Listener {
  protected:
   LocatorTest() {
     options_.login.client_name = "located";
@@ -70,9 +70,9 @@ class LocatorTest : public ::testing::Test, public net::Connection::Listener {
   }
 
   void StartConnection() {
-    connection_ = std::make_shared<net::Connection>(
+    connection_ = std::make_shared<detail::Connection>(
         io_.get_executor(), 0, locator_, "",
-        net::ConnectionOptions{.client_name = "located", .link = options_.link}, *this);
+        detail::ConnectionOptions{.client_name = "located", .link = options_.link}, *this);
     connection_->Hurry(core::kNever);
     connection_->Start();
   }
@@ -122,7 +122,7 @@ class LocatorTest : public ::testing::Test, public net::Connection::Listener {
   asio::io_context io_;
   const std::shared_ptr<TestLocator> locator_ = std::make_shared<TestLocator>(io_);
   wire::SessionOptions options_;
-  std::shared_ptr<net::Connection> connection_;
+  std::shared_ptr<detail::Connection> connection_;
   std::shared_ptr<wire::Session> session_;
   std::shared_ptr<wire::Subscriber> subscriber_;
   int connected_ = 0;

@@ -21,7 +21,7 @@ namespace {
 using ::testing::ElementsAre;
 using namespace std::chrono_literals;
 
-class NoticesTest : public ::testing::Test, public net::Notices::Owner {
+class NoticesTest : public ::testing::Test, public detail::Notices::Owner {
  protected:
   NoticesTest() {
     Listen("c");
@@ -59,8 +59,8 @@ class NoticesTest : public ::testing::Test, public net::Notices::Owner {
   }
 
   RedisServer server_;
-  std::shared_ptr<net::Notices> notices_ =
-      std::make_shared<net::Notices>(io_.get_executor(), *this, 1, wire::LinkOptions(), "");
+  std::shared_ptr<detail::Notices> notices_ =
+      std::make_shared<detail::Notices>(io_.get_executor(), *this, 1, wire::LinkOptions(), "");
 };
 
 TEST_F(NoticesTest, BringWhatIsPublished) {

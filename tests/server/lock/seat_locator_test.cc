@@ -32,8 +32,8 @@ std::vector<Endpoint> RootsOf(const std::vector<std::string>& urls) {
 // One locator, asked on a loop that the test runs.
 class Asker {
  public:
-  explicit Asker(net::ClusterSeats::Options options)
-      : seats_(std::make_shared<net::ClusterSeats>(io_.get_executor(), std::move(options))),
+  explicit Asker(detail::ClusterSeats::Options options)
+      : seats_(std::make_shared<detail::ClusterSeats>(io_.get_executor(), std::move(options))),
         locator_(seats_->LocatorFor(kTag)) {}
   ~Asker() {
     seats_->Stop();
@@ -57,7 +57,7 @@ class Asker {
 
  private:
   asio::io_context io_;
-  std::shared_ptr<net::ClusterSeats> seats_;
+  std::shared_ptr<detail::ClusterSeats> seats_;
   std::shared_ptr<wire::Locator> locator_;
 };
 

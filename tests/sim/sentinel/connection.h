@@ -1,4 +1,4 @@
-// The connection of a client to a Sentinel group. It plays the parts of net::Connection and
+// The connection of a client to a Sentinel group. It plays the parts of detail::Connection and
 // wire::SentinelLocator, with the real MasterVote, GroupRefusal, GroupTimeout and Heartbeat.
 #ifndef HOLDFAST_TESTS_SIM_SENTINEL_CONNECTION_H_
 #define HOLDFAST_TESTS_SIM_SENTINEL_CONNECTION_H_

@@ -19,10 +19,8 @@
 #include "absl/status/statusor.h"
 #include "base/backoff.h"
 #include "base/time.h"
-#include "cache/attempts.h"
 #include "cache/claim.h"
 #include "cache/expiry.h"
-#include "cache/flights.h"
 #include "cache/lookup.h"
 #include "cache/outage.h"
 #include "cache/state.h"
@@ -37,6 +35,61 @@ namespace {
 
 using detail::Lookup;
 using std::chrono::milliseconds;
+
+// A call of Acquire that waits does not report that the nodes are away. So with
+// `compute_when_unavailable`, single attempts alternate with short waits.
+class LockAttempts {
+ public:
+  LockAttempts() = default;
+  LockAttempts(core::milliseconds wait, bool detects_outage)
+      : deadline_(net::Now() + wait), once_(wait.count() == 0), detects_outage_(detects_outage) {}
+
+  core::TimePoint deadline() const { return deadline_; }
+  // Why the lock was not acquired. OK before the first refusal.
+  const absl::Status& refusal() const { return refusal_; }
+  // Whether the last attempt has found too few nodes.
+  bool found_outage() const { return found_outage_; }
+
+  bool HasNext() const {
+    if (refusal_.ok() || Left().count() > 0) return true;
+    return detects_outage_ && (probes_next_ || connecting_);
+  }
+
+  // After the end of the wait, at least 1 ms is left: a `wait` of 0 would mean one attempt of up to
+  // the command timeout.
+  core::milliseconds NextWait() const {
+    const core::milliseconds left = std::max(Left(), core::milliseconds(1));
+    if (!detects_outage_) return once_ ? core::milliseconds(0) : left;
+    if (probes_next_) return core::milliseconds(0);
+    return connecting_ ? kConnectingWait : std::min(left, kLongestWait);
+  }
+
+  // `connecting`: nodes are still making their first connection, which is no outage.
+  void OnRefused(const absl::Status& refusal, bool connecting) {
+    // "Held" is kept, because the last attempt may be too short to find the holder again.
+    if (!IsHeldByOther(refusal_) || IsHeldByOther(refusal)) refusal_ = refusal;
+    connecting_ = connecting && Left() > -kLongestOvertime;
+    found_outage_ = detects_outage_ && probes_next_ && IsNoQuorum(refusal) && !connecting_;
+    probes_next_ = !probes_next_;
+  }
+
+ private:
+  static constexpr core::milliseconds kLongestWait{1'000};
+  static constexpr core::milliseconds kConnectingWait{100};
+  static constexpr core::milliseconds kLongestOvertime{10'000};
+
+  core::milliseconds Left() const {
+    return std::chrono::floor<core::milliseconds>(deadline_ - net::Now());
+  }
+
+  core::TimePoint deadline_;
+  bool once_ = false;
+  bool detects_outage_ = false;
+  absl::Status refusal_;
+  bool probes_next_ = true;
+  bool connecting_ = false;
+  bool found_outage_ = false;
+};
 
 // How often a caller reads the cache while it waits for the lock. Without that, a crowd would get
 // the value one by one, and would miss a value that is stored without the lock.
@@ -332,7 +385,7 @@ class Computation : public std::enable_shared_from_this<Computation> {
   Cache::Compute compute_;
 
   detail::CacheExpiry expiry_;  // How long the value is stored.
-  detail::LockAttempts attempts_;
+  LockAttempts attempts_;
   detail::Completion<Result> done_;
   asio::cancellation_signal cancel_;
   bool cancelled_ = false;

@@ -1,4 +1,4 @@
-#include "cache/flights.h"
+#include "cache/state.h"
 
 #include <utility>
 

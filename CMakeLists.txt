@@ -117,7 +117,7 @@ add_custom_command(
 
 # Before the core, since the compiler takes longest for it and so has to begin with it.
 file(GLOB library_sources CONFIGURE_DEPENDS lib/net/*.cc lib/redis/*.cc lib/redis/wire/*.cc lib/redis/cluster/*.cc
-  lib/lock/*.cc lib/lock/admin/*.cc lib/cache/*.cc lib/schedule/*.cc lib/config/*.cc)
+  lib/lock/*.cc lib/lock/admin/*.cc lib/cache/*.cc lib/schedule/*.cc lib/schedule/cron/*.cc lib/config/*.cc)
 add_library(holdfast ${library_sources})
 
 # The protocol, without any I/O: this target does not know of Asio's settings, and

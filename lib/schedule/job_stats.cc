@@ -1,11 +1,14 @@
 #include "schedule/job_stats.h"
 
+#include <algorithm>
 #include <array>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
 #include "metrics/prometheus.h"
+#include "schedule/job_health.h"
 
 namespace holdfast {
 namespace {
@@ -43,6 +46,113 @@ std::string JobCountersText(const std::vector<JobStats>& stats, const std::strin
   };
   return absl::StrCat(header("_runs_total", "Scheduled runs of jobs, by their outcome here."), runs,
                       header("_late_total", "Runs that caught up on a missed time."), late);
+}
+
+enum class JobGauge : std::uint8_t {
+  kReadAt,
+  kWatched,
+  kHealthy,
+  kOverdue,
+  kBlocked,
+  kPaused,
+  kRunning,
+  kOutcome,
+  kSuccess,
+  kMissed,
+  kStart,
+  kDuration,
+  kNext,
+};
+
+// The names and help texts, in the order of JobGauge.
+constexpr std::array<std::pair<const char*, const char*>, 13> kJobGauges = {{
+    {"holdfast_jobs_read_timestamp_seconds", "When these metrics were read from the servers."},
+    {"holdfast_jobs_watched",
+     "How many of the requested jobs the servers know, without retired and disabled ones."},
+    {"holdfast_job_healthy", "1 if holdfast jobs --check finds no problem with the job."},
+    {"holdfast_job_overdue", "1 if no host has started a run that is due."},
+    {"holdfast_job_blocked", "1 if the job counts as run up to a time in the future."},
+    {"holdfast_job_paused", "1 if the job is paused."},
+    {"holdfast_job_running", "1 if the latest run holds the lock of the job."},
+    {"holdfast_job_last_outcome", "1 for the last outcome, without skips and runs in progress."},
+    {"holdfast_job_last_success_timestamp_seconds", "When the last successful run ended."},
+    {"holdfast_job_last_missed_timestamp_seconds", "The last scheduled time that was missed."},
+    {"holdfast_job_last_start_timestamp_seconds", "When the latest run started."},
+    {"holdfast_job_last_duration_seconds", "The duration of the last run that has ended."},
+    {"holdfast_job_next_run_timestamp_seconds", "When the next run starts."},
+}};
+
+constexpr std::array<std::pair<JobOutcome::Kind, const char*>, 4> kOutcomeLabels = {{
+    {JobOutcome::Kind::kSucceeded, "ok"},
+    {JobOutcome::Kind::kFailed, "failed"},
+    {JobOutcome::Kind::kMissed, "missed"},
+    {JobOutcome::Kind::kUnknown, "unknown"},
+}};
+
+// The format wants the samples of a gauge in one block.
+class JobSamples {
+ public:
+  void AddNumber(JobGauge gauge, const std::string& labels, const absl::AlphaNum& value) {
+    const auto index = static_cast<std::size_t>(gauge);
+    absl::StrAppend(&lines_[index], kJobGauges[index].first,
+                    labels.empty() ? "" : "{" + labels + "}", " ", value, "\n");
+  }
+  void AddFlag(JobGauge gauge, const std::string& labels, bool value) {
+    AddNumber(gauge, labels, value ? 1 : 0);
+  }
+  void AddDuration(JobGauge gauge, const std::string& labels, std::chrono::milliseconds value) {
+    const std::int64_t ms = std::max<std::int64_t>(value.count(), 0);
+    AddNumber(gauge, labels, absl::StrCat(ms / 1000, ".", absl::Dec(ms % 1000, absl::kZeroPad3)));
+  }
+  void AddTime(JobGauge gauge, const std::string& labels, JobRecord::Time value) {
+    AddDuration(gauge, labels, value.time_since_epoch());
+  }
+
+  std::string Text() const {
+    std::string text;
+    for (std::size_t i = 0; i < lines_.size(); ++i) {
+      const auto& [name, help] = kJobGauges[i];
+      absl::StrAppend(&text, "# HELP ", name, " ", help, "\n# TYPE ", name, " gauge\n", lines_[i]);
+    }
+    return text;
+  }
+
+ private:
+  std::array<std::string, kJobGauges.size()> lines_;
+};
+
+void AddJobStates(const JobRecord& job, const std::vector<JobProblem>& problems,
+                  const std::string& labels, JobSamples& samples) {
+  const auto has = [&problems](JobProblem::Kind kind) {
+    return std::ranges::count(problems, kind, &JobProblem::kind) > 0;
+  };
+  samples.AddFlag(JobGauge::kHealthy, labels, problems.empty());
+  samples.AddFlag(JobGauge::kOverdue, labels, has(JobProblem::Kind::kOverdue));
+  samples.AddFlag(JobGauge::kBlocked, labels, has(JobProblem::Kind::kBlocked));
+  samples.AddFlag(JobGauge::kPaused, labels, job.paused_since.has_value());
+  samples.AddFlag(JobGauge::kRunning, labels, job.running);
+  const std::optional<JobOutcome> last = DecisiveOutcome(job);
+  for (const auto& [kind, word] : kOutcomeLabels) {
+    samples.AddFlag(JobGauge::kOutcome, absl::StrCat(labels, ",outcome=\"", word, "\""),
+                    last && last->kind == kind);
+  }
+}
+
+void AddJobTimes(const JobRecord& job, const std::string& labels, JobSamples& samples) {
+  if (job.last_success) samples.AddTime(JobGauge::kSuccess, labels, *job.last_success);
+  const auto missed =
+      std::ranges::find(job.gaps, JobRecord::Gap::Kind::kMissed, &JobRecord::Gap::kind);
+  if (missed != job.gaps.end()) samples.AddTime(JobGauge::kMissed, labels, missed->last);
+  if (!job.runs.empty()) samples.AddTime(JobGauge::kStart, labels, job.runs.front().began);
+  for (const JobRecord::Run& run : job.runs) {
+    if (!run.ended) continue;
+    samples.AddDuration(JobGauge::kDuration, labels, *run.ended - run.began);
+    break;
+  }
+  if (job.paused_since) return;
+  for (const JobRecord::Time next : NextJobStarts(job, 1)) {
+    samples.AddTime(JobGauge::kNext, labels, next);
+  }
 }
 
 }  // namespace
@@ -98,6 +208,31 @@ std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view 
     text += JobCountersText(stats, before, "holdfast_scheduler", detail::JobNameLabel);
   }
   return core::ValidUtf8(text, R"(\\x)");
+}
+
+std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
+                           std::string_view labels) {
+  const std::string common = core::ValidUtf8(labels, R"(\\x)");
+  JobSamples samples;
+  std::size_t watched = 0;
+  JobRecord::Time read_at{};
+  detail::ForEachCheckedJob(jobs, options, [&](const JobRecord& job) {
+    read_at = std::max(read_at, job.read_at);
+    const std::vector<JobProblem> problems = CheckJob(job, options);
+    const bool is_watched = IsKnownJob(job) && !IsRetiredJob(job);
+    if (!is_watched && problems.empty()) return;
+    watched += is_watched ? 1 : 0;
+    const std::string own =
+        absl::StrCat(common, common.empty() ? "" : ",", detail::JobNameLabel(job.name));
+    AddJobStates(job, problems, own, samples);
+    AddJobTimes(job, own, samples);
+  });
+  if (read_at == JobRecord::Time()) {
+    read_at = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  }
+  samples.AddTime(JobGauge::kReadAt, common, read_at);
+  samples.AddNumber(JobGauge::kWatched, common, watched);
+  return samples.Text();
 }
 
 }  // namespace holdfast

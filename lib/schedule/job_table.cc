@@ -5,8 +5,8 @@
 #include "base/text.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
-#include "schedule/driver.h"
 #include "schedule/job_stats.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::detail {
 namespace {

@@ -1,4 +1,5 @@
-// The blocking scheduler runs the job loop on the thread of Run(), and each function on a thread.
+// Scheduler and CoScheduler. The blocking one runs its event loop on the thread of Run(), and each
+// function on a thread of its own.
 #include "holdfast/sync/scheduler.h"
 
 #include <asio/io_context.hpp>
@@ -7,12 +8,15 @@
 #include <asio/thread_pool.hpp>
 #include <system_error>
 
+#include "holdfast/co_scheduler.h"
+#include "net/async.h"
 #include "net/background.h"
 #include "net/system.h"
-#include "schedule/job_loop.h"
+#include "schedule/in_process.h"
 #include "schedule/job_table.h"
 
 namespace holdfast {
+
 namespace detail {
 
 class SchedulerState {
@@ -106,5 +110,32 @@ absl::Status Scheduler::Start() { return state_->Start(); }
 absl::Status Scheduler::Stop() { return state_->Stop(); }
 
 std::vector<JobStats> Scheduler::GetStats() const { return state_->jobs().GetStats(); }
+
+CoScheduler::CoScheduler(Client client, SchedulerOptions options)
+    : parts_{std::move(client), std::make_shared<detail::JobTable>(std::move(options)),
+             std::stop_source()} {}
+
+CoScheduler::~CoScheduler() { parts_.destroyed.request_stop(); }
+
+absl::Status CoScheduler::AddJob(const std::string& job, CronTimes times,
+                                 detail::AsyncCall<JobRun> call, const JobOptions& options) {
+  return parts_.jobs->Add(job, std::move(times), std::move(call), options);
+}
+
+bool CoScheduler::Remove(std::string_view job) { return parts_.jobs->Remove(std::string(job)); }
+
+std::vector<JobStats> CoScheduler::GetStats() const { return parts_.jobs->GetStats(); }
+
+void CoScheduler::StartRun(const Parts& parts, const std::stop_token& stop,
+                           const std::stop_token& cancelled,
+                           detail::Completion<absl::Status> done) {
+  auto ticket = parts.jobs->BeginRun();
+  if (!ticket.ok()) return done(ticket.status());
+  const asio::any_io_executor executor = parts.client.get_executor();
+  detail::RunJobLoop(
+      {parts.client, parts.jobs, net::MakeStrand(executor),
+       [executor] { return detail::JobWorker{.strand = net::MakeStrand(executor)}; }},
+      {stop, cancelled, parts.destroyed.get_token()}, *std::move(ticket), std::move(done));
+}
 
 }  // namespace holdfast

@@ -23,6 +23,7 @@ set(folders
   "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
   "lock/admin: base net lock/core jobs lock"
   "cache: base net redis/core redis"
+  "schedule/cron: base net"
   "schedule: base metrics net lock/core jobs lock lock/admin"
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"

@@ -123,7 +123,7 @@ def compare_job_problem(world: World, block: Block) -> None:
 KINDS: dict[str, Callable[[World, Block], None]] = {
     r"ACL SETUSER ": run_acl,
     r"EVALSHA ": compare_command,
-    r"(Engine|JobDriver) ": find_classes,
+    r"(Engine|SchedulerIo) ": find_classes,
     r"holdfast: nightly-report: ": compare_log,
     r"JOB +LAST RUN ": compare_job_table,
     r"nightly-report: failed: ": compare_job_problem,

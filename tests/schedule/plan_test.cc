@@ -1,6 +1,4 @@
 // Tests of the times that all hosts must agree on.
-#include "schedule/plan.h"
-
 #include <gmock/gmock.h>
 
 #include <chrono>
@@ -8,6 +6,7 @@
 #include <string>
 
 #include "holdfast/cron.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::testing::plan_test {
 namespace {

@@ -15,7 +15,7 @@
 
 namespace holdfast::cli {
 
-JobAttempts::JobAttempts(asio::io_context& io, detail::JobDriver& driver, JobLog& log,
+JobAttempts::JobAttempts(asio::io_context& io, detail::SchedulerIo& driver, JobLog& log,
                          CommonOptions common, bool prefix_output)
     : io_(io),
       driver_(driver),

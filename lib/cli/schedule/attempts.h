@@ -14,7 +14,7 @@
 #include "cli/job_channel.h"
 #include "cli/job_log.h"
 #include "cli/schedule/jobs.h"
-#include "schedule/driver.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 
@@ -22,7 +22,7 @@ namespace holdfast::cli {
 // killed. This class passes the reports of these processes on to the driver.
 class JobAttempts {
  public:
-  JobAttempts(asio::io_context& io, detail::JobDriver& driver, JobLog& log, CommonOptions common,
+  JobAttempts(asio::io_context& io, detail::SchedulerIo& driver, JobLog& log, CommonOptions common,
               bool prefix_output);
 
   // Calls the driver only later.
@@ -60,7 +60,7 @@ class JobAttempts {
   bool FailedBefore(const core::JobAttempt& attempt) const;
 
   asio::io_context& io_;
-  detail::JobDriver& driver_;
+  detail::SchedulerIo& driver_;
   JobLog& log_;
   CommonOptions common_;
   const bool prefix_output_;

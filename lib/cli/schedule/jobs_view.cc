@@ -6,7 +6,7 @@
 
 #include "cli/job_log.h"
 #include "cli/report.h"
-#include "schedule/plan.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 namespace {

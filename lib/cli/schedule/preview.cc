@@ -11,7 +11,7 @@
 #include "absl/time/time.h"
 #include "cli/report.h"
 #include "cli/secrets.h"
-#include "schedule/plan.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 namespace {

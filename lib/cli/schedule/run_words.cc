@@ -12,7 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "cli/system.h"
-#include "schedule/driver.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 namespace {

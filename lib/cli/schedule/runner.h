@@ -1,4 +1,4 @@
-// The scheduler of the program: keeps the jobs of a file on a JobDriver, and logs what happens.
+// The scheduler of the program: keeps the jobs of a file on a SchedulerIo, and logs what happens.
 #ifndef HOLDFAST_CLI_SCHEDULE_RUNNER_H_
 #define HOLDFAST_CLI_SCHEDULE_RUNNER_H_
 
@@ -14,7 +14,7 @@
 #include "cli/schedule/jobs.h"
 #include "cli/schedule/settings_watch.h"
 #include "cli/session.h"
-#include "schedule/driver.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 
@@ -56,7 +56,7 @@ class JobRunner final : private core::JobListener {
   Session& session_;
   JobLog& log_;
   const RunnerOptions& options_;
-  detail::JobDriver driver_;
+  detail::SchedulerIo driver_;
   JobAttempts attempts_;
   SettingsWatch settings_;
   asio::steady_timer stop_timer_;

@@ -56,7 +56,7 @@ auto AccessOf(const ClientOptions& options) {
 
 }  // namespace
 
-SettingsWatch::SettingsWatch(Session& session, detail::JobDriver& driver, CommonOptions common)
+SettingsWatch::SettingsWatch(Session& session, detail::SchedulerIo& driver, CommonOptions common)
     : session_(session), driver_(driver), common_(std::move(common)), timer_(session.io()) {
   common_.has_warned = true;
   CheckLater();

@@ -9,13 +9,13 @@
 #include "cli/app.h"
 #include "cli/session.h"
 #include "holdfast/options.h"
-#include "schedule/driver.h"
+#include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 
 class SettingsWatch {
  public:
-  SettingsWatch(Session& session, detail::JobDriver& driver, CommonOptions common);
+  SettingsWatch(Session& session, detail::SchedulerIo& driver, CommonOptions common);
 
   // Reads the configuration now, and again every few seconds. Reconnects if it has changed, or with
   // `always`, which also loads renewed certificates.
@@ -27,7 +27,7 @@ class SettingsWatch {
   void CheckLater();
 
   Session& session_;
-  detail::JobDriver& driver_;
+  detail::SchedulerIo& driver_;
   CommonOptions common_;
   asio::steady_timer timer_;
   std::string error_;  // The last one that was logged.

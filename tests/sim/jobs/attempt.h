@@ -1,4 +1,4 @@
-// What Engine and JobCall do to run a job for one time, reduced to their calls of the scripts.
+// What Engine and InProcessRun do to run a job for one time, reduced to their calls of the scripts.
 #ifndef HOLDFAST_TESTS_SIM_JOBS_ATTEMPT_H_
 #define HOLDFAST_TESTS_SIM_JOBS_ATTEMPT_H_
 

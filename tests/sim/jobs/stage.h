@@ -24,7 +24,7 @@ class Host : JobHost, JobListener {
 
   // Takes the jobs as they are deployed now.
   void Load();
-  // Changes the board, as JobDriver does.
+  // Changes the board, as SchedulerIo does.
   void Tell(const std::function<void(SchedulerCore&)>& change);
   void EndAttempt(std::uint64_t id, bool failed_start = false);
   // Ends the process once the board is idle.

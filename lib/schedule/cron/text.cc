@@ -1,4 +1,6 @@
 // Parses the text of a cron schedule, and finds out why a text is none.
+#include "base/text.h"
+
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -16,9 +18,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
-#include "base/text.h"
 #include "base/time.h"
-#include "schedule/cron_rule.h"
+#include "schedule/cron/rule.h"
 
 namespace holdfast::detail {
 namespace {

@@ -1,25 +1,36 @@
-#include "schedule/driver.h"
+#include "schedule/scheduler_io.h"
 
 #include <asio/post.hpp>
+#include <cstdint>
 #include <utility>
 
 #include "lock/admin/job_record.h"
 #include "lock/client_state.h"
-#include "schedule/plan.h"
 
 namespace holdfast::detail {
+
+using std::chrono::seconds;
+
+seconds DelayOf(std::string_view job, seconds spread) {
+  if (spread.count() <= 0) return seconds(0);
+  std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
+  for (const char c : job) {
+    hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
+  }
+  return seconds(hash % static_cast<std::uint64_t>(spread.count()));
+}
 
 core::JobTime UnixNow() {
   return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
 }
 
-JobDriver::JobDriver(const asio::any_io_executor& strand, Client client,
-                     core::JobListener& listener, std::size_t max_running)
+SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
+                         core::JobListener& listener, std::size_t max_running)
     : strand_(strand), scheduler_(*this, listener, {.max_running = max_running}), timer_(strand) {
   UseClient(std::move(client));
 }
 
-void JobDriver::UseClient(Client client) {
+void SchedulerIo::UseClient(Client client) {
   ClientState& state = AdminCalls::StateOf(client);
   ++connecting_;
   auto take = [this, client = std::move(client), number = ++clients_](auto&&) mutable {
@@ -33,8 +44,8 @@ void JobDriver::UseClient(Client client) {
   state.CheckOpen().ok() ? state.WhenSettled(std::move(take)) : take(nullptr);
 }
 
-void JobDriver::Put(const std::string& name, const std::optional<CronTimes>& times,
-                    const JobOptions& options, core::JobTime start) {
+void SchedulerIo::Put(const std::string& name, const std::optional<CronTimes>& times,
+                      const JobOptions& options, core::JobTime start) {
   scheduler_.Put(
       {name, times ? admin::StoredTimes(*times) : "", times ? admin::NextTimeOf(*times) : nullptr,
        DelayOf(name, options.spread), options.overlap, options.missed},
@@ -42,25 +53,26 @@ void JobDriver::Put(const std::string& name, const std::optional<CronTimes>& tim
   Wake();
 }
 
-void JobDriver::Remove(const std::string& name) { scheduler_.Remove(name); }
+void SchedulerIo::Remove(const std::string& name) { scheduler_.Remove(name); }
 
-void JobDriver::Stop(std::function<void()> on_idle) {
+void SchedulerIo::Stop(std::function<void()> on_idle) {
   on_idle_ = std::move(on_idle);
   scheduler_.Stop();
   Wake();
 }
 
-void JobDriver::OnRun(std::uint64_t attempt, const core::StartedRun& run) {
+void SchedulerIo::OnRun(std::uint64_t attempt, const core::StartedRun& run) {
   scheduler_.OnRun(attempt, run);
   Wake();
 }
 
-void JobDriver::OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start) {
+void SchedulerIo::OnAttemptOver(std::uint64_t attempt, const std::string& error,
+                                bool failed_start) {
   scheduler_.OnAttemptOver(attempt, error, failed_start);
   Wake();
 }
 
-void JobDriver::Wake() {
+void SchedulerIo::Wake() {
   if (std::exchange(woken_, true)) return;
   asio::post(strand_, [this] {
     Advance();
@@ -68,7 +80,7 @@ void JobDriver::Wake() {
   });
 }
 
-void JobDriver::Advance() {
+void SchedulerIo::Advance() {
   woken_ = false;
   if (next_client_) {
     if (scheduler_.is_syncing()) return;
@@ -84,13 +96,13 @@ void JobDriver::Advance() {
   });
 }
 
-core::NextJobTime JobDriver::ParseTimes(const std::string& times) {
+core::NextJobTime SchedulerIo::ParseTimes(const std::string& times) {
   return admin::ParseStoredTimes(times);
 }
 
-int JobDriver::GroupOf(const std::string& job) { return state().GroupOf(job); }
+int SchedulerIo::GroupOf(const std::string& job) { return state().GroupOf(job); }
 
-void JobDriver::Send(int group, core::Query query, core::QueryDone done) {
+void SchedulerIo::Send(int group, core::Query query, core::QueryDone done) {
   auto pass_on = [this, done = std::move(done)](core::QueryResult result) mutable {
     asio::post(strand_, [this, done = std::move(done), result = std::move(result)]() mutable {
       done(std::move(result));
@@ -110,7 +122,7 @@ void JobDriver::Send(int group, core::Query query, core::QueryDone done) {
 }
 
 // A node's refusal of the probe's lock starts its admission.
-void JobDriver::Readmit() {
+void SchedulerIo::Readmit() {
   if (state().CheckWritable().ok()) state().Probe([](auto&&) {});
 }
 

@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "base/text.h"
 #include "net/fork.h"
-#include "schedule/cron_rule.h"
+#include "schedule/cron/rule.h"
 
 namespace holdfast::detail {
 namespace {

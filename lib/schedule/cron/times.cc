@@ -1,6 +1,4 @@
 // Computes the times of a cron schedule.
-#include "holdfast/cron.h"
-
 #include <algorithm>
 #include <bit>
 #include <cstdint>
@@ -13,7 +11,8 @@
 #include "absl/time/time.h"
 #include "base/checks.h"
 #include "base/text.h"
-#include "schedule/cron_rule.h"
+#include "holdfast/cron.h"
+#include "schedule/cron/rule.h"
 
 namespace holdfast {
 namespace {

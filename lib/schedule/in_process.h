@@ -1,6 +1,6 @@
 // The Run() of Scheduler and CoScheduler.
-#ifndef HOLDFAST_SCHEDULE_JOB_LOOP_H_
-#define HOLDFAST_SCHEDULE_JOB_LOOP_H_
+#ifndef HOLDFAST_SCHEDULE_IN_PROCESS_H_
+#define HOLDFAST_SCHEDULE_IN_PROCESS_H_
 
 #include <asio/any_io_executor.hpp>
 #include <functional>
@@ -33,4 +33,4 @@ void RunJobLoop(JobLoopSetup setup, std::initializer_list<std::stop_token> stops
 
 }  // namespace holdfast::detail
 
-#endif  // HOLDFAST_SCHEDULE_JOB_LOOP_H_
+#endif  // HOLDFAST_SCHEDULE_IN_PROCESS_H_

@@ -1,16 +1,18 @@
 // Runs a SchedulerCore in an event loop, with the connections of a client and the system's clock.
-#ifndef HOLDFAST_SCHEDULE_DRIVER_H_
-#define HOLDFAST_SCHEDULE_DRIVER_H_
+#ifndef HOLDFAST_SCHEDULE_SCHEDULER_IO_H_
+#define HOLDFAST_SCHEDULE_SCHEDULER_IO_H_
 
 #include <asio/any_io_executor.hpp>
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "holdfast/client.h"
@@ -20,18 +22,22 @@
 
 namespace holdfast::detail {
 
+// Returns the part of `spread` by which `job` is delayed. The delay is the same on all machines,
+// and must stay the same in all versions.
+std::chrono::seconds DelayOf(std::string_view job, std::chrono::seconds spread);
+
 core::JobTime UnixNow();
 
 // For `strand` only, on which the listener is called, too. The client may run on the same
 // loop or on another. Before the destruction, call Stop(), and run the loop until idle().
-class JobDriver final : private core::JobHost {
+class SchedulerIo final : private core::JobHost {
  public:
-  JobDriver(const asio::any_io_executor& strand, Client client, core::JobListener& listener,
-            std::size_t max_running);
+  SchedulerIo(const asio::any_io_executor& strand, Client client, core::JobListener& listener,
+              std::size_t max_running);
   // For a context with one thread.
-  JobDriver(asio::io_context& io, Client client, core::JobListener& listener,
-            std::size_t max_running)
-      : JobDriver(io.get_executor(), std::move(client), listener, max_running) {}
+  SchedulerIo(asio::io_context& io, Client client, core::JobListener& listener,
+              std::size_t max_running)
+      : SchedulerIo(io.get_executor(), std::move(client), listener, max_running) {}
 
   // Without `times`, the job is disabled. The board describes all these functions.
   void Put(const std::string& name, const std::optional<CronTimes>& times,
@@ -76,4 +82,4 @@ class JobDriver final : private core::JobHost {
 
 }  // namespace holdfast::detail
 
-#endif  // HOLDFAST_SCHEDULE_DRIVER_H_
+#endif  // HOLDFAST_SCHEDULE_SCHEDULER_IO_H_

@@ -15,7 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "base/text.h"
-#include "schedule/cron_rule.h"
+#include "schedule/cron/rule.h"
 
 namespace holdfast::detail {
 namespace {

@@ -1,0 +1,346 @@
+#include "schedule/in_process.h"
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/post.hpp>
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/text.h"
+#include "holdfast/detail/stoppable.h"
+#include "holdfast/errors.h"
+#include "holdfast/sync/run_once.h"
+#include "jobs/job_host.h"
+#include "lock/client_state.h"
+#include "lock/core/failure.h"
+#include "net/async.h"
+#include "net/background.h"
+#include "schedule/scheduler_io.h"
+
+namespace holdfast::detail {
+namespace {
+
+// One attempt of a scheduler at a scheduled run: acquires the lock, has a worker call the function,
+// repeats a failed call, and records the outcome.
+
+// The steps run one after another: on the worker from the call of the function to the start of the
+// release, and otherwise on the strand of the loop, which keeps the object until `on_over`.
+class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
+ public:
+  struct Context {
+    JobLoopSetup setup;
+    SchedulerIo& driver;
+    std::stop_token stop;   // The scheduler stops.
+    std::stop_token hurry;  // The scheduler's patience is over.
+    // The last call, with the arguments of SchedulerCore::OnAttemptOver.
+    std::function<void(const std::string& error, bool failed_start)> on_over;
+  };
+
+  InProcessRun(Context context, core::JobAttempt attempt)
+      : context_(std::move(context)), attempt_(std::move(attempt)) {}
+
+  void Begin();
+
+ private:
+  void OnAcquired(absl::StatusOr<Lock> lock);
+  void Withdraw(std::string why, bool failed_start);
+  void StartRun();
+  void CallFunction();
+  void CallOnWorker();
+  void OnReturned(const CallEnd& end);
+  void Retry();
+  void EndRun();
+  void OnReleased(const absl::Status& released);
+  void OnWithdrawn(const absl::Status&) { End(); }
+  void End();
+
+  const asio::any_io_executor& strand() const { return context_.setup.strand; }
+  // Whether the function has not failed by itself. Only then is a lost lock the outcome.
+  bool is_blameless() const { return event_.status.ok() || interrupted_; }
+
+  const Context context_;
+  const core::JobAttempt attempt_;
+  std::shared_ptr<JobTable::Entry> entry_;
+  std::optional<StopSignal> signal_;  // Cancels the wait for the lock.
+  std::optional<Lock> lock_;
+  std::string error_;  // Why the run has not started.
+  bool failed_start_ = false;
+
+  // The run.
+  JobWorker worker_;
+  std::optional<Held> held_;
+  std::optional<net::AnyStop> should_end_;
+  std::optional<JobRun> run_;
+  core::StartedRun started_;
+  std::chrono::steady_clock::time_point began_;
+  JobEvent event_;
+  int retries_ = 0;
+  bool interrupted_ = false;
+};
+
+void InProcessRun::Begin() {
+  entry_ = context_.setup.jobs->Find(attempt_.job);
+  if (entry_ == nullptr) return End();
+  // The board does the waiting for a previous run.
+  const bool overlaps = entry_->options.overlap == Overlap::kAllow;
+  const AcquireOptions acquire =
+      ToAcquire(RunOnceOptions{.instant = attempt_.planned,
+                               .overlap = overlaps ? Overlap::kAllow : Overlap::kSkip,
+                               .wait = attempt_.wait,
+                               .ttl = entry_->options.ttl,
+                               .max_run = entry_->options.max_run});
+  signal_.emplace(strand(), context_.stop);
+  context_.setup.client.Acquire(
+      attempt_.job, acquire,
+      asio::bind_cancellation_slot(signal_->slot(), net::WeakHandler(strand(), weak_from_this(),
+                                                                     &InProcessRun::OnAcquired)));
+}
+
+void InProcessRun::OnAcquired(absl::StatusOr<Lock> lock) {
+  signal_.reset();
+  if (!lock.ok()) {
+    if (!IsAlreadyRun(lock.status())) error_ = std::string(lock.status().message());
+    return End();
+  }
+  lock_ = *std::move(lock);
+  // The job may have been replaced since the attempt began.
+  if (!context_.driver.MayStart(attempt_.id) || context_.setup.jobs->Find(attempt_.job) != entry_ ||
+      context_.stop.stop_requested()) {
+    return Withdraw("it was too late when this host got the lock", false);
+  }
+  try {
+    worker_ = context_.setup.make_worker();
+  } catch (const std::system_error& error) {
+    return Withdraw(absl::StrCat("cannot start a thread: ", error.what()), true);
+  }
+  StartRun();
+}
+
+void InProcessRun::Withdraw(std::string why, bool failed_start) {
+  error_ = std::move(why);
+  failed_start_ = failed_start;
+  lock_->NotRun();
+  lock_->Release(net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnWithdrawn));
+}
+
+void InProcessRun::StartRun() {
+  started_ = {{.planned = attempt_.planned,
+               .began = UnixNow(),
+               .owner = OwnerOf(AdminCalls::StateOf(context_.setup.client).options()),
+               .fence = lock_->fence(),
+               .overlaps = entry_->options.overlap == Overlap::kAllow},
+              std::string(lock_->token())};
+  context_.driver.OnRun(attempt_.id, started_);
+  event_ = {.job = attempt_.job,
+            .planned = std::chrono::floor<std::chrono::seconds>(attempt_.planned),
+            .late = attempt_.late,
+            .fence = lock_->fence()};
+  held_.emplace(*lock_);
+  should_end_.emplace({context_.hurry, held_->lost()});
+  run_.emplace(event_.planned, *held_, should_end_->token());
+  began_ = std::chrono::steady_clock::now();
+  CallFunction();
+}
+
+// The worker owns this object, too, because the function refers to it until it is destroyed.
+void InProcessRun::CallFunction() {
+  asio::post(worker_.strand, [self = shared_from_this()] { self->CallOnWorker(); });
+}
+
+// The worker also starts the release, because a callback of the user may block the loop.
+void InProcessRun::CallOnWorker() {
+  if (held_->valid_for().count() > 0) {
+    return entry_->call(worker_.strand, *run_,
+                        [self = shared_from_this()](const CallEnd& end) { self->OnReturned(end); });
+  }
+  // The executor was busy for so long that the function would start without its lock.
+  if (retries_ == 0) {
+    interrupted_ = true;
+    event_.status = absl::CancelledError("the lock was lost before the job could start");
+  }
+  EndRun();
+}
+
+void InProcessRun::OnReturned(const CallEnd& end) {
+  interrupted_ = WasInterrupted(end, run_->stop());
+  event_.status = interrupted_ ? absl::CancelledError("the job was cancelled before its end")
+                               : StatusOfCall(end, "the job");
+  if (event_.status.ok() || retries_++ == entry_->options.retries) return EndRun();
+  net::AwaitStop(
+      strand(), {context_.stop, run_->stop()}, [self = shared_from_this()] { self->Retry(); },
+      entry_->options.retry_delay);
+}
+
+void InProcessRun::Retry() {
+  context_.stop.stop_requested() || run_->stop().stop_requested() ? EndRun() : CallFunction();
+}
+
+void InProcessRun::EndRun() {
+  should_end_.reset();  // A release also fires lost().
+  event_.took = std::chrono::steady_clock::now() - began_;
+  event_.kind = event_.status.ok() ? JobEvent::Kind::kRan : JobEvent::Kind::kFailed;
+  started_.run.ended = UnixNow();
+  started_.run.outcome = OutcomeOf(event_.status);
+  if (is_blameless() && held_->valid_for().count() == 0) {
+    // The holder is warned within the last ttl.
+    const JobOptions& options = entry_->options;
+    const bool expired = options.max_run.count() > 0 && event_.took > options.max_run - options.ttl;
+    started_.run.outcome = expired ? "max hold" : "lost";
+  }
+  lock_->SetOutcome(started_.run.outcome);
+  lock_->Release(net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnReleased));
+}
+
+void InProcessRun::OnReleased(const absl::Status& released) {
+  context_.driver.OnRun(attempt_.id, started_);
+  if (const absl::Status lost = LossOf(attempt_.job, released); is_blameless() && !lost.ok()) {
+    event_.kind = JobEvent::Kind::kLost;
+    event_.status = lost;
+  }
+  asio::post(worker_.strand, [self = shared_from_this()] {
+    self->context_.setup.jobs->Report(self->entry_.get(), self->event_);
+    asio::post(self->strand(), [self] { self->End(); });
+  });
+}
+
+void InProcessRun::End() {
+  // Not left to the destructor, which might run on the worker's own thread.
+  worker_.strand = nullptr;
+  worker_.thread = nullptr;
+  lock_.reset();
+  context_.on_over(error_, failed_start_);
+}
+
+JobEvent EventWithoutRun(const std::string& job, core::JobTime planned, JobEvent::Kind kind,
+                         const Failure& failure) {
+  return {.kind = kind,
+          .job = job,
+          .planned = std::chrono::floor<std::chrono::seconds>(planned),
+          .status = core::MakeFailure(job, failure)};
+}
+
+// All members run on the strand. The loop is owned by its waits, and owns the calls.
+class InProcessScheduler final : public std::enable_shared_from_this<InProcessScheduler>,
+                                 private core::JobListener {
+ public:
+  InProcessScheduler(JobLoopSetup setup, std::initializer_list<std::stop_token> stops)
+      : setup_(std::move(setup)), stop_(stops) {}
+  // If the context is destroyed before the loop has ended, the table must forget the strand.
+  ~InProcessScheduler() override {
+    if (driver_) jobs().Watch(nullptr);
+  }
+
+  void Begin(SoleRun::Ticket ticket, Completion<absl::Status> done) {
+    driver_.emplace(setup_.strand, setup_.client, static_cast<core::JobListener&>(*this),
+                    jobs().options().max_running);
+    jobs().Watch([strand = setup_.strand, weak = weak_from_this()](const std::string& job) {
+      asio::post(strand, [weak, job] {
+        if (const auto self = weak.lock()) self->Update(job);
+      });
+    });
+    net::AwaitStop(setup_.strand, {stop_.token()}, [self = shared_from_this()] { self->Stop(); });
+    net::AwaitStop(
+        setup_.strand, {ended_.get_token()},
+        [self = shared_from_this(), ticket = std::move(ticket), done = std::move(done)]() mutable {
+          ticket = nullptr;
+          done(absl::OkStatus());
+        });
+  }
+
+ private:
+  JobTable& jobs() const { return *setup_.jobs; }
+
+  void Stop() {
+    if (std::exchange(stopped_, true)) return;
+    net::AwaitStop(
+        setup_.strand, {ended_.get_token()}, [hurry = hurry_]() mutable { hurry.request_stop(); },
+        jobs().options().patience);
+    driver_->Stop([this] {
+      jobs().Watch(nullptr);
+      driver_.reset();
+      ended_.request_stop();
+    });
+  }
+
+  void Update(const std::string& job) {
+    if (!driver_) return;
+    const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
+    entry ? driver_->Put(job, entry->times, entry->options, entry->added) : driver_->Remove(job);
+  }
+
+  void StartAttempt(const core::JobAttempt& attempt) override {
+    auto on_over = [this, id = attempt.id](const std::string& error, bool failed_start) {
+      // Otherwise the board would take an attempt that the stop has cancelled for a failure.
+      if (stop_.requested()) Stop();
+      calls_.erase(id);
+      driver_->OnAttemptOver(id, error, failed_start);
+    };
+    const auto call = std::make_shared<InProcessRun>(
+        InProcessRun::Context{setup_, *driver_, stop_.token(), hurry_.get_token(),
+                              std::move(on_over)},
+        attempt);
+    calls_[attempt.id] = call;
+    asio::post(setup_.strand,
+               [call] { call->Begin(); });  // The board must not be called from here.
+  }
+
+  void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override {
+    const Failure failure = {.kind = Failure::Kind::kAlreadyRun,
+                             .summary = "already run by " + core::Printable(run.owner),
+                             .holder = run.owner};
+    jobs().Report(jobs().Find(job).get(),
+                  EventWithoutRun(job, run.planned, JobEvent::Kind::kElsewhere, failure));
+  }
+
+  void OnGap(const std::string& job, const core::JobGap& gap, const std::string& detail) override {
+    using Kind = JobEvent::Kind;
+    const JobRecord::Gap words = gap.InWords();
+    Failure failure = {.kind = Failure::Kind::kUndecided,
+                       .summary = detail.empty() ? words.reason : words.reason + ": " + detail};
+    Kind kind = Kind::kNotRun;
+    if (gap.reason == core::GapReason::kPaused) {
+      kind = Kind::kElsewhere;
+      failure.kind = Failure::Kind::kAlreadyRun;
+    } else if (gap.reason == core::GapReason::kOverlap) {
+      kind = Kind::kSkipped;
+      failure.kind = Failure::Kind::kHeld;
+      if (!detail.empty()) failure.summary = detail;
+    }
+    JobEvent event = EventWithoutRun(job, gap.last, kind, failure);
+    event.gap = words;
+    jobs().Report(jobs().Find(job).get(), event);
+  }
+
+  void OnNotice(const std::string& job, const std::string& text) override {
+    if (jobs().options().on_notice) jobs().options().on_notice(job, text);
+  }
+
+  const JobLoopSetup setup_;
+  const net::AnyStop stop_;
+  std::stop_source hurry_;
+  std::stop_source ended_;
+  std::optional<SchedulerIo> driver_;  // Set from Begin() until the loop has ended.
+  std::map<std::uint64_t, std::shared_ptr<InProcessRun>> calls_;
+  bool stopped_ = false;
+};
+
+}  // namespace
+
+void RunJobLoop(JobLoopSetup setup, std::initializer_list<std::stop_token> stops,
+                SoleRun::Ticket ticket, Completion<absl::Status> done) {
+  const asio::any_io_executor strand = setup.strand;
+  asio::post(strand, [loop = std::make_shared<InProcessScheduler>(std::move(setup), stops),
+                      ticket = std::move(ticket), done = std::move(done)]() mutable {
+    loop->Begin(std::move(ticket), std::move(done));
+  });
+}
+
+}  // namespace holdfast::detail

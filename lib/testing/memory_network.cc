@@ -13,11 +13,133 @@
 #include <utility>
 #include <vector>
 
+#include "base/text.h"
+#include "holdfast/script.h"
 #include "net/clock.h"
 #include "net/system.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::detail {
+namespace {
+
+using core::ReplyType;
+
+// Durable, so that clients have nothing to warn of.
+constexpr char kServerInfo[] =
+    "# Server\r\nredis_version:7.0.0\r\nuptime_in_seconds:0\r\nrole:master\r\n"
+    "maxmemory_policy:noeviction\r\naof_enabled:1\r\nrun_id:";
+
+std::string Sha1Of(std::string_view text) { return Script(std::string(text)).sha1(); }
+
+void AppendReply(std::string& out, core::ReplyView reply) {
+  switch (reply.type()) {
+    case ReplyType::kNil:
+      out += "$-1";
+      break;
+    case ReplyType::kInteger:
+      out += ":" + std::to_string(reply.integer());
+      break;
+    case ReplyType::kStatus:
+    case ReplyType::kError:
+      out.append(reply.is_error() ? "-" : "+").append(reply.text());
+      break;
+    case ReplyType::kString:
+      return core::AppendArguments(out, {{reply.text()}});
+    case ReplyType::kArray:
+      core::AppendCount(out, reply.size());
+      for (const core::ReplyView element : reply) AppendReply(out, element);
+      return;
+  }
+  out += "\r\n";
+}
+
+}  // namespace
+
+MemoryNode::MemoryNode(std::uint64_t id) : redis_(id) {
+  lua_.AddSha1Hex(&Sha1Of);
+  redis_.SetPublisher(
+      [this](std::string_view channel, std::string_view text) { return Publish(channel, text); });
+}
+
+void MemoryNode::Execute(Peer& peer, core::Words command, std::int64_t now_us) {
+  reply_.Clear();
+  if (command[0] == "SUBSCRIBE") {
+    channels_[&peer].emplace(command[1]);
+    AnswerArray({"subscribe", command[1]});
+    reply_.AddInteger(0, std::ssize(channels_[&peer]));
+  } else if (command[0] == "PING" && channels_.contains(&peer)) {
+    AnswerArray({"pong", ""});
+  } else {
+    Answer(command, now_us);
+  }
+  std::string bytes;
+  AppendReply(bytes, reply_.root());
+  peer.Send(bytes);
+}
+
+void MemoryNode::Forget(Peer& peer) { channels_.erase(&peer); }
+
+// Only Holdfast's own clients can connect, so the arguments are well-formed.
+void MemoryNode::Answer(core::Words command, std::int64_t now_us) {
+  const std::string_view name = command[0];
+  const std::string_view first = command.size() > 1 ? command[1] : "";
+  if (name == "EVALSHA" || name == "EVAL") {
+    Eval(name == "EVAL" ? Load(first) : first, command.subspan(2), now_us);
+  } else if (name == "SCRIPT" && first == "LOAD") {
+    AnswerText(ReplyType::kString, Load(command[2]));
+  } else if (name == "SCRIPT" && first == "EXISTS") {
+    AnswerArray({});
+    for (const auto sha1 : command.subspan(2)) {
+      reply_.AddInteger(0, scripts_.contains(sha1) ? 1 : 0);
+    }
+  } else if (name == "INFO" && first.empty()) {
+    AnswerText(ReplyType::kString, kServerInfo + redis_.run_id() + "\r\n");
+  } else if (name == "INFO" || name == "TIME") {
+    redis_.Execute(command, now_us, reply_);
+  } else if (name == "CONFIG") {
+    AnswerArray({"appendfsync", "always", "no-appendfsync-on-rewrite", "no"});
+  } else if (name == "PING" || name == "CLIENT") {
+    AnswerText(ReplyType::kStatus, name == "PING" ? "PONG" : "OK");
+  } else {
+    AnswerText(ReplyType::kError, "ERR in-memory nodes have no command " + core::Printable(name));
+  }
+}
+
+void MemoryNode::AnswerText(ReplyType type, std::string_view text) {
+  reply_.AddText(core::Reply::kNone, type, text);
+}
+
+void MemoryNode::AnswerArray(std::initializer_list<std::string_view> texts) {
+  const std::size_t array = reply_.AddArray(core::Reply::kNone);
+  for (const std::string_view text : texts) reply_.AddText(array, ReplyType::kString, text);
+}
+
+// `words` are the number of keys, the keys, and the arguments.
+void MemoryNode::Eval(std::string_view sha1, core::Words words, std::int64_t now_us) {
+  const auto script = scripts_.find(sha1);
+  if (script == scripts_.end()) {
+    return AnswerText(ReplyType::kError, "NOSCRIPT No matching script.");
+  }
+  const std::size_t keys = core::ParseNumber<std::size_t>(words[0]).value_or(0);
+  lua_.Run({"", script->first, script->second}, words.subspan(1, keys), words.subspan(1 + keys),
+           redis_, now_us, reply_);
+}
+
+std::string_view MemoryNode::Load(std::string_view text) {
+  return scripts_.try_emplace(Sha1Of(text), text).first->first;
+}
+
+std::int64_t MemoryNode::Publish(std::string_view channel, std::string_view text) {
+  std::string message;
+  if (!text.empty()) core::AppendCommand(message, {{"message", channel, text}});
+  std::int64_t subscribers = 0;
+  for (const auto& [peer, channels] : channels_) {
+    if (!channels.contains(channel)) continue;
+    ++subscribers;
+    peer->Send(message);
+  }
+  return subscribers;
+}
 
 // A node's end of a connection. It lasts as long as it reads or writes.
 class MemoryNetwork::Session final : public std::enable_shared_from_this<Session>,

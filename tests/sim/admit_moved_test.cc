@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "lock/core/nodes/prefixes.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::admit_moved_test {

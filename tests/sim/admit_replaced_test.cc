@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::admit_replaced_test {

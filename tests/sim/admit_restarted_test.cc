@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "lock/core/nodes/fingerprint.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::admit_restarted_test {

@@ -7,7 +7,6 @@
 #include <optional>
 #include <string>
 
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core {

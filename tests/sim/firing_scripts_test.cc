@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "jobs/released.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::firing_scripts_test {

@@ -16,7 +16,6 @@
 #include "core/separate.h"
 #include "lock/core/scripts/scripts.h"
 #include "random_words.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::joined_scripts_test {

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "jobs/released.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::lost_marks_test {

@@ -10,7 +10,6 @@
 
 #include "core/replies.h"
 #include "lock/core/scripts/scripts.h"
-#include "testing/model/lua_node.h"
 #include "twins.h"
 
 namespace holdfast::core::lua_runner_test {

@@ -20,7 +20,6 @@
 #include "refusal.h"
 #include "request.h"
 #include "stage.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core {

@@ -12,7 +12,6 @@
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/reply.h"
 #include "support/redis_server.h"
-#include "testing/model/lua_node.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core {

@@ -1,17 +1,134 @@
 #include "testing/model/lua_runner.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <cstddef>
+#include <cstdint>
 #include <cstdio>
+#include <limits>
 #include <lua.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
 
 #include "base/text.h"
-#include "testing/model/lua_values.h"
+#include "redis/core/reply.h"
 
 // Lua's errors leave a C function by longjmp, past the destructors of C++: whatever here can raise
-// one owns nothing at that moment.
+// one owns nothing at that moment.struct lua_State;
+
 namespace holdfast::core {
 namespace {
+
+// Pops the top of the stack and adds the value to `reply`, converted as a script's return value.
+void PopToReply(lua_State* lua, Reply& reply, std::size_t parent = Reply::kNone);
+
+// The text of an error or status as it goes over the wire: one line.
+std::string OneLine(std::string_view text) {
+  std::string line(text);
+  std::replace_if(
+      line.begin(), line.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  return line;
+}
+
+void PushText(lua_State* lua, std::string_view text) {
+  lua_pushlstring(lua, text.data(), text.size());
+}
+
+void PushField(lua_State* lua, const char* name, std::string_view text) {
+  lua_createtable(lua, 0, 1);
+  PushText(lua, text);
+  lua_setfield(lua, -2, name);
+}
+
+std::string_view TextAt(lua_State* lua, int index) {
+  std::size_t size = 0;
+  const char* text = lua_tolstring(lua, index, &size);
+  return {text, size};
+}
+
+// Converts out-of-range values as the processor does.
+std::int64_t Truncated(double number) {
+  constexpr double kLimit = 9223372036854775808.0;
+  if (number >= -kLimit && number < kLimit) return static_cast<std::int64_t>(number);
+  return std::numeric_limits<std::int64_t>::min();
+}
+
+// A table with the text field `name` is an answer of that type.
+bool AddField(lua_State* lua, const char* name, ReplyType type, Reply& reply, std::size_t parent) {
+  lua_pushstring(lua, name);
+  lua_rawget(lua, -2);
+  const bool found = lua_type(lua, -1) == LUA_TSTRING;
+  if (found) reply.AddText(parent, type, OneLine(TextAt(lua, -1)));
+  lua_pop(lua, 1);
+  return found;
+}
+
+// Elements up to the first nil.
+void AddElements(lua_State* lua, Reply& reply, std::size_t parent) {
+  const std::size_t array = reply.AddArray(parent);
+  for (int i = 1;; ++i) {
+    lua_rawgeti(lua, -1, i);
+    if (lua_isnil(lua, -1)) return lua_pop(lua, 1);
+    PopToReply(lua, reply, array);
+  }
+}
+
+void AddTable(lua_State* lua, Reply& reply, std::size_t parent) {
+  luaL_checkstack(lua, 4, "a reply nested too deeply");
+  if (AddField(lua, "err", ReplyType::kError, reply, parent)) return;
+  if (AddField(lua, "ok", ReplyType::kStatus, reply, parent)) return;
+  AddElements(lua, reply, parent);
+}
+
+void PushError(lua_State* lua, std::string_view text) { PushField(lua, "err", text); }
+
+// What redis.call returns for this reply.
+void PushReply(lua_State* lua, ReplyView reply) {
+  switch (reply.type()) {
+    case ReplyType::kNil:
+      return lua_pushboolean(lua, 0);
+    case ReplyType::kInteger:
+      return lua_pushnumber(lua, static_cast<double>(reply.integer()));
+    case ReplyType::kString:
+      return PushText(lua, reply.text());
+    case ReplyType::kStatus:
+      return PushField(lua, "ok", reply.text());
+    case ReplyType::kError:
+      return PushError(lua, reply.text());
+    case ReplyType::kArray:
+      break;
+  }
+  lua_createtable(lua, static_cast<int>(reply.size()), 0);
+  for (std::size_t i = 0; i < reply.size(); ++i) {
+    PushReply(lua, reply.at(i));
+    lua_rawseti(lua, -2, static_cast<int>(i) + 1);
+  }
+}
+
+void PopToReply(lua_State* lua, Reply& reply, std::size_t parent) {
+  switch (lua_type(lua, -1)) {
+    case LUA_TSTRING:
+      reply.AddText(parent, ReplyType::kString, TextAt(lua, -1));
+      break;
+    case LUA_TNUMBER:
+      reply.AddInteger(parent, Truncated(lua_tonumber(lua, -1)));
+      break;
+    case LUA_TTABLE:
+      AddTable(lua, reply, parent);
+      break;
+    case LUA_TBOOLEAN:
+      if (lua_toboolean(lua, -1) != 0) {
+        reply.AddInteger(parent, 1);
+        break;
+      }
+      [[fallthrough]];
+    default:
+      reply.AddNil(parent);
+  }
+  lua_pop(lua, 1);
+}
 
 int RefuseToRead(lua_State* lua) {
   return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'",
@@ -247,6 +364,44 @@ bool LuaRunner::ReadArguments(lua_State* lua) {
     }
   }
   return true;
+}
+
+void LuaNode::Load(const Script& script) {
+  if (std::find(scripts_.begin(), scripts_.end(), &script) == scripts_.end()) {
+    scripts_.push_back(&script);
+  }
+}
+
+void LuaNode::Eval(const Script& script, Words keys, Words arguments, std::int64_t now_us,
+                   Reply& reply) {
+  Load(script);
+  lua_.Run(script, keys, arguments, redis_, now_us, reply);
+}
+
+void LuaNode::EvalSha(std::string_view sha1, Words keys, Words arguments, std::int64_t now_us,
+                      Reply& reply) {
+  const auto found = std::find_if(scripts_.begin(), scripts_.end(),
+                                  [sha1](const Script* script) { return script->sha1 == sha1; });
+  if (found != scripts_.end()) {
+    return lua_.Run(**found, keys, arguments, redis_, now_us, reply);
+  }
+  reply.Clear();
+  reply.AddText(Reply::kNone, ReplyType::kError, "NOSCRIPT No matching script. Please use EVAL.");
+}
+
+void LuaNode::Restart() {
+  ForgetScripts();
+  redis_.Restart();
+}
+
+void LuaNode::RestartEmpty() {
+  ForgetScripts();
+  redis_.RestartEmpty();
+}
+
+void LuaNode::RestartFrom(RedisModel::Entries saved) {
+  ForgetScripts();
+  redis_.RestartFrom(std::move(saved));
 }
 
 }  // namespace holdfast::core

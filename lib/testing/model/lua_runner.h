@@ -73,6 +73,32 @@ class LuaRunner {
   Reply reply_;
 };
 
+// The runner and the scripts must outlive the node.
+class LuaNode {
+ public:
+  LuaNode(LuaRunner& lua, std::uint64_t id) : lua_(lua), redis_(id) {}
+
+  RedisModel& redis() { return redis_; }
+  const RedisModel& redis() const { return redis_; }
+
+  void Load(const Script& script);
+  void ForgetScripts() { scripts_.clear(); }
+
+  void Eval(const Script& script, Words keys, Words arguments, std::int64_t now_us, Reply& reply);
+  void EvalSha(std::string_view sha1, Words keys, Words arguments, std::int64_t now_us,
+               Reply& reply);
+
+  // A server that starts knows no scripts.
+  void Restart();
+  void RestartEmpty();
+  void RestartFrom(RedisModel::Entries saved);
+
+ private:
+  LuaRunner& lua_;
+  RedisModel redis_;
+  std::vector<const Script*> scripts_;  // The loaded scripts.
+};
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_TESTING_MODEL_LUA_RUNNER_H_

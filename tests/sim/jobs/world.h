@@ -13,7 +13,7 @@
 #include "jobs/job_state.h"
 #include "lock/core/query.h"
 #include "sim/random.h"
-#include "testing/model/lua_node.h"
+#include "testing/model/lua_runner.h"
 
 namespace holdfast::core::job_sim {
 

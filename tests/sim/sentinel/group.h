@@ -10,7 +10,7 @@
 #include "lock/core/nodes/handshake.h"
 #include "redis/core/sentinel.h"
 #include "sim/sentinel/site.h"
-#include "testing/model/lua_node.h"
+#include "testing/model/lua_runner.h"
 
 namespace holdfast::core::sentinel_sim {
 

@@ -174,7 +174,7 @@ set_target_properties(holdfast PROPERTIES VERSION ${PROJECT_VERSION}
 
 get_target_property(position_independent holdfast POSITION_INDEPENDENT_CODE)
 if(HOLDFAST_BUILD_C AND position_independent AND NOT HOLDFAST_PORTABLE)
-  add_subdirectory(lib/c)
+  add_subdirectory(lib/bindings/c)
 endif()
 
 # Only holdfast::testing and the tests need Lua.

@@ -3,7 +3,7 @@
 # except those of the C and C++ runtimes, and their licenses.
 set -euo pipefail
 build=${1:?usage: scripts/package/native.sh BUILD}
-library=$build/lib/c/bundled/libholdfast_c.so.1
+library=$build/lib/bindings/c/bundled/libholdfast_c.so.1
 native=$build/bindings/native
 
 rm -rf "$native"

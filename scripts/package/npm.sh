@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes BUILD/bindings/holdfast-VERSION.tgz from lib/node and BUILD/bindings/native.
+# Makes BUILD/bindings/holdfast-VERSION.tgz from lib/bindings/node and BUILD/bindings/native.
 # BUILD/node/node_modules has the modules that tests/node/package.json names.
 set -euo pipefail
 
@@ -24,16 +24,16 @@ cp "$root/docs/node.md" "$package/README.md"
 # nodelete: Node unloads an addon with its worker, but the library has a thread for all clients.
 # shellcheck disable=SC2016  # $ORIGIN is for the dynamic linker.
 "${CC:-cc}" -std=gnu11 -O2 -Wall -Wextra -fPIC -fvisibility=hidden -shared -s \
-  -I "$root/include" -isystem "$modules/node-api-headers/include" "$root/lib/node/addon.c" \
+  -I "$root/include" -isystem "$modules/node-api-headers/include" "$root/lib/bindings/node/addon.c" \
   "$package/native/libholdfast_c.so.1" -Wl,-rpath,'$ORIGIN' -Wl,-z,nodelete \
   -o "$package/native/holdfast.node"
 
 # tests/node/lint checks the types.
-node "$modules/typescript/bin/tsc" --project "$root/lib/node" --typeRoots "$modules/@types" \
+node "$modules/typescript/bin/tsc" --project "$root/lib/bindings/node" --typeRoots "$modules/@types" \
   --noCheck --outDir "$package"
 node -p 'const [, manifest, version] = process.argv;
   JSON.stringify({ ...require(manifest), version, cpu: [process.arch] }, null, 2)' \
-  "$root/lib/node/package.json" "$version" >"$package/package.json"
+  "$root/lib/bindings/node/package.json" "$version" >"$package/package.json"
 
 chmod -R u=rwX,go=rX "$package"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes BUILD/bindings/holdfast-VERSION-py3-none-manylinux_X_Y_ARCH.whl from lib/python and
+# Makes BUILD/bindings/holdfast-VERSION-py3-none-manylinux_X_Y_ARCH.whl from lib/bindings/python and
 # BUILD/bindings/native. Needs python3-setuptools and python3-wheel, and no network.
 set -euo pipefail
 (( $# == 1 )) || { echo 'usage: scripts/package/wheel.sh BUILD' >&2; exit 64; }
@@ -13,9 +13,9 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 mkdir "$work/holdfast"
-cp "$root"/lib/python/holdfast/{*.py,py.typed} "$work/holdfast"
+cp "$root"/lib/bindings/python/holdfast/{*.py,py.typed} "$work/holdfast"
 cp -RL "$build/bindings/native" "$work/holdfast/native"
-cp "$root/lib/python/pyproject.toml" "$root/LICENSE" "$work"
+cp "$root/lib/bindings/python/pyproject.toml" "$root/LICENSE" "$work"
 cp "$root/docs/python.md" "$work/README.md"
 "$build/bin/holdfast" --version | cut -d ' ' -f 2 >"$work/VERSION"
 glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2 | cut -d . -f 1,2)

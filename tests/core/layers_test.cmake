@@ -28,7 +28,7 @@ set(folders
   "testing/model: base redis/core lock/core/scripts"
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
-  "c: base net config"
+  "bindings/c: base net config"
   "cli: base net lock/core jobs config"
   "cli/locks: base lock/core cli"
   "cli/run: base net jobs cli"

@@ -1,6 +1,6 @@
 // The events of the C interface, on their way from a client's thread to the program.
-#ifndef HOLDFAST_C_QUEUE_H_
-#define HOLDFAST_C_QUEUE_H_
+#ifndef HOLDFAST_BINDINGS_C_QUEUE_H_
+#define HOLDFAST_BINDINGS_C_QUEUE_H_
 
 #include <cstdint>
 #include <deque>
@@ -65,4 +65,4 @@ struct Caller {
 
 }  // namespace holdfast::c
 
-#endif  // HOLDFAST_C_QUEUE_H_
+#endif  // HOLDFAST_BINDINGS_C_QUEUE_H_

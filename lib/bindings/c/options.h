@@ -1,6 +1,6 @@
 // The options of the C interface, as those of the C++ library.
-#ifndef HOLDFAST_C_OPTIONS_H_
-#define HOLDFAST_C_OPTIONS_H_
+#ifndef HOLDFAST_BINDINGS_C_OPTIONS_H_
+#define HOLDFAST_BINDINGS_C_OPTIONS_H_
 
 #include <cstdint>
 
@@ -19,4 +19,4 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
 
 }  // namespace holdfast::c
 
-#endif  // HOLDFAST_C_OPTIONS_H_
+#endif  // HOLDFAST_BINDINGS_C_OPTIONS_H_

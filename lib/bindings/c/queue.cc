@@ -1,4 +1,4 @@
-#include "c/queue.h"
+#include "bindings/c/queue.h"
 
 #include <poll.h>
 #include <sys/eventfd.h>

@@ -1,4 +1,4 @@
-#include "c/options.h"
+#include "bindings/c/options.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,10 +1,10 @@
-#include "c/locks.h"
+#include "bindings/c/locks.h"
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/post.hpp>
 #include <utility>
 
-#include "c/options.h"
+#include "bindings/c/options.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
-#include "c/locks.h"
-#include "c/options.h"
-#include "c/queue.h"
+#include "bindings/c/locks.h"
+#include "bindings/c/options.h"
+#include "bindings/c/queue.h"
 #include "config/file.h"
 #include "holdfast/c.h"
 #include "holdfast/errors.h"

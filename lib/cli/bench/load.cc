@@ -1,7 +1,14 @@
 #include "cli/bench/load.h"
 
+#include <sys/mman.h>
+#include <sys/resource.h>
+
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <filesystem>
+#include <iterator>
+#include <mutex>
 #include <new>
 #include <system_error>
 #include <utility>
@@ -13,14 +20,34 @@
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
 #include "asio/use_future.hpp"
-#include "cli/bench/resources.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
+#include "cli/system.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
 namespace {
+
+// Less than the 64 MiB of an arena of malloc, so that a single thread cannot take all of it.
+constexpr std::size_t kReserveBytes = std::size_t{32} << 20U;
+
+std::mutex reserve_mutex;
+void* reserve_pages = MAP_FAILED;
+std::atomic<bool> reserve_was_needed = false;
+
+// Each thread gets a second try, because another thread may have freed the reserve meanwhile.
+void OnFailedAllocation() {
+  thread_local bool retried = false;
+  if (std::exchange(retried, true)) throw std::bad_alloc();
+  RecordLackOfMemory();
+}
+
+rlim_t OpenDescriptors() {
+  std::error_code ignored;
+  return static_cast<rlim_t>(
+      std::distance(std::filesystem::directory_iterator("/proc/self/fd", ignored), {}));
+}
 
 using Clock = std::chrono::steady_clock;
 
@@ -41,6 +68,42 @@ double PerSecond(std::uint64_t count, std::chrono::nanoseconds time) {
 }
 
 }  // namespace
+
+absl::Status ReserveDescriptors(int clients, int threads, std::size_t nodes) {
+  // A client has an epoll set, a timer, and for each node a connection and a subscription. A thread
+  // has an epoll set, a timer and an eventfd. The rest is for name lookups and files.
+  const rlim_t needed = OpenDescriptors() + static_cast<rlim_t>(clients) * (2 + 2 * nodes) +
+                        static_cast<rlim_t>(threads) * 3 + 16;
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  if (needed > limit.rlim_max) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("too many open files: the benchmark needs ", needed, ", and the limit is ",
+                     limit.rlim_max, "; use fewer --clients, or raise the limit (ulimit -n)"));
+  }
+  limit.rlim_cur = std::max(limit.rlim_cur, std::min(2 * needed, limit.rlim_max));
+  if (setrlimit(RLIMIT_NOFILE, &limit) == 0) return absl::OkStatus();
+  return SystemError("cannot raise the limit on open files");
+}
+
+void ReserveMemory() {
+  reserve_pages =
+      mmap(nullptr, kReserveBytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  reserve_was_needed = reserve_pages == MAP_FAILED;
+  std::set_new_handler(OnFailedAllocation);
+}
+
+void RecordLackOfMemory() {
+  const std::lock_guard lock(reserve_mutex);
+  if (reserve_pages != MAP_FAILED) munmap(std::exchange(reserve_pages, MAP_FAILED), kReserveBytes);
+  reserve_was_needed = true;
+}
+
+absl::Status CheckMemory() {
+  if (!reserve_was_needed) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      "out of memory; use fewer --clients or --threads, or raise the limit (ulimit -v)");
+}
 
 class Load::Thread {
  public:
@@ -65,7 +128,7 @@ void Load::Run(asio::io_context& io) {
     try {
       io.run();
     } catch (const std::bad_alloc&) {
-      NoteLackOfMemory();
+      RecordLackOfMemory();
     } catch (...) {
       const std::lock_guard lock(failure_mutex_);
       if (!failure_) failure_ = std::current_exception();

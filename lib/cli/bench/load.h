@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <exception>
 #include <functional>
@@ -25,6 +26,20 @@
 #include "metrics/histogram.h"
 
 namespace holdfast::cli {
+
+// Raises the soft limit on open files if the clients need that. Fails if the hard limit is too low:
+// clients without all of their connections would still work, but give wrong figures.
+absl::Status ReserveDescriptors(int clients, int threads, std::size_t nodes);
+
+// Sets memory aside, and frees it when an allocation fails. Then the benchmark can still release
+// its locks, remove its keys and stop its servers.
+void ReserveMemory();
+
+// Frees the reserve after an allocation has failed that did not use operator new.
+void RecordLackOfMemory();
+
+// Fails after the reserve was needed. May be called from any thread.
+absl::Status CheckMemory();
 
 struct LoadPlan {
   int clients = 1;                 // Each has its own connections.

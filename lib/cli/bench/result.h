@@ -2,16 +2,49 @@
 #ifndef HOLDFAST_CLI_BENCH_RESULT_H_
 #define HOLDFAST_CLI_BENCH_RESULT_H_
 
+#include <array>
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "cli/admin_client.h"
 #include "cli/bench/load.h"
-#include "cli/bench/site.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
+
+// The quantiles that `holdfast bench` reports, and how many samples each needs.
+struct BenchQuantile {
+  const char* name;   // In JSON and for --check.
+  const char* label;  // On the page.
+  double share;
+  // Ten samples must lie beyond a quantile. With fewer, it only describes a few outliers.
+  std::uint64_t least_samples;
+};
+
+inline constexpr BenchQuantile kBenchMedian = {"p50", "median", 0.5, 20};
+inline constexpr BenchQuantile kBenchP99 = {"p99", "p99", 0.99, 1'000};
+inline constexpr std::array kBenchQuantiles = {
+    kBenchMedian, BenchQuantile{"p95", "p95", 0.95, 200}, kBenchP99,
+    BenchQuantile{"p999", "p99.9", 0.999, 10'000}, BenchQuantile{"max", "slowest", 1, 1}};
+
+// What a benchmark ran on: without it two results cannot be compared.
+struct NodeFacts {
+  std::string node;
+  std::string server;       // "redis 7.0.15"
+  std::string persistence;  // "none", "snapshots", or for the append-only file "fsync everysec".
+  std::chrono::nanoseconds ping{};  // The median round trip of a bare PING.
+  std::chrono::nanoseconds vote{};  // The same for a vote on a lock; 0 if it never voted.
+  int votes = 0;                    // Of kVotes.
+};
+
+// How often each node is asked to vote.
+inline constexpr int kVotes = 21;
+
+// Nodes that do not answer are left out.
+std::vector<NodeFacts> AskFacts(const AdminClient& admin);
 
 struct BenchRun {
   std::string name;   // For programs: "same_lock".

@@ -1,5 +1,6 @@
 #include "cli/run/child.h"
 
+#include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -21,6 +22,7 @@
 #include "absl/strings/str_split.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
+#include "cli/signals.h"
 #include "cli/standard_streams.h"
 #include "cli/system.h"
 
@@ -110,6 +112,12 @@ std::string FaultOfScript(const ChildPlan& plan, const std::string& file) {
   }
   if (ErrorOfProgram(InDirOf(plan, words[0])) != ENOENT) return "";
   return absl::StrCat("the interpreter '", Printable(words[0]), "' of its #! line does not exist");
+}
+
+// In the background, tcsetpgrp() would stop the program by SIGTTOU.
+void SetForeground(int tty, pid_t group) {
+  const SignalHold hold({SIGTTOU});
+  tcsetpgrp(tty, group);
 }
 
 }  // namespace
@@ -227,6 +235,29 @@ absl::Status Child::Execute() {
   return CannotExecute(
       program, ENOENT,
       "the file exists, but its loader or interpreter does not; is it built for this system?");
+}
+
+Terminal::Terminal() : tty_(open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY)) {}
+
+pid_t Terminal::Foreground() const { return tty_ ? tcgetpgrp(tty_.get()) : -1; }
+
+bool Terminal::IsOurs() const { return Foreground() == getpgrp(); }
+
+bool Terminal::IsOursAlone() const {
+  return IsOurs() && getpgrp() == getpid() && isatty(STDIN_FILENO) != 0 &&
+         isatty(STDOUT_FILENO) != 0;
+}
+
+void Terminal::GiveTo(pid_t group) {
+  lent_ = true;
+  SetForeground(tty_.get(), group);
+}
+
+void Terminal::TakeBackFrom(pid_t group) {
+  // A shell with job control may have given the terminal to a job that was killed since.
+  const pid_t foreground = Foreground();
+  const bool abandoned = lent_ && foreground > 0 && kill(-foreground, 0) != 0 && errno == ESRCH;
+  if (foreground == group || abandoned) SetForeground(tty_.get(), getpgrp());
 }
 
 }  // namespace holdfast::cli

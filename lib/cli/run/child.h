@@ -1,4 +1,4 @@
-// Starts the command that `run` runs.
+// Starts the command of `run`, and gives it the foreground of the terminal.
 #ifndef HOLDFAST_CLI_RUN_CHILD_H_
 #define HOLDFAST_CLI_RUN_CHILD_H_
 
@@ -16,6 +16,7 @@
 
 namespace holdfast::cli {
 
+// Starts the command that `run` runs.
 struct Identity {
   uid_t user = 0;
   gid_t group = 0;
@@ -74,6 +75,29 @@ class Child {
   sigset_t mask_{};  // The signal mask of the command.
   // The wrapper writes a byte to start the command. The child writes a StartError if that fails.
   net::UniqueFd wrappers_end_, childs_end_;
+};
+
+// The foreground of the terminal, which the command needs to read input and to be interrupted.
+class Terminal {
+ public:
+  Terminal();
+
+  // Returns whether the program's process group is in the foreground.
+  bool IsOurs() const;
+
+  // Returns whether the group is in the foreground and has no other program. In a pipeline or a
+  // script, the other programs would lose the terminal, too.
+  bool IsOursAlone() const;
+
+  void GiveTo(pid_t group);
+  void TakeBackFrom(pid_t group);
+  bool was_lent() const { return lent_; }
+
+ private:
+  pid_t Foreground() const;
+
+  net::UniqueFd tty_;  // Empty without a controlling terminal.
+  bool lent_ = false;
 };
 
 }  // namespace holdfast::cli

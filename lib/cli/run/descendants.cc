@@ -24,6 +24,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "asio/error_code.hpp"
 #include "cli/report.h"
 #include "cli/system.h"
 #include "net/passwords.h"
@@ -206,6 +207,25 @@ std::string ProcessesText(const std::vector<Descendant>& processes) {
 std::string RefusalText(std::vector<Descendant> processes) {
   std::erase_if(processes, [](const Descendant& process) { return !process.out_of_reach; });
   return processes.empty() ? "" : "no right to signal " + ProcessesText(processes);
+}
+
+Orphans::Orphans(asio::io_context& io) : ended_(io, SIGCHLD) {
+  Reap();  // Some may have ended before the signal was caught.
+  Wait();
+}
+
+void Orphans::Wait() {
+  ended_.async_wait(
+      [this, alive = std::weak_ptr<const bool>(alive_)](const asio::error_code& error, int) {
+        if (error || alive.expired()) return;
+        Reap();
+        Wait();
+      });
+}
+
+void Orphans::Reap() {
+  while (waitpid(-1, nullptr, WNOHANG) > 0) {
+  }
 }
 
 }  // namespace holdfast::cli

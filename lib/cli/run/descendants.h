@@ -4,10 +4,13 @@
 
 #include <sys/types.h>
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "asio/io_context.hpp"
+#include "asio/signal_set.hpp"
 
 namespace holdfast::cli {
 
@@ -55,6 +58,25 @@ std::string ProcessesText(const std::vector<Descendant>& processes);
 
 // Returns "no right to signal process 12 (sudo)"; empty if no process is out of reach.
 std::string RefusalText(std::vector<Descendant> processes);
+
+// Reaps the children of the wrapper. It adopts orphans as process 1 of a container, and as a child
+// subreaper.
+
+// Reaps all children that end, for as long as it lives.
+class Orphans {
+ public:
+  explicit Orphans(asio::io_context& io);
+
+  // Reaps those that have ended by now.
+  static void Reap();
+
+ private:
+  void Wait();
+
+  asio::signal_set ended_;
+  // Expires with this object, for a handler that is already queued then.
+  std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
+};
 
 }  // namespace holdfast::cli
 

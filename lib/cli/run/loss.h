@@ -35,11 +35,11 @@ class LossReport {
   // The --max-hold begins now.
   LossReport(const std::string& name, const LossPolicy& policy);
 
-  void NoteExtension(const absl::Status& status) { last_extension_ = status; }
-  void NoteWatchdogGone() { watchdog_gone_ = true; }
+  void RecordExtension(const absl::Status& status) { last_extension_ = status; }
+  void RecordWatchdogGone() { watchdog_gone_ = true; }
   // This process did not run for so long, and the lock could not be extended in that time. Zero
   // takes that back.
-  void NotePause(std::chrono::nanoseconds pause) { pause_ = pause; }
+  void RecordSuspension(std::chrono::nanoseconds pause) { pause_ = pause; }
 
   bool LastExtensionFailed() const { return !last_extension_.ok(); }
 

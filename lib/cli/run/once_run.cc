@@ -1,23 +1,124 @@
 #include "cli/run/once_run.h"
 
+#include <algorithm>
+#include <chrono>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/time.h"
+#include "cli/exit_codes.h"
 #include "cli/job_channel.h"
+#include "cli/obtain.h"
 #include "cli/report.h"
-#include "cli/run/await.h"
-#include "cli/run/failure_hook.h"
+#include "cli/run/child.h"
+#include "cli/run/held_run.h"
 #include "cli/run/job_launch.h"
-#include "cli/run/once_refusal.h"
+#include "cli/run/run_command.h"
+#include "cli/run/supervisor.h"
+#include "cli/run/watchdog.h"
+#include "cli/session.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {
 namespace {
+
+// Returns whether the run is skipped as a matter of routine. With --once-at or --overlap=queue, a
+// held lock is not routine, because no host has run the job for this time.
+bool IsRoutine(const RunCommand& run, const absl::Status& status) {
+  return IsAlreadyRun(status) ||
+         (run.once_per && run.overlap == Overlap::kSkip && IsHeldByOther(status));
+}
+
+// Returns the latest time that the nodes refuse because they may have forgotten a run, or "".
+std::string RefusedUpTo(const Failure& failure) {
+  const std::string lead = "refuses runs up to ";
+  std::string latest;
+  if (!absl::StrContains(failure.summary, "may have forgotten")) return latest;
+  for (const NodeVote& vote : failure.votes) {
+    const std::size_t at = vote.reason.find(lead);
+    if (at != std::string::npos) latest = std::max(latest, vote.reason.substr(at + lead.size()));
+  }
+  return latest;
+}
+
+Ending ReportOnceRefusal(const RunCommand& run, const Obtained& obtained) {
+  const absl::Status& status = obtained.lock.status();
+  const Failure failure = GetFailure(status).value_or(Failure());
+  const auto report = [&](const std::string& text, int exit_code) {
+    const std::string message = absl::StrCat(Printable(run.names.front()), ": not run: ", text);
+    return ReportError(Reworded(status, status.code(), message), exit_code, run.common.json);
+  };
+  // Somebody has asked for this very run.
+  if (run.order && IsAlreadyRun(status)) {
+    const bool paused = failure.summary.starts_with("the job is paused");
+    return report(Brief(status) + (paused ? "; resume it first, with holdfast jobs resume"
+                                          : "; holdfast jobs history shows its runs"),
+                  kExitNotObtained);
+  }
+  if (IsRoutine(run, status)) {
+    if (run.wait.verbose) Say(Printable(std::string(status.message())));
+    return kExitOk;
+  }
+  if (const std::string time = RefusedUpTo(failure); !time.empty()) {
+    return report(
+        absl::StrCat(
+            "the servers refuse runs up to ", time, ", because they may have forgotten ",
+            "whether the job has run (after a restart, or at their first use). Later runs ",
+            "are accepted. If you know that the job has not run, start it on one host ",
+            "with a plain holdfast run"),
+        NotTakenCode(status, run.wait));
+  }
+  return {ReportNotObtained(obtained, run.names, run.wait, run.common.json), obtained.signal};
+}
+
+constexpr std::chrono::seconds kHookLimit{60};
+constexpr std::chrono::seconds kHookGrace{2};
+
+Deadlines HookDeadlines(std::chrono::seconds limit) {
+  const auto end = net::Now() + limit;
+  return {end, end + kHookGrace};
+}
+
+absl::Status AwaitHook(Session& session, Watchdog& watchdog) {
+  using Kind = WatchdogReport::Kind;
+  std::string stopped;  // Why.
+  while (!watchdog.gone()) {
+    if (AwaitInput(session, watchdog.fd(), kHookLimit) != 0) {
+      stopped = "by a signal to holdfast";
+      watchdog.Send({.deadlines = HookDeadlines({})});
+    }
+    while (const std::optional<WatchdogReport> report = watchdog.Read()) {
+      if (report->kind == Kind::kTerm && stopped.empty()) {
+        stopped = "after its time limit of " + core::FormatDuration(kHookLimit);
+      }
+      if (report->kind == Kind::kRefused) return absl::UnknownError("it cannot be stopped");
+      if (report->kind == Kind::kEmpty) return absl::UnknownError("it was stopped " + stopped);
+      if (report->kind != Kind::kEnded || !stopped.empty()) continue;
+      return report->value == 0 ? absl::OkStatus()
+                                : absl::UnknownError(OutcomeOf(EndingOf(report->value)));
+    }
+  }
+  return absl::UnknownError("its watchdog process ended");
+}
+
+// Blocks until the command has ended. After a minute, or when a signal asks the program to exit,
+// the command and its descendants are stopped. An error says how the command has failed.
+absl::Status RunFailureHook(Session& session, const ChildPlan& plan) {
+  auto child = Child::Prepare(plan);
+  if (!child.ok()) return child.status();
+  auto watchdog = Watchdog::Start(*child, HookDeadlines(kHookLimit));
+  if (!watchdog.ok()) return watchdog.status();
+  const absl::Status executed = child->Execute();
+  return executed.ok() ? AwaitHook(session, *watchdog) : executed;
+}
 
 // A scheduler that is suspended must not keep the job from other hosts.
 constexpr std::chrono::seconds kSchedulerPatience{5};
@@ -53,7 +154,7 @@ Ending OnceRun::Run(const absl::Status& opened) {
   if (is_scheduled() || run_.wait.is_silent()) telling = Telling::kNothing;
   Obtained obtained = ObtainFor(session_, run_, options_, telling);
   if (!obtained.lock.ok()) return NotObtained(obtained);
-  Hold hold(session_, *std::move(obtained.lock), PolicyFor(run_));
+  HeldRun hold(session_, *std::move(obtained.lock), PolicyFor(run_));
   if (const std::optional<std::string> refusal = AskScheduler(hold)) {
     RunResult not_run;
     hold.Release(not_run);
@@ -87,7 +188,7 @@ Ending OnceRun::NotObtained(const Obtained& obtained) {
 }
 
 // Returns why the command must not start, or nullopt if it may.
-std::optional<std::string> OnceRun::AskScheduler(const Hold& hold) {
+std::optional<std::string> OnceRun::AskScheduler(const HeldRun& hold) {
   if (!is_scheduled()) return std::nullopt;
   SendJobMessage(order_.channel, {JobMessage::Kind::kAsk});
   if (AwaitInput(session_, order_.channel, kSchedulerPatience) != 0) return "it was interrupted";
@@ -98,7 +199,7 @@ std::optional<std::string> OnceRun::AskScheduler(const Hold& hold) {
   return std::nullopt;
 }
 
-Ending OnceRun::RunHolding(Hold& hold, ChildPlan plan) {
+Ending OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   started_.nonce = std::string(hold.lock().token());
   started_.run.fence = hold.lock().fence();
   started_.run.owner = session_.owner();
@@ -125,7 +226,7 @@ Ending OnceRun::RunHolding(Hold& hold, ChildPlan plan) {
   return result.ending;
 }
 
-RunResult OnceRun::RunTries(Hold& hold, const ChildPlan& plan) {
+RunResult OnceRun::RunTries(HeldRun& hold, const ChildPlan& plan) {
   RunResult result = Try(hold, plan);
   while (!result.outcome.empty() && AwaitRetry(hold, result)) {
     RunResult next = Try(hold, plan);
@@ -139,7 +240,7 @@ RunResult OnceRun::RunTries(Hold& hold, const ChildPlan& plan) {
 }
 
 // The line about the start precedes the output of the command, unless the exec is likely to fail.
-RunResult OnceRun::Try(Hold& hold, const ChildPlan& plan) {
+RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
   if (!order_.failed_before) LogStart();
   try_began_ = net::Now();
   if (tries_ == 0) {
@@ -168,7 +269,7 @@ void OnceRun::LogStart() {
 }
 
 // Returns whether the command is to be tried again. The scheduler closes the channel when it stops.
-bool OnceRun::AwaitRetry(const Hold& hold, RunResult& result) {
+bool OnceRun::AwaitRetry(const HeldRun& hold, RunResult& result) {
   if (result.outcome == kOutcomeOk || result.lost || tries_ > order_.retries) return false;
   const auto obstacle = [&](std::chrono::milliseconds pause) -> std::string {
     if (result.interrupted) return "a signal is stopping holdfast";

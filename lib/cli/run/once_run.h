@@ -9,7 +9,7 @@
 
 #include "cli/job_log.h"
 #include "cli/obtain.h"
-#include "cli/run/hold.h"
+#include "cli/run/held_run.h"
 #include "cli/run/prefix_relay.h"
 #include "cli/run/run_command.h"
 #include "cli/session.h"
@@ -31,12 +31,12 @@ class OnceRun {
 
   Ending FailStart(const absl::Status& status);
   Ending NotObtained(const Obtained& obtained);
-  std::optional<std::string> AskScheduler(const Hold& hold);
-  Ending RunHolding(Hold& hold, ChildPlan plan);
-  RunResult RunTries(Hold& hold, const ChildPlan& plan);
-  RunResult Try(Hold& hold, const ChildPlan& plan);
+  std::optional<std::string> AskScheduler(const HeldRun& hold);
+  Ending RunHolding(HeldRun& hold, ChildPlan plan);
+  RunResult RunTries(HeldRun& hold, const ChildPlan& plan);
+  RunResult Try(HeldRun& hold, const ChildPlan& plan);
   void LogStart();
-  bool AwaitRetry(const Hold& hold, RunResult& result);
+  bool AwaitRetry(const HeldRun& hold, RunResult& result);
   void Record();
   void Sync(const std::optional<JobRecord::Run>& ended);
 

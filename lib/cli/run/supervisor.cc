@@ -23,7 +23,6 @@
 #include "cli/run/child.h"
 #include "cli/run/descendants.h"
 #include "cli/run/loss.h"
-#include "cli/run/orphans.h"
 #include "cli/run/watchdog.h"
 #include "cli/session.h"
 #include "holdfast/lock.h"
@@ -81,7 +80,7 @@ absl::Status Supervisor::Start(const ChildPlan& plan, const RunLimits& limits) {
   session_.events().OnExtension([this](const absl::Status& status) { OnExtension(status); });
   ListenToWatchdog();
   ListenToLoss();
-  Beat();
+  Tick();
   return absl::OkStatus();
 }
 
@@ -132,7 +131,7 @@ RunResult Supervisor::Finish() {
 }
 
 void Supervisor::OnSignal(int signal, bool by_watchdog) {
-  if (echoes_.IsEcho(signal, by_watchdog)) return;
+  if (deduplicator_.IsEcho(signal, by_watchdog)) return;
   const bool interrupts = signal == SIGTERM || signal == SIGINT;
   // A command that still runs may take these as a request to reload, or to dump its state.
   const bool may_interrupt = signal == SIGHUP || signal == SIGQUIT;
@@ -174,7 +173,7 @@ void Supervisor::OnCommandEnded(const Ending& ending) {
   // Many programs take a second SIGTERM as a request to skip their cleanup.
   own_deadlines_ = {passed_on_.contains(SIGTERM) ? core::kNever : now, now + policy_.grace};
   Watch(deadlines_);
-  if (NoteRefusal()) SayWhatRemains();
+  if (RecordRefusal()) SayWhatRemains();
 }
 
 void Supervisor::SayWhatRemains() {
@@ -219,9 +218,9 @@ void Supervisor::OnContinued() {
 
 // Updates the deadlines even after a failure, which may have shortened the lease.
 void Supervisor::OnExtension(const absl::Status& status) {
-  NotePause();
-  if (status.ok() && !stopping_) report_.NotePause({});
-  report_.NoteExtension(status);
+  DetectSuspension();
+  if (status.ok() && !stopping_) report_.RecordSuspension({});
+  report_.RecordExtension(status);
   votes_missing_ = false;
   if (ended_ || lock_.valid_for().count() <= 0) return;
   if (status.ok() && !report_.MaxHoldIsOver()) refusal_told_ = Refusal::kNone;
@@ -245,7 +244,7 @@ void Supervisor::Order(const WatchdogOrder& order) {
 
 void Supervisor::OnLost() {
   if (ended_ || lost_) return;
-  NotePause();
+  DetectSuspension();
   lost_ = true;
   if (policy_.on_lost == OnLost::kIgnore) {
     return Say(absl::StrCat("warning: ", report_.Loss(), "; the command keeps running"));
@@ -257,11 +256,11 @@ void Supervisor::OnLost() {
 // Without a watchdog, the command would outlive the lock if this process were killed.
 void Supervisor::OnWatchdogGone() {
   if (ended_ || std::exchange(watchdog_gone_, true)) return;
-  if (!stopping_) report_.NoteWatchdogGone();
+  if (!stopping_) report_.RecordWatchdogGone();
   if (!ending_) stopping_ = true;
   own_deadlines_.kill_at = net::Now();
   KillWithoutWatchdog();
-  NoteRefusal();
+  RecordRefusal();
 }
 
 // This process adopts the children of the watchdog.
@@ -271,8 +270,8 @@ void Supervisor::KillWithoutWatchdog() {
   if (!descendants_.Remain()) ended_ = true;
 }
 
-void Supervisor::Beat() {
-  NotePause();
+void Supervisor::Tick() {
+  DetectSuspension();
   if (watchdog_gone_) KillWithoutWatchdog();
   if (net::Now() - kTimeToDie > own_deadlines_.kill_at) {
     ReadWatchdog();
@@ -280,22 +279,22 @@ void Supervisor::Beat() {
   }
   beat_.expires_after(std::min(policy_.ttl / 8, kLongestBeat));
   beat_.async_wait([self = shared_from_this()](const asio::error_code& error) {
-    if (!error && !self->ended_) self->Beat();
+    if (!error && !self->ended_) self->Tick();
   });
 }
 
 // Called before the events after a pause are judged, because the nodes seem silent then. The pause
 // is the reason of a loss if the time to end the command came meanwhile.
-void Supervisor::NotePause() {
+void Supervisor::DetectSuspension() {
   const auto now = net::Now();
   const auto pause = now - std::exchange(last_beat_, now);
   const bool too_late = now >= deadlines_.term_at || lock_.valid_for().count() <= 0;
   if (pause < policy_.ttl / 4 || !too_late || stopping_ || lost_) return;
-  if (!report_.LastExtensionFailed() && !report_.MaxHoldIsOver()) report_.NotePause(pause);
+  if (!report_.LastExtensionFailed() && !report_.MaxHoldIsOver()) report_.RecordSuspension(pause);
 }
 
 void Supervisor::ReadWatchdog() {
-  NotePause();
+  DetectSuspension();
   int suspended_by = 0;
   while (const auto report = watchdog_->Read()) {
     // Only the latest report counts: the command may have been continued or ended since.
@@ -313,11 +312,11 @@ void Supervisor::OnReport(const WatchdogReport& report) {
   if (report.kind == Kind::kTerm || report.kind == Kind::kKill) {
     OnDeadline(report.kind == Kind::kKill);
   }
-  if (report.kind == Kind::kRefused && !ending_ && !NoteTimeout()) OnRefused();
+  if (report.kind == Kind::kRefused && !ending_ && !RecordTimeout()) OnRefused();
 }
 
 void Supervisor::OnDeadline(bool kills) {
-  if (stopping_ || (!ending_ && NoteTimeout())) return;
+  if (stopping_ || (!ending_ && RecordTimeout())) return;
   if (ending_) {
     if (kills) {
       Say(absl::StrCat(Printable(lock_.name()), ": killing the processes that the command left ",
@@ -331,7 +330,7 @@ void Supervisor::OnDeadline(bool kills) {
                                  : absl::StrCat("the command is told to end, and killed in ",
                                                 core::FormatDuration(policy_.grace));
   refusal_.clear();
-  const std::string rest = NoteRefusal() ? absl::StrCat(", but not all of it: ", refusal_) : "";
+  const std::string rest = RecordRefusal() ? absl::StrCat(", but not all of it: ", refusal_) : "";
   Say(absl::StrCat(report_.Loss(), "; ", what, rest));
 }
 
@@ -339,14 +338,14 @@ void Supervisor::OnDeadline(bool kills) {
 void Supervisor::OnRefused() {
   const bool held = lock_.valid_for().count() > 0;
   const Refusal refusal = held ? Refusal::kKeepsTheLock : Refusal::kLostTheLock;
-  if (ended_ || !NoteRefusal() || std::exchange(refusal_told_, refusal) == refusal) return;
+  if (ended_ || !RecordRefusal() || std::exchange(refusal_told_, refusal) == refusal) return;
   Say(held ? absl::StrCat(report_.Threat(), "; the command cannot be told to end, and keeps the ",
                           "lock for as long as it can be extended: ", refusal_)
            : absl::StrCat(report_.Loss(), "; the command runs on without the lock: ", refusal_));
 }
 
 // Returns whether the deadline that has passed is that of the timeout, and not of the lease.
-bool Supervisor::NoteTimeout() {
+bool Supervisor::RecordTimeout() {
   if (own_deadlines_.term_at > std::min(deadlines_.term_at, net::Now())) return false;
   leftovers_ = Leftovers::kStop;
   timed_out_ = true;
@@ -354,7 +353,7 @@ bool Supervisor::NoteTimeout() {
 }
 
 // Updates refusal_. Returns whether there are processes that may not be signalled.
-bool Supervisor::NoteRefusal() {
+bool Supervisor::RecordRefusal() {
   const std::string refusal = RefusalText(descendants_.List());
   if (!refusal.empty()) refusal_ = refusal;
   return !refusal.empty();

@@ -2,8 +2,11 @@
 #ifndef HOLDFAST_CLI_RUN_SUPERVISOR_H_
 #define HOLDFAST_CLI_RUN_SUPERVISOR_H_
 
+#include <sys/wait.h>
+
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -12,21 +15,65 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "asio/posix/stream_descriptor.hpp"
 #include "asio/steady_timer.hpp"
 #include "base/time.h"
 #include "cli/exit_codes.h"
 #include "cli/run/child.h"
 #include "cli/run/descendants.h"
-#include "cli/run/echoes.h"
 #include "cli/run/loss.h"
-#include "cli/run/run_result.h"
-#include "cli/run/terminal.h"
 #include "cli/run/watchdog.h"
 #include "cli/session.h"
 #include "holdfast/lock.h"
+#include "net/clock.h"
 
 namespace holdfast::cli {
+
+// Outcomes, beside "exit 3" and "signal 9".
+inline constexpr char kOutcomeOk[] = "ok";
+inline constexpr char kOutcomeTimeout[] = "timeout";
+inline constexpr char kOutcomeLost[] = "lost";
+inline constexpr char kOutcomeMaxHold[] = "max hold";
+
+inline constexpr int kExitTimeout = 124;  // As timeout(1).
+
+struct RunResult {
+  absl::Status status = {};  // OK unless the command could not start, or was `lost`.
+  Ending ending = 0;         // How the program must end.
+  std::string outcome = {};  // For the job's history. Empty if the command has not started.
+  bool lost = false;         // The lock was lost, or its --max-hold was over.
+  bool interrupted = false;  // A signal asked the program to exit.
+  bool is_final = false;     // It was `interrupted`, or the command ended by itself.
+};
+
+inline Ending EndingOf(int wait_status) {
+  if (WIFEXITED(wait_status)) return WEXITSTATUS(wait_status);
+  return {kExitSignal + WTERMSIG(wait_status), WTERMSIG(wait_status)};
+}
+
+inline std::string OutcomeOf(const Ending& ending) {
+  if (ending.signal != 0) return absl::StrCat("signal ", ending.signal);
+  return ending.exit_code == 0 ? kOutcomeOk : absl::StrCat("exit ", ending.exit_code);
+}
+
+// A service manager may signal both the wrapper and the watchdog. That counts as one signal.
+class SignalDeduplicator {
+ public:
+  // Returns whether the same signal has just come the other way.
+  bool IsEcho(int signal, bool by_watchdog) {
+    const auto other = signalled_at_.extract({signal, !by_watchdog});
+    if (other && net::Now() < other.mapped() + kWindow) return true;
+    signalled_at_[{signal, by_watchdog}] = net::Now();
+    return false;
+  }
+
+ private:
+  static constexpr std::chrono::seconds kWindow{1};
+
+  // When each signal last came, directly (false) or by the watchdog (true).
+  std::map<std::pair<int, bool>, core::TimePoint> signalled_at_;
+};
 
 // What happens to the processes that a command leaves behind when it ends by itself.
 enum class Leftovers { kKeep, kStop };
@@ -71,10 +118,10 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void OnWatchdogGone();
   void KillWithoutWatchdog();
 
-  void Beat();
-  void NotePause();
-  bool NoteTimeout();
-  bool NoteRefusal();
+  void Tick();
+  void DetectSuspension();
+  bool RecordTimeout();
+  bool RecordRefusal();
   void SayWhatRemains();
   bool EndsUsToo(int signal) const;
   Deadlines LeaseDeadlines() const;
@@ -100,7 +147,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   Leftovers leftovers_ = Leftovers::kKeep;
   std::optional<Ending> ending_;  // How the command's first process has ended.
   std::set<int> passed_on_;       // Signals to the program that were sent to the command.
-  Echoes echoes_;
+  SignalDeduplicator deduplicator_;
   std::string refusal_;  // Which processes could not be signalled; may be empty.
   Refusal refusal_told_ = Refusal::kNone;
   bool remains_told_ = false;

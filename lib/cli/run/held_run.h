@@ -1,8 +1,9 @@
-// A lock that `run` has acquired, from the first start of the command to the release.
-#ifndef HOLDFAST_CLI_RUN_HOLD_H_
-#define HOLDFAST_CLI_RUN_HOLD_H_
+// A lock that `run` has acquired, and the waits during which it is extended.
+#ifndef HOLDFAST_CLI_RUN_HELD_RUN_H_
+#define HOLDFAST_CLI_RUN_HELD_RUN_H_
 
 #include <chrono>
+#include <functional>
 
 #include "cli/run/child.h"
 #include "cli/run/loss.h"
@@ -12,10 +13,19 @@
 
 namespace holdfast::cli {
 
-class Hold {
+// Returns whether the signal asks the program to exit while no command is running.
+bool IsExitSignal(int signal);
+
+// Returns when `fd` is readable (-1: never), after `limit`, when `done` returns true, or when a
+// signal asks the program to exit. The result is that signal, or 0.
+int AwaitInput(Session& session, int fd, std::chrono::milliseconds limit,
+               const std::function<bool()>& done = nullptr);
+
+// A lock that `run` has acquired, from the first start of the command to the release.
+class HeldRun {
  public:
   // The --max-hold begins now.
-  Hold(Session& session, Lock lock, const LossPolicy& policy);
+  HeldRun(Session& session, Lock lock, const LossPolicy& policy);
 
   const Lock& lock() const { return lock_; }
 
@@ -38,4 +48,4 @@ class Hold {
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_RUN_HOLD_H_
+#endif  // HOLDFAST_CLI_RUN_HELD_RUN_H_

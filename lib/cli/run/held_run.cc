@@ -1,4 +1,6 @@
-#include "cli/run/hold.h"
+#include "cli/run/held_run.h"
+
+#include <signal.h>
 
 #include <memory>
 #include <optional>
@@ -6,24 +8,48 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "asio/posix/stream_descriptor.hpp"
+#include "asio/steady_timer.hpp"
 #include "cli/report.h"
-#include "cli/run/await.h"
 
 namespace holdfast::cli {
 
-Hold::Hold(Session& session, Lock lock, const LossPolicy& policy)
+bool IsExitSignal(int signal) {
+  return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT;
+}
+
+int AwaitInput(Session& session, int fd, std::chrono::milliseconds limit,
+               const std::function<bool()>& done) {
+  const auto over = std::make_shared<bool>(false);
+  const auto end = [over](const asio::error_code&) { *over = true; };
+  asio::steady_timer timer(session.io(), limit);
+  timer.async_wait(end);
+  asio::posix::stream_descriptor input(session.io());
+  if (fd >= 0) {
+    input.assign(fd);
+    input.async_wait(asio::posix::stream_descriptor::wait_read, end);
+  }
+  int signal = 0;
+  session.signals().OnSignal([&signal](int each) { signal = IsExitSignal(each) ? each : signal; });
+  session.RunUntil([&] { return *over || signal != 0 || (done && done()); });
+  session.signals().OnSignal(nullptr);
+  input.release();
+  return signal;
+}
+
+HeldRun::HeldRun(Session& session, Lock lock, const LossPolicy& policy)
     : session_(session), policy_(policy), report_(lock.name(), policy), lock_(std::move(lock)) {}
 
-RunResult Hold::Run(const ChildPlan& plan, const RunLimits& limits) {
+RunResult HeldRun::Run(const ChildPlan& plan, const RunLimits& limits) {
   return std::make_shared<Supervisor>(session_, lock_, policy_, report_)->Run(plan, limits);
 }
 
-bool Hold::AllowsStartAfter(std::chrono::milliseconds pause) const {
+bool HeldRun::AllowsStartAfter(std::chrono::milliseconds pause) const {
   return !lock_.lost().stop_requested() && lock_.valid_for().count() > 0 &&
          !report_.MaxHoldIsOver(pause);
 }
 
-void Hold::Release(RunResult& result) {
+void HeldRun::Release(RunResult& result) {
   const std::string name = Printable(lock_.name());
   const bool lost = result.lost || lock_.lost().stop_requested();
   result.outcome.empty() ? lock_.NotRun() : lock_.SetOutcome(result.outcome);

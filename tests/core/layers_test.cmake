@@ -32,7 +32,8 @@ set(folders
   "cli: base net lock/core jobs config"
   "cli/locks: base lock/core cli"
   "cli/run: base net jobs cli"
-  "cli/schedule: base net lock/core jobs schedule config cli"
+  "cli/jobs_file: base lock/core config cli"
+  "cli/schedule: base net lock/core jobs schedule config cli cli/jobs_file"
   "cli/nodes: net lock/core cli"
   "cli/bench: base metrics net lock/core cli cli/nodes")
 set(most_floors 10)

@@ -13,7 +13,7 @@
 #include "cli/app.h"
 #include "cli/job_channel.h"
 #include "cli/job_log.h"
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 #include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {

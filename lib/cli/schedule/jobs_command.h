@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "cli/admin_client.h"
 #include "cli/app.h"
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 #include "holdfast/job_health.h"
 
 namespace holdfast::cli {

@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_CLI_SCHEDULE_PREVIEW_H_
 #define HOLDFAST_CLI_SCHEDULE_PREVIEW_H_
 
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 
 namespace holdfast::cli {
 

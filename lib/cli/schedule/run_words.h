@@ -8,7 +8,7 @@
 #include "cli/app.h"
 #include "cli/job_log.h"
 #include "cli/job_process.h"
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 #include "jobs/job_host.h"
 
 namespace holdfast::cli {

@@ -1,6 +1,6 @@
 // The file of `holdfast schedule`.
-#ifndef HOLDFAST_CLI_SCHEDULE_JOBS_H_
-#define HOLDFAST_CLI_SCHEDULE_JOBS_H_
+#ifndef HOLDFAST_CLI_JOBS_FILE_JOBS_H_
+#define HOLDFAST_CLI_JOBS_FILE_JOBS_H_
 
 #include <chrono>
 #include <string>
@@ -47,4 +47,4 @@ void AddJobsFormat(CLI::App& app, JobsFormat& format);
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_SCHEDULE_JOBS_H_
+#endif  // HOLDFAST_CLI_JOBS_FILE_JOBS_H_

@@ -1,11 +1,11 @@
 // Finds what a crontab's author probably meant in another way than it is read.
-#ifndef HOLDFAST_CLI_SCHEDULE_CRONTAB_HINTS_H_
-#define HOLDFAST_CLI_SCHEDULE_CRONTAB_HINTS_H_
+#ifndef HOLDFAST_CLI_JOBS_FILE_CRONTAB_HINTS_H_
+#define HOLDFAST_CLI_JOBS_FILE_CRONTAB_HINTS_H_
 
 #include <string>
 #include <string_view>
 
-#include "cli/schedule/crontab_line.h"
+#include "cli/jobs_file/crontab_line.h"
 
 namespace holdfast::cli {
 
@@ -28,4 +28,4 @@ bool HostUsesUtc();
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_SCHEDULE_CRONTAB_HINTS_H_
+#endif  // HOLDFAST_CLI_JOBS_FILE_CRONTAB_HINTS_H_

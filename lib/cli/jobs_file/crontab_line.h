@@ -1,6 +1,6 @@
 // The syntax of single lines of a crontab.
-#ifndef HOLDFAST_CLI_SCHEDULE_CRONTAB_LINE_H_
-#define HOLDFAST_CLI_SCHEDULE_CRONTAB_LINE_H_
+#ifndef HOLDFAST_CLI_JOBS_FILE_CRONTAB_LINE_H_
+#define HOLDFAST_CLI_JOBS_FILE_CRONTAB_LINE_H_
 
 #include <optional>
 #include <string>
@@ -56,4 +56,4 @@ absl::StatusOr<std::vector<Assignment>> ParseSettings(std::string_view text);
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_SCHEDULE_CRONTAB_LINE_H_
+#endif  // HOLDFAST_CLI_JOBS_FILE_CRONTAB_LINE_H_

@@ -1,4 +1,4 @@
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 
 #include <algorithm>
 #include <array>
@@ -10,9 +10,9 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
-#include "cli/schedule/crontab.h"
-#include "cli/schedule/crontab_line.h"
-#include "cli/schedule/job_keys.h"
+#include "cli/jobs_file/crontab.h"
+#include "cli/jobs_file/crontab_line.h"
+#include "cli/jobs_file/job_keys.h"
 #include "config/reader.h"
 #include "config/tree.h"
 

@@ -1,11 +1,11 @@
 // Reads a crontab(5) as a jobs file. docs/jobs-file.md has the rules.
-#ifndef HOLDFAST_CLI_SCHEDULE_CRONTAB_H_
-#define HOLDFAST_CLI_SCHEDULE_CRONTAB_H_
+#ifndef HOLDFAST_CLI_JOBS_FILE_CRONTAB_H_
+#define HOLDFAST_CLI_JOBS_FILE_CRONTAB_H_
 
 #include <chrono>
 #include <string>
 
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 #include "config/reader.h"
 
 namespace holdfast::cli {
@@ -17,4 +17,4 @@ JobsFile ReadCrontab(const std::string& text, JobsFormat format, std::chrono::mi
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_SCHEDULE_CRONTAB_H_
+#endif  // HOLDFAST_CLI_JOBS_FILE_CRONTAB_H_

@@ -1,4 +1,4 @@
-#include "cli/schedule/crontab_line.h"
+#include "cli/jobs_file/crontab_line.h"
 
 #include <algorithm>
 

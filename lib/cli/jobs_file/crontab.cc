@@ -1,20 +1,23 @@
-#include "cli/schedule/crontab.h"
+#include "cli/jobs_file/crontab.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/text.h"
-#include "cli/schedule/crontab_hints.h"
-#include "cli/schedule/crontab_line.h"
-#include "cli/schedule/crontab_names.h"
-#include "cli/schedule/job_keys.h"
+#include "cli/jobs_file/crontab_hints.h"
+#include "cli/jobs_file/crontab_line.h"
+#include "cli/jobs_file/job_keys.h"
+#include "cli/jobs_file/jobs.h"
 #include "config/environment.h"
 
 namespace holdfast::cli {
@@ -23,6 +26,101 @@ namespace {
 using detail::ConfigReader;
 using detail::ConfigValue;
 using std::chrono::milliseconds;
+
+// Names for the jobs of a crontab. They name the jobs' locks, so they must stay the same on all
+// hosts and in all versions.
+
+// Returns the name of the program that a line for the shell is about, or "job".
+std::string ProgramOf(std::string_view line);
+
+constexpr std::size_t kLongestProgramName = 32;
+
+// Commands that only prepare for the next command of the line.
+constexpr std::string_view kPreparations[] = {
+    "cd", "test", "[", "[[", "if", ".", "source", "export", "sleep", "umask", "command", "set"};
+// Programs that run what their arguments name.
+constexpr std::string_view kLaunchers[] = {
+    "then", "exec", "env", "nice",   "ionice", "nohup", "timeout", "chronic",
+    "sh",   "bash", "php", "python", "perl",   "ruby",  "node",    "bundle"};
+
+// Returns the file name at the front of `word`, without quotes and signs of the shell.
+std::string_view FileNameIn(std::string_view word) {
+  word.remove_prefix(std::min(word.find_first_not_of("'\"({!"), word.size()));
+  word = word.substr(0, word.find_first_of(";&|<>)"));
+  word.remove_prefix(word.rfind('/') + 1);
+  return word.substr(0, word.find_first_of("'\""));
+}
+
+bool IsProgramName(std::string_view name) {
+  const std::string_view unversioned = name.substr(0, name.find_last_not_of("0123456789.") + 1);
+  return !name.empty() && absl::ascii_isalpha(name.front()) &&
+         std::ranges::count(kLaunchers, unversioned) == 0 && std::ranges::all_of(name, [](char c) {
+           return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
+         });
+}
+
+// What the hash of a name covers, each in addition to those before it.
+enum class NameBasis : std::uint8_t { kCommand, kTimes, kVariables };
+
+std::string NameOf(const Job& job, NameBasis basis) {
+  std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
+  const auto add = [&hash](const std::string& text) {
+    for (const char c : text + '\0') {
+      hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
+    }
+  };
+  add(job.settings.user);
+  add(job.command.back());
+  add(job.settings.input);
+  if (basis >= NameBasis::kTimes) {
+    add(absl::AsciiStrToLower(job.when));
+    add(job.zone);
+  }
+  if (basis >= NameBasis::kVariables) {
+    for (const auto& [name, value] : std::map(job.settings.env.begin(), job.settings.env.end())) {
+      add(absl::StrCat(name, "=", value));
+    }
+  }
+  const auto folded = static_cast<std::uint32_t>(hash ^ hash >> 32);
+  return absl::StrCat(ProgramOf(job.command.back()), "-", absl::Hex(folded, absl::kZeroPad8));
+}
+
+std::string ProgramOf(std::string_view line) {
+  bool preparing = false;
+  for (line = WithoutBlanks(line); !line.empty() && !line.starts_with('#');) {
+    const std::string_view word = TakeWord(line);
+    const bool is_assignment = word.find('=') != word.npos;
+    // The next words belong to the value, which may be a secret.
+    if (is_assignment && IsUnfinished(word.substr(word.find('=')))) break;
+    const std::string_view name = is_assignment ? "" : FileNameIn(word);
+    preparing = preparing || std::ranges::count(kPreparations, name) > 0;
+    if (!preparing && IsProgramName(name)) return std::string(name.substr(0, kLongestProgramName));
+    if (word.ends_with(';') || word.ends_with("&&") || word.ends_with("||")) preparing = false;
+  }
+  return "job";
+}
+
+// Gives each job without a name one such as "backup.sh-1a2b3c4d". The hash is that of the user, the
+// command and the input. If jobs would share a name, their times count too, then their variables,
+// and at last their order.
+void NameJobs(std::vector<Job>& jobs) {
+  std::vector<Job*> open;
+  for (Job& job : jobs) {
+    if (job.name.empty()) open.push_back(&job);
+  }
+  std::map<std::string, int> uses;
+  for (const NameBasis basis : {NameBasis::kCommand, NameBasis::kTimes, NameBasis::kVariables}) {
+    if (open.empty()) return;
+    for (Job* const job : open) job->name = NameOf(*job, basis);
+    uses.clear();
+    for (const Job& job : jobs) ++uses[job.name];
+    std::erase_if(open, [&](const Job* job) { return uses[job->name] == 1; });
+  }
+  uses.clear();
+  for (Job* const job : open) {
+    if (const int number = ++uses[job->name]; number > 1) absl::StrAppend(&job->name, "-", number);
+  }
+}
 
 constexpr char kCronShell[] = "/bin/sh";
 
@@ -193,7 +291,7 @@ class CrontabReader {
     reader_.Read(&map, "a holdfast comment", job_keys_);
     if (!names_zone_ && !map.Has("zone")) WarnOfZone();
     const bool is_named = map.Has("name");
-    if (is_named) NoteName(*map.Find("name"));
+    if (is_named) RecordName(*map.Find("name"));
     map.key = is_named ? name_ : ProgramOf(entry_.command.line);
     map.line = line_;
     if (file_.jobs.empty()) file_.zone = defaults_.zone;
@@ -201,7 +299,7 @@ class CrontabReader {
     if (reader_.status().ok() && !is_named) file_.jobs.back().name.clear();
   }
 
-  void NoteName(const ConfigValue& key) {
+  void RecordName(const ConfigValue& key) {
     const auto [first, is_new] = name_lines_.emplace(name_, key.line);
     if (!is_new) {
       reader_.Report(key, absl::StrCat("is given twice (also in line ", first->second, ")"));

@@ -1,4 +1,4 @@
-#include "cli/schedule/crontab_hints.h"
+#include "cli/jobs_file/crontab_hints.h"
 
 #include <pwd.h>
 #include <unistd.h>
@@ -12,7 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "cli/schedule/job_keys.h"
+#include "cli/jobs_file/job_keys.h"
 #include "cli/usage.h"
 #include "config/tree.h"
 

@@ -1,6 +1,6 @@
 // The keys of a job, which YAML files and the comments of crontabs share.
-#ifndef HOLDFAST_CLI_SCHEDULE_JOB_KEYS_H_
-#define HOLDFAST_CLI_SCHEDULE_JOB_KEYS_H_
+#ifndef HOLDFAST_CLI_JOBS_FILE_JOB_KEYS_H_
+#define HOLDFAST_CLI_JOBS_FILE_JOB_KEYS_H_
 
 #include <chrono>
 #include <cstddef>
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/schedule/jobs.h"
+#include "cli/jobs_file/jobs.h"
 #include "config/reader.h"
 
 namespace holdfast::cli {
@@ -61,4 +61,4 @@ void AddJob(const detail::ConfigValue& map, JobEntry entry, detail::ConfigReader
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_SCHEDULE_JOB_KEYS_H_
+#endif  // HOLDFAST_CLI_JOBS_FILE_JOB_KEYS_H_

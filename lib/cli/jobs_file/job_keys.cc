@@ -1,4 +1,4 @@
-#include "cli/schedule/job_keys.h"
+#include "cli/jobs_file/job_keys.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/time.h"
-#include "cli/schedule/crontab_hints.h"
+#include "cli/jobs_file/crontab_hints.h"
 #include "holdfast/options.h"
 #include "lock/core/limits.h"
 

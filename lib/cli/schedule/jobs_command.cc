@@ -1,22 +1,155 @@
 // `holdfast jobs`: its options and subcommands, and running a job by hand.
 #include "cli/schedule/jobs_command.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
+#include <filesystem>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
+#include <system_error>
+#include <utility>
 #include <vector>
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "cli/connect.h"
 #include "cli/exit_codes.h"
 #include "cli/report.h"
 #include "cli/schedule/run_words.h"
 #include "cli/usage.h"
+#include "lock/core/limits.h"
+#include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
 namespace {
+
+// Named jobs are read one by one, which needs no scan of the servers' keys.
+absl::StatusOr<JobList> ReadJobRecords(const BlockingClient& client,
+                                       const std::set<std::string>& names) {
+  if (names.empty()) return client.ListJobs();
+  JobList list;
+  for (const std::string& name : names) {
+    absl::StatusOr<JobInspection> found = client.InspectJob(name);
+    if (!found.ok()) return found.status();
+    list.jobs.push_back(std::move(found->job));
+    if (found->missing.size() > list.missing.size()) list.missing = std::move(found->missing);
+  }
+  return list;
+}
+
+struct JobEdit {
+  absl::StatusOr<bool> (*apply)(const BlockingClient&, const JobsCommand&);
+  const char* if_changed;
+  const char* if_unchanged;
+  const char* key;  // The state afterwards, for JSON.
+  bool value;
+  // A job may be paused before its first deploy, so an unknown name is only worth a warning.
+  bool accepts_unknown = false;
+};
+
+// Returns a message if neither the servers nor the file know the job.
+std::optional<std::string> UnknownJobText(const JobsCommand& command, const AdminClient& admin,
+                                          bool uses_file) {
+  const auto found = admin.client.InspectJob(command.name);
+  if (!found.ok() || IsKnownJob(found->job) || found->job.blocked_until) return std::nullopt;
+  // A broken file must not keep anybody from pausing a job.
+  const auto read = uses_file ? ReadOptionalJobs(command) : JobsByName();
+  if (!read.ok()) Say(absl::StrCat("warning: ", read.status().message()));
+  const JobsByName file = read.value_or(JobsByName());
+  if (file.contains(command.name)) return std::nullopt;
+  return WithSuggestion(absl::StrCat("no job ", command.name, " is scheduled or has run"),
+                        command.name, KnownJobNames(admin, file));
+}
+
+int EditJob(const JobsCommand& command, const JobEdit& edit) {
+  const bool json = command.common.json;
+  const absl::Status status = core::CheckName(command.name);
+  if (!status.ok()) return ReportError(status, json);
+  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
+  if (!admin.ok()) return ReportError(admin.status(), json);
+  // Before the change, because retiring makes a job known.
+  const auto unknown = UnknownJobText(command, *admin, edit.accepts_unknown);
+  if (unknown && !edit.accepts_unknown) {
+    return ReportError(absl::NotFoundError(*unknown), kExitConfig, json);
+  }
+  const absl::StatusOr<bool> changed = edit.apply(admin->client, command);
+  if (!changed.ok()) return ReportError(WithoutNodes(changed.status()), json);
+  if (unknown) Say("warning: " + Printable(*unknown));
+  if (json) {
+    const bool printed =
+        PrintJson({{"name", command.name}, {edit.key, edit.value}, {"changed", *changed}});
+    return printed ? kExitOk : kExitSystem;
+  }
+  Say(absl::StrCat(Printable(command.name), ": ", *changed ? edit.if_changed : edit.if_unchanged));
+  return kExitOk;
+}
+
+constexpr char kNoVotesText[] =
+    "too few servers vote, so no job can start, and records may be missing. holdfast doctor shows "
+    "why";
+
+// Nodes in quarantine answer, so the records can be read without a quorum of votes.
+bool EachGroupVotes(const AdminClient& admin) {
+  const std::vector<NodeStatus> nodes = admin.Nodes();
+  const auto size = static_cast<std::size_t>(admin.group_size());
+  std::vector<int> votes((nodes.size() + size - 1) / size);
+  for (std::size_t i = 0; i < nodes.size(); ++i) votes[i / size] += nodes[i].ready ? 1 : 0;
+  return !votes.empty() && *std::min_element(votes.begin(), votes.end()) >= admin.quorum();
+}
+
+void SuggestJobNames(const JobsReading& reading, std::vector<JobProblem>& problems) {
+  std::optional<std::vector<std::string>> names;
+  for (JobProblem& problem : problems) {
+    if (problem.kind != JobProblem::Kind::kNotFound || reading.file.contains(problem.job)) continue;
+    if (!names) names = KnownJobNames(reading.admin, reading.file);
+    problem.text = WithSuggestion(problem.text, problem.job, *names);
+  }
+}
+
+std::string AllWellText(const std::vector<JobRecord>& jobs) {
+  int active = 0, paused = 0, retired = 0;
+  for (const JobRecord& job : jobs) {
+    if (IsRetiredJob(job)) {
+      ++retired;
+    } else if (IsKnownJob(job)) {
+      ++(job.paused_since ? paused : active);
+    }
+  }
+  return absl::StrCat("ok: ", active, " active, ", paused, " paused, ", retired, " retired\n");
+}
+
+nlohmann::ordered_json ProblemsAsJson(bool votes, const std::vector<JobProblem>& problems) {
+  auto list = nlohmann::ordered_json::array();
+  if (!votes) {
+    list.push_back({{"name", nullptr}, {"problem", "no_quorum"}, {"message", kNoVotesText}});
+  }
+  for (const JobProblem& problem : problems) {
+    list.push_back(
+        {{"name", nullptr}, {"problem", JobProblemName(problem.kind)}, {"message", problem.text}});
+    if (!problem.job.empty()) list.back()["name"] = problem.job;
+  }
+  const bool healthy = list.empty();
+  return {{"healthy", healthy}, {"problems", std::move(list)}};
+}
+
+int PrintJobProblems(const JobsCommand& command, const JobsReading& reading) {
+  std::vector<JobProblem> problems = CheckJobs(reading.records, reading.options);
+  SuggestJobNames(reading, problems);
+  const bool votes = EachGroupVotes(reading.admin);
+  const int code = votes && problems.empty() ? kExitOk : kExitFlaws;
+  if (command.common.json) return PrintJson(ProblemsAsJson(votes, problems)) ? code : kExitSystem;
+  std::string lines = votes ? "" : absl::StrCat(kNoVotesText, "\n");
+  for (const JobProblem& problem : problems) absl::StrAppend(&lines, ProblemLine(problem), "\n");
+  return Print(code == kExitOk ? AllWellText(reading.records) : lines) ? code : kExitSystem;
+}
+
+int PrintJobMetrics(const JobsCommand&, const JobsReading& reading) {
+  return PrintVerbatim(JobMetricsText(reading.records, reading.options)) ? kExitOk : kExitSystem;
+}
 
 // The job takes the place of this process.
 int RunNow(const JobsCommand& command) {
@@ -101,6 +234,100 @@ int RunJobsSubcommand(const JobsCommand& command, const JobsSubcommand& sub) {
 }
 
 }  // namespace
+
+bool LacksUsualJobsFile(const JobsCommand& command) {
+  std::error_code error;
+  return command.file == kUsualJobsFile && !std::filesystem::exists(command.file, error);
+}
+
+absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
+  JobsByName jobs;
+  if (LacksUsualJobsFile(command)) return jobs;
+  auto read = ReadJobs(command.file, command.format, std::chrono::hours(24));
+  if (!read.ok()) return read.status();
+  for (const std::string& warning : read->warnings) Say("warning: " + warning);
+  for (Job& job : read->jobs) jobs.emplace(job.name, std::move(job));
+  return jobs;
+}
+
+int WithJobs(const JobsCommand& command, const std::vector<std::string>& names,
+             int (*use)(const JobsCommand&, const JobsReading&)) {
+  const bool json = command.common.json;
+  auto file = ReadOptionalJobs(command);
+  if (!file.ok()) return ReportError(file.status(), kExitConfig, json);
+  auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
+  if (!admin.ok()) return ReportError(admin.status(), json);
+  JobCheckOptions options = {.overdue_after = command.overdue_after,
+                             .known = {names.begin(), names.end()}};
+  auto list = ReadJobRecords(admin->client, options.known);
+  if (!list.ok()) return ReportMissing(list.status(), json);
+  WarnAboutMissing(list->missing);
+  for (const auto& [name, job] : *file) {
+    const bool is_wanted = names.empty() || options.known.contains(name);
+    if (is_wanted && job.enabled) options.scheduled.insert(name);
+  }
+  return use(command,
+             {*std::move(admin), *std::move(file), std::move(list->jobs), std::move(options)});
+}
+
+std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {
+  std::vector<std::string> names;
+  for (const auto& [name, job] : file) names.push_back(name);
+  // A suggestion is not worth an error.
+  const JobList list = admin.client.ListJobs().value_or(JobList());
+  for (const JobRecord& job : list.jobs) {
+    if (IsKnownJob(job)) names.push_back(job.name);
+  }
+  return names;
+}
+
+int PauseNamedJob(const JobsCommand& command) {
+  const auto pause = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.PauseJob(job.name, WhoAsks(job.common));
+  };
+  return EditJob(command, {pause, "paused; a run that goes on is not stopped", "was paused already",
+                           "paused", true, /*accepts_unknown=*/true});
+}
+
+int ResumeNamedJob(const JobsCommand& command) {
+  const auto resume = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.ResumeJob(job.name, WhoAsks(job.common));
+  };
+  return EditJob(command, {resume, "runs again at its next time", "was not paused", "paused", false,
+                           /*accepts_unknown=*/true});
+}
+
+int ResetNamedJob(const JobsCommand& command) {
+  const auto reset = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.ResetJob(job.name);
+  };
+  return EditJob(command, {reset, "reset; runs that were recorded for future times are forgotten",
+                           "was not blocked, so nothing has changed", "blocked", false});
+}
+
+int RetireNamedJob(const JobsCommand& command) {
+  const auto retire = [](const BlockingClient& client, const JobsCommand& job) {
+    return client.RetireJob(job.name);
+  };
+  return EditJob(command, {retire,
+                           "retired; remove it from the jobs file too, or the next scheduler that "
+                           "starts registers it again",
+                           "was retired already", "retired", true});
+}
+
+std::string ProblemLine(const JobProblem& problem) {
+  if (problem.job.empty()) return problem.text;
+  return absl::StrCat(Printable(problem.job), ": ", JobProblemName(problem.kind), ": ",
+                      Printable(problem.text));
+}
+
+int ShowJobProblems(const JobsCommand& command) {
+  return WithJobs(command, command.names, PrintJobProblems);
+}
+
+int ShowJobMetrics(const JobsCommand& command) {
+  return WithJobs(command, command.names, PrintJobMetrics);
+}
 
 std::vector<Command> AddJobs(CLI::App& app) {
   CLI::App* const jobs = app.add_subcommand("jobs", "Show, check and control scheduled jobs");

@@ -1,17 +1,64 @@
-#include "cli/schedule/runner.h"
+#include "cli/schedule/daemon.h"
 
 #include <malloc.h>
 #include <signal.h>
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
+#include <string>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
+#include "cli/connect.h"
+#include "cli/report.h"
 
 namespace holdfast::cli {
 namespace {
+
+constexpr std::chrono::milliseconds kLongestSettingsCheck{10'000};
+
+auto FieldsOf(const TlsOptions& tls) {
+  return std::tuple(tls.ca_file, tls.ca, tls.certificate_file, tls.certificate, tls.key_file,
+                    tls.key, tls.server_name, tls.unsafe_skip_verification);
+}
+
+// A provider follows a changed login by itself.
+std::vector<std::string> WithoutLogins(std::vector<std::string> urls,
+                                       const CredentialsProvider& provider) {
+  if (!provider) return urls;
+  for (std::string& url : urls) {
+    Endpoint server = ParseUrl(url).value_or(Endpoint());
+    server.username = server.password = "";
+    url = FormatUrl(server);
+  }
+  return urls;
+}
+
+auto AccessOf(const SentinelGroup& group) {
+  return std::tuple(group.name, WithoutLogins(group.sentinels, group.sentinel_credentials),
+                    group.database, group.tls, group.sentinel_tls.has_value(),
+                    FieldsOf(group.sentinel_tls.value_or(TlsOptions())),
+                    group.credentials != nullptr, group.sentinel_credentials != nullptr,
+                    group.node_address != nullptr);
+}
+
+// The options that decide which keys a client reaches, and whether the nodes accept it.
+auto AccessOf(const ClientOptions& options) {
+  std::vector<std::vector<std::string>> clusters;
+  for (const auto& roots : options.clusters) {
+    clusters.push_back(WithoutLogins(roots, options.credentials));
+  }
+  std::vector<decltype(AccessOf(SentinelGroup()))> groups;
+  for (const SentinelGroup& group : options.sentinel_groups) groups.push_back(AccessOf(group));
+  return std::tuple(WithoutLogins(options.nodes, options.credentials), clusters, groups,
+                    options.credentials != nullptr, options.seats, options.groups,
+                    options.key_prefix, options.max_ttl, options.membership, options.fencing,
+                    options.tolerate_forgetful, FieldsOf(options.tls));
+}
 
 const Job* FindJob(const std::vector<Job>& sorted, const std::string& name) {
   const auto found = std::partition_point(sorted.begin(), sorted.end(),
@@ -26,7 +73,46 @@ const char* GapEvent(JobRecord::Gap::Kind kind) {
 
 }  // namespace
 
-void JobRunner::CatchSignals(Session& session) {
+SettingsWatch::SettingsWatch(Session& session, detail::SchedulerIo& driver, CommonOptions common)
+    : session_(session), driver_(driver), common_(std::move(common)), timer_(session.io()) {
+  common_.has_warned = true;
+  CheckLater();
+}
+
+void SettingsWatch::Check(bool always) {
+  const std::string error(Apply(always).message());
+  const bool is_new = std::exchange(error_, error) != error;
+  if (!error.empty() && (is_new || always)) {
+    Say("no job can start on this host until its configuration is corrected: " + error);
+  }
+  CheckLater();
+}
+
+absl::Status SettingsWatch::Apply(bool always) {
+  absl::StatusOr<Settings> settings = ReadSettings(common_);
+  if (!settings.ok()) return settings.status();
+  const bool changed = AccessOf(settings->client) != AccessOf(session_.options());
+  if (!changed && !always) return absl::OkStatus();
+  absl::Status opened = session_.Open(common_, *std::move(settings), /*is_first_start=*/false);
+  if (!opened.ok()) return opened;
+  if (changed) Say("the configuration of the servers has changed, so the scheduler reconnects");
+  driver_.UseClient(session_.client());
+  return absl::OkStatus();
+}
+
+void SettingsWatch::CheckLater() {
+  timer_.expires_after(std::min(session_.max_ttl() / 3, kLongestSettingsCheck));
+  timer_.async_wait([this](const asio::error_code& error) {
+    if (!error && !stopped_) Check(/*always=*/false);
+  });
+}
+
+void SettingsWatch::Stop() {
+  stopped_ = true;
+  timer_.cancel();
+}
+
+void SchedulerDaemon::CatchSignals(Session& session) {
   // Under nohup, too: SIGHUP does not end the scheduler.
   const SignalHold hold({SIGHUP});
   signal(SIGHUP, SIG_DFL);
@@ -34,7 +120,7 @@ void JobRunner::CatchSignals(Session& session) {
   signal(SIGPIPE, SIG_IGN);  // Nobody may read the log.
 }
 
-JobRunner::JobRunner(Session& session, JobLog& log, const RunnerOptions& options)
+SchedulerDaemon::SchedulerDaemon(Session& session, JobLog& log, const RunnerOptions& options)
     : session_(session),
       log_(log),
       options_(options),
@@ -43,7 +129,7 @@ JobRunner::JobRunner(Session& session, JobLog& log, const RunnerOptions& options
       settings_(session, driver_, options.common),
       stop_timer_(session.io()) {}
 
-void JobRunner::Run(JobsFile file, core::JobTime start) {
+void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   Announce("ready", "", file);
   const std::vector<int> early_signals = Connect();
   Load(std::move(file.jobs), start);
@@ -58,7 +144,7 @@ void JobRunner::Run(JobsFile file, core::JobTime start) {
 
 // Tries all servers once, and returns the signals that have arrived meanwhile. Loading very many
 // jobs blocks the loop, and would make the handshakes time out.
-std::vector<int> JobRunner::Connect() {
+std::vector<int> SchedulerDaemon::Connect() {
   std::vector<int> signals;
   bool tried = false;
   session_.signals().OnSignal([&signals](int signal) { signals.push_back(signal); });
@@ -68,7 +154,7 @@ std::vector<int> JobRunner::Connect() {
   return signals;
 }
 
-void JobRunner::Announce(const char* event, const std::string& lead, const JobsFile& file) {
+void SchedulerDaemon::Announce(const char* event, const std::string& lead, const JobsFile& file) {
   const auto others = std::count_if(file.jobs.begin(), file.jobs.end(),
                                     [&file](const Job& job) { return job.zone != file.zone; });
   log_.Write(event, "",
@@ -79,7 +165,7 @@ void JobRunner::Announce(const char* event, const std::string& lead, const JobsF
   for (const std::string& warning : file.warnings) OnNotice("", "warning: " + warning);
 }
 
-void JobRunner::Load(std::vector<Job> jobs, core::JobTime start) {
+void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
   std::sort(jobs.begin(), jobs.end(), [](const Job& a, const Job& b) { return a.name < b.name; });
   for (const Job& old : jobs_) {
     if (FindJob(jobs, old.name) != nullptr) continue;
@@ -94,7 +180,7 @@ void JobRunner::Load(std::vector<Job> jobs, core::JobTime start) {
   malloc_trim(0);  // Parsing a large file takes much more memory than its jobs.
 }
 
-void JobRunner::Reload() {
+void SchedulerDaemon::Reload() {
   settings_.Check(/*always=*/true);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> file = ReadJobs(options_.file, options_.format, session_.max_ttl());
@@ -108,7 +194,7 @@ void JobRunner::Reload() {
   Load(std::move(file->jobs), start);
 }
 
-void JobRunner::OnSignal(int signal) {
+void SchedulerDaemon::OnSignal(int signal) {
   if (signal == SIGCHLD) {
     attempts_.Reap();
     driver_.Wake();
@@ -119,7 +205,7 @@ void JobRunner::OnSignal(int signal) {
   }
 }
 
-void JobRunner::Stop() {
+void SchedulerDaemon::Stop() {
   stopping_ = true;
   settings_.Stop();
   driver_.Stop();
@@ -140,17 +226,18 @@ void JobRunner::Stop() {
 }
 
 // The driver starts no attempt for a job that was removed.
-void JobRunner::StartAttempt(const core::JobAttempt& attempt) {
+void SchedulerDaemon::StartAttempt(const core::JobAttempt& attempt) {
   attempts_.Start(*FindJob(jobs_, attempt.job), attempt);
 }
 
-void JobRunner::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {
+void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {
   if (!options_.verbose) return;
   log_.WriteOfRun("elsewhere", job, run.planned, "was started by " + run.owner,
                   {{"owner", run.owner}});
 }
 
-void JobRunner::OnGap(const std::string& job, const core::JobGap& gap, const std::string& detail) {
+void SchedulerDaemon::OnGap(const std::string& job, const core::JobGap& gap,
+                            const std::string& detail) {
   const JobRecord::Gap words = gap.InWords();
   const char* const event = GapEvent(words.kind);
   const bool is_one = words.first == words.last;
@@ -168,7 +255,7 @@ void JobRunner::OnGap(const std::string& job, const core::JobGap& gap, const std
       {{"first", InUtc(words.first)}, {"last", InUtc(words.last)}, {"reason", words.reason}});
 }
 
-void JobRunner::OnNotice(const std::string& job, const std::string& text) {
+void SchedulerDaemon::OnNotice(const std::string& job, const std::string& text) {
   log_.Write("notice", job, text);
 }
 

@@ -1,6 +1,6 @@
 // The scheduler of the program: keeps the jobs of a file on a SchedulerIo, and logs what happens.
-#ifndef HOLDFAST_CLI_SCHEDULE_RUNNER_H_
-#define HOLDFAST_CLI_SCHEDULE_RUNNER_H_
+#ifndef HOLDFAST_CLI_SCHEDULE_DAEMON_H_
+#define HOLDFAST_CLI_SCHEDULE_DAEMON_H_
 
 #include <chrono>
 #include <cstddef>
@@ -12,12 +12,36 @@
 #include "cli/job_log.h"
 #include "cli/jobs_file/jobs.h"
 #include "cli/schedule/attempts.h"
-#include "cli/schedule/settings_watch.h"
 #include "cli/session.h"
+#include "holdfast/options.h"
 #include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {
 
+// Keeps the scheduler on the same servers as its runs, each of which reads the
+// configuration again.
+class SettingsWatch {
+ public:
+  SettingsWatch(Session& session, detail::SchedulerIo& driver, CommonOptions common);
+
+  // Reads the configuration now, and again every few seconds. Reconnects if it has changed, or with
+  // `always`, which also loads renewed certificates.
+  void Check(bool always);
+  void Stop();
+
+ private:
+  absl::Status Apply(bool always);
+  void CheckLater();
+
+  Session& session_;
+  detail::SchedulerIo& driver_;
+  CommonOptions common_;
+  asio::steady_timer timer_;
+  std::string error_;  // The last one that was logged.
+  bool stopped_ = false;
+};
+
+// The scheduler of the program: keeps the jobs of a file on a SchedulerIo, and logs what happens.
 struct RunnerOptions {
   CommonOptions common;
   std::string file;
@@ -28,13 +52,13 @@ struct RunnerOptions {
   bool verbose = false;
 };
 
-class JobRunner final : private core::JobListener {
+class SchedulerDaemon final : private core::JobListener {
  public:
   // Catches the signals of the scheduler, which wait until Run() handles them.
   static void CatchSignals(Session& session);
 
   // The session must be open.
-  JobRunner(Session& session, JobLog& log, const RunnerOptions& options);
+  SchedulerDaemon(Session& session, JobLog& log, const RunnerOptions& options);
 
   // Runs jobs until a signal ends that, and until the running jobs have ended. `start` is when the
   // file was read.
@@ -66,4 +90,4 @@ class JobRunner final : private core::JobListener {
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_SCHEDULE_RUNNER_H_
+#endif  // HOLDFAST_CLI_SCHEDULE_DAEMON_H_

@@ -30,6 +30,7 @@ set(folders
   "config: base net redis/core lock/core"
   "bindings/c: base net config"
   "cli: base net lock/core jobs config"
+  "cli/doctor: base net lock/core config cli"
   "cli/locks: base lock/core cli"
   "cli/run: base net jobs cli"
   "cli/jobs_file: base lock/core config cli"

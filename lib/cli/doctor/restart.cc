@@ -1,4 +1,4 @@
-#include "cli/restart.h"
+#include "cli/doctor/restart.h"
 
 #include <algorithm>
 #include <optional>

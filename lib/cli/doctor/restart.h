@@ -1,6 +1,6 @@
 // The part of `holdfast doctor` that says whether one more server may be restarted.
-#ifndef HOLDFAST_CLI_RESTART_H_
-#define HOLDFAST_CLI_RESTART_H_
+#ifndef HOLDFAST_CLI_DOCTOR_RESTART_H_
+#define HOLDFAST_CLI_DOCTOR_RESTART_H_
 
 #include <chrono>
 #include <string>
@@ -23,4 +23,4 @@ int AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait);
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_RESTART_H_
+#endif  // HOLDFAST_CLI_DOCTOR_RESTART_H_

@@ -1,0 +1,281 @@
+#include "cli/doctor/checks.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "asio/io_context.hpp"
+#include "base/text.h"
+#include "cli/side_connection.h"
+#include "config/sentinels.h"
+#include "holdfast/batch.h"
+#include "holdfast/blocking_redis.h"
+#include "holdfast/command.h"
+#include "holdfast/endpoint.h"
+#include "holdfast/redis.h"
+#include "holdfast/redis_errors.h"
+#include "holdfast/reply.h"
+#include "holdfast/subscription.h"
+#include "lock/core/limits.h"
+#include "lock/core/nodes/server_info.h"
+#include "net/dialer.h"
+
+namespace holdfast::cli {
+namespace {
+
+struct ServerAtAddress {
+  asio::ip::address address;
+  core::ServerInfo info = {};  // Its run_id is empty if the server did not answer.
+  std::string failure = {};
+};
+
+struct NamedHost {
+  Endpoint endpoint;
+  std::vector<ServerAtAddress> servers = {};
+};
+
+// A name that cannot be resolved gets no servers. The lock client reports that.
+void ResolveHosts(std::vector<NamedHost>& hosts, const ClientOptions& options) {
+  asio::io_context io;
+  std::deque<net::Resolver> resolvers;
+  for (NamedHost& host : hosts) {
+    if (!host.endpoint.unix_socket.empty()) continue;
+    const auto found = [&host](const std::string&, const net::Resolver::Addresses& addresses) {
+      if (addresses.size() < 2) return;
+      for (const auto& each : addresses) host.servers.push_back({each.address()});
+    };
+    resolvers.emplace_back(io.get_executor())
+        .Resolve(host.endpoint.host, host.endpoint.port, found);
+  }
+  io.run_for(options.connect_timeout);
+}
+
+RedisOptions OptionsForAddress(const ClientOptions& options, const Endpoint& named,
+                               const asio::ip::address& address) {
+  Endpoint server = named;
+  server.host = address.to_string();
+  RedisOptions made = RedisOptionsAt(options, server, options.credentials, named);
+  // The certificate is for the name.
+  if (named.tls && made.tls.server_name.empty()) made.tls.server_name = named.host;
+  return made;
+}
+
+void IdentifyServers(std::vector<NamedHost>& hosts, const ClientOptions& options) {
+  asio::io_context io;
+  std::vector<Redis> clients;
+  std::size_t answers = 0;
+  for (NamedHost& host : hosts) {
+    for (ServerAtAddress& server : host.servers) {
+      auto redis = Redis::Create(io.get_executor(),
+                                 OptionsForAddress(options, host.endpoint, server.address));
+      if (!redis.ok()) {
+        server.failure = std::string(redis.status().message());
+        continue;
+      }
+      clients.push_back(*std::move(redis));
+      clients.back().Execute(
+          holdfast::Command("INFO"), [&server, &answers](const absl::StatusOr<Reply>& reply) {
+            ++answers;
+            if (reply.ok()) core::ParseInfo(reply->text(), server.info);
+            server.failure = reply.ok() ? "no run_id" : std::string(reply.status().message());
+          });
+    }
+  }
+  while (answers < clients.size() && io.run_one() > 0) {
+  }
+}
+
+AddressFinding CompareServers(const std::vector<ServerAtAddress>& servers) {
+  std::set<std::string> runs;
+  std::vector<std::string> masters;
+  std::vector<std::string> silent;
+  for (const ServerAtAddress& server : servers) {
+    // Many servers listen on IPv4 only, although their name has an IPv6 address too.
+    const auto answers_in_family = [&server](const ServerAtAddress& other) {
+      return !other.info.run_id.empty() && other.address.is_v4() == server.address.is_v4();
+    };
+    if (server.info.run_id.empty()) {
+      if (std::ranges::none_of(servers, answers_in_family)) continue;
+      silent.push_back(absl::StrCat(server.address.to_string(), " (", server.failure, ")"));
+    } else if (!server.info.replica && runs.insert(server.info.run_id).second) {
+      masters.push_back(server.address.to_string());
+    }
+  }
+  AddressFinding finding;
+  if (masters.size() > 1) {
+    finding.warning = absl::StrCat(
+        "its host name leads to ", masters.size(), " different masters (", core::Joined(masters),
+        "), so two clients can hold the same lock: list each server as a node of its own, by a "
+        "name that leads only to that server");
+  }
+  if (!silent.empty()) {
+    finding.note = "some addresses of its host name could not be checked for another master: " +
+                   core::Joined(silent);
+  }
+  return finding;
+}
+
+using ReplicaFields = std::map<std::string, std::string>;
+
+// Returns the replicas as the last Sentinel that answers lists them. Adds the others to `problems`.
+std::vector<ReplicaFields> ListReplicas(const ClientOptions& options, const SentinelGroup& group,
+                                        std::vector<std::string>& problems) {
+  std::vector<ReplicaFields> replicas;
+  for (const std::string& url : group.sentinels) {
+    const Endpoint sentinel = ParseUrl(url).value_or(Endpoint());
+    RedisOptions made = RedisOptionsAt(options, sentinel, group.sentinel_credentials, sentinel);
+    made.tls = group.sentinel_tls.value_or(options.tls);
+    const auto redis = BlockingRedis::Create(std::move(made));
+    const auto reply =
+        redis.ok() ? redis->Execute({"SENTINEL", "REPLICAS", group.name}) : redis.status();
+    auto listed = reply.ok() ? reply->As<std::vector<ReplicaFields>>() : reply.status();
+    if (listed.ok()) {
+      replicas = *std::move(listed);
+    } else {
+      const absl::string_view why = listed.status().message();
+      const std::string name = sentinel.name() + ": ";
+      problems.push_back(absl::StrCat(absl::StartsWith(why, name) ? "" : name,
+                                      why.substr(0, why.rfind("; the command "))));
+    }
+  }
+  std::erase_if(replicas,
+                [](ReplicaFields& replica) { return replica["port"] == "0"; });  // Backups.
+  return replicas;
+}
+
+// Returns whether the replica has the settings that a master of the group needs.
+absl::StatusOr<bool> IsFitForMaster(RedisOptions made, int needed) {
+  const auto redis = BlockingRedis::Create(std::move(made));
+  const auto reply = redis.ok() ? redis->Execute({"INFO"}) : redis.status();
+  if (!reply.ok()) return reply.status();
+  core::ServerInfo info;
+  core::ParseInfo(reply->text(), info);
+  // INFO shows that both settings are above 0, but not their values.
+  if (!info.needs_replicas || needed == 1) return info.needs_replicas;
+  const auto config = redis->Execute({"CONFIG", "GET", "min-replicas-to-write"});
+  auto settings = config.ok() ? config->As<ReplicaFields>() : config.status();
+  if (!settings.ok()) return settings.status();
+  return core::ParseNumber<int>((*settings)["min-replicas-to-write"]) >= needed;
+}
+
+RedisOptions OptionsForReplica(const ClientOptions& options, const SentinelGroup& group,
+                               ReplicaFields& fields) {
+  const Endpoint data = detail::DataServersOf(group);
+  Endpoint replica = data;
+  replica.host = fields["ip"];
+  replica.port = core::ParseNumber<std::uint16_t>(fields["port"]).value_or(0);
+  return RedisOptionsAt(options, group.node_address ? group.node_address(replica) : replica,
+                        group.credentials ? group.credentials : options.credentials, data);
+}
+
+// The Redis client has no sharded subscriptions, so a script asks whether one would be allowed.
+constexpr char kMaySubscribe[] =
+    "return redis.acl_check_cmd('SSUBSCRIBE', ARGV[1]) or "
+    "redis.error_reply('NOPERM this user may not run SSUBSCRIBE on ' .. ARGV[1])";
+
+absl::Status Refusal(const absl::Status& status) {
+  const auto error = GetRedisError(status);
+  return error && error->code == "NOPERM" ? status : absl::OkStatus();
+}
+
+absl::Status FirstRefusal(const BlockingRedis& redis, Batch batch) {
+  for (const auto& reply : redis.Pipeline(std::move(batch))) {
+    absl::Status refusal = Refusal(reply.status());
+    if (!refusal.ok()) return refusal;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TrySharing(const BlockingRedis& redis, const std::string& tag) {
+  const std::string key = tag + "holdfast:guard:doctor";
+  Batch batch;
+  batch.Add(holdfast::Command("HDEL", key, "nobody")).Add(holdfast::Command("HGETALL", key));
+  return FirstRefusal(redis, std::move(batch));
+}
+
+absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
+  const std::string queue = tag + "holdfast:wait:doctor";
+  const std::string channel = tag + "holdfast:to:doctor";
+  Batch batch;
+  batch.Add(holdfast::Command("ZADD", queue, "XX", 1, "nobody"))
+      .Add(holdfast::Command("ZRANGE", queue, 0, 0))
+      .Add(holdfast::Command("ZRANK", queue, "nobody"))
+      .Add(holdfast::Command("ZREM", queue, "nobody"))
+      .Add(holdfast::Command("PUBSUB", tag.empty() ? "NUMSUB" : "SHARDNUMSUB", channel))
+      .Add(holdfast::Command(tag.empty() ? "PUBLISH" : "SPUBLISH", channel, ""));
+  if (!tag.empty()) batch.Add(holdfast::Command("EVAL", kMaySubscribe, 1, queue, channel));
+  absl::Status refusal = FirstRefusal(redis, std::move(batch));
+  if (!refusal.ok() || !tag.empty()) return refusal;
+  return Refusal(redis.Subscribe(channel, [](const Message&) {}).status());
+}
+
+}  // namespace
+
+std::vector<AddressFinding> CompareAddresses(const ClientOptions& options) {
+  std::vector<NamedHost> hosts;
+  for (const std::string& url : options.nodes) {
+    auto endpoint = ParseUrl(url);
+    if (!endpoint.ok()) return {};  // No client can be created either.
+    hosts.push_back({*std::move(endpoint)});
+  }
+  ResolveHosts(hosts, options);
+  IdentifyServers(hosts, options);
+  std::vector<AddressFinding> findings;
+  for (const NamedHost& host : hosts) {
+    std::string& warning = findings.emplace_back(CompareServers(host.servers)).warning;
+    warning = core::NamedWarning(core::WarningKind::kSeveralMasters, warning,
+                                 options.acknowledged_warnings);
+  }
+  return findings;
+}
+
+AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& group) {
+  std::vector<std::string> problems;
+  std::vector<ReplicaFields> replicas = ListReplicas(options, group, problems);
+  const int needed = std::max(static_cast<int>(replicas.size() + 1) / 2, 1);
+  std::vector<std::string> unfit, unchecked;
+  for (ReplicaFields& replica : replicas) {
+    const auto fit = absl::StrContains(replica["flags"], "s_down")
+                         ? absl::UnavailableError("it is down")
+                         : IsFitForMaster(OptionsForReplica(options, group, replica), needed);
+    if (!fit.ok()) {
+      unchecked.push_back(absl::StrCat(replica["name"], " (", fit.status().message(), ")"));
+    } else if (!*fit) {
+      unfit.push_back(replica["name"]);
+    }
+  }
+  AddressFinding finding;
+  if (!unfit.empty()) {
+    finding.warning = absl::StrCat("after a fail-over to ", core::Joined(unfit),
+                                   " the group would be refused: set min-replicas-to-write ",
+                                   needed, " and min-replicas-max-lag 2 there, too");
+  }
+  if (!problems.empty()) {
+    const std::size_t named = group.sentinels.size();
+    absl::StrAppend(&finding.warning, finding.warning.empty() ? "" : "; ", "only ",
+                    named - problems.size(), " of ", named,
+                    " Sentinels answer, and new connections need ", named / 2 + 1, " (",
+                    core::Joined(problems), ")");
+  }
+  if (!unchecked.empty()) {
+    finding.note = "the settings of some replicas could not be checked: " + core::Joined(unchecked);
+  }
+  return finding;
+}
+
+OptionalRights TryRights(const ClientOptions& options, std::size_t index, const std::string& node) {
+  const std::string tag = core::IsOneCluster(options) ? node : "";
+  const auto redis = BlockingRedis::Create(RedisOptionsOf(options, index));
+  if (!redis.ok()) return {redis.status(), redis.status()};
+  return {TryQueues(*redis, tag), TrySharing(*redis, tag)};
+}
+
+}  // namespace holdfast::cli

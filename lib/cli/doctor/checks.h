@@ -1,0 +1,42 @@
+// The checks of `holdfast doctor` that need connections of their own: the servers behind a host
+// name, the replicas of a Sentinel group, and optional ACL permissions.
+#ifndef HOLDFAST_CLI_DOCTOR_CHECKS_H_
+#define HOLDFAST_CLI_DOCTOR_CHECKS_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "holdfast/options.h"
+
+namespace holdfast::cli {
+
+// What the other servers behind a node show.
+struct AddressFinding {
+  std::string warning;
+  std::string note;  // Set if some of them could not be checked.
+};
+
+// Returns a finding for each of `options.nodes`, with a warning if its name leads to several
+// masters. Sends only INFO, to all addresses at the same time,
+// and only for names that have more than one address.
+std::vector<AddressFinding> CompareAddresses(const ClientOptions& options);
+
+// Warns of Sentinels that fail, and of replicas that would be refused as masters. Notes the
+// replicas that cannot be checked.
+AddressFinding CheckReplicas(const ClientOptions& options, const SentinelGroup& group);
+
+// The node's refusals.
+struct OptionalRights {
+  absl::Status queues;
+  absl::Status sharing;  // For readers and permits.
+};
+
+// Leaves nothing on the node. A node that cannot be reached refuses nothing. `index` and `node` are
+// its place and name in Client::Nodes(). Not for a cluster beside other voters.
+OptionalRights TryRights(const ClientOptions& options, std::size_t index, const std::string& node);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_DOCTOR_CHECKS_H_

@@ -31,7 +31,7 @@ set(folders
   "bindings/c: base net config"
   "cli: base net lock/core jobs config"
   "cli/doctor: base net lock/core config cli"
-  "cli/locks: base lock/core cli"
+  "cli/locks: base net lock/core cli"
   "cli/run: base net jobs cli"
   "cli/jobs_file: base lock/core config cli"
   "cli/schedule: base net lock/core jobs schedule config cli cli/jobs_file"

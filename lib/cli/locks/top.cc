@@ -1,33 +1,239 @@
 // `holdfast top`: the oldest locks, drawn anew each second.
 #include <signal.h>
+#include <sys/ioctl.h>
+#include <termios.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdio>
 #include <limits>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "asio/error_code.hpp"
 #include "asio/io_context.hpp"
 #include "asio/posix/descriptor_base.hpp"
 #include "asio/posix/stream_descriptor.hpp"
+#include "base/time.h"
 #include "cli/admin_client.h"
 #include "cli/app.h"
 #include "cli/exit_codes.h"
 #include "cli/listing.h"
-#include "cli/locks/screen.h"
-#include "cli/locks/top_view.h"
 #include "cli/report.h"
 #include "cli/signals.h"
+#include "cli/verdict.h"
+#include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
 namespace {
+
+// Uses the terminal's second page, so that the first one is as before when this object ends. Typed
+// characters do not show.
+class Screen {
+ public:
+  Screen() { Enter(); }
+  Screen(const Screen&) = delete;
+  Screen& operator=(const Screen&) = delete;
+  ~Screen() { Leave(); }
+
+  // The program calls these around a time in which the terminal belongs to others.
+  void Enter();
+  void Leave();
+
+  // The number of lines that can be drawn now.
+  static std::size_t Height();
+
+  // Replaces what is on the screen. Lines that are too long are cut.
+  static bool Draw(const std::vector<std::string>& lines);
+
+ private:
+  termios before_{};
+  bool entered_ = false;
+  bool has_input_ = false;  // Whether `before_` is set.
+};
+
+// The second page, no cursor, no wrapping of lines; and all of that back.
+constexpr char kEnter[] = "\x1b[?1049h\x1b[?25l\x1b[?7l";
+constexpr char kLeave[] = "\x1b[?7h\x1b[?25h\x1b[?1049l";
+
+constexpr char kHome[] = "\x1b[H";
+constexpr char kClearLine[] = "\x1b[K";
+constexpr char kClearBelow[] = "\x1b[J";
+
+winsize SizeOfTerminal() {
+  winsize size{};
+  if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row == 0 || size.ws_col == 0) {
+    size.ws_row = 24;
+    size.ws_col = 80;
+  }
+  return size;
+}
+
+// The terminal may be gone. Then there is nothing to restore.
+void Send(const char* text) {
+  std::fputs(text, stdout);
+  std::fflush(stdout);
+}
+
+// Returns the first `columns` characters of a line of UTF-8.
+std::string CutLine(const std::string& line, std::size_t columns) {
+  std::size_t characters = 0;
+  for (std::size_t i = 0; i < line.size(); ++i) {
+    const bool continues = (static_cast<unsigned char>(line[i]) & 0xC0U) == 0x80U;
+    if (!continues && ++characters > columns) return line.substr(0, i);
+  }
+  return line;
+}
+
+void Screen::Enter() {
+  if (entered_) return;
+  entered_ = true;
+  has_input_ = tcgetattr(STDIN_FILENO, &before_) == 0;
+  if (has_input_) {
+    termios silent = before_;
+    silent.c_lflag &= ~static_cast<tcflag_t>(ECHO | ICANON);
+    tcsetattr(STDIN_FILENO, TCSANOW, &silent);
+  }
+  Send(kEnter);
+}
+
+void Screen::Leave() {
+  if (!entered_) return;
+  entered_ = false;
+  Send(kLeave);
+  if (has_input_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);  // Drops what was typed.
+}
+
+std::size_t Screen::Height() { return SizeOfTerminal().ws_row; }
+
+bool Screen::Draw(const std::vector<std::string>& lines) {
+  const winsize size = SizeOfTerminal();
+  std::string text = kHome;
+  const std::size_t count = std::min<std::size_t>(lines.size(), size.ws_row);
+  for (std::size_t i = 0; i < count; ++i) {
+    absl::StrAppend(&text, i == 0 ? "" : "\r\n", CutLine(Printable(lines[i]), size.ws_col),
+                    kClearLine);
+  }
+  return PrintVerbatim(text + kClearBelow);
+}
+
+// The oldest locks, and how many there are.
+class OldestLocks {
+ public:
+  void Add(const std::vector<LockVerdict>& locks);
+
+  // Must be called after the last lock was added. Locks of which nobody knows the age come last.
+  void Sort();
+
+  const std::vector<LockVerdict>& locks() const { return locks_; }
+  std::size_t held() const { return held_; }
+  std::size_t others() const { return others_; }
+
+ private:
+  std::vector<LockVerdict> locks_;
+  std::size_t held_ = 0;
+  std::size_t others_ = 0;
+};
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::ptrdiff_t kMostOldest = 1'000;  // More than fit on a screen.
+
+// Returns how many locks there are, which nodes vote, and why the others do not.
+std::vector<std::string> HeadLines(const AdminClient& admin, const OldestLocks& oldest) {
+  std::vector<std::string> lines = {absl::StrCat(
+      oldest.held(), oldest.held() == 1 ? " lock is held" : " locks are held",
+      oldest.others() == 0 ? ""
+                           : absl::StrCat("; ", oldest.others(),
+                                          oldest.others() == 1 ? " other name has keys"
+                                                               : " other names have keys"))};
+  std::vector<NodeVote> missing;
+  const std::vector<NodeStatus> nodes = admin.Nodes();
+  std::vector<std::string> voters;  // Of one group.
+  int seen = 0;
+  for (const NodeStatus& node : nodes) {
+    if (node.ready) voters.push_back(node.node);
+    if (!node.ready) missing.push_back({node.node, node.vote, node.reason});
+    if (++seen % admin.group_size() != 0) continue;
+    lines.push_back(absl::StrCat(voters.size(), " of ", admin.group_size(),
+                                 " nodes vote (quorum: ", admin.quorum(),
+                                 voters.empty() ? ")" : "): ", absl::StrJoin(voters, ", ")));
+    voters.clear();
+  }
+  for (const std::string& line : MissingLines(missing)) lines.push_back(line);
+  return lines;
+}
+
+std::string AgeText(const LockVerdict& lock) {
+  if (!lock.since) return "-";
+  const auto age = std::chrono::system_clock::now() - *lock.since;
+  return core::FormatDuration(
+      std::max(std::chrono::floor<std::chrono::milliseconds>(age), std::chrono::milliseconds(0)));
+}
+
+void OldestLocks::Add(const std::vector<LockVerdict>& locks) {
+  for (const LockVerdict& lock : locks) {
+    ++(lock.state == LockVerdict::State::kHeld ? held_ : others_);
+  }
+  locks_.insert(locks_.end(), locks.begin(), locks.end());
+  if (locks_.size() > 4 * kMostOldest) Sort();
+}
+
+void OldestLocks::Sort() {
+  const auto key = [](const LockVerdict& lock) {
+    return std::tuple(!lock.since.has_value(), lock.since, std::string_view(lock.name));
+  };
+  std::sort(locks_.begin(), locks_.end(),
+            [&](const LockVerdict& a, const LockVerdict& b) { return key(a) < key(b); });
+  if (locks_.size() > kMostOldest) locks_.erase(locks_.begin() + kMostOldest, locks_.end());
+}
+
+// Returns the head and a table of locks, in at most `height` lines.
+std::vector<std::string> TopLines(const AdminClient& admin, const OldestLocks& oldest,
+                                  std::size_t height) {
+  std::vector<std::string> lines = HeadLines(admin, oldest);
+  lines.emplace_back();
+  const std::size_t used = lines.size() + 2;  // With the headings and the number of further locks.
+  const std::size_t room = height > used ? height - used : 0;
+  const std::size_t count = std::min(oldest.locks().size(), room);
+  Rows rows = {LockHeadings()};
+  rows[0][2] = "AGE";
+  for (std::size_t i = 0; i < count; ++i) {
+    rows.push_back(LockRow(oldest.locks()[i]));
+    rows.back()[2] = AgeText(oldest.locks()[i]);
+  }
+  for (const auto line : absl::StrSplit(Table(rows, ""), '\n', absl::SkipEmpty())) {
+    lines.emplace_back(line);
+  }
+  const std::size_t more = oldest.held() + oldest.others() - count;
+  if (more > 0) lines.push_back(absl::StrCat("... and ", more, " more"));
+  return lines;
+}
+
+nlohmann::ordered_json TopAsJson(const AdminClient& admin, const OldestLocks& oldest) {
+  Json voters = Json::array();
+  for (const NodeStatus& node : admin.Nodes()) {
+    voters.push_back({{"node", node.node}, {"votes", node.ready}, {"reason", node.reason}});
+  }
+  Json locks = Json::array();
+  for (const LockVerdict& lock : oldest.locks()) locks.push_back(LockAsJson(lock));
+  return {{"held", oldest.held()},
+          {"others", oldest.others()},
+          {"quorum", admin.quorum()},
+          {"nodes", std::move(voters)},
+          {"locks", std::move(locks)}};
+}
 
 struct TopCommand {
   CommonOptions common;

@@ -66,7 +66,7 @@ class LockWatch {
         Say(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
       }
       if (!blind_) WarnIfChanged(last->missing);
-      if (!blind_ && !Tell(std::move(taken))) return kExitSystem;
+      if (!blind_ && !PrintChanges(std::move(taken))) return kExitSystem;
       std::this_thread::sleep_for(PauseAfter(start, kPause));
     }
   }
@@ -90,7 +90,7 @@ class LockWatch {
     }
   }
 
-  bool Tell(Locks taken) {
+  bool PrintChanges(Locks taken) {
     std::vector<LockVerdict> changes;
     for (const auto& [name, lock] : taken_) {
       if (taken.contains(name)) continue;

@@ -69,7 +69,7 @@ class FreeWait {
         absl::Status refusal = Refusal(waited < kFailOverPatience);
         if (!refusal.ok()) return refusal;
       }
-      if (waited >= std::chrono::seconds(1)) TellOnce();
+      if (waited >= std::chrono::seconds(1)) ReportWaitOnce();
       // After a long wait, a longer pause costs little.
       Pause(std::clamp(waited / 10, milliseconds(100), milliseconds(1'000)));
     }
@@ -125,7 +125,7 @@ class FreeWait {
     return hopeless ? core::MakeFailure(command_.name, failure) : absl::OkStatus();
   }
 
-  void TellOnce() {
+  void ReportWaitOnce() {
     if (!told_) Say(absl::StrCat("waiting for ", Printable(command_.name), ": ", summary()));
     told_ = true;
   }

@@ -11,7 +11,7 @@
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
-#include "cli/keeper.h"
+#include "cli/locks/keeper.h"
 #include "cli/report.h"
 #include "holdfast/blocking.h"
 #include "holdfast/names.h"

@@ -19,7 +19,7 @@
 #include "cli/app.h"
 #include "cli/connect.h"
 #include "cli/exit_codes.h"
-#include "cli/keeper.h"
+#include "cli/locks/keeper.h"
 #include "cli/obtain.h"
 #include "cli/report.h"
 #include "cli/session.h"

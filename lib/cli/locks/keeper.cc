@@ -1,4 +1,4 @@
-#include "cli/keeper.h"
+#include "cli/locks/keeper.h"
 
 #include <fcntl.h>
 #include <poll.h>

@@ -1,8 +1,8 @@
 // The keeper: a child process that acquires a lock, and holds it for as long as another process
 // lives. The keeper must be the acquirer, because a lock that is attached by its token is not
 // repaired.
-#ifndef HOLDFAST_CLI_KEEPER_H_
-#define HOLDFAST_CLI_KEEPER_H_
+#ifndef HOLDFAST_CLI_LOCKS_KEEPER_H_
+#define HOLDFAST_CLI_LOCKS_KEEPER_H_
 
 #include <sys/types.h>
 
@@ -49,4 +49,4 @@ void DismissKeeper(std::string_view token);
 
 }  // namespace holdfast::cli
 
-#endif  // HOLDFAST_CLI_KEEPER_H_
+#endif  // HOLDFAST_CLI_LOCKS_KEEPER_H_

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "benchmark/benchmark.h"
-#include "cli/standard_streams.h"
+#include "cli/common/process.h"
 #include "load/delay_proxy.h"
 #include "load/die.h"
 #include "load/setup.h"

@@ -56,7 +56,7 @@ if(TARGET config_test)
     HOLDFAST_CONFIG_FILES="${CMAKE_CURRENT_SOURCE_DIR}/config/files")
 endif()
 if(TARGET cli_test)
-  target_sources(cli_test PRIVATE ${PROJECT_SOURCE_DIR}/lib/cli/signals.cc)
+  target_sources(cli_test PRIVATE ${PROJECT_SOURCE_DIR}/lib/cli/common/signals.cc)
   target_compile_definitions(cli_test PRIVATE HOLDFAST_PROGRAM="$<TARGET_FILE:holdfast_program>"
     HOLDFAST_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   add_dependencies(cli_test holdfast_program)

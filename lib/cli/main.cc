@@ -18,14 +18,13 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/app.h"
-#include "cli/arguments.h"
-#include "cli/exit_codes.h"
-#include "cli/help.h"
-#include "cli/report.h"
-#include "cli/secrets.h"
-#include "cli/standard_streams.h"
-#include "cli/usage.h"
+#include "cli/common/app.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/help.h"
+#include "cli/common/process.h"
+#include "cli/common/report.h"
+#include "cli/common/secrets.h"
+#include "cli/common/usage.h"
 
 namespace holdfast::cli {
 namespace {
@@ -63,7 +62,7 @@ std::optional<int> ShowTopic(const CLI::App& app, const std::string& word) {
                      false);
 }
 
-Ending Main(Arguments arguments) {
+ExitStatus Main(Arguments arguments) {
   CLI::App app("Distributed locks on Redis or Valkey, for commands and shell scripts", "holdfast");
   app.set_version_flag("-V,--version", "holdfast " HOLDFAST_VERSION, "Show the version and exit");
   app.set_help_flag("-h,--help", "Show this help and exit");
@@ -96,7 +95,7 @@ Ending Main(Arguments arguments) {
 
 // Ends the process by the signal, if there is one. Otherwise returns the exit code; so it does in
 // process 1 of a container, which the kernel does not end by its own signals.
-int End(const Ending& ending) {
+int End(const ExitStatus& ending) {
   if (ending.signal == 0) return ending.exit_code;
   std::fflush(nullptr);
   prctl(PR_SET_DUMPABLE, 0);  // Our core would overwrite that of the command.
@@ -113,7 +112,7 @@ int End(const Ending& ending) {
 [[noreturn]] void OnTerminate() {
   try {
     if (std::current_exception()) throw;
-    Say("unexpected error");
+    PrintStderr("unexpected error");
   } catch (const std::bad_alloc&) {
     std::fputs("holdfast: out of memory; check the limit (ulimit -v)\n", stderr);
     std::_Exit(kExitSystem);
@@ -132,7 +131,7 @@ int main(int argc, char** argv) {
   std::set_terminate(OnTerminate);
   const Arguments arguments(argv + std::min(argc, 1), argv + argc);
   try {
-    NoteSecrets(arguments);
+    RecordSecrets(arguments);
     return End(Main(arguments));
   } catch (...) {
     return ReportError(StatusOfException(), AsksForJson(arguments));

@@ -1,4 +1,4 @@
-#include "cli/signals.h"
+#include "cli/common/signals.h"
 
 #include <gtest/gtest.h>
 #include <signal.h>

@@ -29,14 +29,15 @@ set(folders
   "testing: base net redis/core lock/core lock testing/model"
   "config: base net redis/core lock/core"
   "bindings/c: base net config"
-  "cli: base net lock/core jobs config"
-  "cli/doctor: base net lock/core config cli"
-  "cli/locks: base net lock/core cli"
-  "cli/run: base net jobs cli"
-  "cli/jobs_file: base lock/core config cli"
-  "cli/schedule: base net lock/core jobs schedule config cli cli/jobs_file"
-  "cli/nodes: net lock/core cli"
-  "cli/bench: base metrics net lock/core cli cli/nodes")
+  "cli/common: base net lock/core jobs config"
+  "cli/doctor: base net lock/core config cli/common"
+  "cli/locks: base net lock/core cli/common"
+  "cli/run: base net jobs cli/common"
+  "cli/jobs_file: base lock/core config cli/common"
+  "cli/schedule: base net lock/core jobs schedule config cli/common cli/jobs_file"
+  "cli/nodes: net lock/core cli/common"
+  "cli/bench: base metrics net lock/core cli/common cli/nodes"
+  "cli: base cli/common")
 set(most_floors 10)
 
 # The parts of the engine, from the bottom up. Each may include only those before it, and no

@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "cli/standard_streams.h"
+#include "cli/common/process.h"
 
 namespace holdfast::testing {
 namespace {

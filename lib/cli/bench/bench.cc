@@ -25,16 +25,16 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
-#include "cli/app.h"
 #include "cli/bench/benchmark.h"
 #include "cli/bench/load.h"
 #include "cli/bench/page.h"
 #include "cli/bench/result.h"
-#include "cli/exit_codes.h"
+#include "cli/common/app.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
+#include "cli/common/report.h"
+#include "cli/common/voter_flags.h"
 #include "cli/nodes/local_nodes.h"
-#include "cli/report.h"
-#include "cli/system.h"
-#include "cli/voter_flags.h"
 #include "net/system.h"
 #include "nlohmann/json.hpp"
 
@@ -156,7 +156,7 @@ class PrivateServers {
   ~PrivateServers() {
     if (!nodes_) return;
     const absl::Status stopped = nodes_->Stop();
-    if (!stopped.ok()) Say(std::string(stopped.message()));
+    if (!stopped.ok()) PrintStderr(std::string(stopped.message()));
   }
 
   absl::Status Start(CommonOptions& options) {
@@ -203,19 +203,20 @@ bool KeepsBounds(const BenchCommand& command, const BenchResult& result) {
   for (const auto& [quantile, limit] : command.bounds) {
     const std::string what = absl::StrCat("--check: ", quantile.name, " of ", run.title);
     if (run.result.acquire.count() < quantile.least_samples) {
-      Say(absl::StrCat(what, " is uncertain: it needs ", quantile.least_samples, " locks and has ",
-                       run.result.acquire.count(), "; use a longer --duration"));
+      PrintStderr(absl::StrCat(what, " is uncertain: it needs ", quantile.least_samples,
+                               " locks and has ", run.result.acquire.count(),
+                               "; use a longer --duration"));
     }
     const std::chrono::duration<double, std::milli> time =
         run.result.acquire.Quantile(quantile.share);
     if (time <= limit) continue;
     kept = false;
-    Say(absl::StrCat(what, " is ", time.count(), " ms, and may be ", limit.count(), " ms"));
+    PrintStderr(absl::StrCat(what, " is ", time.count(), " ms, and may be ", limit.count(), " ms"));
   }
   return kept;
 }
 
-Ending Bench(BenchCommand& command) {
+ExitStatus Bench(BenchCommand& command) {
   // If nobody reads the result, the program must survive to end its servers and remove its keys.
   signal(SIGPIPE, SIG_IGN);
   const bool json = command.common.json;

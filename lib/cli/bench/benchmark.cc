@@ -14,10 +14,10 @@
 #include "base/time.h"
 #include "cli/bench/load.h"
 #include "cli/bench/result.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
-#include "cli/logins.h"
-#include "cli/report.h"
+#include "cli/common/connect.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/logins.h"
+#include "cli/common/report.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/core/share.h"
 
@@ -139,7 +139,8 @@ absl::Status Benchmark::Measure(const ClientOptions& options, BenchRun& run) {
     next = std::min<std::chrono::steady_clock::time_point>(next + std::chrono::seconds(1), end);
     stopwatch_.Wait(next);
     if (plan_.progress) {
-      Say(absl::StrCat(run.title, ": ", (*load)->acquired(), " locks after ",
+      PrintStderr(
+          absl::StrCat(run.title, ": ", (*load)->acquired(), " locks after ",
                        core::FormatDuration(std::chrono::round<milliseconds>(next - start))));
     }
   }

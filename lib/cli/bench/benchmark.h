@@ -7,9 +7,9 @@
 #include "absl/status/status.h"
 #include "asio/io_context.hpp"
 #include "asio/steady_timer.hpp"
-#include "cli/app.h"
 #include "cli/bench/result.h"
-#include "cli/signals.h"
+#include "cli/common/app.h"
+#include "cli/common/signals.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {

@@ -20,9 +20,9 @@
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
 #include "asio/use_future.hpp"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
-#include "cli/system.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
+#include "cli/common/report.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 

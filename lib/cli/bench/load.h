@@ -21,7 +21,7 @@
 #include "asio/any_io_executor.hpp"
 #include "asio/io_context.hpp"
 #include "cli/bench/contest.h"
-#include "cli/sharing.h"
+#include "cli/common/app.h"
 #include "holdfast/client.h"
 #include "metrics/histogram.h"
 

@@ -12,7 +12,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/time.h"
 #include "cli/bench/result.h"
-#include "cli/report.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {

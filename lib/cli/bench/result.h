@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cli/admin_client.h"
 #include "cli/bench/load.h"
+#include "cli/common/admin_client.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {

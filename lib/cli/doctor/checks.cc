@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "asio/io_context.hpp"
 #include "base/text.h"
-#include "cli/side_connection.h"
+#include "cli/common/admin_client.h"
 #include "config/sentinels.h"
 #include "holdfast/batch.h"
 #include "holdfast/blocking_redis.h"

@@ -11,10 +11,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "cli/app.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
-#include "cli/session.h"
+#include "cli/common/app.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 #include "holdfast/nodes.h"
 #include "nlohmann/json.hpp"
 
@@ -27,15 +27,15 @@ struct Outcome {
   Events::Standing standing;
 };
 
-absl::StatusOr<std::vector<Outcome>> Install(Session& session) {
+absl::StatusOr<std::vector<Outcome>> Install(CommandContext& context) {
   std::optional<absl::StatusOr<std::vector<NodeStatus>>> result;
-  session.client().Reconfigure(
+  context.client().Reconfigure(
       [&result](absl::StatusOr<std::vector<NodeStatus>> nodes) { result = std::move(nodes); });
-  session.RunUntil([&] { return result.has_value(); });
+  context.RunUntil([&] { return result.has_value(); });
   if (!result->ok()) return result->status();
   std::vector<Outcome> outcomes;
   for (NodeStatus& status : **result) {
-    const auto standing = session.events().StandingOf(status.node);
+    const auto standing = context.events().StandingOf(status.node);
     outcomes.push_back({std::move(status), standing});
   }
   return outcomes;
@@ -94,10 +94,10 @@ int ExitCodeOfAll(const std::vector<Outcome>& outcomes) {
 }
 
 int Reconfigure(const CommonOptions& options) {
-  Session session;
-  const absl::Status opened = session.Open(options);
+  CommandContext context;
+  const absl::Status opened = context.Open(options);
   if (!opened.ok()) return ReportError(opened, options.json);
-  const auto outcomes = Install(session);
+  const auto outcomes = Install(context);
   if (!outcomes.ok()) return ReportError(outcomes.status(), options.json);
   const bool printed =
       options.json ? PrintJson(OutcomesAsJson(*outcomes)) : Print(OutcomesAsText(*outcomes));

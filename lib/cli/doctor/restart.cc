@@ -7,11 +7,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
-#include "cli/listing.h"
-#include "cli/report.h"
-#include "cli/verdict.h"
+#include "cli/common/connect.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -93,7 +92,8 @@ void WarnAboutWaitingRuns(const std::vector<JobRecord>& jobs) {
   if (names.empty()) return;
   const std::size_t more = names.size() - std::min(names.size(), kMostNamed);
   names.resize(names.size() - more);
-  Say(absl::StrCat("warning: these jobs have a run that is waiting for its spread, another run or ",
+  PrintStderr(
+      absl::StrCat("warning: these jobs have a run that is waiting for its spread, another run or ",
                    "a scheduler: ", absl::StrJoin(names, ", "),
                    more > 0 ? absl::StrCat(" and ", more, " more") : "",
                    ". Such a run is lost if most servers lose their data before it starts"));
@@ -103,7 +103,8 @@ void WarnAboutWaitingRuns(const std::vector<JobRecord>& jobs) {
 // that has lost them. If that fails for a passing reason, the restart is not safe yet.
 void SyncJobsBeforeRestart(const BlockingClient& client, RestartCheck& check) {
   const auto warn = [](const std::string& why) {
-    Say("warning: the pauses and histories of jobs were not copied to all servers, so a restart "
+    PrintStderr(
+        "warning: the pauses and histories of jobs were not copied to all servers, so a restart "
         "may lose them: " +
         why + ". Run this check as a user with the ACL permissions of a scheduler, and +scan");
   };
@@ -184,7 +185,7 @@ int AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait) {
                                        : Print(RestartText(*check) + "\n");
       return printed ? code : kExitSystem;
     }
-    if (std::exchange(told, check->state) != check->state) Say(RestartText(*check));
+    if (std::exchange(told, check->state) != check->state) PrintStderr(RestartText(*check));
     // The first check of the locks is short, so that the user learns soon what the wait is for.
     if (check->state == RestartState::kLocks) options.patience = left;
     std::this_thread::sleep_for(std::min(left, milliseconds(250)));

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <string>
 
-#include "cli/app.h"
+#include "cli/common/app.h"
 #include "holdfast/admin.h"
 #include "nlohmann/json.hpp"
 

@@ -12,8 +12,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "cli/common/usage.h"
 #include "cli/jobs_file/job_keys.h"
-#include "cli/usage.h"
 #include "config/tree.h"
 
 namespace holdfast::cli {

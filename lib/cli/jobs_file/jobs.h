@@ -8,7 +8,7 @@
 
 #include "CLI/App.hpp"
 #include "absl/status/statusor.h"
-#include "cli/job_settings.h"
+#include "cli/common/job_protocol.h"
 #include "holdfast/cron.h"
 #include "holdfast/scheduler.h"
 

@@ -15,14 +15,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/time.h"
-#include "cli/admin_client.h"
-#include "cli/app.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
+#include "cli/common/admin_client.h"
+#include "cli/common/app.h"
+#include "cli/common/connect.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/obtain.h"
+#include "cli/common/report.h"
 #include "cli/locks/keeper.h"
-#include "cli/obtain.h"
-#include "cli/report.h"
-#include "cli/session.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 #include "nlohmann/json.hpp"
@@ -47,7 +47,8 @@ void WarnOfCommand(const AcquireCommand& command) {
   const auto word = std::find_if(words.begin(), words.end(),
                                  [](const auto& name) { return !name.starts_with('-'); });
   if (word == words.end()) return;
-  Say(absl::StrCat("warning: acquire runs no command, and takes '", Printable(*word),
+  PrintStderr(
+      absl::StrCat("warning: acquire runs no command, and takes '", Printable(*word),
                    "' as the name of a lock; to run a command: holdfast run NAME -- CMD ARGS"));
 }
 
@@ -83,11 +84,11 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command) {
   }
   if (!Print(std::string(lock.token()) + "\n")) return false;
   if (command.wait.quiet) return true;
-  Say(absl::StrCat("acquired ", Printable(lock.name()), RoleText(lock, command.acquire.max_holders),
-                   ", ", FencesText(lock),
-                   command.keep == 0
-                       ? ", valid for " + core::FormatExactly(valid)
-                       : absl::StrCat(", kept until process ", command.keep, " ends")));
+  PrintStderr(absl::StrCat("acquired ", Printable(lock.name()),
+                           RoleText(lock, command.acquire.max_holders), ", ", FencesText(lock),
+                           command.keep == 0
+                               ? ", valid for " + core::FormatExactly(valid)
+                               : absl::StrCat(", kept until process ", command.keep, " ends")));
   return true;
 }
 
@@ -101,36 +102,37 @@ void HoldSignalsBack() {
 }
 
 // A server that is empty while the lock is kept has lost its data, and must not count as new.
-absl::Status OpenToKeep(Session& session, const CommonOptions& common) {
+absl::Status OpenToKeep(CommandContext& context, const CommonOptions& common) {
   auto settings = ReadSettings(common);
   if (!settings.ok()) return settings.status();
   if (settings->client.new_installation) DeclareNewInstallation(common, settings->client);
-  return session.Open(common, *std::move(settings), /*is_first_start=*/false);
+  return context.Open(common, *std::move(settings), /*is_first_start=*/false);
 }
 
 // `keeper` is null without --keep.
-Ending AcquireHere(AcquireCommand& command, Keeper* keeper) {
-  Session session;
-  if (command.wait.verbose) session.events().SayAll();
+ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
+  CommandContext context;
+  if (command.wait.verbose) context.events().SayAll();
   if (command.wait.is_silent()) {
-    session.events().HideWarnings();
+    context.events().HideWarnings();
     command.common.has_warned |= !command.wait.verbose;
   }
   absl::Status opened =
-      keeper == nullptr ? session.Open(command.common) : OpenToKeep(session, command.common);
-  command.acquire = command.wait.sharing.AppliedTo(session.lock_defaults());
+      keeper == nullptr ? context.Open(command.common) : OpenToKeep(context, command.common);
+  command.acquire = command.wait.sharing.AppliedTo(context.lock_defaults());
   command.wait.SetTimes(command.acquire);
   if (keeper != nullptr) {
     command.acquire.auto_extend = true;
     command.acquire.max_hold = {};
   }
   if (opened.ok() && command.wait.ttl) {
-    opened = CheckTtl(command.acquire.ttl, session.max_ttl(),
+    opened = CheckTtl(command.acquire.ttl, context.max_ttl(),
                       "--keep $$ keeps the lock until the script ends");
   }
   if (!opened.ok()) return ReportError(opened, command.common.json);
-  Obtained obtained = Obtain(session, command.names, command.acquire,
-                             command.wait.is_silent() ? Telling::kNothing : Telling::kAll);
+  Obtained obtained =
+      AcquireInteractive(context, command.names, command.acquire,
+                         command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
   if (!obtained.lock.ok()) {
     const int code = ReportNotObtained(obtained, command.names, command.wait, command.common.json);
     // A shell's loop ends only if SIGINT ends the program. For other signals the exit code is
@@ -141,18 +143,18 @@ Ending AcquireHere(AcquireCommand& command, Keeper* keeper) {
   if (keeper != nullptr) keeper->Listen(obtained.lock->token());
   // Without the token nobody can release the lock, so the destructor of `obtained` does.
   if (!PrintLock(*obtained.lock, command)) {
-    Say("nobody has the token: the lock is given back");
+    PrintStderr("nobody has the token: the lock is given back");
     return kExitSystem;
   }
   if (keeper != nullptr) {
-    keeper->Keep(session, *obtained.lock);
+    keeper->Keep(context, *obtained.lock);
   } else {
     obtained.lock->Detach();
   }
   return kExitOk;
 }
 
-Ending Acquire(AcquireCommand& command) {
+ExitStatus Acquire(AcquireCommand& command) {
   WarnOfCommand(command);
   const absl::Status checked = CheckSharing(command.wait.sharing, command.names.size());
   if (!checked.ok()) return ReportError(checked, command.common.json);

@@ -10,13 +10,11 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "cli/admin_client.h"
-#include "cli/app.h"
-#include "cli/exit_codes.h"
-#include "cli/holders.h"
-#include "cli/listing.h"
-#include "cli/report.h"
-#include "cli/verdict.h"
+#include "cli/common/admin_client.h"
+#include "cli/common/app.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
+#include "cli/common/report.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
@@ -54,7 +52,7 @@ bool Confirm(int holders) {
 
 int Report(const BreakCommand& command, bool removed, const std::string& text, int exit_code) {
   if (!command.common.json) {
-    Say(absl::StrCat(Printable(command.name), ": ", text));
+    PrintStderr(absl::StrCat(Printable(command.name), ": ", text));
     return exit_code;
   }
   return PrintJson({{"name", command.name}, {"removed", removed}, {"message", text}}) ? exit_code
@@ -107,13 +105,13 @@ int Break(const BreakCommand& command) {
   if (lock.claims.empty()) {
     return Report(command, false, "free, there is nothing to remove", kExitOk);
   }
-  Say(absl::StrCat(Printable(command.name), ": ", StateText(lock)));
+  PrintStderr(absl::StrCat(Printable(command.name), ": ", StateText(lock)));
   std::cerr << HoldersTable(lock, "    ");
   if (!command.yes && !Confirm(lock.holders)) {
     return Report(command, false, "nothing was removed", kExitNotObtained);
   }
   if (lock.state != LockVerdict::State::kHeld && lock.state != LockVerdict::State::kForeign) {
-    Say(Printable(command.name) + ": waiting to see which keys belong to running clients");
+    PrintStderr(Printable(command.name) + ": waiting to see which keys belong to running clients");
   }
   const auto result = admin->client.Break(*plan);
   if (!result.ok()) return ReportError(About(command.name, result.status()), json);

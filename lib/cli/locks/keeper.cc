@@ -22,8 +22,8 @@
 #include "asio/posix/stream_descriptor.hpp"
 #include "asio/post.hpp"
 #include "base/text.h"
-#include "cli/report.h"
-#include "cli/system.h"
+#include "cli/common/process.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -109,7 +109,8 @@ class KeeperWatch : public std::enable_shared_from_this<KeeperWatch> {
 
 }  // namespace
 
-Ending Keeper::Fork(pid_t process, bool json, const std::function<Ending(Keeper&)>& acquire) {
+ExitStatus Keeper::Fork(pid_t process, bool json,
+                        const std::function<ExitStatus(Keeper&)>& acquire) {
   Keeper keeper;
   keeper.inherited_ = OpenFiles();
   keeper.number_ = process;
@@ -137,7 +138,7 @@ Ending Keeper::Fork(pid_t process, bool json, const std::function<Ending(Keeper&
   return acquire(keeper);
 }
 
-Ending Keeper::AwaitChild(pid_t child, int signals) const {
+ExitStatus Keeper::AwaitChild(pid_t child, int signals) const {
   pollfd events[] = {{pipe_.get(), POLLIN, 0}, {signals, POLLIN, 0}, {process_.get(), POLLIN, 0}};
   while (events[0].revents == 0) {
     if (poll(events, 3, -1) < 0) continue;
@@ -182,25 +183,25 @@ void Keeper::LeaveParent() const {
   [[maybe_unused]] const ssize_t written = write(pipe_.get(), "k", 1);  // The parent may be gone.
 }
 
-void Keeper::Keep(Session& session, Lock& lock) {
+void Keeper::Keep(CommandContext& context, Lock& lock) {
   using End = KeeperWatch::End;
-  const auto watch = std::make_shared<KeeperWatch>(session.io(), lock.token());
+  const auto watch = std::make_shared<KeeperWatch>(context.io(), lock.token());
   watch->Start(process_.get(), calls_.get());
   const std::stop_callback on_loss(
-      lock.lost(), [&] { asio::post(session.io(), [watch] { watch->Finish(End::kLost); }); });
+      lock.lost(), [&] { asio::post(context.io(), [watch] { watch->Finish(End::kLost); }); });
   absl::Status extended;
-  session.events().OnExtension([&](const absl::Status& status) { extended = status; });
+  context.events().OnExtension([&](const absl::Status& status) { extended = status; });
   LeaveParent();
-  session.RunUntil([&] { return watch->end() != End::kNone; });
-  session.events().OnExtension(nullptr);
+  context.RunUntil([&] { return watch->end() != End::kNone; });
+  context.events().OnExtension(nullptr);
   if (watch->end() == End::kDismissed) lock.Detach();
   if (watch->end() != End::kLost) return;
   // A stderr of our own would have kept others from seeing the end of the process's output.
   const net::UniqueFd err(open(absl::StrCat("/proc/", number_, "/fd/2").c_str(),
                                O_WRONLY | O_APPEND | O_NOCTTY | O_NONBLOCK));
   if (err) dup2(err.get(), STDERR_FILENO);
-  Say(absl::StrCat("lost ", Printable(lock.name()), ", and ends process ", number_, ": ",
-                   extended.ok() ? "the lease ran out" : Brief(extended)));
+  PrintStderr(absl::StrCat("lost ", Printable(lock.name()), ", and ends process ", number_, ": ",
+                           extended.ok() ? "the lease ran out" : Brief(extended)));
   PidfdSignal(process_.get(), SIGTERM);
 }
 

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/exit_codes.h"
-#include "cli/session.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
 #include "holdfast/lock.h"
 #include "net/system.h"
 
@@ -22,18 +22,19 @@ class Keeper {
   // Forks, and calls `acquire` in the child, which then ends as that function says. The parent
   // forwards signals to the child, and returns when the child has called Keep() or has ended.
   // Must be called before this process has a second thread.
-  static Ending Fork(pid_t process, bool json, const std::function<Ending(Keeper&)>& acquire);
+  static ExitStatus Fork(pid_t process, bool json,
+                         const std::function<ExitStatus(Keeper&)>& acquire);
 
   // Prepares for DismissKeeper(). Must be called before anybody else has the token.
   void Listen(std::string_view token);
 
   // Lets the parent exit with 0, and returns when the process has ended, the keeper is dismissed,
   // or the lock is lost. In the last case the process gets SIGTERM.
-  void Keep(Session& session, Lock& lock);
+  void Keep(CommandContext& context, Lock& lock);
 
  private:
   Keeper() = default;
-  Ending AwaitChild(pid_t child, int signals) const;
+  ExitStatus AwaitChild(pid_t child, int signals) const;
   void LeaveParent() const;
 
   pid_t number_ = 0;

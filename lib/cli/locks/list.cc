@@ -10,11 +10,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/text.h"
-#include "cli/admin_client.h"
-#include "cli/app.h"
-#include "cli/exit_codes.h"
-#include "cli/listing.h"
-#include "cli/report.h"
+#include "cli/common/admin_client.h"
+#include "cli/common/app.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -100,9 +100,9 @@ int List(const ListCommand& command) {
   if (!last.ok()) return ReportMissing(last.status(), json);
   WarnAboutMissing(last->missing);
   if (printer.any()) return kExitOk;
-  if (!json && !command.only_names) Say(NoneText(command.pattern));
+  if (!json && !command.only_names) PrintStderr(NoneText(command.pattern));
   const std::vector<std::string> others = OtherKeyPrefixes(admin->client);
-  if (!others.empty()) Say(PrefixNote(admin->options.key_prefix, others));
+  if (!others.empty()) PrintStderr(PrefixNote(admin->options.key_prefix, others));
   return kExitOk;
 }
 

@@ -5,10 +5,10 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "cli/app.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
+#include "cli/common/app.h"
+#include "cli/common/connect.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 #include "holdfast/blocking.h"
 #include "holdfast/errors.h"
 
@@ -37,7 +37,7 @@ int Resize(const ResizeCommand& command) {
   if (!status.ok()) {
     const int code = ReportError(About(command.name, status), json);
     if (!json && (IsNoQuorum(status) || IsUndecided(status))) {
-      Say("some nodes may have the new number: repeat this command when a quorum votes");
+      PrintStderr("some nodes may have the new number: repeat this command when a quorum votes");
     }
     return code;
   }
@@ -47,12 +47,13 @@ int Resize(const ResizeCommand& command) {
                ? kExitOk
                : kExitSystem;
   }
-  Say(absl::StrCat(Printable(command.name), " has ", permits, permits == 1 ? " permit" : " permits",
-                   " now (", before > 0 ? absl::StrCat(before) : "none known",
-                   " before); all callers need --max-holders ", permits));
+  PrintStderr(absl::StrCat(Printable(command.name), " has ", permits,
+                           permits == 1 ? " permit" : " permits", " now (",
+                           before > 0 ? absl::StrCat(before) : "none known",
+                           " before); all callers need --max-holders ", permits));
   if (in_use > permits) {
-    Say(absl::StrCat(in_use, " holders keep their permits; new callers wait until ",
-                     in_use - permits + 1, " of them are done"));
+    PrintStderr(absl::StrCat(in_use, " holders keep their permits; new callers wait until ",
+                             in_use - permits + 1, " of them are done"));
   }
   return kExitOk;
 }

@@ -8,11 +8,11 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
-#include "cli/app.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
+#include "cli/common/app.h"
+#include "cli/common/connect.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 #include "cli/locks/keeper.h"
-#include "cli/report.h"
 #include "holdfast/blocking.h"
 #include "holdfast/names.h"
 #include "holdfast/options.h"
@@ -44,8 +44,8 @@ int PrintExtended(const BlockingLock& lock, const TokenCommand& command) {
                : kExitSystem;
   }
   // "At least", because an extension never shortens the lease.
-  Say(absl::StrCat("extended ", Printable(lock.name()), ", valid for at least ",
-                   core::FormatExactly(valid)));
+  PrintStderr(absl::StrCat("extended ", Printable(lock.name()), ", valid for at least ",
+                           core::FormatExactly(valid)));
   return kExitOk;
 }
 
@@ -53,7 +53,7 @@ int PrintReleased(const BlockingLock& lock, bool json) {
   if (json) {
     return PrintJson({{"names", lock.names()}, {"released", true}}) ? kExitOk : kExitSystem;
   }
-  Say(absl::StrCat("released ", Printable(lock.name())));
+  PrintStderr(absl::StrCat("released ", Printable(lock.name())));
   return kExitOk;
 }
 

@@ -16,11 +16,11 @@
 #include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
 #include "asio/steady_timer.hpp"
-#include "cli/app.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
-#include "cli/session.h"
-#include "cli/verdict.h"
+#include "cli/common/app.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
+#include "cli/common/report.h"
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
@@ -44,15 +44,15 @@ struct WaitCommand {
 // Looks at a lock again and again.
 class FreeWait {
  public:
-  FreeWait(Session& session, const WaitCommand& command)
-      : session_(session), command_(command), pause_(session.io()), end_(session.io()) {
-    session.signals().Catch({SIGINT, SIGTERM, SIGHUP});
-    session.signals().OnSignal([this](int signal) { signal_ = signal; });
+  FreeWait(CommandContext& context, const WaitCommand& command)
+      : context_(context), command_(command), pause_(context.io()), end_(context.io()) {
+    context.signals().Catch({SIGINT, SIGTERM, SIGHUP});
+    context.signals().OnSignal([this](int signal) { signal_ = signal; });
     over_ = Start(end_, command.wait);
   }
   FreeWait(const FreeWait&) = delete;
   FreeWait& operator=(const FreeWait&) = delete;
-  ~FreeWait() { session_.signals().OnSignal(nullptr); }
+  ~FreeWait() { context_.signals().OnSignal(nullptr); }
 
   // Returns when the lock is free, the time is over, a signal has arrived, or the nodes refuse to
   // tell.
@@ -93,10 +93,10 @@ class FreeWait {
   // When the time is over, the last verdict stays, if there is one.
   absl::Status Look() {
     const auto seen = std::make_shared<std::optional<absl::StatusOr<Inspection>>>();
-    session_.client().Inspect(command_.name, [seen](absl::StatusOr<Inspection> inspection) {
+    context_.client().Inspect(command_.name, [seen](absl::StatusOr<Inspection> inspection) {
       *seen = std::move(inspection);
     });
-    session_.RunUntil([&] { return *seen || signal_ != 0 || (*over_ && seen_); });
+    context_.RunUntil([&] { return *seen || signal_ != 0 || (*over_ && seen_); });
     if (!*seen) return absl::OkStatus();
     const absl::StatusOr<Inspection>& inspection = **seen;
     if (!inspection.ok()) return inspection.status();
@@ -108,10 +108,10 @@ class FreeWait {
   // Returns an error if too many of the lock's nodes will never answer.
   absl::Status Refusal(bool patient) {
     const auto found = std::make_shared<std::optional<std::vector<NodeStatus>>>();
-    session_.client().Nodes([found](const absl::StatusOr<std::vector<NodeStatus>>& nodes) {
+    context_.client().Nodes([found](const absl::StatusOr<std::vector<NodeStatus>>& nodes) {
       *found = nodes.value_or(std::vector<NodeStatus>());
     });
-    session_.RunUntil([&] { return *found || signal_ != 0 || *over_; });
+    context_.RunUntil([&] { return *found || signal_ != 0 || *over_; });
     Failure failure = {.kind = Failure::Kind::kMisconfigured,
                        .summary = "misconfigured: too few nodes can ever answer"};
     for (const NodeStatus& node : found->value_or(std::vector<NodeStatus>())) {
@@ -126,16 +126,17 @@ class FreeWait {
   }
 
   void ReportWaitOnce() {
-    if (!told_) Say(absl::StrCat("waiting for ", Printable(command_.name), ": ", summary()));
+    if (!told_)
+      PrintStderr(absl::StrCat("waiting for ", Printable(command_.name), ": ", summary()));
     told_ = true;
   }
 
   void Pause(milliseconds time) {
     const auto paused = Start(pause_, time);
-    session_.RunUntil([&] { return *paused || signal_ != 0 || *over_; });
+    context_.RunUntil([&] { return *paused || signal_ != 0 || *over_; });
   }
 
-  Session& session_;
+  CommandContext& context_;
   const WaitCommand& command_;
   asio::steady_timer pause_;
   asio::steady_timer end_;
@@ -160,10 +161,10 @@ int ReportNotFree(const FreeWait& wait, const WaitCommand& command) {
 }
 
 int Wait(const WaitCommand& command) {
-  Session session;
-  absl::Status status = session.Open(command.common);
+  CommandContext context;
+  absl::Status status = context.Open(command.common);
   if (!status.ok()) return ReportError(status, command.common.json);
-  FreeWait wait(session, command);
+  FreeWait wait(context, command);
   status = wait.Run();
   if (!status.ok()) return ReportError(About(command.name, status), command.common.json);
   if (wait.signal() != 0 || !wait.is_free()) return ReportNotFree(wait, command);

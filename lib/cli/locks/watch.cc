@@ -10,13 +10,11 @@
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
-#include "cli/admin_client.h"
-#include "cli/app.h"
-#include "cli/exit_codes.h"
-#include "cli/holders.h"
-#include "cli/listing.h"
-#include "cli/report.h"
-#include "cli/verdict.h"
+#include "cli/common/admin_client.h"
+#include "cli/common/app.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -63,7 +61,7 @@ class LockWatch {
       if (first && !quorum.ok()) return ReportError(quorum, json_);
       if (quorum.ok() == blind_) {
         blind_ = !quorum.ok();
-        Say(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
+        PrintStderr(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
       }
       if (!blind_) WarnIfChanged(last->missing);
       if (!blind_ && !PrintChanges(std::move(taken))) return kExitSystem;

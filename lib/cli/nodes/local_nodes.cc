@@ -20,10 +20,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "cli/exit_codes.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
+#include "cli/common/signals.h"
 #include "cli/nodes/local_server.h"
-#include "cli/signals.h"
-#include "cli/system.h"
 #include "net/system.h"
 #include "nlohmann/json.hpp"
 

@@ -9,11 +9,11 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "cli/app.h"
-#include "cli/exit_codes.h"
+#include "cli/common/app.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 #include "cli/nodes/local_nodes.h"
 #include "cli/nodes/local_server.h"
-#include "cli/report.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -88,7 +88,7 @@ bool PrintUp(const LocalNodes& nodes, bool already, const std::vector<ServerStat
                       {"nodes", ServersAsJson(nodes.servers(), states)},
                       {"HOLDFAST_NODES", urls}});
   }
-  Say(UpText(nodes, already, states));
+  PrintStderr(UpText(nodes, already, states));
   std::fputs(ServersAsText(nodes.servers(), states).c_str(), stderr);
   return Print(absl::StrCat("export HOLDFAST_NODES=", urls, "\n"));
 }
@@ -121,8 +121,8 @@ int Up(const NodesCommand& command) {
 
 int PrintDown(const std::string& folder, std::size_t count, bool json) {
   if (json) return PrintJson({{"dir", folder}, {"stopped", count}}) ? kExitOk : kExitSystem;
-  Say(count == 0 ? absl::StrCat("no nodes are up in ", folder)
-                 : absl::StrCat(CountText(count), " stopped, and ", folder, " removed"));
+  PrintStderr(count == 0 ? absl::StrCat("no nodes are up in ", folder)
+                         : absl::StrCat(CountText(count), " stopped, and ", folder, " removed"));
   return kExitOk;
 }
 

@@ -20,11 +20,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
-#include "cli/signals.h"
-#include "cli/standard_streams.h"
-#include "cli/system.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
+#include "cli/common/report.h"
+#include "cli/common/signals.h"
 
 namespace holdfast::cli {
 namespace {

@@ -25,8 +25,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "asio/error_code.hpp"
-#include "cli/report.h"
-#include "cli/system.h"
+#include "cli/common/process.h"
+#include "cli/common/report.h"
 #include "net/passwords.h"
 #include "net/system.h"
 

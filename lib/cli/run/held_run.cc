@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "asio/posix/stream_descriptor.hpp"
 #include "asio/steady_timer.hpp"
-#include "cli/report.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 
@@ -18,30 +18,30 @@ bool IsExitSignal(int signal) {
   return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT;
 }
 
-int AwaitInput(Session& session, int fd, std::chrono::milliseconds limit,
+int AwaitInput(CommandContext& context, int fd, std::chrono::milliseconds limit,
                const std::function<bool()>& done) {
   const auto over = std::make_shared<bool>(false);
   const auto end = [over](const asio::error_code&) { *over = true; };
-  asio::steady_timer timer(session.io(), limit);
+  asio::steady_timer timer(context.io(), limit);
   timer.async_wait(end);
-  asio::posix::stream_descriptor input(session.io());
+  asio::posix::stream_descriptor input(context.io());
   if (fd >= 0) {
     input.assign(fd);
     input.async_wait(asio::posix::stream_descriptor::wait_read, end);
   }
   int signal = 0;
-  session.signals().OnSignal([&signal](int each) { signal = IsExitSignal(each) ? each : signal; });
-  session.RunUntil([&] { return *over || signal != 0 || (done && done()); });
-  session.signals().OnSignal(nullptr);
+  context.signals().OnSignal([&signal](int each) { signal = IsExitSignal(each) ? each : signal; });
+  context.RunUntil([&] { return *over || signal != 0 || (done && done()); });
+  context.signals().OnSignal(nullptr);
   input.release();
   return signal;
 }
 
-HeldRun::HeldRun(Session& session, Lock lock, const LossPolicy& policy)
-    : session_(session), policy_(policy), report_(lock.name(), policy), lock_(std::move(lock)) {}
+HeldRun::HeldRun(CommandContext& context, Lock lock, const LossPolicy& policy)
+    : context_(context), policy_(policy), report_(lock.name(), policy), lock_(std::move(lock)) {}
 
 RunResult HeldRun::Run(const ChildPlan& plan, const RunLimits& limits) {
-  return std::make_shared<Supervisor>(session_, lock_, policy_, report_)->Run(plan, limits);
+  return std::make_shared<Supervisor>(context_, lock_, policy_, report_)->Run(plan, limits);
 }
 
 bool HeldRun::AllowsStartAfter(std::chrono::milliseconds pause) const {
@@ -53,16 +53,16 @@ void HeldRun::Release(RunResult& result) {
   const std::string name = Printable(lock_.name());
   const bool lost = result.lost || lock_.lost().stop_requested();
   result.outcome.empty() ? lock_.NotRun() : lock_.SetOutcome(result.outcome);
-  session_.signals().OnSignal([&result](int signal) {
+  context_.signals().OnSignal([&result](int signal) {
     if (IsExitSignal(signal)) result.is_final = result.interrupted = true;
   });
   auto released = std::make_shared<std::optional<absl::Status>>();
   lock_.Release([released](const absl::Status& status) { *released = status; });
-  session_.RunUntil([&] { return released->has_value(); });
-  session_.signals().OnSignal(nullptr);
+  context_.RunUntil([&] { return released->has_value(); });
+  context_.signals().OnSignal(nullptr);
   // A loss was already printed. This failure does not change the exit status of the command.
   if (lost || (*released)->ok()) return;
-  Say(absl::StrCat("warning: could not release ", name, ": ", Brief(**released)));
+  PrintStderr(absl::StrCat("warning: could not release ", name, ": ", Brief(**released)));
 }
 
 }  // namespace holdfast::cli

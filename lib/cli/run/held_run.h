@@ -5,10 +5,10 @@
 #include <chrono>
 #include <functional>
 
+#include "cli/common/context.h"
 #include "cli/run/child.h"
 #include "cli/run/loss.h"
 #include "cli/run/supervisor.h"
-#include "cli/session.h"
 #include "holdfast/lock.h"
 
 namespace holdfast::cli {
@@ -18,14 +18,14 @@ bool IsExitSignal(int signal);
 
 // Returns when `fd` is readable (-1: never), after `limit`, when `done` returns true, or when a
 // signal asks the program to exit. The result is that signal, or 0.
-int AwaitInput(Session& session, int fd, std::chrono::milliseconds limit,
+int AwaitInput(CommandContext& context, int fd, std::chrono::milliseconds limit,
                const std::function<bool()>& done = nullptr);
 
 // A lock that `run` has acquired, from the first start of the command to the release.
 class HeldRun {
  public:
   // The --max-hold begins now.
-  HeldRun(Session& session, Lock lock, const LossPolicy& policy);
+  HeldRun(CommandContext& context, Lock lock, const LossPolicy& policy);
 
   const Lock& lock() const { return lock_; }
 
@@ -40,7 +40,7 @@ class HeldRun {
   void Release(RunResult& result);
 
  private:
-  Session& session_;
+  CommandContext& context_;
   const LossPolicy policy_;
   LossReport report_;
   Lock lock_;

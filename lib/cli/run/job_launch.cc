@@ -14,8 +14,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {

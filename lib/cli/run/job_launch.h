@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cli/job_settings.h"
+#include "cli/common/job_protocol.h"
 #include "cli/run/child.h"
 
 namespace holdfast::cli {

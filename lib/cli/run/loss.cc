@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
-#include "cli/report.h"
+#include "cli/common/report.h"
 #include "holdfast/errors.h"
 #include "net/clock.h"
 

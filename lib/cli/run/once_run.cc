@@ -12,17 +12,17 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/time.h"
-#include "cli/exit_codes.h"
-#include "cli/job_channel.h"
-#include "cli/obtain.h"
-#include "cli/report.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/job_protocol.h"
+#include "cli/common/obtain.h"
+#include "cli/common/report.h"
 #include "cli/run/child.h"
 #include "cli/run/held_run.h"
 #include "cli/run/job_launch.h"
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
 #include "cli/run/watchdog.h"
-#include "cli/session.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
 #include "net/clock.h"
@@ -49,7 +49,7 @@ std::string RefusedUpTo(const Failure& failure) {
   return latest;
 }
 
-Ending ReportOnceRefusal(const RunCommand& run, const Obtained& obtained) {
+ExitStatus ReportOnceRefusal(const RunCommand& run, const Obtained& obtained) {
   const absl::Status& status = obtained.lock.status();
   const Failure failure = GetFailure(status).value_or(Failure());
   const auto report = [&](const std::string& text, int exit_code) {
@@ -64,7 +64,7 @@ Ending ReportOnceRefusal(const RunCommand& run, const Obtained& obtained) {
                   kExitNotObtained);
   }
   if (IsRoutine(run, status)) {
-    if (run.wait.verbose) Say(Printable(std::string(status.message())));
+    if (run.wait.verbose) PrintStderr(Printable(std::string(status.message())));
     return kExitOk;
   }
   if (const std::string time = RefusedUpTo(failure); !time.empty()) {
@@ -87,11 +87,11 @@ Deadlines HookDeadlines(std::chrono::seconds limit) {
   return {end, end + kHookGrace};
 }
 
-absl::Status AwaitHook(Session& session, Watchdog& watchdog) {
+absl::Status AwaitHook(CommandContext& context, Watchdog& watchdog) {
   using Kind = WatchdogReport::Kind;
   std::string stopped;  // Why.
   while (!watchdog.gone()) {
-    if (AwaitInput(session, watchdog.fd(), kHookLimit) != 0) {
+    if (AwaitInput(context, watchdog.fd(), kHookLimit) != 0) {
       stopped = "by a signal to holdfast";
       watchdog.Send({.deadlines = HookDeadlines({})});
     }
@@ -111,13 +111,13 @@ absl::Status AwaitHook(Session& session, Watchdog& watchdog) {
 
 // Blocks until the command has ended. After a minute, or when a signal asks the program to exit,
 // the command and its descendants are stopped. An error says how the command has failed.
-absl::Status RunFailureHook(Session& session, const ChildPlan& plan) {
+absl::Status RunFailureHook(CommandContext& context, const ChildPlan& plan) {
   auto child = Child::Prepare(plan);
   if (!child.ok()) return child.status();
   auto watchdog = Watchdog::Start(*child, HookDeadlines(kHookLimit));
   if (!watchdog.ok()) return watchdog.status();
   const absl::Status executed = child->Execute();
-  return executed.ok() ? AwaitHook(session, *watchdog) : executed;
+  return executed.ok() ? AwaitHook(context, *watchdog) : executed;
 }
 
 // A scheduler that is suspended must not keep the job from other hosts.
@@ -132,8 +132,8 @@ std::chrono::milliseconds TimeSince(core::TimePoint time) {
 
 }  // namespace
 
-OnceRun::OnceRun(Session& session, const RunCommand& run, JobLog* log)
-    : session_(session),
+OnceRun::OnceRun(CommandContext& context, const RunCommand& run, JobLog* log)
+    : context_(context),
       run_(run),
       order_(run.order.value_or(JobOrder())),
       log_(log),
@@ -142,7 +142,7 @@ OnceRun::OnceRun(Session& session, const RunCommand& run, JobLog* log)
   started_.run.overlaps = run.overlap == Overlap::kAllow;
 }
 
-Ending OnceRun::Run(const absl::Status& opened) {
+ExitStatus OnceRun::Run(const absl::Status& opened) {
   if (!opened.ok()) return FailStart(opened);
   absl::StatusOr<ChildPlan> plan = PlanFor(run_.command, order_.settings);
   // Other hosts leave when they see that this one runs the job.
@@ -150,11 +150,12 @@ Ending OnceRun::Run(const absl::Status& opened) {
       plan.ok() ? CheckStart(*plan, order_.settings.is_shell_line) : plan.status();
   if (!startable.ok()) return FailStart(startable);
   if (!is_scheduled()) Sync(std::nullopt);
-  Telling telling = run_.wait.verbose || run_.order ? Telling::kAll : Telling::kMissingServers;
-  if (is_scheduled() || run_.wait.is_silent()) telling = Telling::kNothing;
-  Obtained obtained = ObtainFor(session_, run_, options_, telling);
+  Verbosity verbosity =
+      run_.wait.verbose || run_.order ? Verbosity::kAll : Verbosity::kMissingServers;
+  if (is_scheduled() || run_.wait.is_silent()) verbosity = Verbosity::kNothing;
+  Obtained obtained = ObtainFor(context_, run_, options_, verbosity);
   if (!obtained.lock.ok()) return NotObtained(obtained);
-  HeldRun hold(session_, *std::move(obtained.lock), PolicyFor(run_));
+  HeldRun hold(context_, *std::move(obtained.lock), PolicyFor(run_));
   if (const std::optional<std::string> refusal = AskScheduler(hold)) {
     RunResult not_run;
     hold.Release(not_run);
@@ -164,7 +165,7 @@ Ending OnceRun::Run(const absl::Status& opened) {
   return RunHolding(hold, *std::move(plan));
 }
 
-Ending OnceRun::FailStart(const absl::Status& status) {
+ExitStatus OnceRun::FailStart(const absl::Status& status) {
   const std::string reason(status.message());
   if (!is_scheduled()) {
     ReportError(status, run_.common.json);
@@ -179,7 +180,7 @@ Ending OnceRun::FailStart(const absl::Status& status) {
 }
 
 // The scheduler logs why a run has to wait.
-Ending OnceRun::NotObtained(const Obtained& obtained) {
+ExitStatus OnceRun::NotObtained(const Obtained& obtained) {
   if (!is_scheduled()) return ReportOnceRefusal(run_, obtained);
   const absl::Status& status = obtained.lock.status();
   SendJobMessage(order_.channel, {JobMessage::Kind::kNotStarted,
@@ -191,7 +192,7 @@ Ending OnceRun::NotObtained(const Obtained& obtained) {
 std::optional<std::string> OnceRun::AskScheduler(const HeldRun& hold) {
   if (!is_scheduled()) return std::nullopt;
   SendJobMessage(order_.channel, {JobMessage::Kind::kAsk});
-  if (AwaitInput(session_, order_.channel, kSchedulerPatience) != 0) return "it was interrupted";
+  if (AwaitInput(context_, order_.channel, kSchedulerPatience) != 0) return "it was interrupted";
   const std::optional<JobMessage> answer = ReceiveJobMessage(order_.channel);
   if (!answer) return "the scheduler did not answer the process of the run in time";
   if (answer->kind != JobMessage::Kind::kYes) return "it was too late when this host got the lock";
@@ -199,13 +200,13 @@ std::optional<std::string> OnceRun::AskScheduler(const HeldRun& hold) {
   return std::nullopt;
 }
 
-Ending OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
+ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   started_.nonce = std::string(hold.lock().token());
   started_.run.fence = hold.lock().fence();
-  started_.run.owner = session_.owner();
+  started_.run.owner = context_.owner();
   DescribeLock(run_, hold.lock(), plan);
   RunResult result = {.status = PrefixOutput(plan)};
-  plan.default_signals = DefaultSignals(session_, run_);
+  plan.default_signals = DefaultSignals(context_, run_);
   if (result.status.ok()) result = RunTries(hold, plan);
   hold.Release(result);
   if (tries_ == 0) return FailStart(result.status);
@@ -288,7 +289,7 @@ bool OnceRun::AwaitRetry(const HeldRun& hold, RunResult& result) {
                      core::FormatDuration(order_.retry_delay)),
         {{"try", tries_}, {"result", result.outcome}, {"duration_ms", took.count()}});
     const auto is_over = [&] { return result.interrupted || !hold.AllowsStartAfter({}); };
-    if (AwaitInput(session_, order_.channel, order_.retry_delay, is_over) != 0) {
+    if (AwaitInput(context_, order_.channel, order_.retry_delay, is_over) != 0) {
       result.interrupted = true;
     }
     why_not = obstacle({});
@@ -307,9 +308,9 @@ void OnceRun::Record() {
 void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
   if (run_.names.size() > 1) return;  // The acquire refuses that.
   const auto done = std::make_shared<bool>(false);
-  detail::AdminCalls::SyncJob(session_.client(), name(), ended, started_.nonce,
+  detail::AdminCalls::SyncJob(context_.client(), name(), ended, started_.nonce,
                               [done](const absl::Status&) { *done = true; });
-  session_.RunUntil([&] { return *done; });
+  context_.RunUntil([&] { return *done; });
 }
 
 absl::Status OnceRun::PrefixOutput(ChildPlan& plan) {
@@ -324,7 +325,7 @@ absl::Status OnceRun::PrefixOutput(ChildPlan& plan) {
 }
 
 void OnceRun::FlushOutput(RunResult& result) {
-  if (relay_ && AwaitInput(session_, relay_->Flush(), kOutputPatience) != 0) {
+  if (relay_ && AwaitInput(context_, relay_->Flush(), kOutputPatience) != 0) {
     result.interrupted = true;
   }
 }
@@ -353,20 +354,20 @@ void OnceRun::LogEnd(const RunResult& result) {
 
 void OnceRun::OnFailure(const std::string& outcome, const std::string& reason) {
   if (order_.settings.on_failure.empty()) return;
-  session_.signals().Catch({SIGINT, SIGTERM, SIGHUP});
+  context_.signals().Catch({SIGINT, SIGTERM, SIGHUP});
   absl::StatusOr<ChildPlan> plan = PlanFor(order_.settings.on_failure, order_.settings);
   absl::Status status = plan.ok() ? PrefixOutput(*plan) : plan.status();
   if (status.ok()) {
     // The missing directory may be the failure to report.
     if (!CheckDirectory(*plan).ok()) plan->dir = "/";
     plan->input.clear();
-    plan->default_signals = DefaultSignals(session_, run_);
+    plan->default_signals = DefaultSignals(context_, run_);
     plan->environment.insert(plan->environment.end(), {{"HOLDFAST_NAME", name()},
                                                        {"HOLDFAST_INSTANT", InstantText(run_)},
                                                        {"HOLDFAST_RESULT", outcome},
                                                        {"HOLDFAST_REASON", Printable(reason)}});
-    status = RunFailureHook(session_, *plan);
-    if (relay_) AwaitInput(session_, relay_->Flush(), kOutputPatience);
+    status = RunFailureHook(context_, *plan);
+    if (relay_) AwaitInput(context_, relay_->Flush(), kOutputPatience);
   }
   if (status.ok()) return;
   log_->Write("hook_failed", name(), absl::StrCat("onFailure failed: ", status.message()),

@@ -7,12 +7,12 @@
 #include <optional>
 #include <string>
 
-#include "cli/job_log.h"
-#include "cli/obtain.h"
+#include "cli/common/context.h"
+#include "cli/common/job_log.h"
+#include "cli/common/obtain.h"
 #include "cli/run/held_run.h"
 #include "cli/run/prefix_relay.h"
 #include "cli/run/run_command.h"
-#include "cli/session.h"
 #include "jobs/job_state.h"
 
 namespace holdfast::cli {
@@ -20,19 +20,19 @@ namespace holdfast::cli {
 class OnceRun {
  public:
   // `log` is null unless the command has an order.
-  OnceRun(Session& session, const RunCommand& run, JobLog* log);
+  OnceRun(CommandContext& context, const RunCommand& run, JobLog* log);
 
   // `opened` is the result of opening the session. Prints all errors.
-  Ending Run(const absl::Status& opened);
+  ExitStatus Run(const absl::Status& opened);
 
  private:
   bool is_scheduled() const { return order_.channel >= 0; }
   const std::string& name() const { return run_.names.front(); }
 
-  Ending FailStart(const absl::Status& status);
-  Ending NotObtained(const Obtained& obtained);
+  ExitStatus FailStart(const absl::Status& status);
+  ExitStatus NotObtained(const Obtained& obtained);
   std::optional<std::string> AskScheduler(const HeldRun& hold);
-  Ending RunHolding(HeldRun& hold, ChildPlan plan);
+  ExitStatus RunHolding(HeldRun& hold, ChildPlan plan);
   RunResult RunTries(HeldRun& hold, const ChildPlan& plan);
   RunResult Try(HeldRun& hold, const ChildPlan& plan);
   void LogStart();
@@ -46,7 +46,7 @@ class OnceRun {
   void LogEnd(const RunResult& result);
   void OnFailure(const std::string& outcome, const std::string& reason);
 
-  Session& session_;
+  CommandContext& context_;
   const RunCommand& run_;
   const JobOrder order_;
   JobLog* const log_;

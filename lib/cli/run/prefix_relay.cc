@@ -13,9 +13,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cli/background.h"
+#include "cli/common/process.h"
 #include "cli/run/watchdog.h"
-#include "cli/system.h"
 
 namespace holdfast::cli {
 namespace {

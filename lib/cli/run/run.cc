@@ -16,13 +16,14 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "cli/app.h"
-#include "cli/arguments.h"
-#include "cli/exit_codes.h"
-#include "cli/job_log.h"
-#include "cli/job_process.h"
-#include "cli/obtain.h"
-#include "cli/report.h"
+#include "cli/common/app.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/job_log.h"
+#include "cli/common/job_protocol.h"
+#include "cli/common/obtain.h"
+#include "cli/common/report.h"
+#include "cli/common/usage.h"
 #include "cli/run/child.h"
 #include "cli/run/descendants.h"
 #include "cli/run/held_run.h"
@@ -30,8 +31,6 @@
 #include "cli/run/once_run.h"
 #include "cli/run/run_command.h"
 #include "cli/run/supervisor.h"
-#include "cli/session.h"
-#include "cli/usage.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
@@ -93,16 +92,16 @@ absl::Status CheckTimes(const RunCommand& run) {
   return absl::OkStatus();
 }
 
-absl::Status OpenAndCheck(Session& session, RunCommand& run, bool is_first_start) {
+absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_first_start) {
   if (run.wait.is_silent()) {
-    session.events().HideWarnings();
+    context.events().HideWarnings();
     run.common.has_warned |= !run.wait.verbose;
   }
-  absl::Status status = session.Open(run.common, is_first_start);
-  run.acquire = session.lock_defaults();
+  absl::Status status = context.Open(run.common, is_first_start);
+  run.acquire = context.lock_defaults();
   run.wait.SetTimes(run.acquire);
   if (status.ok() && run.wait.ttl) {
-    status = CheckTtl(run.acquire.ttl, session.max_ttl(),
+    status = CheckTtl(run.acquire.ttl, context.max_ttl(),
                       "leave it out, run keeps the lock as long as the command runs");
   }
   if (status.ok()) status = CheckTimes(run);
@@ -110,16 +109,16 @@ absl::Status OpenAndCheck(Session& session, RunCommand& run, bool is_first_start
 }
 
 // Acquires the lock, runs the command and releases the lock. Prints all errors.
-RunResult HoldOnce(Session& session, const RunCommand& run) {
-  const Telling telling = run.wait.is_silent() ? Telling::kNothing : Telling::kAll;
-  Obtained obtained = ObtainFor(session, run, OptionsFor(run), telling);
+RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
+  const Verbosity verbosity = run.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll;
+  Obtained obtained = ObtainFor(context, run, OptionsFor(run), verbosity);
   if (!obtained.lock.ok()) {
     const int code = ReportNotObtained(obtained, run.names, run.wait, run.common.json);
     return {.ending = {code, obtained.signal}};
   }
-  ChildPlan plan = {.command = run.command, .default_signals = DefaultSignals(session, run)};
+  ChildPlan plan = {.command = run.command, .default_signals = DefaultSignals(context, run)};
   DescribeLock(run, *obtained.lock, plan);
-  HeldRun hold(session, *std::move(obtained.lock), PolicyFor(run));
+  HeldRun hold(context, *std::move(obtained.lock), PolicyFor(run));
   RunResult result = hold.Run(plan, {run.is_leader ? Leftovers::kStop : Leftovers::kKeep});
   hold.Release(result);
   if (!result.status.ok()) ReportError(result.status, result.ending.exit_code, run.common.json);
@@ -135,7 +134,7 @@ void TakeOrder(RunCommand& run) {
 }
 
 // Takes the lock, runs the command, and releases the lock. `name` is that of the program's command.
-Ending RunUnderLock(RunCommand& run, const std::string& name) {
+ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   TakeNamesFromCommand(run);
   const absl::Status checked = CheckRun(run, name);
   if (!checked.ok()) return ReportError(checked, run.common.json);
@@ -147,18 +146,18 @@ Ending RunUnderLock(RunCommand& run, const std::string& name) {
     TakeOrder(run);
     log.emplace(run.order->json);
   }
-  Session session;
-  if (run.wait.verbose) session.events().SayAll();
-  const Orphans orphans(session.io());
+  CommandContext context;
+  if (run.wait.verbose) context.events().SayAll();
+  const Orphans orphans(context.io());
   if (run.is_once()) {
     run.common.process = getpid();
-    const absl::Status opened = OpenAndCheck(session, run, !run.order || run.order->channel < 0);
-    return OnceRun(session, run, log ? &*log : nullptr).Run(opened);
+    const absl::Status opened = OpenAndCheck(context, run, !run.order || run.order->channel < 0);
+    return OnceRun(context, run, log ? &*log : nullptr).Run(opened);
   }
   for (bool is_first_start = true;; is_first_start = false) {
-    const absl::Status opened = OpenAndCheck(session, run, is_first_start);
+    const absl::Status opened = OpenAndCheck(context, run, is_first_start);
     if (!opened.ok()) return ReportError(opened, run.common.json);
-    const RunResult result = HoldOnce(session, run);
+    const RunResult result = HoldOnce(context, run);
     if (!run.is_leader || !result.lost || result.is_final) return result.ending;
   }
 }

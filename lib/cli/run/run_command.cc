@@ -56,10 +56,10 @@ AcquireOptions OptionsFor(const RunCommand& run) {
   return options;
 }
 
-Obtained ObtainFor(Session& session, const RunCommand& run, const AcquireOptions& options,
-                   Telling telling) {
-  session.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
-  return Obtain(session, run.names, options, telling);
+Obtained ObtainFor(CommandContext& context, const RunCommand& run, const AcquireOptions& options,
+                   Verbosity verbosity) {
+  context.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
+  return AcquireInteractive(context, run.names, options, verbosity);
 }
 
 std::string InstantText(const RunCommand& run) {
@@ -81,8 +81,8 @@ void DescribeLock(const RunCommand& run, const Lock& lock, ChildPlan& plan) {
   if (run.once_at) variables.emplace_back("HOLDFAST_INSTANT", InstantText(run));
 }
 
-std::vector<int> DefaultSignals(Session& session, const RunCommand& run) {
-  std::vector<int> signals = session.signals().caught();
+std::vector<int> DefaultSignals(CommandContext& context, const RunCommand& run) {
+  std::vector<int> signals = context.signals().caught();
   if (run.default_sigpipe) signals.push_back(SIGPIPE);
   signals.insert(signals.end(), {SIGCHLD, SIGTSTP, SIGCONT});
   return signals;

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "cli/app.h"
-#include "cli/job_process.h"
-#include "cli/obtain.h"
+#include "cli/common/app.h"
+#include "cli/common/context.h"
+#include "cli/common/job_protocol.h"
+#include "cli/common/obtain.h"
 #include "cli/run/child.h"
 #include "cli/run/loss.h"
-#include "cli/session.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
@@ -45,9 +45,9 @@ struct RunCommand {
 LossPolicy PolicyFor(const RunCommand& run);
 AcquireOptions OptionsFor(const RunCommand& run);
 
-// As Obtain(), and catches the other signals that are passed on to the command.
-Obtained ObtainFor(Session& session, const RunCommand& run, const AcquireOptions& options,
-                   Telling telling);
+// As AcquireInteractive(), and catches the other signals that are passed on to the command.
+Obtained ObtainFor(CommandContext& context, const RunCommand& run, const AcquireOptions& options,
+                   Verbosity verbosity);
 
 // Returns the value of HOLDFAST_INSTANT. Needs `once_at`.
 std::string InstantText(const RunCommand& run);
@@ -56,7 +56,7 @@ std::string InstantText(const RunCommand& run);
 void DescribeLock(const RunCommand& run, const Lock& lock, ChildPlan& plan);
 
 // For ChildPlan::default_signals.
-std::vector<int> DefaultSignals(Session& session, const RunCommand& run);
+std::vector<int> DefaultSignals(CommandContext& context, const RunCommand& run);
 
 }  // namespace holdfast::cli
 

@@ -18,13 +18,13 @@
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
 #include "base/time.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
 #include "cli/run/child.h"
 #include "cli/run/descendants.h"
 #include "cli/run/loss.h"
 #include "cli/run/watchdog.h"
-#include "cli/session.h"
 #include "holdfast/lock.h"
 #include "net/clock.h"
 
@@ -38,25 +38,26 @@ constexpr std::chrono::seconds kTimeToDie{1};
 
 }  // namespace
 
-Supervisor::Supervisor(Session& session, Lock& lock, const LossPolicy& policy, LossReport& report)
-    : session_(session),
+Supervisor::Supervisor(CommandContext& context, Lock& lock, const LossPolicy& policy,
+                       LossReport& report)
+    : context_(context),
       policy_(policy),
       report_(report),
       lock_(lock),
-      watchdog_events_(session.io()),
-      beat_(session.io()),
+      watchdog_events_(context.io()),
+      beat_(context.io()),
       last_beat_(net::Now()) {}
 
 RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
   leftovers_ = limits.leftovers;
-  session_.signals().OnSignal(
+  context_.signals().OnSignal(
       [self = shared_from_this()](int signal) { self->OnSignal(signal, false); });
-  session_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
+  context_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
   const absl::Status started = Start(plan, limits);
-  if (started.ok()) session_.RunUntil([this] { return ended_; });
+  if (started.ok()) context_.RunUntil([this] { return ended_; });
   RunResult result = Finish();
-  session_.signals().OnSignal(nullptr);
-  session_.signals().Restore({SIGCHLD, SIGTSTP, SIGCONT});
+  context_.signals().OnSignal(nullptr);
+  context_.signals().Restore({SIGCHLD, SIGTSTP, SIGCONT});
   if (!started.ok()) return {started, ExitCodeOf(started)};
   return result;
 }
@@ -77,7 +78,7 @@ absl::Status Supervisor::Start(const ChildPlan& plan, const RunLimits& limits) {
     Watch(deadlines_);
   }
   if (limits.on_started) limits.on_started();
-  session_.events().OnExtension([this](const absl::Status& status) { OnExtension(status); });
+  context_.events().OnExtension([this](const absl::Status& status) { OnExtension(status); });
   ListenToWatchdog();
   ListenToLoss();
   Tick();
@@ -97,7 +98,7 @@ void Supervisor::ListenToWatchdog() {
 void Supervisor::ListenToLoss() {
   // Posted, because the callback may run inside a call on the lock.
   on_lost_.emplace(lock_.lost(), [this] {
-    asio::post(session_.io(), [self = shared_from_this()] { self->OnLost(); });
+    asio::post(context_.io(), [self = shared_from_this()] { self->OnLost(); });
   });
 }
 
@@ -124,7 +125,7 @@ RunResult Supervisor::Finish() {
     result.outcome = OutcomeOf(*ending_);
     result.ending = {ending_->exit_code, EndsUsToo(ending_->signal) ? ending_->signal : 0};
   }
-  session_.events().OnExtension(nullptr);
+  context_.events().OnExtension(nullptr);
   result.interrupted = interrupted_;
   result.is_final = is_final_ || interrupted_;
   return result;
@@ -151,13 +152,13 @@ void Supervisor::PassOn(int signal) {
   Order({signal == SIGTERM || signal == SIGINT ? Kind::kSignalAll : Kind::kSignalGroup, signal});
   const std::string refusal = RefusalText(descendants_.List());
   if (refusal.empty()) return;
-  Say(absl::StrCat("cannot pass SIG", sigabbrev_np(signal), " on: ", refusal,
-                   "; the lock is kept until the command ends"));
+  PrintStderr(absl::StrCat("cannot pass SIG", sigabbrev_np(signal), " on: ", refusal,
+                           "; the lock is kept until the command ends"));
 }
 
 // The lock does not cover processes that a command of `run` leaves behind when it ends by itself.
 // In all other cases they must end before the lock is released.
-void Supervisor::OnCommandEnded(const Ending& ending) {
+void Supervisor::OnCommandEnded(const ExitStatus& ending) {
   ending_ = ending;
   const bool by_itself = !stopping_ && refusal_told_ != Refusal::kLostTheLock;
   // Ctrl-C goes to the command alone if it has the terminal. Many commands then exit with 130.
@@ -184,8 +185,8 @@ void Supervisor::SayWhatRemains() {
     why = rest.empty() ? "its processes cannot be found; is /proc mounted?"
                        : "SIGKILL has not yet ended " + ProcessesText(rest);
   }
-  Say(absl::StrCat(Printable(lock_.name()),
-                   ": the lock is kept until all of the command has ended: ", why));
+  PrintStderr(absl::StrCat(Printable(lock_.name()),
+                           ": the lock is kept until all of the command has ended: ", why));
 }
 
 // Returns whether the program ends by the signal that ended the command, so that a shell's loop
@@ -247,7 +248,7 @@ void Supervisor::OnLost() {
   DetectSuspension();
   lost_ = true;
   if (policy_.on_lost == OnLost::kIgnore) {
-    return Say(absl::StrCat("warning: ", report_.Loss(), "; the command keeps running"));
+    return PrintStderr(absl::StrCat("warning: ", report_.Loss(), "; the command keeps running"));
   }
   Watch(policy_.AtOnce(net::Now(), deadlines_));
   if (ending_ || stopping_) OnRefused();  // The watchdog has nothing more to report.
@@ -319,8 +320,9 @@ void Supervisor::OnDeadline(bool kills) {
   if (stopping_ || (!ending_ && RecordTimeout())) return;
   if (ending_) {
     if (kills) {
-      Say(absl::StrCat(Printable(lock_.name()), ": killing the processes that the command left ",
-                       "behind; to give them more time, raise --grace and --ttl"));
+      PrintStderr(absl::StrCat(Printable(lock_.name()),
+                               ": killing the processes that the command left ",
+                               "behind; to give them more time, raise --grace and --ttl"));
     }
     return;
   }
@@ -331,7 +333,7 @@ void Supervisor::OnDeadline(bool kills) {
                                                 core::FormatDuration(policy_.grace));
   refusal_.clear();
   const std::string rest = RecordRefusal() ? absl::StrCat(", but not all of it: ", refusal_) : "";
-  Say(absl::StrCat(report_.Loss(), "; ", what, rest));
+  PrintStderr(absl::StrCat(report_.Loss(), "; ", what, rest));
 }
 
 // The client goes on extending the lock, which may last until the command ends by itself.
@@ -339,7 +341,8 @@ void Supervisor::OnRefused() {
   const bool held = lock_.valid_for().count() > 0;
   const Refusal refusal = held ? Refusal::kKeepsTheLock : Refusal::kLostTheLock;
   if (ended_ || !RecordRefusal() || std::exchange(refusal_told_, refusal) == refusal) return;
-  Say(held ? absl::StrCat(report_.Threat(), "; the command cannot be told to end, and keeps the ",
+  PrintStderr(
+      held ? absl::StrCat(report_.Threat(), "; the command cannot be told to end, and keeps the ",
                           "lock for as long as it can be extended: ", refusal_)
            : absl::StrCat(report_.Loss(), "; the command runs on without the lock: ", refusal_));
 }
@@ -362,12 +365,12 @@ bool Supervisor::RecordRefusal() {
 // Waits for the result of the running extension, which has the votes of the nodes. This delays
 // nobody, because the nodes do not grant the lock before the end of the lease.
 void Supervisor::AwaitVotes() {
-  asio::steady_timer bound(session_.io(), lock_.valid_for());
+  asio::steady_timer bound(context_.io(), lock_.valid_for());
   bool over = false;
   bound.async_wait([&over](const asio::error_code&) { over = true; });
-  session_.RunUntil([&] { return over || !votes_missing_; });
+  context_.RunUntil([&] { return over || !votes_missing_; });
   bound.cancel();
-  session_.RunUntil([&] { return over; });
+  context_.RunUntil([&] { return over; });
 }
 
 // Returns what happened to a command that had to end because of the loss.

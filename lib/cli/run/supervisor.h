@@ -19,12 +19,12 @@
 #include "asio/posix/stream_descriptor.hpp"
 #include "asio/steady_timer.hpp"
 #include "base/time.h"
-#include "cli/exit_codes.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
 #include "cli/run/child.h"
 #include "cli/run/descendants.h"
 #include "cli/run/loss.h"
 #include "cli/run/watchdog.h"
-#include "cli/session.h"
 #include "holdfast/lock.h"
 #include "net/clock.h"
 
@@ -40,19 +40,19 @@ inline constexpr int kExitTimeout = 124;  // As timeout(1).
 
 struct RunResult {
   absl::Status status = {};  // OK unless the command could not start, or was `lost`.
-  Ending ending = 0;         // How the program must end.
+  ExitStatus ending = 0;     // How the program must end.
   std::string outcome = {};  // For the job's history. Empty if the command has not started.
   bool lost = false;         // The lock was lost, or its --max-hold was over.
   bool interrupted = false;  // A signal asked the program to exit.
   bool is_final = false;     // It was `interrupted`, or the command ended by itself.
 };
 
-inline Ending EndingOf(int wait_status) {
+inline ExitStatus EndingOf(int wait_status) {
   if (WIFEXITED(wait_status)) return WEXITSTATUS(wait_status);
   return {kExitSignal + WTERMSIG(wait_status), WTERMSIG(wait_status)};
 }
 
-inline std::string OutcomeOf(const Ending& ending) {
+inline std::string OutcomeOf(const ExitStatus& ending) {
   if (ending.signal != 0) return absl::StrCat("signal ", ending.signal);
   return ending.exit_code == 0 ? kOutcomeOk : absl::StrCat("exit ", ending.exit_code);
 }
@@ -89,7 +89,7 @@ struct RunLimits {
 class Supervisor : public std::enable_shared_from_this<Supervisor> {
  public:
   // `lock` and `report` must live until Run() returns.
-  Supervisor(Session& session, Lock& lock, const LossPolicy& policy, LossReport& report);
+  Supervisor(CommandContext& context, Lock& lock, const LossPolicy& policy, LossReport& report);
 
   // Blocks until the command has ended. Call it once.
   RunResult Run(const ChildPlan& plan, const RunLimits& limits);
@@ -112,7 +112,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void ReadWatchdog();
   void OnReport(const WatchdogReport& report);
   void OnCommandSuspended(int signal);
-  void OnCommandEnded(const Ending& ending);
+  void OnCommandEnded(const ExitStatus& ending);
   void OnDeadline(bool kills);
   void OnRefused();
   void OnWatchdogGone();
@@ -130,7 +130,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void AwaitVotes();
   std::string Outcome() const;
 
-  Session& session_;
+  CommandContext& context_;
   const LossPolicy policy_;
   LossReport& report_;
   Lock& lock_;
@@ -145,8 +145,8 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   // Those of the timeout, and then of the processes that outlive the command's first one.
   Deadlines own_deadlines_;
   Leftovers leftovers_ = Leftovers::kKeep;
-  std::optional<Ending> ending_;  // How the command's first process has ended.
-  std::set<int> passed_on_;       // Signals to the program that were sent to the command.
+  std::optional<ExitStatus> ending_;  // How the command's first process has ended.
+  std::set<int> passed_on_;           // Signals to the program that were sent to the command.
   SignalDeduplicator deduplicator_;
   std::string refusal_;  // Which processes could not be signalled; may be empty.
   Refusal refusal_told_ = Refusal::kNone;

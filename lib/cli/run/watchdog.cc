@@ -18,9 +18,8 @@
 
 #include "absl/status/statusor.h"
 #include "base/time.h"
-#include "cli/background.h"
+#include "cli/common/process.h"
 #include "cli/run/descendants.h"
-#include "cli/system.h"
 #include "net/clock.h"
 
 namespace holdfast::cli {

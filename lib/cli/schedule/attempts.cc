@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "asio/post.hpp"
+#include "cli/common/process.h"
 #include "cli/schedule/run_words.h"
-#include "cli/system.h"
 #include "net/system.h"
 
 namespace holdfast::cli {

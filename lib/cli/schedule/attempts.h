@@ -10,9 +10,9 @@
 
 #include "asio/io_context.hpp"
 #include "asio/posix/stream_descriptor.hpp"
-#include "cli/app.h"
-#include "cli/job_channel.h"
-#include "cli/job_log.h"
+#include "cli/common/app.h"
+#include "cli/common/job_log.h"
+#include "cli/common/job_protocol.h"
 #include "cli/jobs_file/jobs.h"
 #include "schedule/scheduler_io.h"
 

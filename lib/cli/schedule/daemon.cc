@@ -13,8 +13,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/time.h"
-#include "cli/connect.h"
-#include "cli/report.h"
+#include "cli/common/connect.h"
+#include "cli/common/report.h"
 
 namespace holdfast::cli {
 namespace {
@@ -73,8 +73,9 @@ const char* GapEvent(JobRecord::Gap::Kind kind) {
 
 }  // namespace
 
-SettingsWatch::SettingsWatch(Session& session, detail::SchedulerIo& driver, CommonOptions common)
-    : session_(session), driver_(driver), common_(std::move(common)), timer_(session.io()) {
+SettingsWatch::SettingsWatch(CommandContext& context, detail::SchedulerIo& driver,
+                             CommonOptions common)
+    : context_(context), driver_(driver), common_(std::move(common)), timer_(context.io()) {
   common_.has_warned = true;
   CheckLater();
 }
@@ -83,7 +84,7 @@ void SettingsWatch::Check(bool always) {
   const std::string error(Apply(always).message());
   const bool is_new = std::exchange(error_, error) != error;
   if (!error.empty() && (is_new || always)) {
-    Say("no job can start on this host until its configuration is corrected: " + error);
+    PrintStderr("no job can start on this host until its configuration is corrected: " + error);
   }
   CheckLater();
 }
@@ -91,17 +92,18 @@ void SettingsWatch::Check(bool always) {
 absl::Status SettingsWatch::Apply(bool always) {
   absl::StatusOr<Settings> settings = ReadSettings(common_);
   if (!settings.ok()) return settings.status();
-  const bool changed = AccessOf(settings->client) != AccessOf(session_.options());
+  const bool changed = AccessOf(settings->client) != AccessOf(context_.options());
   if (!changed && !always) return absl::OkStatus();
-  absl::Status opened = session_.Open(common_, *std::move(settings), /*is_first_start=*/false);
+  absl::Status opened = context_.Open(common_, *std::move(settings), /*is_first_start=*/false);
   if (!opened.ok()) return opened;
-  if (changed) Say("the configuration of the servers has changed, so the scheduler reconnects");
-  driver_.UseClient(session_.client());
+  if (changed)
+    PrintStderr("the configuration of the servers has changed, so the scheduler reconnects");
+  driver_.UseClient(context_.client());
   return absl::OkStatus();
 }
 
 void SettingsWatch::CheckLater() {
-  timer_.expires_after(std::min(session_.max_ttl() / 3, kLongestSettingsCheck));
+  timer_.expires_after(std::min(context_.max_ttl() / 3, kLongestSettingsCheck));
   timer_.async_wait([this](const asio::error_code& error) {
     if (!error && !stopped_) Check(/*always=*/false);
   });
@@ -112,22 +114,22 @@ void SettingsWatch::Stop() {
   timer_.cancel();
 }
 
-void SchedulerDaemon::CatchSignals(Session& session) {
+void SchedulerDaemon::CatchSignals(CommandContext& context) {
   // Under nohup, too: SIGHUP does not end the scheduler.
   const SignalHold hold({SIGHUP});
   signal(SIGHUP, SIG_DFL);
-  session.signals().Catch({SIGCHLD, SIGINT, SIGTERM, SIGHUP});
+  context.signals().Catch({SIGCHLD, SIGINT, SIGTERM, SIGHUP});
   signal(SIGPIPE, SIG_IGN);  // Nobody may read the log.
 }
 
-SchedulerDaemon::SchedulerDaemon(Session& session, JobLog& log, const RunnerOptions& options)
-    : session_(session),
+SchedulerDaemon::SchedulerDaemon(CommandContext& context, JobLog& log, const RunnerOptions& options)
+    : context_(context),
       log_(log),
       options_(options),
-      driver_(session.io(), session.client(), *this, options.max_running),
-      attempts_(session.io(), driver_, log, options.common, options.prefix_output),
-      settings_(session, driver_, options.common),
-      stop_timer_(session.io()) {}
+      driver_(context.io(), context.client(), *this, options.max_running),
+      attempts_(context.io(), driver_, log, options.common, options.prefix_output),
+      settings_(context, driver_, options.common),
+      stop_timer_(context.io()) {}
 
 void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   Announce("ready", "", file);
@@ -135,11 +137,11 @@ void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   Load(std::move(file.jobs), start);
   attempts_.Reap();
   for (const int signal : early_signals) OnSignal(signal);
-  session_.signals().OnSignal([this](int signal) { OnSignal(signal); });
-  session_.RunUntil([this] { return stopping_ && attempts_.empty() && driver_.idle(); });
-  session_.signals().OnSignal(nullptr);
+  context_.signals().OnSignal([this](int signal) { OnSignal(signal); });
+  context_.RunUntil([this] { return stopping_ && attempts_.empty() && driver_.idle(); });
+  context_.signals().OnSignal(nullptr);
   stop_timer_.cancel();
-  session_.io().poll();  // Handlers that are already queued refer to this object.
+  context_.io().poll();  // Handlers that are already queued refer to this object.
 }
 
 // Tries all servers once, and returns the signals that have arrived meanwhile. Loading very many
@@ -147,10 +149,10 @@ void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
 std::vector<int> SchedulerDaemon::Connect() {
   std::vector<int> signals;
   bool tried = false;
-  session_.signals().OnSignal([&signals](int signal) { signals.push_back(signal); });
-  session_.client().Nodes([&tried](auto&&) { tried = true; });
-  session_.RunUntil([&tried] { return tried; });
-  session_.signals().OnSignal(nullptr);
+  context_.signals().OnSignal([&signals](int signal) { signals.push_back(signal); });
+  context_.client().Nodes([&tried](auto&&) { tried = true; });
+  context_.RunUntil([&tried] { return tried; });
+  context_.signals().OnSignal(nullptr);
   return signals;
 }
 
@@ -183,7 +185,7 @@ void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
 void SchedulerDaemon::Reload() {
   settings_.Check(/*always=*/true);
   const core::JobTime start = detail::UnixNow();
-  absl::StatusOr<JobsFile> file = ReadJobs(options_.file, options_.format, session_.max_ttl());
+  absl::StatusOr<JobsFile> file = ReadJobs(options_.file, options_.format, context_.max_ttl());
   if (!file.ok()) {
     return log_.Write("reload_failed", "",
                       absl::StrCat("cannot reload, so the previous jobs stay in force: ",

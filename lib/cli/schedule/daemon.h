@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "asio/steady_timer.hpp"
-#include "cli/app.h"
-#include "cli/job_log.h"
+#include "cli/common/app.h"
+#include "cli/common/context.h"
+#include "cli/common/job_log.h"
 #include "cli/jobs_file/jobs.h"
 #include "cli/schedule/attempts.h"
-#include "cli/session.h"
 #include "holdfast/options.h"
 #include "schedule/scheduler_io.h"
 
@@ -22,7 +22,7 @@ namespace holdfast::cli {
 // configuration again.
 class SettingsWatch {
  public:
-  SettingsWatch(Session& session, detail::SchedulerIo& driver, CommonOptions common);
+  SettingsWatch(CommandContext& context, detail::SchedulerIo& driver, CommonOptions common);
 
   // Reads the configuration now, and again every few seconds. Reconnects if it has changed, or with
   // `always`, which also loads renewed certificates.
@@ -33,7 +33,7 @@ class SettingsWatch {
   absl::Status Apply(bool always);
   void CheckLater();
 
-  Session& session_;
+  CommandContext& context_;
   detail::SchedulerIo& driver_;
   CommonOptions common_;
   asio::steady_timer timer_;
@@ -55,10 +55,10 @@ struct RunnerOptions {
 class SchedulerDaemon final : private core::JobListener {
  public:
   // Catches the signals of the scheduler, which wait until Run() handles them.
-  static void CatchSignals(Session& session);
+  static void CatchSignals(CommandContext& context);
 
   // The session must be open.
-  SchedulerDaemon(Session& session, JobLog& log, const RunnerOptions& options);
+  SchedulerDaemon(CommandContext& context, JobLog& log, const RunnerOptions& options);
 
   // Runs jobs until a signal ends that, and until the running jobs have ended. `start` is when the
   // file was read.
@@ -77,7 +77,7 @@ class SchedulerDaemon final : private core::JobListener {
   void OnGap(const std::string& job, const core::JobGap& gap, const std::string& detail) override;
   void OnNotice(const std::string& job, const std::string& text) override;
 
-  Session& session_;
+  CommandContext& context_;
   JobLog& log_;
   const RunnerOptions& options_;
   detail::SchedulerIo driver_;

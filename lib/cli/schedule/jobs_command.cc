@@ -16,11 +16,11 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
-#include "cli/report.h"
+#include "cli/common/connect.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/report.h"
+#include "cli/common/usage.h"
 #include "cli/schedule/run_words.h"
-#include "cli/usage.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
 
@@ -58,7 +58,7 @@ std::optional<std::string> UnknownJobText(const JobsCommand& command, const Admi
   if (!found.ok() || IsKnownJob(found->job) || found->job.blocked_until) return std::nullopt;
   // A broken file must not keep anybody from pausing a job.
   const auto read = uses_file ? ReadOptionalJobs(command) : JobsByName();
-  if (!read.ok()) Say(absl::StrCat("warning: ", read.status().message()));
+  if (!read.ok()) PrintStderr(absl::StrCat("warning: ", read.status().message()));
   const JobsByName file = read.value_or(JobsByName());
   if (file.contains(command.name)) return std::nullopt;
   return WithSuggestion(absl::StrCat("no job ", command.name, " is scheduled or has run"),
@@ -78,13 +78,14 @@ int EditJob(const JobsCommand& command, const JobEdit& edit) {
   }
   const absl::StatusOr<bool> changed = edit.apply(admin->client, command);
   if (!changed.ok()) return ReportError(WithoutNodes(changed.status()), json);
-  if (unknown) Say("warning: " + Printable(*unknown));
+  if (unknown) PrintStderr("warning: " + Printable(*unknown));
   if (json) {
     const bool printed =
         PrintJson({{"name", command.name}, {edit.key, edit.value}, {"changed", *changed}});
     return printed ? kExitOk : kExitSystem;
   }
-  Say(absl::StrCat(Printable(command.name), ": ", *changed ? edit.if_changed : edit.if_unchanged));
+  PrintStderr(
+      absl::StrCat(Printable(command.name), ": ", *changed ? edit.if_changed : edit.if_unchanged));
   return kExitOk;
 }
 
@@ -160,7 +161,7 @@ int RunNow(const JobsCommand& command) {
   }
   auto jobs = ReadJobs(command.file, command.format, std::chrono::hours(24));
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
-  for (const std::string& warning : jobs->warnings) Say("warning: " + warning);
+  for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   Arguments names;
   for (const Job& job : jobs->jobs) {
     names.push_back(job.name);
@@ -245,7 +246,7 @@ absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
   if (LacksUsualJobsFile(command)) return jobs;
   auto read = ReadJobs(command.file, command.format, std::chrono::hours(24));
   if (!read.ok()) return read.status();
-  for (const std::string& warning : read->warnings) Say("warning: " + warning);
+  for (const std::string& warning : read->warnings) PrintStderr("warning: " + warning);
   for (Job& job : read->jobs) jobs.emplace(job.name, std::move(job));
   return jobs;
 }

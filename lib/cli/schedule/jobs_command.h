@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "cli/admin_client.h"
-#include "cli/app.h"
+#include "cli/common/admin_client.h"
+#include "cli/common/app.h"
 #include "cli/jobs_file/jobs.h"
 #include "holdfast/job_health.h"
 

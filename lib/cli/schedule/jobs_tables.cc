@@ -10,11 +10,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/time.h"
-#include "cli/exit_codes.h"
-#include "cli/job_log.h"
-#include "cli/report.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/job_log.h"
+#include "cli/common/report.h"
+#include "cli/common/usage.h"
 #include "cli/schedule/jobs_command.h"
-#include "cli/usage.h"
 #include "nlohmann/json.hpp"
 #include "schedule/job_health.h"
 #include "schedule/scheduler_io.h"
@@ -229,11 +229,11 @@ int PrintJobTable(const JobsCommand& command, const JobsReading& reading) {
   });
   if (command.common.json) return Print(lines) ? kExitOk : kExitSystem;
   if (rows.size() == 1) {
-    Say("no job has run yet");
+    PrintStderr("no job has run yet");
     return kExitOk;
   }
   if (!Print(Table(std::move(rows), ""))) return kExitSystem;
-  for (const std::string& way_out : ways_out) Say(way_out);
+  for (const std::string& way_out : ways_out) PrintStderr(way_out);
   return kExitOk;
 }
 
@@ -255,17 +255,17 @@ void ExplainJobState(const JobView& view, const JobsReading& reading) {
   if (view.outcomes.empty() && view.next.empty()) {
     const std::string text = job.name + ": this job has never run";
     const bool is_known = IsKnownJob(job) || reading.file.contains(job.name);
-    Say(Printable(
+    PrintStderr(Printable(
         is_known ? text
                  : WithSuggestion(text, job.name, KnownJobNames(reading.admin, reading.file))));
   }
   for (const JobProblem& problem : view.problems) {
-    if (problem.kind != JobProblem::Kind::kNotFound) Say(ProblemLine(problem));
+    if (problem.kind != JobProblem::Kind::kNotFound) PrintStderr(ProblemLine(problem));
   }
   // The other obstacles are problems.
   if (!job.paused_since && !view.disabled && !IsRetiredJob(job)) return;
   const JobObstacle obstacle = ObstacleOf(view);
-  Say(absl::StrCat(Printable(job.name), ": ", obstacle.text, "; ", obstacle.way_out));
+  PrintStderr(absl::StrCat(Printable(job.name), ": ", obstacle.text, "; ", obstacle.way_out));
 }
 
 int PrintJobHistory(const JobsCommand& command, const JobsReading& reading) {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "cli/system.h"
+#include "cli/common/process.h"
 #include "schedule/scheduler_io.h"
 
 namespace holdfast::cli {

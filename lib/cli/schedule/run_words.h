@@ -5,9 +5,9 @@
 #include <sys/types.h>
 
 #include "absl/status/statusor.h"
-#include "cli/app.h"
-#include "cli/job_log.h"
-#include "cli/job_process.h"
+#include "cli/common/app.h"
+#include "cli/common/job_log.h"
+#include "cli/common/job_protocol.h"
 #include "cli/jobs_file/jobs.h"
 #include "jobs/job_host.h"
 

@@ -12,16 +12,16 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
-#include "cli/admin_client.h"
-#include "cli/app.h"
-#include "cli/connect.h"
-#include "cli/exit_codes.h"
-#include "cli/job_log.h"
+#include "cli/common/admin_client.h"
+#include "cli/common/app.h"
+#include "cli/common/connect.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/job_log.h"
+#include "cli/common/report.h"
+#include "cli/common/secrets.h"
 #include "cli/jobs_file/jobs.h"
-#include "cli/report.h"
 #include "cli/schedule/daemon.h"
-#include "cli/secrets.h"
-#include "cli/session.h"
 #include "holdfast/options.h"
 #include "schedule/scheduler_io.h"
 
@@ -219,25 +219,25 @@ int CheckJobsFile(const ScheduleCommand& command) {
   const ClientOptions client = MakeClientOptions(command.common).value_or(ClientOptions());
   const absl::StatusOr<JobsFile> jobs = ReadJobs(command.file, command.format, client.max_ttl);
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
-  for (const std::string& warning : jobs->warnings) Say("warning: " + warning);
+  for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   return PrintJobsFile(*jobs, json) ? kExitOk : kExitSystem;
 }
 
 int Schedule(const ScheduleCommand& command) {
   const bool json = command.common.json;
   JobLog log(json);
-  Session session;
+  CommandContext context;
   absl::StatusOr<Settings> settings = ReadSettings(command.common);
   if (!settings.ok()) return ReportError(settings.status(), json);
-  SchedulerDaemon::CatchSignals(session);
+  SchedulerDaemon::CatchSignals(context);
   const core::JobTime start = detail::UnixNow();
   absl::StatusOr<JobsFile> jobs = ReadJobs(command.file, command.format, settings->client.max_ttl);
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
   if (settings->client.new_installation) DeclareNewInstallation(command.common, settings->client);
   const absl::Status opened =
-      session.Open(command.common, *std::move(settings), /*is_first_start=*/false);
+      context.Open(command.common, *std::move(settings), /*is_first_start=*/false);
   if (!opened.ok()) return ReportError(opened, json);
-  SchedulerDaemon(session, log, command).Run(*std::move(jobs), start);
+  SchedulerDaemon(context, log, command).Run(*std::move(jobs), start);
   return kExitOk;
 }
 

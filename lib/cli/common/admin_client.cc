@@ -1,0 +1,109 @@
+#include "cli/common/admin_client.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "cli/common/connect.h"
+#include "cli/common/report.h"
+#include "lock/core/limits.h"
+#include "lock/core/nodes/prefixes.h"
+#include "lock/core/nodes/quorum.h"
+
+namespace holdfast::cli {
+namespace {
+
+RedisOptions SideOptionsOf(ClientOptions options) {
+  core::TakeUrlSettings(options).IgnoreError();  // The lock client reports conflicts.
+  return {.tls = options.tls,
+          .client_name = options.client_name,
+          .connect_timeout = std::min(options.connect_timeout, options.command_timeout),
+          .command_timeout = options.command_timeout};
+}
+
+}  // namespace
+
+absl::StatusOr<AdminClient> AdminClient::Open(const CommonOptions& common, Access access) {
+  auto made = MakeClientOptions(common);
+  if (!made.ok()) return made.status();
+  made->read_only = access == Access::kRead;
+  auto opened = OpenBlockingClient(common, *made);
+  if (!opened.ok()) return opened.status();
+  opened->Nodes().IgnoreError();
+  return AdminClient{*std::move(opened), *std::move(made)};
+}
+
+int AdminClient::group_size() const {
+  return core::IsOneCluster(options) ? options.seats : static_cast<int>(core::NamedVoters(options));
+}
+
+int AdminClient::quorum() const {
+  return core::QuorumSize(group_size(), options.tolerate_forgetful);
+}
+
+void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& made) {
+  const auto client = OpenBlockingClient(options, made);
+  const auto nodes = client.ok() ? client->Nodes() : client.status();
+  const auto votes = [](const NodeStatus& node) { return node.ready; };
+  if (nodes.ok() && std::all_of(nodes->begin(), nodes->end(), votes)) return;
+  PrintStderr(
+      "warning: --new-installation applies only at this start, and not all servers vote yet; "
+      "holdfast doctor shows why");
+}
+
+std::vector<std::string> OtherKeyPrefixes(const BlockingClient& client) {
+  std::set<std::string> all;
+  for (const NodeStatus& node : client.Nodes().value_or(std::vector<NodeStatus>())) {
+    all.insert(node.other_key_prefixes.begin(), node.other_key_prefixes.end());
+  }
+  return {all.begin(), all.end()};
+}
+
+std::string PrefixNote(const std::string& own, const std::vector<std::string>& others) {
+  return "note: " + core::PrefixSplitText(own, others) + " (--key-prefix)";
+}
+
+void WarnAboutMissing(const std::vector<NodeVote>& missing) {
+  std::set<std::string> hints;
+  for (const std::string& line : MissingLines(missing, true)) PrintStderr(line);
+  for (const NodeVote& node : missing) hints.insert(HintFor(node.reason));
+  hints.erase("");
+  for (const std::string& hint : hints) PrintStderr(hint);
+}
+
+absl::Status WithoutNodes(const absl::Status& status) {
+  const auto failure = GetFailure(status);
+  return failure ? absl::Status(status.code(), failure->summary) : status;
+}
+
+int ReportMissing(const absl::Status& status, bool json) {
+  WarnAboutMissing(GetFailure(status).value_or(Failure()).votes);
+  return ReportError(WithoutNodes(status), json);
+}
+
+RedisOptions RedisOptionsOf(const ClientOptions& options, std::size_t index) {
+  RedisOptions made = SideOptionsOf(options);
+  made.credentials = options.credentials;
+  const std::size_t nodes = options.nodes.size(), clusters = options.clusters.size();
+  if (core::IsOneCluster(options)) index = 0;
+  if (index < nodes) {
+    made.url = options.nodes[index];
+  } else if (index < nodes + clusters) {
+    made.cluster = options.clusters[index - nodes];
+  } else {
+    made.sentinel = options.sentinel_groups[index - nodes - clusters];
+  }
+  return made;
+}
+
+RedisOptions RedisOptionsAt(const ClientOptions& options, const Endpoint& server,
+                            const CredentialsProvider& provider, const Endpoint& named) {
+  RedisOptions made = SideOptionsOf(options);
+  made.server = server;
+  made.reconnect = NeverReconnect();
+  if (provider) made.credentials = [provider, named](const Endpoint&) { return provider(named); };
+  return made;
+}
+
+}  // namespace holdfast::cli

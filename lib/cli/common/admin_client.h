@@ -1,0 +1,64 @@
+// The client of the commands that look at locks and jobs, and its messages about missing nodes.
+#ifndef HOLDFAST_CLI_COMMON_ADMIN_CLIENT_H_
+#define HOLDFAST_CLI_COMMON_ADMIN_CLIENT_H_
+
+#include <cstddef>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/common/app.h"
+#include "holdfast/blocking.h"
+#include "holdfast/options.h"
+#include "holdfast/redis_options.h"
+
+namespace holdfast::cli {
+
+struct AdminClient {
+  enum class Access { kRead, kWrite };
+
+  // Waits until each node has answered or failed, so that a slow node is not shown as down.
+  // Errors: as for OpenClient. An unreachable node is not an error.
+  static absl::StatusOr<AdminClient> Open(const CommonOptions& common, Access access);
+
+  // Returns the nodes as they are now, one group after the other.
+  std::vector<NodeStatus> Nodes() const {
+    return client.Nodes().value_or(std::vector<NodeStatus>());
+  }
+  // The number of nodes that vote on one lock, and their quorum.
+  int group_size() const;
+  int quorum() const;
+
+  BlockingClient client;
+  ClientOptions options;
+};
+
+// Applies `new_installation` now, for a process that runs for long and must not use the option
+// itself: later, an empty server may have lost its data.
+void DeclareNewInstallation(const CommonOptions& options, const ClientOptions& made);
+
+// Returns the other key prefixes that any of the nodes lists, sorted.
+std::vector<std::string> OtherKeyPrefixes(const BlockingClient& client);
+
+// Returns a note about these prefixes, without a line end.
+std::string PrefixNote(const std::string& own, const std::vector<std::string>& others);
+
+// Names the nodes that did not answer or do not vote on stderr, and says why.
+void WarnAboutMissing(const std::vector<NodeVote>& missing);
+
+// Returns the error of an administrative call without its subject and its nodes.
+absl::Status WithoutNodes(const absl::Status& status);
+
+// Reports such an error after its missing nodes. Returns the exit code.
+int ReportMissing(const absl::Status& status, bool json);
+
+// Returns the options for the `index`-th voter of Client::Nodes(). A seat is its whole cluster.
+RedisOptions RedisOptionsOf(const ClientOptions& options, std::size_t index);
+
+// Returns the options for a single attempt to reach `server`, which the options know as `named`.
+// `provider` may be empty.
+RedisOptions RedisOptionsAt(const ClientOptions& options, const Endpoint& server,
+                            const CredentialsProvider& provider, const Endpoint& named);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_COMMON_ADMIN_CLIENT_H_

@@ -1,0 +1,39 @@
+// Makes clients from flags, the environment and a file.
+#ifndef HOLDFAST_CLI_COMMON_CONNECT_H_
+#define HOLDFAST_CLI_COMMON_CONNECT_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "asio/any_io_executor.hpp"
+#include "cli/common/app.h"
+#include "holdfast/blocking.h"
+#include "holdfast/client.h"
+#include "holdfast/options.h"
+
+namespace holdfast::cli {
+
+struct Settings {
+  ClientOptions client;
+  AcquireOptions lock;  // The ttl and the wait of locks for which no flags give them.
+};
+
+// Joins the flags, the variables and the file. An error names the flag, the variable or the file
+// that is wrong, and has the exit code kExitConfig if it is not a flag.
+absl::StatusOr<Settings> ReadSettings(const CommonOptions& options);
+absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
+
+// Returns who uses the program, for others to see: the --owner, or "alice@host".
+std::string WhoAsks(const CommonOptions& options);
+
+// Return a client for the options that MakeClientOptions made of `options`. Errors are the same.
+absl::StatusOr<Client> OpenClient(asio::any_io_executor executor, const CommonOptions& options,
+                                  ClientOptions made);
+absl::StatusOr<BlockingClient> OpenBlockingClient(const CommonOptions& options, ClientOptions made);
+
+// Both steps at once.
+absl::StatusOr<BlockingClient> OpenBlockingClient(const CommonOptions& options);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_COMMON_CONNECT_H_

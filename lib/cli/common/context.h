@@ -1,0 +1,160 @@
+// One run of an asynchronous command: its loop, its signals, its client and the client's events.
+#ifndef HOLDFAST_CLI_COMMON_CONTEXT_H_
+#define HOLDFAST_CLI_COMMON_CONTEXT_H_
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "asio/io_context.hpp"
+#include "base/time.h"
+#include "cli/common/app.h"
+#include "cli/common/connect.h"
+#include "cli/common/report.h"
+#include "cli/common/signals.h"
+#include "holdfast/client.h"
+#include "holdfast/observer.h"
+#include "holdfast/options.h"
+
+namespace holdfast::cli {
+
+// Remembers what the client reports about its locks and nodes, and prints warnings at once, or
+// everything. Used by the thread of the loop only.
+class Events final : public Observer {
+ public:
+  // The last reported state of a node.
+  struct Standing {
+    const char* name = "unreachable";
+    bool configured = false;  // The node has this client's configuration.
+  };
+
+  // Sets the callback for the result of each extension.
+  void OnExtension(std::function<void(const absl::Status&)> callback) {
+    on_extension_ = std::move(callback);
+  }
+
+  void SayAll() { says_all_ = true; }
+  // Omits the warnings about servers, unless SayAll() is called, too.
+  void HideWarnings() { warns_ = false; }
+
+  // Closing the client disconnects all nodes, which must not read like an outage.
+  void OnClosing() { is_closing_ = true; }
+
+  // Returns why the last attempt to take a lock failed; OK before the first attempt.
+  const absl::Status& refusal() const { return refusal_; }
+
+  Standing StandingOf(const std::string& node) const {
+    const auto found = standings_.find(node);
+    return found == standings_.end() ? Standing() : found->second;
+  }
+
+  void OnAttemptFailed(const LockEvent&, const absl::Status& why) override { refusal_ = why; }
+  void OnAcquired(const LockEvent& lock, std::chrono::nanoseconds took, int attempts) override {
+    PrintEvent(lock.name, absl::StrCat("got it after ", InWords(took), " and ", attempts,
+                                       attempts == 1 ? " attempt" : " attempts"));
+  }
+  void OnExtended(const LockEvent& lock, std::chrono::nanoseconds valid_for, bool) override {
+    PrintEvent(lock.name, "extended, valid for " + InWords(valid_for));
+    if (on_extension_) on_extension_(absl::OkStatus());
+  }
+  void OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool) override {
+    PrintEvent(lock.name, "not extended: " + Brief(why));
+    if (on_extension_) on_extension_(why);
+  }
+  void OnRepairEnded(const LockEvent& lock, std::string_view why) override {
+    OnNodeWarning(Printable(std::string(lock.name)), why);
+  }
+  void OnLost(const LockEvent& lock, std::string_view why) override {
+    PrintEvent(lock.name, "lost: " + std::string(why));
+  }
+  void OnReleased(const LockEvent& lock, const absl::Status& status) override {
+    PrintEvent(lock.name, status.ok() ? "released" : "not released: " + Brief(status));
+  }
+  void OnNodeUp(std::string_view node) override {
+    PrintEvent(node, "votes");
+    Note(node, {"voting", true});
+  }
+  void OnNodeDown(std::string_view node, std::string_view why) override {
+    if (!is_closing_) PrintEvent(node, "down: " + std::string(why));
+    Note(node, {});
+  }
+  void OnNodeQuarantined(std::string_view node, std::string_view why,
+                         std::chrono::milliseconds) override {
+    PrintEvent(node, "does not vote yet: " + std::string(why));
+    Note(node, {"quarantined", true});
+  }
+  void OnNodeRefused(std::string_view node, std::string_view why) override {
+    PrintEvent(node, "must not vote: " + std::string(why));
+    Note(node, {"refused", false});
+  }
+  void OnNodeWarning(std::string_view node, std::string_view what) override {
+    if (!warns_ && !says_all_) return;
+    PrintStderr("warning: " + std::string(node) + ": " + Printable(std::string(what)));
+  }
+
+ private:
+  static std::string InWords(std::chrono::nanoseconds time) {
+    return core::FormatDuration(std::chrono::floor<std::chrono::milliseconds>(time));
+  }
+  void PrintEvent(std::string_view subject, const std::string& what) const {
+    if (says_all_)
+      PrintStderr(absl::StrCat(Printable(std::string(subject)), ": ", Printable(what)));
+  }
+  void Note(std::string_view node, Standing standing) { standings_[std::string(node)] = standing; }
+
+  bool says_all_ = false;
+  bool warns_ = true;
+  bool is_closing_ = false;
+  absl::Status refusal_;
+  std::function<void(const absl::Status&)> on_extension_;
+  std::map<std::string, Standing> standings_;
+};
+
+// The session must outlive its locks. The destructor gives the client a moment to send releases.
+class CommandContext {
+ public:
+  CommandContext() : signals_(io_), events_(std::make_shared<Events>()) {}
+  CommandContext(const CommandContext&) = delete;
+  CommandContext& operator=(const CommandContext&) = delete;
+  ~CommandContext();
+
+  // Replaces the client, if there is one. `new_installation` is a statement about the moment at
+  // which the user started the program, so it applies only if this `is_first_start`.
+  absl::Status Open(const CommonOptions& options, bool is_first_start = true);
+  // The same, with settings that were read already. A file may be a pipe, which can be read only
+  // once.
+  absl::Status Open(const CommonOptions& options, Settings settings, bool is_first_start);
+
+  asio::io_context& io() { return io_; }
+  Signals& signals() { return signals_; }
+  Client& client() { return *client_; }
+  const ClientOptions& options() const { return options_; }
+  Events& events() { return *events_; }
+  std::chrono::milliseconds max_ttl() const { return options_.max_ttl; }
+  // The holder of this client's locks, as others see it, if CommonOptions::process is set.
+  const std::string& owner() const { return options_.owner; }
+  // The ttl and the wait of locks for which no flags give them.
+  const AcquireOptions& lock_defaults() const { return lock_; }
+
+  // Runs the loop until `done()` returns true.
+  void RunUntil(const std::function<bool()>& done);
+
+ private:
+  asio::io_context io_;
+  Signals signals_;
+  const std::shared_ptr<Events> events_;
+  std::optional<Client> client_;
+  AcquireOptions lock_;
+  ClientOptions options_;
+};
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_COMMON_CONTEXT_H_

@@ -1,0 +1,278 @@
+#include "cli/common/obtain.h"
+
+#include <signal.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdlib>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "asio/bind_cancellation_slot.hpp"
+#include "asio/cancellation_signal.hpp"
+#include "asio/error_code.hpp"
+#include "asio/steady_timer.hpp"
+#include "base/time.h"
+#include "cli/common/context.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/lock_text.h"
+#include "cli/common/report.h"
+#include "holdfast/client.h"
+#include "holdfast/errors.h"
+#include "holdfast/lock.h"
+#include "holdfast/names.h"
+#include "holdfast/nodes.h"
+#include "holdfast/options.h"
+#include "lock/core/failure.h"
+#include "lock/core/nodes/first_wait.h"
+
+namespace holdfast::cli {
+namespace {
+
+constexpr std::chrono::seconds kPatience{1};
+constexpr std::chrono::seconds kLookAgain{5};
+
+std::string Joined(const Names& names) { return absl::StrJoin(names.list(), ", "); }
+
+// Lists the nodes that do not vote.
+std::string MissingText(const Inspection& inspection, const std::string& way_out) {
+  std::string text = SummaryOf(inspection);
+  if (core::IsFirstWait(text)) return text;
+  text += way_out;
+  for (const NodeView& view : inspection.nodes) {
+    if (view.state != NodeView::State::kUnreachable && view.admission.empty()) continue;
+    absl::StrAppend(&text, "\n    ", view.node, "  ", NoteOf(view));
+  }
+  return text;
+}
+
+// Lists the answers of the nodes that did not grant the lock.
+std::string WaitingText(const Failure& refusal, const std::string& way_out) {
+  std::string text = Printable(refusal.summary);
+  if (core::IsFirstWait(text)) return text;
+  text += way_out;
+  for (const NodeVote& vote : refusal.votes) {
+    if (vote.vote == Vote::kGranted || vote.vote == Vote::kPending) continue;
+    absl::StrAppend(&text, "\n    ", vote.node, "  ",
+                    vote.reason.empty() ? VoteName(vote.vote) : Printable(vote.reason));
+  }
+  return text;
+}
+
+// Returns whether an attempt failed although nobody holds the lock, as when servers refuse to
+// write.
+bool IsRefused(const absl::Status& attempt) {
+  const auto failure = GetFailure(attempt);
+  return failure && std::none_of(failure->votes.begin(), failure->votes.end(),
+                                 [](const NodeVote& vote) { return vote.vote == Vote::kHeld; });
+}
+
+// Returns why the lock is not granted. `attempt` is the error of the last attempt. `way_out`
+// follows the reason of a wait that may never end.
+std::string WaitingText(const Inspection& inspection, const absl::Status& attempt,
+                        const std::string& way_out) {
+  if (!QuorumVotes(inspection)) return MissingText(inspection, way_out);
+  if (inspection.verdict.state != LockVerdict::State::kFree) {
+    return SummaryOf(inspection) + core::QueueText(GetFailure(attempt).value_or(Failure()));
+  }
+  if (attempt.ok()) return "it is free, but not granted yet";
+  return IsRefused(attempt) ? WaitingText(*GetFailure(attempt), way_out) : "it was held until now";
+}
+
+// Whether a `holdfast run` of this name has started the program.
+bool RunsUnder(const std::string& name) {
+  const char* const outer = std::getenv("HOLDFAST_NAME");
+  return outer != nullptr && absl::StrContains(absl::StrCat("\n", outer, "\n"), "\n" + name + "\n");
+}
+
+// Explains a wait for which the holders alone seem to be no reason.
+std::string WaitingNotes(const std::string& name, const LockVerdict& verdict, bool is_reader) {
+  std::string text;
+  if (is_reader && verdict.holders > 0 && verdict.max_holders == 0) {
+    text += "\n    a writer waits for them, and new readers wait behind it";
+  }
+  if (verdict.state == LockVerdict::State::kHeld && RunsUnder(name)) {
+    text += "\n    this command was started under the same lock, so it may be waiting for itself";
+  }
+  return text;
+}
+
+// New servers refuse a job for longer than their first wait announces.
+std::string OncePerNote(std::chrono::milliseconds half_period) {
+  if (half_period.count() == 0) return "";
+  return absl::StrCat("\n    without --new-installation, new servers also refuse this job for ",
+                      "half its period (", core::FormatDuration(half_period), ")");
+}
+
+// As About(), but names the flag and the command that help if the nodes know another number of
+// permits.
+absl::Status AboutRefusal(const std::string& name, const absl::Status& status, int asked) {
+  const int known = GetFailure(status).value_or(Failure()).max_holders;
+  if (!IsMisconfigured(status) || asked == 0 || known == 0 || known == asked) {
+    return About(name, status);
+  }
+  // The command may be pasted into a shell.
+  const bool plain = !name.starts_with('-') && std::all_of(name.begin(), name.end(), [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("-_.:/", c);
+  });
+  return Reworded(status, status.code(),
+                  absl::StrCat(Printable(name), " has ", known, known == 1 ? " permit" : " permits",
+                               ", not ", asked, ": use --max-holders ", known, ". Only if ", known,
+                               " is wrong for all callers: holdfast resize ", plain ? name : "NAME",
+                               " ", asked));
+}
+
+// One wait for a lock. Its handlers share it, because some of them may run after its end.
+class Attempt : public std::enable_shared_from_this<Attempt> {
+ public:
+  Attempt(CommandContext& context, Names names)
+      : client_(context.client()),
+        events_(context.events()),
+        names_(std::move(names)),
+        patience_(context.io()) {}
+
+  void Start(const AcquireOptions& options, Verbosity verbosity) {
+    verbosity_ = verbosity;
+    if (options.wait == kWaitForever) way_out_ = " (-w TIME bounds the wait)";
+    is_reader_ = options.shared;
+    if (options.firing) half_period_ = options.firing->apart;
+    client_->Acquire(names_, options,
+                     asio::bind_cancellation_slot(
+                         cancel_.slot(), [self = shared_from_this()](absl::StatusOr<Lock> lock) {
+                           self->Finish(std::move(lock));
+                         }));
+    if (verbosity != Verbosity::kNothing) LookIn(kPatience);
+  }
+
+  void Interrupt(int signal) {
+    if (signal_ != 0 || done()) return;
+    signal_ = signal;
+    cancel_.emit(asio::cancellation_type::terminal);
+  }
+
+  bool done() const { return result_.has_value(); }
+  int signal() const { return signal_; }
+  absl::StatusOr<Lock> TakeResult() { return *std::move(result_); }
+
+ private:
+  void LookIn(std::chrono::seconds pause) {
+    patience_.expires_after(pause);
+    patience_.async_wait([self = shared_from_this()](const asio::error_code& error) {
+      if (!error && !self->done()) self->Look();
+    });
+  }
+
+  // Prints why the lock is not granted, and prints again when that changes between "held" and
+  // "refused".
+  void Look() {
+    if (told_refused_ != IsRefused(events_.refusal())) LookWhoHoldsIt(0);
+    LookIn(kLookAgain);
+  }
+
+  void Finish(absl::StatusOr<Lock> lock) {
+    result_ = std::move(lock);
+    patience_.cancel();
+    client_.reset();
+  }
+
+  // Inspects one name after another until one of them is held.
+  void LookWhoHoldsIt(std::size_t i) {
+    client_->Inspect(name(i),
+                     [self = shared_from_this(), i](absl::StatusOr<Inspection> inspection) {
+                       if (self->done() || self->signal_ != 0 || !inspection.ok()) return;
+                       self->ReportHolder(i, *inspection);
+                     });
+  }
+
+  void ReportHolder(std::size_t i, const Inspection& inspection) {
+    const LockVerdict& verdict = inspection.verdict;
+    const bool last = i + 1 == names_.list().size();
+    if (verdict.state == LockVerdict::State::kFree && !last) return LookWhoHoldsIt(i + 1);
+    const absl::Status& attempt = events_.refusal();
+    if (verbosity_ == Verbosity::kMissingServers && QuorumVotes(inspection) &&
+        !IsNoQuorum(attempt)) {
+      // The servers may go away later.
+      if (!attempt.ok() && !IsRefused(attempt)) told_refused_ = false;
+      return;
+    }
+    const std::string text = WaitingText(inspection, attempt, way_out_);
+    PrintStderr(absl::StrCat("waiting for ", Printable(name(i)), ": ", text,
+                             core::IsFirstWait(text) ? OncePerNote(half_period_) : "",
+                             WaitingNotes(name(i), verdict, is_reader_)));
+    // If the first attempt has not ended yet, the nodes tell whether it can succeed.
+    told_refused_ = attempt.ok() ? !QuorumVotes(inspection) : IsRefused(attempt);
+  }
+
+  const std::string& name(std::size_t i) const { return names_.list()[i]; }
+
+  std::optional<Client> client_;  // Reset at the end, because the session waits for the last copy.
+  const Events& events_;
+  const Names names_;
+  asio::steady_timer patience_;
+  std::string way_out_;               // Empty if the wait has a bound.
+  std::optional<bool> told_refused_;  // The last printed reason. Absent before the first.
+  asio::cancellation_signal cancel_;
+  std::optional<absl::StatusOr<Lock>> result_;
+  std::chrono::milliseconds half_period_{0};  // Of --once-per.
+  Verbosity verbosity_ = Verbosity::kAll;
+  int signal_ = 0;
+  bool is_reader_ = false;
+};
+
+void GiveBack(CommandContext& context, Lock lock) {
+  lock.NotRun();
+  auto done = std::make_shared<bool>(false);
+  lock.Release([done](const absl::Status&) { *done = true; });
+  context.RunUntil([&] { return *done; });
+}
+
+}  // namespace
+
+Obtained AcquireInteractive(CommandContext& context, const Names& names,
+                            const AcquireOptions& options, Verbosity verbosity) {
+  context.signals().Catch({SIGINT, SIGTERM, SIGHUP});
+  const auto attempt = std::make_shared<Attempt>(context, names);
+  context.signals().OnSignal([attempt](int signal) { attempt->Interrupt(signal); });
+  attempt->Start(options, verbosity);
+  context.RunUntil([&] { return attempt->done(); });
+  context.signals().OnSignal(nullptr);
+  Obtained obtained{attempt->TakeResult(), attempt->signal()};
+  if (obtained.signal == 0 || !obtained.lock.ok()) return obtained;
+  // The lock was granted just when the signal arrived.
+  GiveBack(context, *std::move(obtained.lock));
+  obtained.lock = absl::CancelledError("interrupted");
+  return obtained;
+}
+
+absl::Status CheckTtl(std::chrono::milliseconds ttl, std::chrono::milliseconds max_ttl,
+                      const std::string& way_out) {
+  if (ttl <= max_ttl || AcquireOptions().ttl > max_ttl) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("--ttl is not the length of the job: ", way_out,
+                                                 " (a ttl is at most ",
+                                                 core::FormatDuration(max_ttl), " here)"));
+}
+
+int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOptions& options,
+                      bool json) {
+  if (obtained.signal == 0) {
+    const absl::Status& status = obtained.lock.status();
+    const bool is_held = ExitCodeOf(status) == kExitNotObtained;
+    if (is_held && options.is_silent() && !json) return options.not_obtained_code;
+    return ReportError(AboutRefusal(Joined(names), status, options.sharing.max_holders),
+                       NotTakenCode(status, options), json);
+  }
+  return ReportError(
+      absl::CancelledError(absl::StrCat("interrupted while waiting for ", Joined(names))),
+      kExitSignal + obtained.signal, json);
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,37 @@
+// Takes a lock, and waits for it until a signal arrives.
+#ifndef HOLDFAST_CLI_COMMON_OBTAIN_H_
+#define HOLDFAST_CLI_COMMON_OBTAIN_H_
+
+#include "absl/status/statusor.h"
+#include "cli/common/context.h"
+#include "holdfast/lock.h"
+#include "holdfast/names.h"
+#include "holdfast/options.h"
+
+namespace holdfast::cli {
+
+struct Obtained {
+  absl::StatusOr<Lock> lock;
+  int signal = 0;  // The signal that ended the wait; then there is no lock.
+};
+
+// Selects the reasons for a wait that AcquireInteractive() prints.
+enum class Verbosity { kNothing, kMissingServers, kAll };
+
+// After a second of waiting, prints on stderr who holds the lock, or which nodes are missing.
+// SIGINT, SIGTERM and SIGHUP cancel the wait, and leave nothing on the nodes.
+Obtained AcquireInteractive(CommandContext& context, const Names& names,
+                            const AcquireOptions& options, Verbosity verbosity);
+
+// Prints the failure and returns its exit code.
+int ReportNotObtained(const Obtained& obtained, const Names& names, const WaitOptions& options,
+                      bool json);
+
+// Explains a ttl that is meant as the length of the job. If the default is too long as well, the
+// client says what is allowed.
+absl::Status CheckTtl(std::chrono::milliseconds ttl, std::chrono::milliseconds max_ttl,
+                      const std::string& way_out);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_COMMON_OBTAIN_H_

@@ -1,0 +1,333 @@
+#include "cli/common/report.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstddef>
+#include <cstdio>
+#include <mutex>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "base/text.h"
+#include "base/time.h"
+#include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
+#include "cli/common/secrets.h"
+#include "holdfast/errors.h"
+#include "lock/core/failure.h"
+#include "lock/core/nodes/first_wait.h"
+#include "nlohmann/json.hpp"
+
+namespace holdfast::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct SaySink {
+  std::mutex mutex;
+  std::function<void(const std::string&)> write;
+};
+
+// Credentials providers print from their own threads, also after main().
+SaySink& TheSaySink() {
+  static auto* const sink = new SaySink;
+  return *sink;
+}
+
+std::string KindName(const absl::Status& status, int exit_code) {
+  // The failure is that of the last extension, and may be another.
+  if (exit_code == kExitLost) return ExitKind(exit_code);
+  const auto failure = GetFailure(status);
+  switch (failure ? failure->kind : Failure::Kind::kOther) {
+    case Failure::Kind::kAlreadyRun:
+    case Failure::Kind::kHeld:
+      return "held";
+    case Failure::Kind::kUndecided:
+      return "undecided";
+    case Failure::Kind::kNoQuorum:
+      return "no_quorum";
+    case Failure::Kind::kLost:
+      return "lost";
+    case Failure::Kind::kCancelled:
+      return "cancelled";
+    case Failure::Kind::kMisconfigured:
+      return "misconfigured";
+    case Failure::Kind::kOther:
+      break;
+  }
+  return ExitKind(exit_code);
+}
+
+Json VotesAsJson(const Failure& failure) {
+  Json votes = Json::array();
+  for (const NodeVote& vote : failure.votes) {
+    votes.push_back({{"node", vote.node}, {"vote", VoteName(vote.vote)}, {"reason", vote.reason}});
+  }
+  return votes;
+}
+
+Json ErrorAsJson(const absl::Status& status, const std::string& message, int exit_code) {
+  const Failure failure = GetFailure(status).value_or(Failure{});
+  Json error = {{"code", exit_code},
+                {"kind", KindName(status, exit_code)},
+                {"message", message},
+                {"holder", nullptr},
+                {"remaining_ms", nullptr},
+                {"holders", failure.holders},
+                {"max_holders", failure.max_holders},
+                {"queue_position", failure.queue_position},
+                {"queue_length", failure.queue_length},
+                {"votes", VotesAsJson(failure)}};
+  if (!failure.holder.empty()) error["holder"] = failure.holder;
+  if (failure.remaining) error["remaining_ms"] = failure.remaining->count();
+  return {{"error", error}};
+}
+
+// Returns the rows, whose last column has the reasons of nodes, and then each hint once.
+std::string WithHints(Rows rows, const std::string& indent) {
+  std::set<std::string> hints;
+  std::string first_wait;
+  for (std::vector<std::string>& row : rows) {
+    if (core::IsFirstWait(row.back())) first_wait = std::exchange(row.back(), kLooksNew);
+    hints.insert(HintFor(row.back()));
+  }
+  hints.insert(first_wait);
+  std::string text = Table(rows, indent);
+  for (const std::string& hint : hints) {
+    if (!hint.empty()) absl::StrAppend(&text, indent, hint, "\n");
+  }
+  return text;
+}
+
+// Leaves out the nodes whose first wait the `message` explains.
+std::string VotesAsText(const Failure& failure, const std::string& message) {
+  Rows rows;
+  for (const NodeVote& vote : failure.votes) {
+    if (core::IsFirstWait(vote.reason) && core::IsFirstWait(message)) continue;
+    rows.push_back({vote.node, VoteName(vote.vote), vote.reason});
+  }
+  return WithHints(rows, "    ");
+}
+
+std::string VisibleLines(const std::string& text) {
+  return absl::StrJoin(absl::StrSplit(text, '\n'), "\n", [](std::string* out, auto line) {
+    *out += core::Visible(core::ToStd(line));
+  });
+}
+
+void HideSecretsIn(Json& json) {
+  if (json.is_string()) json = HideSecrets(json.get<std::string>(), Secrecy::kData);
+  if (!json.is_structured()) return;
+  for (Json& member : json) HideSecretsIn(member);
+}
+
+std::string JsonEscape(char32_t code) {
+  if (code <= 0xFFFF) return absl::StrCat("\\u", absl::Hex(code, absl::kZeroPad4));
+  return JsonEscape(0xD800 + ((code - 0x10000) >> 10U)) + JsonEscape(0xDC00 + (code & 0x3FFU));
+}
+
+struct Hint {
+  std::string_view words;  // Part of the reason, in the words of the library or of the server.
+  std::string_view text;
+};
+
+constexpr std::string_view kPermissions =
+    "the Redis user lacks ACL permissions: see docs/operations.md, ACL permissions";
+
+// The first match counts.
+constexpr Hint kHints[] = {
+    {"only masters can hold locks",
+     "leave the replica out of the list of nodes, and name its master"},
+    {"is not set up yet",
+     "commands that only read set no server up: run holdfast doctor with the complete list of "
+     "servers. Add --new-installation only if no client has ever used any of them"},
+    {"NOREPLICAS ",
+     "the master refuses writes because fewer replicas follow it than min-replicas-to-write "
+     "demands: bring the replicas back, or connect to the new master if there was a fail-over"},
+    {"no password is available", ""},
+    {"which have their own login",
+     "the login of a Sentinel belongs in its URL, as in redis://:PASSWORD@HOST:26379, or in "
+     "`sentinelPassword`"},
+    {"NOAUTH ",
+     "the servers want a password: write it into the URLs, as in redis://:PASSWORD@HOST, or into "
+     "the file of --config, or use --password-file. The data servers of a Sentinel group have "
+     "their own login (docs/sentinel.md)"},
+    {"a user name but no password",
+     "if the text before the @ is the password, write redis://:PASSWORD@HOST"},
+    {"signed by an unknown authority",
+     "name the certificate of the server's CA: add ?ssl_ca_certs=FILE to the URLs, or set "
+     "tls.caFile in the file of --config"},
+    {"it demands a client certificate", "set tls.certFile and tls.keyFile in the file of --config"},
+    {"OOM command not allowed",
+     "the server has reached its maxmemory: free some memory or raise the limit, but keep "
+     "maxmemory-policy noeviction"},
+    {"NOPERM ", kPermissions},
+    {"The user executing the script can't ", kPermissions},
+    {"ACL failure in script: ", kPermissions},
+    // The locks are in other places then, and no node takes the other configuration.
+    {"; to change that, stop all clients", ""},
+    {"for other members (",
+     "use the same list of servers in all clients. To change the list, or to replace it with a "
+     "--membership name, see holdfast reconfigure --help"},
+    {"it is configured ",
+     "where settings of the clients were changed on purpose: holdfast reconfigure --help"},
+};
+
+}  // namespace
+
+std::string Printable(const std::string& text) {
+  return core::Visible(HideSecrets(text, Secrecy::kMessage));
+}
+
+void PrintStderr(const std::string& text) {
+  const std::string safe = VisibleLines(HideSecrets(text, Secrecy::kMessage));
+  SaySink& sink = TheSaySink();
+  if (const std::lock_guard lock(sink.mutex); sink.write) {
+    for (const absl::string_view line : absl::StrSplit(safe, '\n')) sink.write(std::string(line));
+    return;
+  }
+  std::fputs(absl::StrCat("holdfast: ", safe, "\n").c_str(), stderr);
+}
+
+void RedirectSay(std::function<void(const std::string&)> sink) {
+  const std::lock_guard lock(TheSaySink().mutex);
+  TheSaySink().write = std::move(sink);
+}
+
+bool PrintVerbatim(const std::string& text) {
+  if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return true;
+  PrintStderr(absl::StrCat("cannot write to stdout: ", ErrnoText(errno)));
+  return false;
+}
+
+bool Print(const std::string& text) { return PrintVerbatim(VisibleLines(text)); }
+
+std::string JsonLine(Json json) {
+  HideSecretsIn(json);
+  const std::string valid = json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  std::string line;
+  for (std::string_view rest = valid; !rest.empty();) {
+    const auto [code, bytes] = core::FirstCharacter(rest);
+    if (core::IsInvisible(code)) {
+      line += JsonEscape(code);
+    } else {
+      line += rest.substr(0, bytes);
+    }
+    rest.remove_prefix(bytes);
+  }
+  return line + "\n";
+}
+
+bool PrintJson(const Json& json) { return Print(JsonLine(json)); }
+
+std::string GrowingTable::Add(const Rows& rows, const std::string& indent) {
+  for (const auto& row : rows) {
+    widths_.resize(std::max(widths_.size(), row.size()));
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      widths_[i] = std::max(widths_[i], std::min(row[i].size(), widest_));
+    }
+  }
+  std::string text;
+  for (const auto& row : rows) {
+    text += indent;
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      text += row[i];
+      text.append(row[i].size() < widths_[i] ? widths_[i] - row[i].size() + 2 : 2, ' ');
+    }
+    text.erase(text.find_last_not_of(' ') + 1);
+    text += '\n';
+  }
+  return text;
+}
+
+std::string Table(Rows rows, const std::string& indent) {
+  for (auto& row : rows) {
+    for (std::string& cell : row) cell = Printable(cell);
+  }
+  return GrowingTable(std::string::npos).Add(rows, indent);
+}
+
+std::string NodeTable(Rows rows) {
+  const bool seats = std::any_of(rows.begin(), rows.end(),
+                                 [](const auto& row) { return row[0].starts_with('{'); });
+  for (std::vector<std::string>& row : rows) {
+    if (!seats) row.erase(row.begin() + 1);
+    if (seats && row[1].empty()) row[1] = "-";
+  }
+  return WithHints(rows, "  ");
+}
+
+std::vector<std::string> MissingLines(const std::vector<NodeVote>& missing, bool tells_silent) {
+  std::vector<std::string> lines;
+  const std::string wait = core::FirstWaitIn(missing, &NodeVote::reason);
+  if (!wait.empty()) lines.push_back(Printable(wait));
+  for (const NodeVote& node : missing) {
+    if (core::IsFirstWait(node.reason)) continue;
+    const bool answers = node.vote == Vote::kQuarantined || node.vote == Vote::kRefused;
+    lines.push_back(absl::StrCat(
+        node.node,
+        answers || !tells_silent ? " does not vote: " : " is left out: ", Printable(node.reason)));
+  }
+  return lines;
+}
+
+std::string Brief(const absl::Status& status) {
+  const auto failure = GetFailure(status);
+  if (!failure || failure->summary.empty()) return Printable(std::string(status.message()));
+  std::string summary = Printable(failure->summary);
+  if (failure->remaining) {
+    absl::StrAppend(&summary, ", ", core::FormatDuration(*failure->remaining), " left");
+  }
+  return summary + core::QueueText(*failure);
+}
+
+absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
+                      const std::string& message) {
+  absl::Status reworded(code, message);
+  status.ForEachPayload(
+      [&](auto url, const absl::Cord& payload) { reworded.SetPayload(url, payload); });
+  return reworded;
+}
+
+absl::Status About(const std::string& name, const absl::Status& status) {
+  if (!GetFailure(status)) return status;  // The message names the thing that is wrong.
+  return Reworded(status, status.code(), absl::StrCat(Printable(name), ": ", Brief(status)));
+}
+
+int ReportError(const absl::Status& status, int exit_code, bool json) {
+  const bool mistake =
+      !GetFailure(status) &&
+      (exit_code == kExitUsage || exit_code == kExitConfig || exit_code == kExitSystem);
+  const std::string message =
+      HideSecrets(std::string(status.message()), mistake ? Secrecy::kMistake : Secrecy::kMessage);
+  if (json) {
+    PrintJson(ErrorAsJson(status, message, exit_code));
+    return exit_code;
+  }
+  PrintStderr(Printable(message));
+  if (const auto failure = GetFailure(status)) {
+    std::fputs(VotesAsText(*failure, message).c_str(), stderr);
+  }
+  return exit_code;
+}
+
+int ReportError(const absl::Status& status, bool json) {
+  return ReportError(status, ExitCodeOf(status), json);
+}
+
+std::string HintFor(std::string_view reason) {
+  for (const Hint& hint : kHints) {
+    if (reason.find(hint.words) != reason.npos) return std::string(hint.text);
+  }
+  return "";
+}
+
+}  // namespace holdfast::cli

@@ -1,0 +1,89 @@
+// The output of the program, for people and as JSON.
+#ifndef HOLDFAST_CLI_COMMON_REPORT_H_
+#define HOLDFAST_CLI_COMMON_REPORT_H_
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "holdfast/errors.h"
+#include "nlohmann/json.hpp"
+
+namespace holdfast::cli {
+
+// Returns `text` without passwords, and with \xNN for invisible characters and invalid UTF-8. Names
+// and holders come from other users, and must not control the terminal or hide text.
+std::string Printable(const std::string& text);
+
+// Prints "holdfast: text" on stderr, each line as Printable() returns it.
+void PrintStderr(const std::string& text);
+
+// Makes PrintStderr() pass each line to `sink` instead, or no longer if that is null.
+void RedirectSay(std::function<void(const std::string&)> sink);
+
+// Returns one line. Invalid UTF-8 is replaced, and invisible characters are written as \uNNNN.
+std::string JsonLine(nlohmann::ordered_json json);
+
+// Print on stdout at once. If that fails, they say so on stderr and return false. Only
+// PrintVerbatim() lets invisible characters other than the newline pass.
+bool Print(const std::string& text);
+bool PrintJson(const nlohmann::ordered_json& json);
+bool PrintVerbatim(const std::string& text);
+
+using Rows = std::vector<std::vector<std::string>>;
+
+// A table whose rows may come a few at a time. Its columns only become wider, up to `widest`, which
+// keeps one long name from moving all others.
+class GrowingTable {
+ public:
+  explicit GrowingTable(std::size_t widest = 40) : widest_(widest) {}
+
+  // Returns the lines of these rows, whose cells must be printable.
+  std::string Add(const Rows& rows, const std::string& indent = "");
+
+ private:
+  std::size_t widest_;
+  std::vector<std::size_t> widths_;
+};
+
+// Returns the rows with Printable() cells in padded columns. Each line begins with `indent`.
+std::string Table(Rows rows, const std::string& indent);
+
+// Returns a table of nodes, and what to do about those that do not vote. The first row is the
+// heading. The second column has the servers, and is only shown if a node is a seat of a cluster,
+// which may move from one server to another. The last column has the reasons.
+std::string NodeTable(Rows rows);
+
+// The note of a node in a table, if another line explains the first wait (first_wait.h).
+inline constexpr char kLooksNew[] = "it looks new";
+
+// Returns a line for each node that does not vote, but only one for all that look new. If
+// `tells_silent`, nodes that do not answer are called "left out".
+std::vector<std::string> MissingLines(const std::vector<NodeVote>& missing,
+                                      bool tells_silent = false);
+
+// Returns why an operation failed in a few words, without the name of the lock and the votes.
+std::string Brief(const absl::Status& status);
+
+// Returns `status` with another code and message. Its payload stays the same.
+absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
+                      const std::string& message);
+
+// Returns an error such as "order:42: held by host:12, 8.2 s left" for the lock `name`.
+absl::Status About(const std::string& name, const absl::Status& status);
+
+// Prints an error and each node's vote on stderr, or one JSON object on stdout. Returns the exit
+// code, which is that of `status` by default.
+int ReportError(const absl::Status& status, int exit_code, bool json);
+int ReportError(const absl::Status& status, bool json);
+
+// Returns advice for a node with this reason. The result is empty if the reason already has advice,
+// or if no remedy is known.
+std::string HintFor(std::string_view reason);
+
+}  // namespace holdfast::cli
+
+#endif  // HOLDFAST_CLI_COMMON_REPORT_H_

@@ -1,0 +1,195 @@
+#include "cli/common/usage.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdio>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "cli/common/app.h"
+#include "cli/common/report.h"
+
+namespace holdfast::cli {
+namespace {
+
+// CLI11 loses words behind a `--` that follows a name. So `--` is removed, and each word behind it
+// gets this prefix, which makes it a plain word even if it begins with `-`. Arguments of a program
+// never contain this character.
+constexpr char kShield = '\0';
+
+std::string Bare(const std::string& word) {
+  return word.starts_with(kShield) ? word.substr(1) : word;
+}
+
+// Returns how many words the options take with which the arguments begin, if all commands have
+// them.
+std::size_t LeadingOptions(const Arguments& arguments) {
+  CLI::App common;
+  CommonOptions ignored;
+  AddCommonOptions(common, ignored);
+  common.set_help_flag();
+  std::size_t words = 0;
+  while (words < arguments.size()) {
+    const std::string& word = arguments[words];
+    const std::size_t value = word.find('=');
+    const CLI::Option* const option = common.get_option_no_throw(word.substr(0, value));
+    if (option == nullptr || !word.starts_with("--")) break;
+    words += option->get_items_expected_max() > 0 && value == word.npos ? 2 : 1;
+  }
+  return words;
+}
+
+// `nodes up` and `jobs pause` are commands of two words.
+std::ptrdiff_t WordsOfCommand(const Arguments& arguments, std::size_t first) {
+  const bool has_commands = arguments[first] == "nodes" || arguments[first] == "jobs";
+  const std::size_t next = first + 1;
+  return has_commands && next < arguments.size() && !arguments[next].starts_with('-') ? 2 : 1;
+}
+
+// Returns the names of the commands of which one is missing. Empty if there is a command.
+Arguments MissingIn(const CLI::App& app) {
+  const auto parsed = app.get_subcommands();
+  if (!parsed.empty()) return MissingIn(*parsed.back());
+  Arguments names;
+  if (app.get_require_subcommand_min() == 0) return names;
+  for (const CLI::App* const sub : app.get_subcommands({})) names.push_back(sub->get_name());
+  return names;
+}
+
+// Returns how many letters must be added, removed, replaced or swapped with the next one.
+std::size_t Typos(const std::string& typed, const std::string& meant) {
+  std::vector<std::vector<std::size_t>> typos(typed.size() + 1);
+  for (std::size_t i = 0; i <= typed.size(); ++i) {
+    typos[i].resize(meant.size() + 1, i);
+    for (std::size_t j = 0; j <= meant.size(); ++j) {
+      if (i == 0) typos[i][j] = j;
+      if (i == 0 || j == 0) continue;
+      const bool same = typed[i - 1] == meant[j - 1];
+      typos[i][j] = std::min(
+          {typos[i - 1][j] + 1, typos[i][j - 1] + 1, typos[i - 1][j - 1] + (same ? 0 : 1)});
+      const bool swapped =
+          i > 1 && j > 1 && typed[i - 1] == meant[j - 2] && typed[i - 2] == meant[j - 1];
+      if (swapped) typos[i][j] = std::min(typos[i][j], typos[i - 2][j - 2] + 1);
+    }
+  }
+  return typos.back().back();
+}
+
+// Hides the value of an option by which other programs accept a password.
+std::string OptionText(const std::string& word) {
+  if (word.size() > 2 && (word.starts_with("-a") || word.starts_with("-p"))) {
+    return word.substr(0, 2) + "***";
+  }
+  const std::string name = word.substr(0, word.find('='));
+  for (const char* const part : {"pass", "pw", "auth", "secret"}) {
+    if (name != word && absl::StrContains(absl::AsciiStrToLower(name), part)) return name + "=***";
+  }
+  return word;
+}
+
+// Returns the parsed command, such as `nodes up`, or the program itself.
+const CLI::App& CommandIn(const CLI::App& app) {
+  const auto parsed = app.get_subcommands();
+  return parsed.empty() ? app : CommandIn(*parsed.back());
+}
+
+std::string TextOf(const CLI::ParseError& error, const CLI::App& app) {
+  const Arguments missing = MissingIn(app);
+  if (!missing.empty()) return NoCommandText(UnexpectedIn(app), missing);
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return error.what();
+  return UnexpectedText(UnexpectedIn(app).front(), CommandIn(app));
+}
+
+}  // namespace
+
+Arguments CommandFirst(Arguments arguments) {
+  if (!arguments.empty() && arguments[0] == "help") {
+    std::erase(arguments, "help");  // `help help` is the general help, too.
+    arguments.emplace_back("--help");
+    return arguments;
+  }
+  const std::size_t options = LeadingOptions(arguments);
+  if (options >= arguments.size()) return arguments;
+  const auto command = arguments.begin() + static_cast<std::ptrdiff_t>(options);
+  std::rotate(arguments.begin(), command, command + WordsOfCommand(arguments, options));
+  return arguments;
+}
+
+Arguments TakeBehindMark(Arguments& arguments) {
+  const auto mark = std::find(arguments.begin(), arguments.end(), "--");
+  if (mark == arguments.end()) return {};
+  Arguments words(mark + 1, arguments.end());
+  arguments.erase(mark, arguments.end());
+  if (arguments.empty() || (arguments[0] != "run" && arguments[0] != "elect")) {
+    for (const std::string& word : words) arguments.push_back(kShield + word);
+  }
+  return words;
+}
+
+void ReadNames(CLI::App& parser) {
+  for (CLI::Option* const option : parser.get_options()) {
+    if (option->get_positional()) option->transform(Bare);
+  }
+}
+
+bool AsksForJson(const Arguments& arguments) {
+  const auto mark = std::find(arguments.begin(), arguments.end(), "--");
+  return std::find(arguments.begin(), mark, "--json") != mark;
+}
+
+Arguments UnexpectedIn(const CLI::App& app) {
+  Arguments words = app.remaining(true);
+  std::transform(words.begin(), words.end(), words.begin(), Bare);
+  return words;
+}
+
+std::string WithSuggestion(const std::string& text, const std::string& typed,
+                           const Arguments& words) {
+  if (words.empty()) return text;
+  const auto closest = std::min_element(
+      words.begin(), words.end(),
+      [&](const auto& one, const auto& other) { return Typos(typed, one) < Typos(typed, other); });
+  const bool close = Typos(typed, *closest) <= (closest->size() > 4 ? 2 : 1);
+  return close ? absl::StrCat(text, " (did you mean ", *closest, "?)") : text;
+}
+
+std::string NoCommandText(const Arguments& unexpected, const Arguments& commands) {
+  std::string text = "no command";
+  if (!unexpected.empty()) {
+    const std::string& first = unexpected[0];
+    text = first.starts_with('-')
+               ? absl::StrCat("no command before '", OptionText(first), "'")
+               : WithSuggestion(absl::StrCat("unknown command '", first, "'"), first, commands);
+  }
+  return absl::StrCat(text, "; there are ", absl::StrJoin(commands, ", "));
+}
+
+std::string UnexpectedText(const std::string& word, const CLI::App& command) {
+  if (!word.starts_with('-')) return absl::StrCat("unexpected argument '", word, "'");
+  Arguments options;
+  for (const CLI::Option* const option : command.get_options()) {
+    for (const std::string& name : option->get_lnames()) options.push_back("--" + name);
+  }
+  return WithSuggestion(absl::StrCat("unknown option '", OptionText(word), "'"),
+                        word.substr(0, word.find('=')), options);
+}
+
+int ReportUsage(const CLI::ParseError& error, const CLI::App& app, const Arguments& arguments) {
+  const bool json = AsksForJson(arguments);
+  const int code = ReportError(absl::InvalidArgumentError(TextOf(error, app)), json);
+  if (json) return code;
+  std::string command;
+  for (const CLI::App* at = &CommandIn(app); at != nullptr; at = at->get_parent()) {
+    command.insert(0, at->get_name() + " ");
+  }
+  std::fputs(absl::StrCat("    for more, see ", command, "--help\n").c_str(), stderr);
+  return code;
+}
+
+}  // namespace holdfast::cli

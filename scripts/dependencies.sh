@@ -11,8 +11,9 @@ packages_for() {
   [[ ! $1 =~ ^(clang|lint)$ ]] || echo clang
   [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang libclang-rt-dev llvm
   [[ $1 != fuzz* ]] || echo clang libclang-rt-dev
-  ! has_tests "$2" || echo libgtest-dev libgmock-dev jq libjemalloc-dev liblua5.1-0-dev pkgconf \
-    libboost-dev openssl python3 tzdata universal-ctags zsh
+  ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev pkgconf \
+    jq openssl python3 tzdata universal-ctags zsh
+  ! has_tests "$2" || [[ $2 == quick ]] || echo libboost-dev
   ! has_bench "$2" || echo libbenchmark-dev
   [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev
   ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm libuv1-dev python3-{setuptools,wheel}

@@ -18,15 +18,15 @@ source "$root/scripts/dependencies.sh"
 
 # --- Building ---------------------------------------------------------------------------------
 # PART is program (the program alone), package (Debian packages of it and of the libraries), bindings (the Node and
-# Python packages), tests, folders of tests/ with a comma between them, bench or all; fuzz goes with the
-# configuration of that name, which has nothing else.
+# Python packages), tests, folders of tests/ with a comma between them, bench or all. quick (the quick tests) and
+# fuzz go with the configurations of these names.
 
 # By default Ninja runs two compilers more than there are processors, which delays the largest unit.
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
 is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|clang)$ ]]; }
 is_folders() { [[ $1, =~ ^((core|net|config|schedule|server|in_memory|c|cli|sim),)+$ ]]; }
-has_tests() { [[ $1 =~ ^(tests|all)$ ]] || is_folders "$1"; }
+has_tests() { [[ $1 =~ ^(quick|tests|all)$ ]] || is_folders "$1"; }
 has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
 has_interop() { [[ $1 =~ ^(release|debug|clang)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
 has_bindings() { [[ $2 == bindings ]] || has_interop "$@"; }  # CONFIG PART
@@ -37,7 +37,7 @@ options_for() {
   local developer="-DCMAKE_BUILD_TYPE=Debug -DHOLDFAST_DEVELOPER=ON"
   case $1 in
     release) echo "-DCMAKE_BUILD_TYPE=Release" ;;
-    quick) echo "-DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0" ;;
+    quick) echo "-DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DHOLDFAST_QUICK_TESTS=ON" ;;
     portable) echo "-DCMAKE_BUILD_TYPE=Release -DHOLDFAST_PORTABLE=ON" ;;
     debug) echo "$developer" ;;
     # clang takes less than half of gcc's time. The reports need lines and functions, and no more.
@@ -74,6 +74,7 @@ targets_for() {
     bench) echo holdfast_bench holdfast_program ;;
     fuzz) echo holdfast_fuzz ;;
     tests|all) echo all ;;
+    quick) echo {server,cli,core,config,schedule}_test sim ;;
     *) echo "${1//,/_test }_test" ;;
   esac
 }
@@ -95,9 +96,14 @@ configure() {
 
 # build CONFIG PART
 build() {
+  configure "$@"
+  compile "$@"
+}
+
+# compile CONFIG PART: builds what has been configured.
+compile() {
   local dir
   dir=$(build_dir "$1")
-  configure "$1" "$2"
   # shellcheck disable=SC2046
   cmake --build "$dir" --target $(targets_for "$2") >&2 || die "the $1 build failed"
   ! has_bindings "$1" "$2" || make_bindings "$dir"

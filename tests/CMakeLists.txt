@@ -18,6 +18,10 @@ endif()
 # In seconds. It only ends a test that hangs, so it is far more than a busy machine needs.
 set(test_timeout 1200)
 
+file(STRINGS slow.txt slow_tests REGEX "^[^#]")
+list(JOIN slow_tests ":" slow_tests)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS slow.txt)
+
 # One program and one ctest label for each folder; one ctest entry for each test, so that those that
 # wait for servers run side by side. Tests that only compute are one entry.
 set(computing core config model schedule)
@@ -26,8 +30,8 @@ function(holdfast_tests folder)
   if(HOLDFAST_SANITIZE STREQUAL "thread")
     list(FILTER sources EXCLUDE REGEX /allocation_test) # Its operator new clashes with the sanitizer's.
   endif()
-  if(NOT sources)
-    return()
+  if(HOLDFAST_QUICK_TESTS)
+    list(FILTER sources EXCLUDE REGEX "/tests/server/(access|cache|cluster|redis|support)/")
   endif()
   add_executable(${folder}_test ${sources})
   target_include_directories(${folder}_test PRIVATE . ../lib)
@@ -38,8 +42,10 @@ function(holdfast_tests folder)
     add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1)
     set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})
   else()
-    gtest_discover_tests(${folder}_test PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout}
-      DISCOVERY_TIMEOUT 60)
+    gtest_discover_tests(${folder}_test TEST_FILTER "-${slow_tests}" DISCOVERY_TIMEOUT 60
+      PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})
+    gtest_discover_tests(${folder}_test TEST_FILTER "${slow_tests}" DISCOVERY_TIMEOUT 60
+      PROPERTIES LABELS ${folder}-slow TIMEOUT ${test_timeout} COST 10)  # The longest begin first.
   endif()
 endfunction()
 
@@ -66,7 +72,7 @@ endif()
 
 # Real time, and processes of other languages: what sanitizers cost would be measured, and little
 # else.
-if(NOT HOLDFAST_SANITIZE)
+if(NOT HOLDFAST_SANITIZE AND NOT HOLDFAST_QUICK_TESTS)
   holdfast_tests(interop holdfast holdfast_test_support)
   add_subdirectory(interop)
   add_subdirectory(chaos)
@@ -75,10 +81,10 @@ if(NOT HOLDFAST_SANITIZE)
     add_subdirectory(examples)
   endif()
   add_test(NAME package COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package/run ${PROJECT_BINARY_DIR})
-  set_tests_properties(package PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 30)  # The longest begin first.
+  set_tests_properties(package PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 30)
   add_test(NAME docs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/docs/run.py ${PROJECT_BINARY_DIR})
   set_tests_properties(docs PROPERTIES LABELS cli TIMEOUT ${test_timeout} COST 20 SKIP_RETURN_CODE 77)
-  foreach(language node python)  # scripts/test makes their packages.
+  foreach(language node python)  # scripts/test --all makes their packages.
     add_test(NAME ${language} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${language}/run ${PROJECT_BINARY_DIR})
     set_tests_properties(${language} PROPERTIES LABELS bindings TIMEOUT ${test_timeout} COST 25 PROCESSORS 2)
   endforeach()
@@ -103,6 +109,9 @@ add_test(NAME core_names COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/core/names_test.py 
 set_tests_properties(core_layers core_names PROPERTIES LABELS core TIMEOUT ${test_timeout})
 
 add_subdirectory(sim)
+if(HOLDFAST_QUICK_TESTS)
+  return()
+endif()
 holdfast_tests(sim holdfast holdfast_test_support holdfast_sim holdfast_job_sim)
 target_sources(sim_test PRIVATE sim/twins.cc)
 target_compile_options(sim_test PRIVATE $<$<CONFIG:Release>:-O1>)  # This computes, too.

@@ -33,7 +33,7 @@ Pipe MakePipe() {
 // Missing modules are an error, because a silently skipped test proves nothing.
 void CheckModules() {
   if (std::filesystem::exists(HOLDFAST_PEER_MODULES "/node_modules/ioredis")) return;
-  fprintf(stderr, "Node's modules are missing in %s: scripts/test installs them\n",
+  fprintf(stderr, "Node's modules are missing in %s: scripts/test --all installs them\n",
           HOLDFAST_PEER_MODULES);
   abort();
 }

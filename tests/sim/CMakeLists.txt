@@ -1,6 +1,6 @@
 # The simulator: the core and the scripts themselves on a model of Redis. And that model against a
 # real server.
-add_compile_options($<$<CONFIG:Release>:-O2>)  # This computes.
+add_compile_options($<$<CONFIG:Release>:-O1>)  # This computes.
 find_package(Lua 5.1 EXACT REQUIRED)
 
 # Schedulers on the model of Redis. The core's tests use these, too.
@@ -20,17 +20,15 @@ target_include_directories(holdfast_sim PUBLIC ${LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_sim PUBLIC holdfast_core ${LUA_LIBRARIES} ${HIREDIS_LIBRARY}
   PRIVATE holdfast_flags)
 
-# The core with its assertions (lib/base/assert.h), which a release build of the library lacks.
-add_library(holdfast_core_asserting OBJECT ${core_sources} ${PROJECT_BINARY_DIR}/scripts.cc)
-compile_in_units(holdfast_core_asserting FOLDERS)
-target_compile_definitions(holdfast_core_asserting PRIVATE HOLDFAST_ASSERTIONS)
-target_include_directories(holdfast_core_asserting PRIVATE ${HIREDIS_INCLUDE_DIR})
-target_link_libraries(holdfast_core_asserting PRIVATE holdfast_core holdfast_flags)
-
 add_executable(sim main.cc)
 target_include_directories(sim PRIVATE ..)
-target_link_libraries(sim PRIVATE holdfast_sim holdfast_job_sim holdfast_core_asserting
-  holdfast_flags)
+# The simulator needs the core's assertions, which a release build has only in the copy with the mutants.
+if(CMAKE_BUILD_TYPE STREQUAL "Debug" OR HOLDFAST_SANITIZE OR HOLDFAST_QUICK_TESTS)
+  target_link_libraries(sim PRIVATE holdfast_core)
+else()
+  target_link_libraries(sim PRIVATE holdfast_core_mutants)
+endif()
+target_link_libraries(sim PRIVATE holdfast_sim holdfast_job_sim holdfast_flags)
 add_test(NAME sim_assertions COMMAND sim --schedules 300 --first-seed 1 --jobs 1)
 add_test(NAME sim_jobs COMMAND sim --only jobs --schedules 160 --first-seed 1000 --jobs 1)
 add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules 150 --first-seed 1 --jobs 1)

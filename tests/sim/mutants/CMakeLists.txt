@@ -42,7 +42,8 @@ list(REMOVE_ITEM intact ${touched})
 add_library(holdfast_core_mutants OBJECT mutants.cc ${mutated} ${intact}
   ${PROJECT_BINARY_DIR}/scripts.cc)
 add_dependencies(holdfast_core_mutants holdfast_core)
-compile_in_units(holdfast_core_mutants FOLDERS)
+compile_in_units(holdfast_core_mutants)
+target_compile_definitions(holdfast_core_mutants PRIVATE HOLDFAST_ASSERTIONS)
 # A fault may reach into the private state of another part.
 target_compile_options(holdfast_core_mutants PRIVATE -fno-access-control)
 target_include_directories(holdfast_core_mutants

@@ -1,4 +1,4 @@
-#include "holdfast/config.h"
+#include "config/config.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -9,18 +9,17 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "config/file.h"
-#include "config/format.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
+#include "net/system.h"
 
 namespace holdfast {
-
 namespace detail {
 namespace {
 
@@ -39,9 +38,17 @@ std::string ShownPath(const std::string& path) {
   return path;
 }
 
+std::string FileVersion(const struct stat& info) {
+  return absl::StrCat(info.st_dev, " ", info.st_ino, " ", info.st_size, " ", info.st_ctim.tv_sec,
+                      " ", info.st_ctim.tv_nsec);
+}
+
 // `info` is of the open file, because the path may lead to another one by now.
 FileOrigin OriginOf(const std::string& path, const struct stat& info) {
-  FileOrigin origin = {.folder = std::filesystem::path(path).parent_path(), .distrust = ""};
+  FileOrigin origin = {.folder = std::filesystem::path(path).parent_path(),
+                       .distrust = "",
+                       .path = net::AbsolutePath(path),
+                       .version = FileVersion(info)};
   const char* const rule = "a command is taken only from a file that others cannot write, and ";
   if (info.st_uid != 0 && info.st_uid != geteuid()) {
     origin.distrust = absl::StrCat(rule, "this file belongs to another user (uid ", info.st_uid,
@@ -50,6 +57,185 @@ FileOrigin OriginOf(const std::string& path, const struct stat& info) {
     origin.distrust = absl::StrCat(rule, "they can write this file: run chmod go-w ", path);
   }
   return origin;
+}
+
+bool HasAny(const ConfigValue& file, std::initializer_list<std::string_view> keys) {
+  return std::any_of(keys.begin(), keys.end(), [&](std::string_view key) { return file.Has(key); });
+}
+
+bool IsDeepstream(const ConfigValue& file) {
+  const ConfigValue* const cache = file.Find("cache");
+  return HasAny(file, {"plugins", "connectionEndpoints"}) ||
+         (cache != nullptr && HasAny(*cache, {"name", "options"}));
+}
+
+bool HasRedlockKeys(const ConfigValue& file) {
+  return HasAny(file, {"redlockOptions", "redlockTTL"});
+}
+
+bool IsAlova(const ConfigValue& file) {
+  if (HasRedlockKeys(file)) return true;
+  if (file.Has("nodes")) return file.Has("options");
+  if (file.Has("sentinel")) return false;
+  return HasAny(file, {"host", "port", "path", "sentinels", "db", "username", "password"});
+}
+
+// JSON with nothing but the addresses of nodes is valid for Holdfast, and is also how alova's guide
+// describes a cluster.
+bool HasOnlyAddresses(const ConfigValue& file) {
+  if (!file.is_json || !file.Has("nodes")) return false;
+  const std::vector<ConfigValue>& nodes = file.Find("nodes")->children;
+  const bool alone = file.children.size() == (file.Has("keyPrefix") ? 2 : 1) && !nodes.empty();
+  return alone && std::all_of(nodes.begin(), nodes.end(), [](const ConfigValue& node) {
+           return node.Has("host") && node.children.size() == (node.Has("port") ? 2 : 1);
+         });
+}
+
+// The guide of node-redis has such a file.
+bool HasOnlyTimeout(const ConfigValue& file) {
+  return file.children.size() == 1 && file.Has("connectTimeout") &&
+         file.children.front().text.find_first_not_of("0123456789") == std::string::npos;
+}
+
+std::string HowToChoose(const char* formats) {
+  return absl::StrCat("Set the format to ", formats,
+                      " with --config-format, HOLDFAST_CONFIG_FORMAT or the ConfigFormat argument");
+}
+
+// Returns the format that the keys of `file` suggest; never kAuto.
+ConfigFormat GuessFormat(const ConfigValue& file) {
+  if (file.Has("connector")) return ConfigFormat::kLoopBack;
+  if (IsDeepstream(file)) return ConfigFormat::kDeepstream;
+  if (HasAny(file, {"socket", "rootNodes", "sentinelRootNodes", "url"})) {
+    return ConfigFormat::kNodeRedis;
+  }
+  return IsAlova(file) ? ConfigFormat::kAlova : ConfigFormat::kHoldfast;
+}
+
+// Reports an error if `file` also fits another format than GuessFormat's, and the choice would
+// change which servers or keys hold the locks.
+void CheckGuess(const ConfigValue& file, const Overrides& overrides, ConfigReader& reader) {
+  if (overrides.replaces_servers && overrides.key_prefix) return;
+  const ConfigValue whole = {.line = file.line};
+  if (HasOnlyAddresses(file)) {
+    const char* const prefix =
+        file.Has("keyPrefix") ? "the file's keyPrefix" : "the key prefix 'lock:'";
+    return reader.Report(
+        *file.Find("nodes"),
+        absl::StrCat(
+            "can be read in two ways. In Holdfast's format these are independent servers, "
+            "and locks have ",
+            prefix, ". In alova's format they are one cluster, and locks have no key prefix. ",
+            HowToChoose("holdfast or alova"),
+            "; or write the nodes as URLs for Holdfast, or add \"options\": {} for alova"));
+  }
+  if (HasOnlyTimeout(file) && !overrides.names_servers) {
+    return reader.Notice(
+        whole,
+        "in Holdfast's format this file names no server; in that of node-redis it would "
+        "mean localhost:6379. " +
+            HowToChoose("node-redis if you mean that server,"));
+  }
+  // Any client could have a login or a database. Such a file must not take the key prefix away from
+  // servers that it does not name.
+  const bool generic = GuessFormat(file) == ConfigFormat::kAlova && !HasRedlockKeys(file) &&
+                       !HasAny(file, {"nodes", "sentinels"}) && !reader.has_read_address();
+  if (generic && overrides.names_servers && !overrides.key_prefix) {
+    reader.Report(
+        whole,
+        "this file names no server, and can be read in two ways. In alova's format locks "
+        "have no key prefix. In the formats of node-redis and LoopBack they have the "
+        "key prefix 'lock:'. " +
+            HowToChoose(file.Has("db") ? "alova or loopback" : "alova, node-redis or loopback"));
+  }
+}
+
+// Adds a notice if `text`, such as {host, port}, is taken for alova's without a key that only alova
+// has. A file gets the notice only if it names a database: its locks are in database 0, where the
+// clients of that database cannot see its key prefix.
+void NoticeBareAddress(const ConfigValue& text, bool in_code, ConfigReader& reader) {
+  const ConfigValue* const database = text.Find("db");
+  if (!in_code && (database == nullptr || WholeNumber(*database).value_or(0) == 0)) return;
+  if (GuessFormat(text) != ConfigFormat::kAlova || HasRedlockKeys(text) ||
+      HasAny(text, {"nodes", "atomize"})) {
+    return;
+  }
+  reader.Notice({.line = text.line},
+                "a server without a URL is read in alova's format, where locks have no key prefix "
+                "and are in database 0, so they do not exclude clients that use a URL. Write "
+                "{nodes: [URL]}, and add keyPrefix: '' to keep the present locks; or add "
+                "redlockOptions: {} if you mean alova's format");
+}
+
+// Whether a part of a file names a Redis server, as LoopBack's data sources do.
+bool NamesRedis(const ConfigValue& part) {
+  const ConfigValue* const connector = part.Find("connector");
+  return connector == nullptr
+             ? HasAny(part, {"host", "url", "socket", "sentinels", "sentinelRootNodes"})
+             : connector->text.ends_with("redis");
+}
+
+// Returns the part of `file` that has the options: all of it, or a section that names a Redis
+// server, as a data source of LoopBack does. `choice` is the name of the section.
+absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const std::string& name,
+                                               const std::string& choice, ConfigFormat format) {
+  const ConfigValue* found = nullptr;
+  std::vector<std::string> names;
+  bool has_connectors = false;
+  for (const ConfigValue& section : file.children) {
+    has_connectors = has_connectors || section.Has("connector");
+    // Holdfast's own files have these sections.
+    const bool own =
+        section.key == "cache" || (section.key == "sentinel" && section.Has("sentinels"));
+    if (own || !NamesRedis(section)) continue;
+    names.push_back("'" + ShownKey(section.key) + "'");
+    if (section.key == choice || (choice.empty() && has_connectors)) found = &section;
+  }
+  // Any other file belongs to an application, and may have a section for Redis.
+  const bool is_ours = file.Has("nodes") || file.Has("cluster") ||
+                       (file.Has("sentinel") && file.Find("sentinel")->Has("sentinels")) ||
+                       format == ConfigFormat::kHoldfast ||
+                       GuessFormat(file) != ConfigFormat::kHoldfast;
+  if (choice.empty() && !has_connectors && (names.empty() || is_ours)) return &file;
+  if (names.empty()) return ConfigError(name, "no data source with the connector redis", file.line);
+  if (found != nullptr && (!choice.empty() || names.size() == 1)) return found;
+  std::string problem = "no section is chosen";
+  if (!choice.empty()) problem = "no Redis server in '" + ShownKey(choice) + "'";
+  return ConfigError(name, problem + "; " + name + "#NAME chooses one of " + core::Joined(names));
+}
+
+absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& name,
+                                     const std::string& choice, ConfigFormat format,
+                                     const Overrides& overrides, const FileOrigin& origin) {
+  const auto file = ParseConfigTree(text, name);
+  if (!file.ok()) return file.status();
+  if (file->kind != ConfigValue::kMap) {
+    return ConfigError(name, "must be a map of keys and values", file->line);
+  }
+  const auto options = FindOptions(*file, name, choice, format);
+  if (!options.ok()) return options.status();
+  const bool guessed = format == ConfigFormat::kAuto;
+  const ConfigFormat used = guessed ? GuessFormat(**options) : format;
+  const bool of_tool = used != ConfigFormat::kHoldfast;
+  ConfigReader reader(name, of_tool, origin, overrides);
+  Config config;
+  ReaderOf(used)(**options, reader, config);
+  if (guessed) CheckGuess(**options, overrides, reader);
+  if (guessed) NoticeBareAddress(**options, overrides.in_code, reader);
+  if (!reader.status().ok()) return reader.status();
+  config.notices = reader.notices();
+  const bool by_default = of_tool && !config.locks.nodes.empty() && !reader.has_read_address();
+  return FileConfig{std::move(config), by_default, format, origin};
+}
+
+// Validates a file that nothing overrides. It may leave the servers to the caller.
+absl::StatusOr<Config> Validated(const std::string& name, absl::StatusOr<FileConfig> file) {
+  if (!file.ok()) return file.status();
+  if (core::NamedVoters(file->config.locks) > 0) {
+    const absl::Status checked = core::CheckClient(file->config.locks);
+    if (!checked.ok()) return ConfigError(name, MessageOf(checked));
+  }
+  return std::move(file->config);
 }
 
 }  // namespace
@@ -79,82 +265,30 @@ absl::StatusOr<std::string> ReadConfigText(const std::string& path, std::size_t 
   return text;
 }
 
-}  // namespace detail
-
-namespace {
-
-using detail::ConfigError;
-using detail::ConfigValue;
-using detail::FileConfig;
-
-// Returns the part of `file` that has the options: all of it, or a section that names a Redis
-// server, as a data source of LoopBack does. `choice` is the name of the section.
-absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const std::string& name,
-                                               const std::string& choice, ConfigFormat format) {
-  const ConfigValue* found = nullptr;
-  std::vector<std::string> names;
-  bool has_connectors = false;
-  for (const ConfigValue& section : file.children) {
-    has_connectors = has_connectors || section.Has("connector");
-    // Holdfast's own files have these sections.
-    const bool own =
-        section.key == "cache" || (section.key == "sentinel" && section.Has("sentinels"));
-    if (own || !detail::NamesRedis(section)) continue;
-    names.push_back("'" + detail::ShownKey(section.key) + "'");
-    if (section.key == choice || (choice.empty() && has_connectors)) found = &section;
+absl::StatusOr<ConfigFormat> ReadFormatName(const char* source, const std::string& text) {
+  constexpr std::pair<const char*, ConfigFormat> kNames[] = {
+      {"", ConfigFormat::kAuto},
+      {"auto", ConfigFormat::kAuto},
+      {"holdfast", ConfigFormat::kHoldfast},
+      {"loopback", ConfigFormat::kLoopBack},
+      {"deepstream", ConfigFormat::kDeepstream},
+      {"node-redis", ConfigFormat::kNodeRedis},
+      {"alova", ConfigFormat::kAlova}};
+  for (const auto& [name, format] : kNames) {
+    if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(text), name)) return format;
   }
-  // Any other file belongs to an application, and may have a section for Redis.
-  const bool is_ours = file.Has("nodes") || file.Has("cluster") ||
-                       (file.Has("sentinel") && file.Find("sentinel")->Has("sentinels")) ||
-                       format == ConfigFormat::kHoldfast ||
-                       detail::GuessFormat(file) != ConfigFormat::kHoldfast;
-  if (choice.empty() && !has_connectors && (names.empty() || is_ours)) return &file;
-  if (names.empty()) return ConfigError(name, "no data source with the connector redis", file.line);
-  if (found != nullptr && (!choice.empty() || names.size() == 1)) return found;
-  std::string problem = "no section is chosen";
-  if (!choice.empty()) problem = "no Redis server in '" + detail::ShownKey(choice) + "'";
-  return ConfigError(name, problem + "; " + name + "#NAME chooses one of " + core::Joined(names));
+  return ConfigError(source,
+                     "must be auto, holdfast, loopback, deepstream, node-redis or alova (the tool "
+                     "that the file belongs to; YAML and JSON are always read)");
 }
 
-absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& name,
-                                     const std::string& choice, ConfigFormat format,
-                                     const detail::Overrides& overrides,
-                                     const detail::FileOrigin& origin) {
-  const auto file = detail::ParseConfigTree(text, name);
-  if (!file.ok()) return file.status();
-  if (file->kind != ConfigValue::kMap) {
-    return ConfigError(name, "must be a map of keys and values", file->line);
-  }
-  const auto options = FindOptions(*file, name, choice, format);
-  if (!options.ok()) return options.status();
-  const bool guessed = format == ConfigFormat::kAuto;
-  if (guessed) format = detail::GuessFormat(**options);
-  const bool of_tool = format != ConfigFormat::kHoldfast;
-  detail::ConfigReader reader(name, of_tool, origin);
-  Config config;
-  detail::ReaderOf(format)(**options, reader, config);
-  if (guessed) detail::CheckGuess(**options, overrides, reader);
-  if (guessed) detail::NoticeBareAddress(**options, overrides.in_code, reader);
-  if (!reader.status().ok()) return reader.status();
-  config.notices = reader.notices();
-  // A file without nodes is complete, because variables may name them.
-  if (core::NamedVoters(config.locks) > 0) {
-    const absl::Status checked = core::CheckClient(config.locks);
-    if (!checked.ok()) return ConfigError(name, detail::MessageOf(checked));
-  }
-  const bool by_default = of_tool && !config.locks.nodes.empty() && !reader.has_read_address();
-  return FileConfig{std::move(config), by_default};
+bool HasChanged(const FileOrigin& origin) {
+  struct stat info {};
+  return stat(origin.path.c_str(), &info) != 0 || FileVersion(info) != origin.version;
 }
 
-absl::StatusOr<Config> ConfigOf(absl::StatusOr<FileConfig> file) {
-  if (!file.ok()) return file.status();
-  return std::move(file->config);
-}
-
-}  // namespace
-
-absl::StatusOr<FileConfig> detail::LoadConfigFile(const std::string& path, ConfigFormat format,
-                                                  const Overrides& overrides) {
+absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat format,
+                                          const Overrides& overrides) {
   FileOrigin origin;
   const auto whole = ReadConfigText(path, 1, &origin);
   if (whole.ok()) return ParseText(*whole, path, "", format, overrides, origin);
@@ -167,15 +301,19 @@ absl::StatusOr<FileConfig> detail::LoadConfigFile(const std::string& path, Confi
   return ShownPath(path) == path ? text.status() : whole.status();
 }
 
-absl::StatusOr<Config> detail::ParseConfigInCode(std::string_view text) {
-  return ConfigOf(ParseText(text, "configuration", "", ConfigFormat::kAuto, {.in_code = true}, {}));
+absl::StatusOr<Config> ParseConfigInCode(std::string_view text) {
+  const std::string name = "configuration";
+  return Validated(name, ParseText(text, name, "", ConfigFormat::kAuto, {.in_code = true}, {}));
 }
+
+}  // namespace detail
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name,
                                    ConfigFormat format) {
   const std::size_t end = std::min(name.rfind('#'), name.size());
   const std::string choice = name.substr(std::min(end + 1, name.size()));
-  return ConfigOf(ParseText(text, name.substr(0, end), choice, format, {}, {}));
+  const std::string file = name.substr(0, end);
+  return detail::Validated(file, detail::ParseText(text, file, choice, format, {}, {}));
 }
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name) {
@@ -183,7 +321,7 @@ absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& nam
 }
 
 absl::StatusOr<Config> ReadConfigFile(const std::string& path, ConfigFormat format) {
-  return ConfigOf(detail::LoadConfigFile(path, format, {}));
+  return detail::Validated(path, detail::LoadConfigFile(path, format, {}));
 }
 
 absl::StatusOr<Config> ReadConfigFile(const std::string& path) {

@@ -5,9 +5,9 @@
 #include "config/passwords.h"
 #include "config/sentinels.h"
 #include "config/servers.h"
+#include "config/settings.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/quorum.h"
-#include "lock/core/nodes/seats.h"
 
 namespace holdfast::detail {
 namespace {
@@ -70,7 +70,7 @@ Reading ToGroups(ClientOptions& locks) {
   };
 }
 
-Table ClientOptionsRows(ClientOptions& locks, PasswordTable& passwords) {
+Table ServerAndSectionRows(ClientOptions& locks, PasswordTable& passwords) {
   const Reading to_nodes = [&](const ConfigValue& list, ConfigReader& reader) {
     CheckVoters(list, reader, " nodes");
     locks.nodes = UrlsOf(ReadOwnNodes(list, reader, passwords));
@@ -84,30 +84,12 @@ Table ClientOptionsRows(ClientOptions& locks, PasswordTable& passwords) {
   const auto zone_row = [&locks](const std::string& node) { return Row{node, &locks.zones[node]}; };
   return {{"nodes", to_nodes},
           {"clusters", to_clusters},
-          {"seats", &locks.seats, 1, core::kMaxSeats},
-          {"groups", &locks.groups, 1, core::kMaxSeatGroups},
           {"zones", ToMap("a label", zone_row)},
           {"tls", OwnTlsRows(locks.tls)},
           {"sentinel", ToGroups(locks)},
           {"password", Refuse("belongs to a node, its URL, or `sentinel`; for all servers, write "
                               "it into a file and name that file in passwordFile")},
           {"sentinelPassword", Refuse("belongs under `sentinel`")},
-          {"acknowledgedWarnings", &locks.acknowledged_warnings},
-          {"clientName", &locks.client_name, kWord},
-          {"keyPrefix", &locks.key_prefix, 0, core::kMaxNameBytes},
-          {"owner", &locks.owner, 0, core::kMaxOwnerBytes},
-          {"label", &locks.label, 0, core::kMaxLabelBytes},
-          {"membership", &locks.membership, 0, core::kMaxMembershipBytes},
-          {"maxTtl", &locks.max_ttl, core::kMinTtl.count(), kDay},
-          {"connectTimeout", &locks.connect_timeout, 1, kHour},
-          {"commandTimeout", &locks.command_timeout, 1, kHour},
-          {"clusterNodeTimeout", &locks.cluster_node_timeout, 0, 600'000},
-          {"driftFactor", &locks.drift_factor},
-          {"tolerateForgetful", &locks.tolerate_forgetful, 0, 14},
-          {"fencing", &locks.fencing},
-          {"trustPersistence", &locks.trust_persistence},
-          {"pauseForPollers", ToPause(locks.pause_for_pollers)},
-          {"newInstallation", &locks.new_installation},
           {"lock", &Skip},
           {"atomize", &Skip},
           {"cache", &Skip},
@@ -120,7 +102,8 @@ template <class Options>
 void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milliseconds max_ttl,
                Options& options, const bool& extends, const Table& more) {
   options.ttl = std::min(options.ttl, max_ttl);
-  const Table times = {{"ttl", &options.ttl, core::kMinTtl.count(), max_ttl.count()},
+  const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
+  const Table times = {{"ttl", &options.ttl, core::kMinTtl.count(), longest},
                        {"wait", &options.wait, 0, kWaitForever.count()},
                        {"retryDelay", &options.retry_delay, 1, kHour},
                        {"retryJitter", &options.retry_jitter, 0, kHour},
@@ -129,7 +112,8 @@ void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milli
   if (options.max_hold.count() == 0) return;
   const ConfigValue& hold = *part->Find("maxHold");
   if (!extends) reader.Report(hold, "bounds automatic extension, which is off: set autoExtend");
-  if (options.max_hold < options.ttl) reader.Report(hold, "shorter than the ttl");
+  const auto ttl = std::min(options.ttl, reader.overrides().max_ttl.value_or(max_ttl));
+  if (options.max_hold < ttl) reader.Report(hold, "shorter than the ttl");
 }
 
 // Takes the data to the cluster of `list`.
@@ -152,7 +136,10 @@ const char* FindPlace(const ConfigValue& file, const ConfigValue& cache, ConfigR
   }
   if (alone || clustered) return "";
   // The only voter of the locks has the data, too.
-  if (core::NamedVoters(locks) != 1) return "has no url, host, path, cluster or sentinel";
+  if (core::NamedVoters(locks) != 1) {
+    return reader.overrides().names_data_server ? ""
+                                                : "has no url, host, path, cluster or sentinel";
+  }
   if (!locks.sentinel_groups.empty()) {
     redis.sentinel = locks.sentinel_groups.front();
   } else if (locks.nodes.empty()) {
@@ -266,25 +253,11 @@ void ReadData(const ConfigValue& file, ConfigReader& reader, Config& config,
 
 }  // namespace
 
-Reading ToPause(PauseForPollers& pause) {
-  return [&pause](const ConfigValue& value, ConfigReader& reader) {
-    if (value.text == "auto") {
-      pause = PauseForPollers::kAuto;
-    } else if (value.text == "always") {
-      pause = PauseForPollers::kAlways;
-    } else if (value.text == "never") {
-      pause = PauseForPollers::kNever;
-    } else {
-      reader.Report(value, "must be auto, always or never");
-    }
-  };
-}
-
 void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
   PasswordTable passwords;
   reader.Read(&file, "Holdfast's options",
-              Join({ClientOptionsRows(config.locks, passwords), PasswordKeys().Rows()}));
-  if (file.Has("keyPrefix")) config.locks.prefix_check.implied.reset();
+              Join({ServerAndSectionRows(config.locks, passwords), SettingRows(config.locks),
+                    PasswordKeys().Rows()}));
   const std::chrono::milliseconds max_ttl = config.locks.max_ttl;
   AcquireOptions& lock = config.lock;
   ReadTimes(file.Find("lock"), reader, max_ttl, lock, lock.auto_extend,
@@ -294,9 +267,10 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
              {"givesWay", &lock.gives_way}});
   ReadTimes(file.Find("atomize"), reader, max_ttl, config.atomize, true,
             {{"channel", ToChannel(config.atomize)}});
+  const std::int64_t longest = reader.overrides().TtlBound(max_ttl);
   AcquireOptions& program = config.program;
   reader.Read(file.Find("program"), "program",
-              {{"ttl", WithUnit({"ttl", &program.ttl, core::kMinTtl.count(), max_ttl.count()})},
+              {{"ttl", WithUnit({"ttl", &program.ttl, core::kMinTtl.count(), longest})},
                {"wait", WithUnit({"wait", &program.wait, 0, kWaitForever.count()})}});
   ReadData(file, reader, config, passwords);
   config.locks.credentials = ProviderOf(std::move(passwords));

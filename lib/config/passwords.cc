@@ -2,13 +2,13 @@
 
 #include <filesystem>
 #include <mutex>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "config/servers.h"
 #include "net/fork.h"
+#include "net/system.h"
 
 namespace holdfast::detail {
 namespace {
@@ -25,15 +25,6 @@ CredentialsProvider SharedCommand(const PasswordSource& source) {
   CredentialsProvider& provider = commands.providers[{source.command, source.lifetime}];
   if (!provider) provider = PasswordFromCommand(source.command, source.lifetime);
   return provider;
-}
-
-// The process may change its working directory before the command runs.
-PasswordSource Anchored(PasswordSource source, const std::string& folder) {
-  if (!source.file.empty()) source.file = AbsolutePath(source.file, folder);
-  if (source.command.empty()) return source;
-  const std::string quoted = absl::StrReplaceAll(AbsolutePath(".", folder), {{"'", "'\\''"}});
-  source.command = absl::StrCat("cd -P '", quoted, "' || cd /\n", source.command);
-  return source;
 }
 
 Reading ToFilledText(std::string& text) {
@@ -69,18 +60,13 @@ CredentialsProvider ProviderOf(PasswordTable table) {
   return table;
 }
 
-std::string AbsolutePath(const std::string& path, const std::string& folder) {
-  const std::filesystem::path joined = std::filesystem::path(folder) / path;
-  std::error_code error;
-  const std::filesystem::path absolute = std::filesystem::absolute(joined, error);
-  return (error ? joined : absolute).string();
-}
-
-absl::StatusOr<PasswordSource> ReadPasswordOptions(const char* file_name, const std::string& file,
-                                                   const char* command_name,
-                                                   const std::string& command) {
-  if (file.empty() || command.empty()) return Anchored({.file = file, .command = command}, "");
-  return ConfigError(command_name, absl::StrCat("not together with ", file_name, ": choose one"));
+PasswordSource Anchored(PasswordSource source, const std::string& folder) {
+  const std::filesystem::path base = folder;
+  if (!source.file.empty()) source.file = net::AbsolutePath(base / source.file);
+  if (source.command.empty()) return source;
+  const std::string quoted = absl::StrReplaceAll(net::AbsolutePath(base / "."), {{"'", "'\\''"}});
+  source.command = absl::StrCat("cd -P '", quoted, "' || cd /\n", source.command);
+  return source;
 }
 
 PasswordSource PasswordKeys::Read(const ConfigValue& map, ConfigReader& reader,

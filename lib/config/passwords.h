@@ -35,13 +35,8 @@ struct PasswordTable {
 PasswordTable TableOf(const CredentialsProvider& provider);
 CredentialsProvider ProviderOf(PasswordTable table);
 
-// Returns `path` relative to `folder`, or to the working directory, as an absolute path.
-std::string AbsolutePath(const std::string& path, const std::string& folder = "");
-
-// Returns the source of a pair of flags or variables, which have the given names.
-absl::StatusOr<PasswordSource> ReadPasswordOptions(const char* file_name, const std::string& file,
-                                                   const char* command_name,
-                                                   const std::string& command);
+// Ties `source` to `folder`, because the process may change its working directory.
+PasswordSource Anchored(PasswordSource source, const std::string& folder);
 
 // The keys for the sources of a password.
 struct PasswordKeys {

@@ -78,8 +78,7 @@ struct Setter {
     const bool stays_off = number == 0 && to->count() == 0;
     if (!time.ok() || time->count() > row.high || (time->count() < row.low && !stays_off)) {
       return absl::StrCat(
-          "must be a duration from ", absl::FormatDuration(absl::Milliseconds(row.low)), " to ",
-          absl::FormatDuration(absl::Milliseconds(row.high)),
+          "must be a duration from ", TimeBounds(row),
           ": a number of milliseconds, or a text such as 500ms, 10s, 2m, 1h, 1d, 2w");
     }
     *to = *time;
@@ -175,8 +174,17 @@ Reading WithUnit(const Row& row) {
   };
 }
 
-ConfigReader::ConfigReader(std::string name, bool blank_is_unset, FileOrigin origin)
-    : name_(std::move(name)), blank_is_unset_(blank_is_unset), origin_(std::move(origin)) {}
+std::string TimeBounds(const Row& row) {
+  return absl::StrCat(absl::FormatDuration(absl::Milliseconds(row.low)), " to ",
+                      absl::FormatDuration(absl::Milliseconds(row.high)));
+}
+
+ConfigReader::ConfigReader(std::string name, bool blank_is_unset, FileOrigin origin,
+                           Overrides overrides)
+    : name_(std::move(name)),
+      blank_is_unset_(blank_is_unset),
+      origin_(std::move(origin)),
+      overrides_(overrides) {}
 
 void ConfigReader::Read(const ConfigValue* map, const std::string& what, const Table& table) {
   if (map == nullptr) return;

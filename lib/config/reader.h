@@ -3,6 +3,7 @@
 #ifndef HOLDFAST_CONFIG_READER_H_
 #define HOLDFAST_CONFIG_READER_H_
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -52,14 +53,38 @@ void Skip(const ConfigValue& value, ConfigReader& reader);        // The key is 
 // Reads a time that must have its unit, because "300" could mean seconds.
 Reading WithUnit(const Row& row);
 
+std::string TimeBounds(const Row& row);  // Such as "10ms to 24h".
+
+// What flags and variables say. A file need only be valid and unambiguous together with them.
+struct Overrides {
+  bool names_servers = false;     // They name servers, which may rank below those of the file.
+  bool replaces_servers = false;  // Their servers rank above those of the file.
+  bool names_data_server = false;
+  bool key_prefix = false;
+  std::optional<std::chrono::milliseconds> max_ttl = {};
+  bool in_code = false;  // The text is no file, but the argument of holdfast_open().
+
+  // For a file that does not decide where the locks are.
+  static Overrides All(std::chrono::milliseconds max_ttl = std::chrono::days(1)) {
+    return {true, true, true, true, max_ttl};
+  }
+
+  // The bound of a file's TTLs. A lower `max_ttl` than the file's own does not invalidate the file.
+  std::int64_t TtlBound(std::chrono::milliseconds of_file) const {
+    return std::max(of_file, max_ttl.value_or(of_file)).count();
+  }
+};
+
 // Reads one file, and collects what is to be told about it.
 class ConfigReader {
  public:
   // `name` stands for the file in messages. With `blank_is_unset`, null, "" and port 0 count as not
   // set, because generators write them.
-  ConfigReader(std::string name, bool blank_is_unset, FileOrigin origin = {});
+  ConfigReader(std::string name, bool blank_is_unset, FileOrigin origin = {},
+               Overrides overrides = {});
 
   const FileOrigin& origin() const { return origin_; }
+  const Overrides& overrides() const { return overrides_; }
 
   // Reads `map`, which may be null, and reports keys that are not in `table`. `what` is for
   // messages, as in "unknown key 'x' in a LoopBack data source".
@@ -84,6 +109,7 @@ class ConfigReader {
   const std::string name_;
   const bool blank_is_unset_;
   const FileOrigin origin_;
+  const Overrides overrides_;
   bool has_read_address_ = false;
   int line_ = 0;  // Of the error.
   absl::Status status_;

@@ -106,8 +106,9 @@ void ReadUrl(const ConfigValue& value, ConfigReader& reader, Endpoint& server, s
   if (!parsed.ok()) {
     const bool word = value.text.find_first_of(":/.") == value.text.npos;
     // In a file, a single word may be a password in the wrong line.
-    const std::string problem = word && value.line != 0 ? ReasonOf(parsed.status())
-                                                        : UrlProblem(value.text, parsed.status());
+    const std::string problem = word && value.is_in_file()
+                                    ? ReasonOf(parsed.status())
+                                    : UrlProblem(value.text, parsed.status());
     return reader.Report(value, problem + (word ? " (a placeholder?)" : ""));
   }
   Complete(server, *parsed);

@@ -11,8 +11,6 @@ namespace holdfast::detail {
 using ReadFile = void(const ConfigValue& file, ConfigReader& reader, Config& config);
 ReadFile ReadOwn;  // Holdfast's own options.
 
-Reading ToPause(PauseForPollers& pause);  // Reads auto, always or never.
-
 ReadFile* ReaderOf(ConfigFormat format);
 
 // Bounds of times, in milliseconds.

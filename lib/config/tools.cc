@@ -1,13 +1,327 @@
 // The files of other tools: LoopBack's data sources, deepstream's cache, the options of node-redis,
-// and alova's storage. docs/configuration.md has their keys.
+// and alova's storage. Each key that these packages and ioredis document has a meaning, a notice or
+// an error with its reason (docs/configuration.md).
+#include <algorithm>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+#include <vector>
+
 #include "absl/strings/match.h"
-#include "config/clients.h"
-#include "config/environment.h"
+#include "config/sentinels.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::detail {
 namespace {
+
+// Rows for keys whose values are functions or objects of JavaScript.
+Table CodeRows(std::initializer_list<std::string_view> keys) {
+  const Reading to_code = [](const ConfigValue& value, ConfigReader& reader) {
+    const bool none = value.kind == ConfigValue::kMap && value.children.empty();
+    if (!none && FlagOf(value) != false) {
+      return reader.Report(value, "code cannot come from a file");
+    }
+    reader.Notice(value, "'" + value.key + "' has no effect");
+  };
+  return Alike(keys, to_code);
+}
+
+// Returns the keys of `table` as settings without effect.
+Table WithoutEffect(Table table) {
+  for (Row& row : table) row.to = std::monostate();
+  return table;
+}
+
+// In these packages a limit of 0 is no limit.
+Row LimitRow(const Row& row) {
+  return {row.key, [row](const ConfigValue& value, ConfigReader& reader) {
+            if (WholeNumber(value) != 0) return reader.Put(value, row);
+            reader.Notice(value, "'" + value.key + ": 0' has no effect: the default applies");
+          }};
+}
+
+// The options of Node's net.connect().
+Table NodeSocketRows() {
+  return Join(
+      {CodeRows({"lookup", "signal", "onread", "blockList", "fd"}),
+       Alike({"family", "hints", "localAddress", "localPort", "autoSelectFamily",
+              "autoSelectFamilyAttemptTimeout", "allowHalfOpen", "readable", "writable", "timeout",
+              "highWaterMark", "noDelay", "keepAlive", "keepAliveInitialDelay"})});
+}
+
+// The options of Node's tls.connect() and tls.createSecureContext().
+Table NodeTlsRows(TlsOptions& tls) {
+  return Join(
+      {{{"ca", ToPem(tls.ca)},
+        {"cert", ToPem(tls.certificate)},
+        {"key", ToPem(tls.key)},
+        {"servername", &tls.server_name},
+        {"passphrase", Refuse("the key must have no passphrase")},
+        {"rejectUnauthorized", Opposite(tls.unsafe_skip_verification)},
+        {"pfx", Refuse("PKCS #12 is not read; give cert and key in PEM form")},
+        {"crl", Refuse("revocation lists are not checked, so a revoked certificate would pass")},
+        {"profile", Refuse("no certificates of providers are built in; give the authority in ca")}},
+       Alike({"clientCertEngine", "privateKeyEngine", "privateKeyIdentifier"},
+             Refuse("OpenSSL engines are not supported; give cert and key in PEM form")),
+       CodeRows({"checkServerIdentity", "pskCallback", "secureContext", "session", "socket",
+                 "SNICallback", "ALPNCallback"}),
+       Alike({"minVersion", "maxVersion", "secureProtocol", "secureOptions", "ciphers", "sigalgs",
+              "ecdhCurve", "dhparam", "minDHSize", "honorCipherOrder", "ALPNProtocols",
+              "allowPartialTrustChain", "requestCert", "requestOCSP", "enableTrace",
+              "sessionIdContext", "sessionTimeout", "ticketKeys"}),
+       NodeSocketRows()});
+}
+
+// `place` has the rows for an address among the options of TLS.
+Reading ToNodeTls(bool& on, TlsOptions& tls, const Table& place) {
+  const Reading to_tls = ToTls(on, Join({NodeTlsRows(tls), place}));
+  return [to_tls](const ConfigValue& value, ConfigReader& reader) {
+    if (!value.text.starts_with("RedisCloud")) return to_tls(value, reader);
+    reader.Report(value, "no certificates of providers are built in; give the authority in ca");
+  };
+}
+
+// What ioredis and node-redis have in common. Settings that only one of them has are harmless.
+Table ClientRows(RedisOptions& redis) {
+  const Reading to_keep_alive = [&redis](const ConfigValue& value, ConfigReader& reader) {
+    const std::optional<bool> flag = FlagOf(value);
+    if (flag == false) redis.keep_alive = std::chrono::milliseconds(0);
+    if (!flag) reader.Put(value, {"", &redis.keep_alive, 0, kDay});
+  };
+  return Join(
+      {LoginRows(redis.server),
+       {{"tls", ToNodeTls(redis.server.tls, redis.tls, AddressRows(redis.server))},
+        LimitRow({"connectTimeout", &redis.connect_timeout, 1, kHour}),
+        LimitRow({"commandTimeout", &redis.command_timeout, 1, kHour}),
+        LimitRow({"keepAliveInitialDelay", &redis.keep_alive, 1, kDay}),
+        {"keepAlive", to_keep_alive},
+        {"noDelay", &redis.no_delay},
+        {"enableOfflineQueue", &redis.offline_queue},
+        {"disableOfflineQueue", Opposite(redis.offline_queue)},
+        {"reconnectStrategy", ToReconnect(redis.reconnect)},
+        {"reconnectionStrategy", ToReconnect(redis.reconnect)}},  // As the guide has it.
+       Alike({"passwordFile", "passwordCommand"},
+             Refuse("only Holdfast's own files have this key; name the server in `nodes`, or use "
+                    "HOLDFAST_PASSWORD_FILE or HOLDFAST_PASSWORD_COMMAND")),
+       CodeRows({"retryStrategy", "reconnectOnError", "scripts"}),
+       Alike({"family", "lazyConnect", "debug", "maxRetriesPerRequest", "enableReadyCheck",
+              "autoResubscribe", "socketTimeout", "disableClientInfo", "clientInfoTag",
+              "maintNotifications", "maintEndpointType", "maintRelaxedCommandTimeout",
+              "maintRelaxedSocketTimeout"})});
+}
+
+// ioredis has these for a server and for a cluster.
+Table IoCommanderRows() {
+  return Alike({"showFriendlyErrorStack", "enableAutoPipelining", "autoPipeliningIgnoredCommands",
+                "maxScriptsCachingTime", "dropBufferSupport", "himportFieldsets"});
+}
+
+Table IoServerRows(RedisOptions& redis) {
+  return Join({AddressRows(redis.server),
+               ClientRows(redis),
+               {{"db", &redis.server.database, 0, kMaxDatabase},
+                {"connectionName", &redis.client_name, kWord},
+                {"readOnly", Refuse("reads go to replicas by scaleReads of a cluster", "false")}},
+               CodeRows({"Connector", "sentinelRetryStrategy", "sentinelReconnectStrategy"}),
+               IoCommanderRows(),
+               Alike({"autoResendUnfulfilledCommands", "blockingTimeout", "blockingTimeoutGrace",
+                      "disconnectTimeout", "maxLoadingRetryTime", "stringNumbers", "protocol",
+                      "replyMapping", "monitor", "offlineQueue", "commandQueue", "preferredSlaves",
+                      "updateSentinels", "failoverDetector", "sentinelMaxConnections",
+                      "sentinelCommandTimeout"})});
+}
+
+// What other tools say about the Sentinels of a group.
+struct ForeignGroup {
+  SentinelGroup group = {};
+  RedisOptions sentinels = {};  // Only the login and TLS are used.
+  bool data_tls = false;        // ioredis's enableTLSForSentinelMode.
+};
+
+Table IoSentinelRows(ForeignGroup& to) {
+  Endpoint& common = to.sentinels.server;
+  return {{"name", ToGroupName(to.group)},
+          {"role", Refuse("must be master: locks and writes need the master", "master")},
+          {"sentinelUsername", &common.username},
+          {"sentinelPassword", &common.password},
+          {"sentinelTLS", ToNodeTls(common.tls, to.sentinels.tls, Alike({"host", "port", "path"}))},
+          {"enableTLSForSentinelMode", &to.data_tls},
+          {"natMap", ToAddressMap(to.group.node_address)},
+          {"sentinels", ToSentinels(to.group, common, Alike({"family"}))}};
+}
+
+// Moves the login, the database and the TLS setting of `redis.server` into the group.
+void UseForeignGroup(ForeignGroup from, const ConfigValue& map, ConfigReader& reader,
+                     RedisOptions& redis) {
+  CheckGroupIsComplete(map, reader, from.group);
+  if (map.Has("nodes") || map.Has("rootNodes")) {
+    reader.Report(map, "names both Sentinels and the nodes of a cluster: choose one");
+  }
+  if (const ConfigValue* const url = map.Find("url"); url != nullptr && !url->text.empty()) {
+    reader.Report(*url, "names one server, and the file also names Sentinels: choose one");
+  }
+  if (redis.server.name() != Endpoint().name()) {
+    reader.Notice(map, "an address has no effect beside Sentinels, which name the master");
+  }
+  if (from.sentinels.server.tls) from.group.sentinel_tls = from.sentinels.tls;
+  UseForDataServers(std::exchange(redis.server, {}), from.group);
+  redis.sentinel = std::move(from.group);
+}
+
+// Reads the nodes of the cluster for data. A node without a login has that of `redis.server`, which
+// must be read before. Of the keys in `client`, a node can set only its address and its login.
+Reading ToCluster(RedisOptions& redis, const Table& client) {
+  TlsOptions unused;
+  const Table inner = WithoutEffect(Join({ClientRows(redis), NodeTlsRows(unused)}));
+  const ServerRules rules = {.more = WithoutEffect(client), .inner = inner};
+  return [&redis, rules](const ConfigValue& list, ConfigReader& reader) {
+    const std::vector<Endpoint> nodes = ReadRoots(list, reader, rules);
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      Endpoint node = nodes[i];
+      // `password: null` says that the node has none.
+      const ConfigValue& item = list.children[i];
+      const bool open = item.Find("password") != nullptr && !item.Has("password");
+      Complete(open ? Endpoint{.tls = redis.server.tls} : redis.server, node);
+      if (node.username != redis.server.username || node.password != redis.server.password) {
+        redis.cluster_credentials[node.name()] = {node.username, node.password};
+      }
+      redis.cluster.push_back(FormatUrl(node));
+    }
+  };
+}
+
+Table NodeClientRows(RedisOptions& redis, std::string& prefix) {
+  const Table socket = Join({AddressRows(redis.server), ClientRows(redis), NodeTlsRows(redis.tls)});
+  const Table commands = Join({{LimitRow({"timeout", &redis.command_timeout, 1, kHour}), {"asap"}},
+                               CodeRows({"abortSignal", "typeMapping", "chainId"})});
+  return Join({ClientRows(redis),
+               {{"socket", socket},
+                {"name", &redis.client_name, kWord},
+                {"keyPrefix", &prefix},
+                {"pingInterval", &redis.ping_interval, 10, kDay},
+                LimitRow({"commandsQueueMaxLength", &redis.max_queued, 1, 1'000'000'000}),
+                {"commandOptions", commands},
+                {"readonly", Refuse("reads go to replicas by useReplicas of a cluster", "false")},
+                {"database", &redis.server.database, 0, kMaxDatabase},
+                UrlRow(redis.server)},
+               CodeRows({"modules", "functions", "credentialsProvider"}),
+               Alike({"clientSideCache", "isolationPoolOptions", "RESP", "legacyMode",
+                      "unstableResp3", "emitInvalidate", "minimizeConnections"})});
+}
+
+// Holdfast's connections to Sentinels take only a login and TLS from the file.
+Table NodeSentinelClientRows(RedisOptions& sentinels) {
+  std::string unused;
+  const Table secure =
+      Join({{{"tls", ToNodeTls(sentinels.server.tls, sentinels.tls, {})}},
+            NodeTlsRows(sentinels.tls),
+            WithoutEffect(Join({AddressRows(sentinels.server), ClientRows(sentinels)}))});
+  return Join({LoginRows(sentinels.server),
+               {{"socket", secure}},
+               CodeRows({"credentialsProvider"}),
+               WithoutEffect(NodeClientRows(sentinels, unused))});
+}
+
+void ReadNodeSentinel(const ConfigValue& map, ConfigReader& reader, RedisOptions& redis,
+                      std::string& prefix) {
+  ForeignGroup from;
+  const Table client = NodeClientRows(redis, prefix);
+  Table top = client;
+  std::erase_if(top, [](const Row& row) { return row.key == "name"; });
+  reader.Read(&map, "options of node-redis's createSentinel",
+              Join({top,
+                    {{"name", ToGroupName(from.group)},
+                     {"nodeClientOptions", client},
+                     {"sentinelClientOptions", NodeSentinelClientRows(from.sentinels)},
+                     {"sentinelRootNodes", ToSentinels(from.group, from.sentinels.server)},
+                     {"nodeAddressMap", ToAddressMap(from.group.node_address)},
+                     {"rootNodes", &Skip}},  // Refused below.
+                    Alike({"maxCommandRediscovers", "masterPoolSize", "replicaPoolSize",
+                           "scanInterval", "passthroughClientErrorEvents", "reserveClient"})}));
+  UseForeignGroup(std::move(from), map, reader, redis);
+}
+
+// Reads ioredis's options for one server or a Sentinel group, and the rows of `more`.
+// `what` is for messages.
+void ReadIoRedis(const ConfigValue& map, ConfigReader& reader, const std::string& what,
+                 const Table& more, RedisOptions& redis) {
+  ForeignGroup from;
+  const Table group = IoSentinelRows(from);
+  const ConfigValue* const list = map.Find("sentinels");
+  if (list == nullptr || (list->kind <= ConfigValue::kText && list->text.empty())) {
+    const Table unused = Join({{{"sentinels", &Skip}}, WithoutEffect(group)});
+    return reader.Read(&map, what, Join({IoServerRows(redis), more, unused}));
+  }
+  reader.Read(&map, what, Join({IoServerRows(redis), more, group}));
+  if (redis.server.tls && !from.data_tls) {
+    redis.server.tls = false;
+    reader.Notice(map, "'tls' has no effect without enableTLSForSentinelMode, as in ioredis");
+  }
+  UseForeignGroup(std::move(from), map, reader, redis);
+}
+
+// ioredis's options for a cluster, and its list of nodes, which must be read after them.
+Table IoClusterRows(RedisOptions& redis, std::string& prefix) {
+  const Reading to_scale = [&redis](const ConfigValue& value, ConfigReader& reader) {
+    redis.read_from_replicas = value.text != "master";
+    if (value.text == "slave") {
+      reader.Notice(value, "'scaleReads: slave' counts as 'all': masters serve reads, too");
+    } else if (value.text != "all" && value.text != "master") {
+      reader.Report(value, "must be master, slave or all");
+    }
+  };
+  ForeignGroup unused;
+  const Table of_nodes =
+      Join({IoServerRows(redis), {{"keyPrefix", &prefix}}, WithoutEffect(IoSentinelRows(unused))});
+  return Join(
+      {{{"maxRedirections", &redis.max_redirections, 0, 1'000},
+        {"scaleReads", to_scale},
+        {"natMap", ToAddressMap(redis.node_address)},
+        {"enableOfflineQueue", &redis.offline_queue},
+        {"redisOptions", of_nodes},
+        {"keyPrefix", &prefix},
+        {"useSRVRecords", Refuse("SRV records are not looked up; name the nodes", "false")}},
+       CodeRows({"clusterRetryStrategy", "clusterNodeRetryStrategy", "dnsLookup", "resolveSrv",
+                 "scripts"}),
+       IoCommanderRows(),
+       Alike({"enableReadyCheck", "lazyConnect", "slotsRefreshTimeout", "slotsRefreshInterval",
+              "retryDelayOnFailover", "retryDelayOnClusterDown", "retryDelayOnTryAgain",
+              "retryDelayOnMoved", "shardedSubscribers", "shardedSubscriberHealthCheckInterval",
+              "subscriberNodeRole"})});
+}
+
+Reading ToIoNodes(RedisOptions& redis) { return ToCluster(redis, IoServerRows(redis)); }
+
+// Reads the argument of node-redis's createClient, createCluster or createSentinel.
+void ReadNodeRedisOptions(const ConfigValue& map, ConfigReader& reader, RedisOptions& redis,
+                          std::string& prefix) {
+  if (map.Find("sentinelRootNodes") != nullptr) return ReadNodeSentinel(map, reader, redis, prefix);
+  const Table client = NodeClientRows(redis, prefix);
+  reader.Read(&map, "options of node-redis",
+              Join({client,
+                    {{"defaults", client},
+                     {"rootNodes", ToCluster(redis, client)},
+                     {"useReplicas", &redis.read_from_replicas},
+                     {"maxCommandRedirections", &redis.max_redirections, 0, 1'000},
+                     {"nodeAddressMap", ToAddressMap(redis.node_address)}}}));
+}
+
+// Returns `value` with the variables of this process in the place of each ${NAME}.
+ConfigValue WithVariables(ConfigValue value, ConfigReader& reader) {
+  for (ConfigValue& child : value.children) child = WithVariables(child, reader);
+  std::size_t start = 0, end = 0;
+  while ((start = value.text.find("${", end)) != std::string::npos &&
+         (end = value.text.find('}', start)) != std::string::npos) {
+    const std::string name = value.text.substr(start + 2, end - start - 2);
+    const char* const found = std::getenv(name.c_str());
+    if (found == nullptr) reader.Report(value, "the environment has no variable " + ShownKey(name));
+    const std::string text = found == nullptr ? "" : found;
+    value.text.replace(start, end + 1 - start, text);
+    end = start + text.size();
+  }
+  return value;
+}
 
 // Uses the server, the cluster or the Sentinel group of `redis` for data and for locks.
 void UseForAll(const RedisOptions& redis, const ConfigValue& file, ConfigReader& reader,
@@ -112,16 +426,16 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
        Refuse("can only be 500, the default: a lock is extended at each third of its ttl", "500")},
       {"db", &locks.database, 0, kMaxDatabase}};
   std::string io_prefix;
-  const Table storage = {
-      {"options", IoClusterRows(redis, io_prefix)},
-      {"nodes", ToIoNodes(redis)},
-      {"keyPrefix", &config.cache.prefix},
-      {"redlockOptions", redlock},
-      {"redlockTTL", &lock.ttl, core::kMinTtl.count(), config.locks.max_ttl.count()},
-      {"redlockFilter", Refuse("a function must not change a quorum")},
-      {"atomize", Table{{"channel", ToChannel(atomize)},
-                        {"timeout", &atomize.wait, 0, kWaitForever.count()},
-                        {"interval", &atomize.retry_delay, 1, kHour}}}};
+  const Table storage = {{"options", IoClusterRows(redis, io_prefix)},
+                         {"nodes", ToIoNodes(redis)},
+                         {"keyPrefix", &config.cache.prefix},
+                         {"redlockOptions", redlock},
+                         {"redlockTTL", &lock.ttl, core::kMinTtl.count(),
+                          reader.overrides().TtlBound(config.locks.max_ttl)},
+                         {"redlockFilter", Refuse("a function must not change a quorum")},
+                         {"atomize", Table{{"channel", ToChannel(atomize)},
+                                           {"timeout", &atomize.wait, 0, kWaitForever.count()},
+                                           {"interval", &atomize.retry_delay, 1, kHour}}}};
   ReadIoRedis(file, reader, "alova's Redis storage", Join({storage, CodeRows({"client"})}), redis);
   config.cache.prefix.insert(0, io_prefix);
   lock.max_attempts = retries + 1;  // alova's -1 and our 0 both mean an unlimited number.

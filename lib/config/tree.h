@@ -32,6 +32,7 @@ struct ConfigValue {
   Comment comment = Comment::kNone;
   std::vector<ConfigValue> children = {};  // Entries of a list, or of a map with unique keys.
 
+  bool is_in_file() const { return line != 0; }  // Otherwise it is from a flag or a variable.
   // Returns the entry of this map, or null.
   const ConfigValue* Find(std::string_view wanted) const;
   // Whether this map has the entry with another value than null.
@@ -49,6 +50,8 @@ struct FileOrigin {
   std::string distrust =
       "a command is taken only from a file that others cannot write, and this text is no file: "
       "use ReadConfigFile, or PasswordFromCommand in code";
+  std::string path = {};     // Absolute.
+  std::string version = {};  // Changes when the file is written or replaced.
 };
 
 // Returns at most the first `most_mib` MiB of a file plus one byte, so that a larger file can be

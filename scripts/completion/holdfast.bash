@@ -1,36 +1,21 @@
 # shellcheck shell=bash
 # Completion of holdfast for bash.
 
-# _holdfast_options COMMAND: prints its options.
-_holdfast_options() {
-  local obtain='-n --nonblock -w --wait -E --conflict-exit-code -q --quiet --verbose --ttl -s --shared --max-holders'
-  local servers='--config --nodes --cluster --seats --groups --max-ttl --membership --new-installation
-    --sentinel --sentinel-master --password-file --password-command --pause-for-pollers
-    --config-format --key-prefix --owner --json'
-  case $1 in
-    '') echo '-V --version' ;;
-    run) echo "$obtain --once-per --once-at --overlap --catch-up-to --on-lost --grace --max-hold $servers" ;;
-    elect) echo "--verbose --ttl --on-lost --grace $servers" ;;
-    acquire) echo "$obtain --keep $servers" ;;
-    extend) echo "--ttl $servers" ;;
-    top) echo "--once $servers" ;;
-    wait) echo "-w --wait -E --conflict-exit-code $servers" ;;
-    inspect) echo "-q --quiet $servers" ;;
-    break) echo "-y --yes $servers" ;;
-    list) echo "--names $servers" ;;
-    doctor) echo "--can-restart -w --wait $servers" ;;
-    release|resize|watch|reconfigure) echo "$servers" ;;
-    bench)
-      echo "--clients --threads --names --duration --hold --ttl --rate --full --private --progress --report
-        --compare --check -s --shared --max-holders $servers" ;;
-    schedule) echo "--check --format --max-running --stop-timeout --prefix-output --verbose $servers" ;;
-    jobs) echo "--check --prometheus --overdue-after --file --format $servers" ;;
-    'jobs history'|'jobs run'|'jobs pause'|'jobs resume') echo "--file --format $servers" ;;
-    'jobs reset'|'jobs retire') echo "$servers" ;;
-    'nodes up') echo '--dir -N --count --json' ;;
-    'nodes status'|'nodes down') echo '--dir --json' ;;
-  esac
-  echo '-h --help'
+# _holdfast_look_up COMMAND PREVIOUS: asks the program. Sets `commands` and `options` to what may follow COMMAND,
+# `topics` to the help topics, and `value` and `choices` to the value of the option PREVIOUS, if it takes one.
+_holdfast_look_up() {
+  local program=holdfast kind parent names placeholder values
+  [[ ${words[0]} != */holdfast || ! -x ${words[0]} ]] || program=${words[0]}
+  while IFS='|' read -r kind parent names placeholder values _; do
+    [[ $parent == "$1" ]] || continue
+    case $kind in
+      command) commands+=" $names" ;;
+      topic) topics+=" $names" ;;
+      option)
+        options+=" $names"
+        [[ " $names " != *" $2 "* ]] || value=$placeholder choices=$values ;;
+    esac
+  done <<<"$(command "$program" help index 2>/dev/null)"
 }
 
 # _holdfast_read TEXT: splits the beginning of a command line as bash would, but expands nothing.
@@ -168,28 +153,23 @@ _holdfast() {
     for (( i = 2; i < ${#words[@]} - 1; ++i )); do
       [[ ${words[i]} != -- ]] || { _holdfast_names; return; }
     done
-    [[ $previous =~ ^(-.|--[^=]*)$ && ! $previous =~ ^(--json|--yes|-y|--quiet|-q|--new-installation)$ ]] ||
-      takes_name=1
+    takes_name=1
   fi
   [[ $word != --*=* ]] || previous=${word%%=*} word=${word#*=} takes_name=''
-  local commands='run elect acquire extend release inspect list top watch wait break resize doctor reconfigure bench schedule jobs nodes'
+  local commands='' options='' topics='' value='' choices=''
+  _holdfast_look_up "${command#help}" "$previous"
   case $command in
     '') choice="$commands help" ;;
-    help) (( COMP_CWORD > 2 )) || choice="$commands servers environment" ;;
-    nodes) choice='up status down' ;;
-    jobs) choice='history run pause resume reset retire' ;;
+    help) (( COMP_CWORD > 2 )) || choice="$commands $topics" ;;
+    *) choice=$commands ;;
   esac
-  [[ $word != -* ]] || choice=$(_holdfast_options "$command")
-  case $previous in
-    --on-lost) choice='term kill ignore' ;;
-    --config-format) choice='auto holdfast loopback deepstream node-redis alova' ;;
-    --pause-for-pollers) choice='auto always never' ;;
-    --format) choice='auto yaml crontab system-crontab' ;;
-    --overlap) choice='skip queue allow' ;;
-    --config|--password-file|--file|--report|--compare) compopt -o default; return ;;
-    --dir) compopt -o dirnames; return ;;
+  [[ $word != -* ]] || choice=$options
+  case $value in
+    FILE*) compopt -o default; return ;;
+    DIR) compopt -o dirnames; return ;;
+    ?*) choice=$choices takes_name='' ;;
   esac
-  if [[ $command == schedule && $word != -* ]]; then
+  if [[ $command == schedule && ! $value && $word != -* ]]; then
     compopt -o default
     return
   fi

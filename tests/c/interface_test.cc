@@ -249,6 +249,20 @@ TEST_F(CInterfaceTest, TakesDefaultsFromTheConfiguration) {
   EXPECT_GE(TimeOf([&] { Acquire({"a"}, {{&O::wait_ms, 1'000}}); }).count(), 500);
 }
 
+TEST_F(CInterfaceTest, MergesTheFileAndTheVariablesBeforeItValidates) {
+  const Nodes nodes(1);
+  const TempDir dir;
+  setenv("HOLDFAST_CONFIG", dir.Write("h.yaml", ConfigOf(nodes, "lock: {ttl: 2m}")).c_str(), 1);
+  setenv("HOLDFAST_MAX_TTL", "5m", 1);
+  holdfast_free(client_);
+  const Result opened(holdfast_open(nullptr, &client_));
+  unsetenv("HOLDFAST_CONFIG");
+  unsetenv("HOLDFAST_MAX_TTL");
+  ASSERT_THAT(opened, Is(HOLDFAST_OK));
+  ASSERT_THAT(Acquire({"a"}), Is(HOLDFAST_OK));
+  EXPECT_GT(holdfast_valid_ms(client_, lock_), 30'000);
+}
+
 TEST_F(CInterfaceTest, NamesBadInput) {
   const std::vector<std::pair<Settings, const char*>> cases = {
       {{{&O::ttl_ms, 31'000}}, "max_ttl"},

@@ -14,7 +14,8 @@ namespace {
 using ::testing::HasSubstr;
 
 // Returns bash's completions at the end of `line`, or a note if bash defers to readline.
-Set OfferedByBash(const std::string& line, const std::string& more = "", const Words& env = {}) {
+Set OfferedByBash(const std::string& line, const std::string& more = "",
+                  const Words& env = {PathWithProgram()}) {
   const std::string script = more + R"(
       compopt() { echo "readline: $2"; }
       source "$0"
@@ -31,14 +32,6 @@ Set OfferedByBash(const std::string& line, const std::string& more = "", const W
   return Matches(end.out, "([^\n]+)\n");
 }
 
-TEST(Completion, OfBashHasTheOptionsOfHelp) {
-  for (const auto& [command, text] : AllHelp()) {
-    EXPECT_EQ(OfferedByBash("holdfast " + command + (command.empty() ? "-" : " -")),
-              OptionsIn(text))
-        << command;
-  }
-}
-
 TEST(Completion, OfBashHasCommandsAndValues) {
   const std::vector<std::pair<std::string, Set>> cases = {
       {"holdfast ru", {"run"}},
@@ -48,6 +41,8 @@ TEST(Completion, OfBashHasCommandsAndValues) {
       {"holdfast jobs ", {"history", "run", "pause", "resume", "reset", "retire"}},
       {"holdfast run --overlap ", {"skip", "queue", "allow"}},
       {"holdfast run ", {}},
+      {"holdfast nodes up -", {"-h", "--help", "--dir", "--json", "-N", "--count"}},
+      {"holdfast schedule --format s", {"system-crontab"}},
       {"holdfast run --on-", {"--on-lost"}},
       {"holdfast run --on-lost ", {"term", "kill", "ignore"}},
       {"holdfast run --on-lost=", {"term", "kill", "ignore"}},
@@ -108,6 +103,18 @@ class CompletionOnTerminal : public ::testing::TestWithParam<std::string> {
   TempDir tools_;
   Words held_;
 };
+
+TEST_P(CompletionOnTerminal, OffersCommandsOptionsAndValues) {
+  TerminalShell shell = Start();
+  const std::vector<std::pair<std::string, Words>> cases = {
+      {"ru\t--nonb\t--on-lost k\t", {"run", "--nonblock", "--on-lost", "kill"}},
+      {"jobs hi\t--pause-for-pollers=n\t", {"jobs", "history", "--pause-for-pollers=never"}},
+      {"bench --priv\t", {"bench", "--private"}},
+      {"help env\t", {"help", "environment"}}};
+  for (const auto& [typed, words] : cases) {
+    EXPECT_EQ(shell.Enter("holdfast " + typed), words) << shell.shown();
+  }
+}
 
 TEST_P(CompletionOnTerminal, ANameStaysTextInEachKindOfQuotes) {
   TerminalShell shell = Start();
@@ -181,19 +188,6 @@ TEST(Completion, OfBashLeavesTheCommandToItsOwn) {
   EXPECT_EQ(OfferedByBash("holdfast run a -- mkfifo --on"), Set{"readline: default"});
 }
 
-TEST(Completion, OfZshHasTheOptionsOfHelp) {
-  const std::string script =
-      "compdef() { :; }; . \"$0\"; _holdfast_options \"$1\"; printf '\\n%s' \"${specs[@]}\"";
-  for (const auto& [command, text] : AllHelp()) {
-    const Finished end =
-        Process({"zsh", "-f", "-c", script, PathOf("scripts/completion/holdfast.zsh"), command})
-            .Wait();
-    EXPECT_EQ(end.err, "") << command;
-    EXPECT_EQ(Matches(end.out, "\n(?:\\([^)]*\\))?\\*?(--?[A-Za-z-]+)"), OptionsIn(text))
-        << command;
-  }
-}
-
 TEST(Completion, OfZshKnowsTheCommand) {
   const auto offered = [](const std::string& line) {
     const std::string script = R"(
@@ -205,7 +199,8 @@ TEST(Completion, OfZshKnowsTheCommand) {
         CURRENT=$#words
         _holdfast)";
     const Finished end =
-        Process({"zsh", "-f", "-c", script, PathOf("scripts/completion/holdfast.zsh"), line})
+        Process({"zsh", "-f", "-c", script, PathOf("scripts/completion/holdfast.zsh"), line},
+                {PathWithProgram()})
             .Wait();
     EXPECT_EQ(end.err, "") << line;
     return end.out;

@@ -1,6 +1,10 @@
 // `--config FILE` and HOLDFAST_CONFIG, and the flags and variables that override the file.
+#include <sys/inotify.h>
+#include <unistd.h>
+
 #include <fstream>
 #include <string>
+#include <utility>
 
 #include "cli/program.h"
 
@@ -46,12 +50,33 @@ TEST_F(ConfigFileTest, NodesComeFromTheFile) {
   EXPECT_EQ(Acquire({"HOLDFAST_CONFIG=" + path}).exit_status, 75) << "the same nodes";
 }
 
-TEST_F(ConfigFileTest, AFlagWinsOverAVariableAndThatOverTheFile) {
-  const std::string nobody = WriteText(std::string("nodes: [") + kNobody + "]\n");
-  EXPECT_EQ(Acquire(Env(), {"--config", nobody}).exit_status, 0) << "the variable";
-  EXPECT_EQ(Acquire(Env(), {"--config", nobody, "--nodes", kNobody}).exit_status, 69) << "the flag";
-  EXPECT_EQ(Acquire({"HOLDFAST_CONFIG=/nowhere"}, {"--config", Write()}).exit_status, 75)
-      << "the flag of the file";
+TEST_F(ConfigFileTest, RunOpensTheFileOnce) {
+  const std::string path = Write();
+  const Fd watch(inotify_init1(IN_NONBLOCK | IN_CLOEXEC));
+  // The kernel would merge two events of the same kind in a row.
+  ASSERT_GE(inotify_add_watch(watch.get(), path.c_str(), IN_OPEN | IN_CLOSE), 0);
+  const std::string as_default = "XDG_CONFIG_HOME=" + dir_.path(), nodes = Env()[0];
+  const std::pair<std::string, Words> cases[] = {
+      {path, {}}, {path, {nodes}}, {"", {as_default}}, {"", {as_default, nodes}}};
+  for (const auto& [file, env] : cases) {
+    EXPECT_EQ(RunAlone({"run", "--config", file, "a", "--", "true"}, env).exit_status, 0);
+    int opens = 0;
+    for (inotify_event event; read(watch.get(), &event, sizeof event) > 0;) {
+      if ((event.mask & IN_OPEN) != 0) ++opens;
+    }
+    EXPECT_EQ(opens, 1) << file << ::testing::PrintToString(env);
+  }
+}
+
+TEST_F(ConfigFileTest, AVariableRaisesTheBoundOfTheTtlsInFiles) {
+  const std::string path = Write("program: {ttl: 2m}\n"), bound = "HOLDFAST_MAX_TTL=5m";
+  EXPECT_EQ(Acquire({}, {"--config", path}).exit_status, 78);
+  const auto is_long = HasSubstr("\"ttl_ms\":120000");
+  EXPECT_THAT(Acquire({bound}, {"--config", path, "--json"}).out, is_long);
+  const Words as_default = {bound, Env()[0], "XDG_CONFIG_HOME=" + dir_.path()};
+  EXPECT_THAT(RunAlone({"acquire", "--json", "b"}, as_default).out, is_long);
+  const std::string jobs = dir_.Write("jobs.yaml", "jobs: {a: {every: 1h, ttl: 2m, command: ls}}");
+  EXPECT_EQ(RunAlone({"schedule", "--check", jobs}, {bound}).exit_status, 0) << "without servers";
 }
 
 TEST_F(ConfigFileTest, AVariableThatHidesTheNodesOfTheFlagsFileIsToldOf) {

@@ -92,14 +92,6 @@ inline Help AllHelp() {
   return help;
 }
 
-inline Set OptionsIn(const std::string& help) {
-  Set options;
-  for (const std::string& names : Matches(help, "\n  (-[^ \n]+)")) {
-    options.merge(Matches(names, "(--?[A-Za-z-]+)"));
-  }
-  return options;
-}
-
 // The man page without its marks for fonts and signs.
 inline std::string Page() {
   std::string page = std::regex_replace(Read("docs/holdfast.1"), std::regex("\\\\f[BIRP]"), "");

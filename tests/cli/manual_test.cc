@@ -1,8 +1,7 @@
-// The man page agrees with --help.
+// The man page and the reference agree with --help.
 #include "cli/manual.h"
 
 #include <algorithm>
-#include <regex>
 #include <string>
 
 namespace holdfast::testing::manual {
@@ -10,21 +9,10 @@ namespace {
 
 using ::testing::IsSupersetOf;
 
-TEST(Manual, NamesTheCommandsOfHelp) {
-  Set commands = {"help"};
-  for (const auto& [command, text] : AllHelp()) {
-    if (!command.empty() && command != "nodes") commands.insert(command);
-  }
-  EXPECT_EQ(Matches(Part(Page(), ".SH SYNOPSIS", "\n.SH"), "\nholdfast ([a-z]+( [a-z]+)?)"),
-            commands);
-}
-
-TEST(Manual, NamesTheOptionsOfHelp) {
-  Set options;
-  for (const auto& [command, text] : AllHelp()) options.merge(OptionsIn(text));
-  // Behind -- are the options of other programs.
-  const std::string page = std::regex_replace(Page(), std::regex(" -- [^\n]*"), "");
-  EXPECT_EQ(Matches(page, "[^A-Za-z0-9-](--?[A-Za-z][A-Za-z-]*)"), options);
+TEST(Manual, GeneratedFilesAreCurrent) {
+  const Finished end =
+      Process({PathOf("scripts/reference.py"), "--check", HOLDFAST_PROGRAM}).Wait();
+  EXPECT_EQ(end.exit_status, 0) << end;
 }
 
 TEST(Manual, NamesTheExitStatusesOfHelp) {
@@ -33,13 +21,6 @@ TEST(Manual, NamesTheExitStatusesOfHelp) {
   EXPECT_THAT(statuses, IsSupersetOf({"0", "75", "128+n"}));
   EXPECT_EQ(Matches(Part(Page(), ".SH \"EXIT STATUS\"", "\n.SH"), "\n\\.TP\n\\.B ([^\n]+)"),
             statuses);
-}
-
-TEST(Manual, NamesTheVariablesOfHelp) {
-  Set variables;
-  const std::string variable = "(HOLDFAST_[A-Z_]+)";
-  for (const auto& [command, text] : AllHelp()) variables.merge(Matches(text, variable));
-  EXPECT_EQ(Matches(Page(), variable), variables);
 }
 
 TEST(Manual, HelpOfACommandIsShortAndHasAnExample) {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cli/program.h"
-#include "config/file.h"
+#include "config/config.h"
 #include "holdfast/config.h"
 #include "support/temp_dir.h"
 

@@ -1,5 +1,4 @@
 // Options from variables, and their precedence.
-#include "config/environment.h"
 
 #include <chrono>
 #include <cstdlib>
@@ -24,19 +23,15 @@ using testing::DataOf;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using testing::Merge;
 using ::testing::Not;
 using testing::StatusIs;
 using testing::TempDir;
 
 using Variables = std::map<std::string, std::string>;
 
-absl::StatusOr<Config> Read(Variables variables) {
-  return detail::ReadEnvironment(
-      [&](const char* variable) { return std::exchange(variables[variable], ""); });
-}
-
 Config MustRead(const Variables& variables) {
-  auto config = Read(variables);
+  auto config = Merge(variables);
   EXPECT_TRUE(config.ok()) << config.status();
   return config.ok() ? *std::move(config) : Config();
 }
@@ -63,8 +58,7 @@ TEST(ConfigEnvironmentTest, EachVariableIsRead) {
 TEST(ConfigEnvironmentTest, WhiteSpaceAroundUrlsIsIgnored) {
   EXPECT_THAT(MustRead({{"HOLDFAST_NODES", "redis://a, redis://b:1 ,\n\tunix:///s\n"}}).locks.nodes,
               ElementsAre("redis://a", "redis://b:1", "unix:///s"));
-  const Config clustered =
-      MustRead({{"HOLDFAST_CLUSTER", " redis://a:1 , redis://b:1\n"}, {"HOLDFAST_NODES", ""}});
+  const Config clustered = MustRead({{"HOLDFAST_CLUSTER", " redis://a:1 , redis://b:1\n"}});
   EXPECT_THAT(clustered.locks.clusters, ElementsAre(ElementsAre("redis://a:1", "redis://b:1")));
   EXPECT_EQ(DataOf(MustRead({{"HOLDFAST_CACHE", " redis://c:1/2\n"}})).server,
             (Endpoint{.host = "c", .port = 1, .database = 2}));
@@ -80,7 +74,7 @@ TEST(ConfigEnvironmentTest, ACommaInAPasswordIsCalledThat) {
   };
   for (const auto& [list, shown] : cases) {
     for (const std::string variable : {"HOLDFAST_NODES", "HOLDFAST_CLUSTER"}) {
-      EXPECT_THAT(Read({{variable, list}}),
+      EXPECT_THAT(Merge({{variable, list}}),
                   StatusIs(absl::StatusCode::kInvalidArgument,
                            AllOf(HasSubstr(absl::StrCat(variable, ": node URL ", shown)),
                                  HasSubstr("%2C"), Not(HasSubstr("s3c")), Not(HasSubstr("r3t")),
@@ -159,12 +153,12 @@ TEST(ConfigEnvironmentTest, ErrorsNameTheVariableAndShowNoSecret) {
       {"HOLDFAST_MEMBERSHIP", std::string(513, 'x')},
   };
   for (const auto& [variable, value] : cases) {
-    EXPECT_THAT(Read({{variable, value}}),
+    EXPECT_THAT(Merge({{variable, value}}),
                 StatusIs(absl::StatusCode::kInvalidArgument,
                          AllOf(HasSubstr(variable + ": "), Not(HasSubstr("s3cr3t")))))
         << value;
   }
-  EXPECT_THAT(Read({{"HOLDFAST_CLUSTER", "redis://a"}, {"HOLDFAST_CACHE", "redis://b"}}),
+  EXPECT_THAT(Merge({{"HOLDFAST_CLUSTER", "redis://a"}, {"HOLDFAST_CACHE", "redis://b"}}),
               StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("HOLDFAST_CLUSTER")));
 }
 
@@ -188,7 +182,7 @@ TEST(ConfigEnvironmentTest, WhereNodesHaveTheLocksTheCacheWinsOverTheCluster) {
 TEST(ConfigEnvironmentTest, MoreNodesThanThereMayBeAreAnError) {
   std::string nodes = "redis://node0";
   for (int i = 1; i <= core::kMaxNodes; ++i) nodes += ",redis://node" + std::to_string(i);
-  EXPECT_THAT(Read({{"HOLDFAST_NODES", nodes}}),
+  EXPECT_THAT(Merge({{"HOLDFAST_NODES", nodes}}),
               StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr("HOLDFAST_NODES: 16 nodes")));
 }
 
@@ -196,14 +190,44 @@ TEST(ConfigEnvironmentTest, NodesThatDoNotFitTheFileAreAnErrorOfTheVariable) {
   const TempDir dir;
   const std::string path = dir.File("holdfast.yaml");
   std::ofstream(path) << "nodes: [redis://a, redis://b, redis://c]\ntolerateForgetful: 1\n";
-  EXPECT_THAT(Read({{"HOLDFAST_CONFIG", path}, {"HOLDFAST_NODES", "redis://a"}}),
+  EXPECT_THAT(Merge({{"HOLDFAST_CONFIG", path}, {"HOLDFAST_NODES", "redis://a"}}),
               StatusIs(absl::StatusCode::kInvalidArgument,
                        HasSubstr("HOLDFAST_NODES: tolerate_forgetful of 1")));
 }
 
+TEST(ConfigEnvironmentTest, AFileIsValidatedTogetherWithWhatOverridesIt) {
+  const TempDir dir;
+  const std::pair<const char*, Variables> cases[] = {
+      {"lock: {ttl: 2m}", {{"HOLDFAST_MAX_TTL", "5m"}}},
+      {"atomize: {ttl: 2m}\nmaxTtl: 1m", {{"HOLDFAST_MAX_TTL", "5m"}}},
+      {"program: {ttl: 2m}", {{"--max-ttl", "5m"}, {"HOLDFAST_MAX_TTL", "1m"}}},
+      {"redlockTTL: 120000", {{"HOLDFAST_MAX_TTL", "5m"}}},
+      {"atomize: {maxHold: 4s}", {{"HOLDFAST_MAX_TTL", "3s"}}},
+      {"nodes: [redis://a]\ntolerateForgetful: 1", {{"HOLDFAST_NODES", "redis://a,redis://b"}}},
+      {"cluster: [redis://a]\ntolerateForgetful: 3", {{"--seats", "7"}}},
+      {"cache: {commandTimeout: 1s}", {{"HOLDFAST_CACHE", "redis://a"}}}};
+  for (auto [text, sources] : cases) {
+    const std::string path = sources["HOLDFAST_CONFIG"] = dir.Write("h.yaml", text);
+    EXPECT_FALSE(Merge({{"HOLDFAST_CONFIG", path}}).ok()) << text;
+    EXPECT_EQ(Merge(sources).status(), absl::OkStatus()) << text;
+  }
+}
+
+TEST(ConfigEnvironmentTest, TheMergedMaxTtlBoundsTheFilesTtl) {
+  const TempDir dir;
+  const auto with = [&](const char* text, const char* max_ttl) {
+    return Variables{{"HOLDFAST_CONFIG", dir.Write("h.yaml", text)}, {"HOLDFAST_MAX_TTL", max_ttl}};
+  };
+  EXPECT_EQ(MustRead(with("lock: {ttl: 2m}", "5m")).lock.ttl, 2min);
+  EXPECT_EQ(MustRead(with("lock: {ttl: 2m}\nmaxTtl: 5m", "1m")).lock.ttl, 1min);
+  EXPECT_THAT(Merge(with("lock: {ttl: 2m}", "1m")),
+              StatusIs(absl::StatusCode::kInvalidArgument,
+                       HasSubstr("h.yaml:1: ttl: must be a duration from 10ms to 1m")));
+}
+
 TEST(ConfigEnvironmentTest, AnErrorShowsOfAPathWhatCanBePrinted) {
   const std::string node = "unix:///a\xf7";
-  const auto config = Read({{"HOLDFAST_NODES", node + "," + node}});
+  const auto config = Merge({{"HOLDFAST_NODES", node + "," + node}});
   ASSERT_FALSE(config.ok());
   EXPECT_NE(config.status().ToString().find("/a\\xf7 is given twice"), std::string::npos)
       << config.status();

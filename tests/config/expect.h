@@ -5,10 +5,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "config/sources.h"
 #include "holdfast/config.h"
 #include "redis/core/limits.h"
 
@@ -19,6 +21,13 @@ inline Config MustParse(std::string_view text) {
   auto config = ParseConfig(text, "test.yaml");
   EXPECT_TRUE(config.ok()) << config.status();
   return config.ok() ? *std::move(config) : Config();
+}
+
+// Merges flags and variables, by their names, with the file that they name.
+inline absl::StatusOr<Config> Merge(const std::map<std::string, std::string>& given) {
+  auto merged = detail::MergeSources({{given.begin(), given.end()}});
+  if (!merged.ok()) return merged.status();
+  return std::move(merged->config);
 }
 
 // Returns the options for data as a client reads them. They must be valid.

@@ -3,7 +3,6 @@
 #include <map>
 #include <string>
 
-#include "config/environment.h"
 #include "config/expect.h"
 #include "support/status_matchers.h"
 #include "support/temp_dir.h"
@@ -37,11 +36,11 @@ constexpr const char* kWithoutServer[] = {
 
 class ConfigFormatsTest : public ::testing::Test {
  protected:
-  absl::StatusOr<Config> Read(const std::string& text, std::map<std::string, std::string> variables,
-                              detail::Overrides flags = {}) const {
+  absl::StatusOr<Config> Read(const std::string& text,
+                              std::map<std::string, std::string> variables) const {
     variables["HOLDFAST_CONFIG"] = dir_.File("holdfast.yaml");
     std::ofstream(variables["HOLDFAST_CONFIG"]) << text;
-    return detail::ReadEnvironment([&](const char* name) { return variables[name]; }, flags);
+    return testing::Merge(variables);
   }
 
   Config MustRead(const std::string& text,
@@ -107,8 +106,8 @@ TEST_F(ConfigFormatsTest, AddressesAloneInJsonAreRefusedWithBothReadings) {
   for (const char* const variable : {"HOLDFAST_NODES", "HOLDFAST_CLUSTER"}) {
     EXPECT_THAT(Read(kAddresses, {{variable, "redis://n"}}), StatusIs(kInvalid, both));
   }
-  EXPECT_FALSE(Read(kAddresses, {{"HOLDFAST_CLUSTER", "redis://n"}}, {.key_prefix = true}).ok());
-  EXPECT_TRUE(Read(kAddresses, {{"HOLDFAST_NODES", "redis://n"}}, {.key_prefix = true}).ok())
+  EXPECT_FALSE(Read(kAddresses, {{"HOLDFAST_CLUSTER", "redis://n"}, {"--key-prefix", ""}}).ok());
+  EXPECT_TRUE(Read(kAddresses, {{"HOLDFAST_NODES", "redis://n"}, {"--key-prefix", ""}}).ok())
       << "both readings give the same locks";
 }
 

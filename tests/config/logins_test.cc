@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "config/environment.h"
 #include "config/expect.h"
 #include "support/temp_dir.h"
 
@@ -49,7 +48,7 @@ class LoginsTest : public ::testing::Test {
     dir_.Write("two", "2\n");
     variables["HOLDFAST_CONFIG"] = dir_.Write("h.yaml", text);
     chmod(dir_.File("h.yaml").c_str(), mode);
-    const auto config = detail::ReadEnvironment([&](const char* name) { return variables[name]; });
+    const auto config = testing::Merge(variables);
     if (!config.ok()) return std::string(config.status().message());
     const ClientOptions& locks = config->locks;
     std::vector<std::string> parts;

@@ -4,7 +4,6 @@
 #include <fstream>
 #include <string>
 
-#include "config/environment.h"
 #include "config/expect.h"
 #include "support/status_matchers.h"
 #include "support/temp_dir.h"
@@ -65,10 +64,7 @@ TEST(ConfigSectionsTest, APathMayHaveTheName) {
   const std::string path = dir.File("sources.json");
   std::ofstream(path) << kSources;
   EXPECT_EQ(HostOf(ReadConfigFile(path + "#sessions")), "b");
-  EXPECT_EQ(HostOf(detail::ReadEnvironment([&](const char* variable) {
-              return std::string(variable) == "HOLDFAST_CONFIG" ? path + "#carts" : "";
-            })),
-            "a");
+  EXPECT_EQ(HostOf(testing::Merge({{"HOLDFAST_CONFIG", path + "#carts"}})), "a");
   EXPECT_THAT(ReadConfigFile(dir.File("none#carts")), StatusIs(absl::StatusCode::kNotFound));
 }
 

@@ -5,12 +5,11 @@
 // ttl, membership) with '|' between them.
 #include <cstdint>
 #include <cstdlib>
-#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "config/environment.h"
+#include "config/sources.h"
 #include "config/tree.h"
 #include "fuzz/check.h"
 #include "holdfast/config.h"
@@ -187,15 +186,15 @@ void CheckJson(const ConfigValue& tree, bool read) {
 // --- Variables ---------------------------------------------------------------------------------
 
 void RunVariables(std::string_view text) {
-  std::map<std::string_view, std::string> variables;
+  detail::Sources variables;
   for (const char* const name : {"HOLDFAST_NODES", "HOLDFAST_CLUSTER", "HOLDFAST_CACHE",
                                  "HOLDFAST_MAX_TTL", "HOLDFAST_MEMBERSHIP"}) {
     const std::string_view value = TakeUntil(text, '|');
-    variables[name] = value.substr(0, value.find('\0'));
+    const std::string given(value.substr(0, value.find('\0')));
+    if (!given.empty()) variables.Set(name, {given});
   }
-  const auto config =
-      detail::ReadEnvironment([&](const char* variable) { return variables[variable]; });
-  if (config.ok()) return CheckConfig(*config);
+  const auto config = detail::MergeSources(variables);
+  if (config.ok()) return CheckConfig(config->config);
   CheckMessage(config.status());
   Check(MessageOf(config.status()).starts_with("HOLDFAST_"), "an error names the variable",
         MessageOf(config.status()));

@@ -10,7 +10,7 @@
 #include "bindings/c/locks.h"
 #include "bindings/c/options.h"
 #include "bindings/c/queue.h"
-#include "config/file.h"
+#include "config/config.h"
 #include "holdfast/c.h"
 #include "holdfast/errors.h"
 

@@ -33,7 +33,6 @@
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
-#include "cli/common/voter_flags.h"
 #include "cli/nodes/local_nodes.h"
 #include "net/system.h"
 #include "nlohmann/json.hpp"
@@ -164,7 +163,7 @@ class PrivateServers {
     if (!nodes.ok()) return nodes.status();
     nodes_.emplace(*std::move(nodes));
     absl::Status status = nodes_->Start(kPrivateServers);
-    for (const LocalServer& server : nodes_->servers()) options.nodes.push_back(server.url());
+    options.flags.Set(setting::kNodes.flag, {JoinUrls(nodes_->servers())});
     options.private_servers = true;
     if (!status.ok()) nodes_.reset();  // Start() has cleaned up.
     return status;
@@ -179,7 +178,7 @@ absl::Status CheckFlags(const BenchCommand& command) {
     return absl::InvalidArgumentError("--duration: must be longer than 0s");
   }
   if (std::isnan(command.plan.rate)) return absl::InvalidArgumentError("--rate: must be a number");
-  if (command.private_servers && FlagsNameVoters(command.common)) {
+  if (command.private_servers && command.common.flags.FlagsNameServers()) {
     return absl::InvalidArgumentError(
         "--private starts its own servers, and --nodes, --cluster or --sentinel names others: "
         "choose one");

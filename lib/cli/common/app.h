@@ -14,6 +14,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "cli/common/exit_codes.h"
+#include "config/sources.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
@@ -60,28 +61,14 @@ Command AddSchedule(CLI::App& app);
 std::vector<Command> AddJobs(CLI::App& app);
 std::vector<Command> AddNodes(CLI::App& app);
 
-// Options that are not given come from environment variables, and otherwise from the file.
+namespace setting = detail::setting;
+
 struct CommonOptions {
-  std::string config;                  // The file.
-  std::string config_format;           // The tool that the file belongs to.
-  std::vector<std::string> nodes;      // The URLs of all --nodes.
-  std::vector<std::string> clusters;   // A list of URLs for each --cluster.
-  std::vector<std::string> sentinels;  // A list of URLs for each --sentinel.
-  std::vector<std::string> sentinel_masters;
-  std::string password_file;
-  std::string password_command;
-  bool private_servers = false;  // The program has started `nodes`, which have no password.
-  std::optional<int> seats;
-  std::optional<int> groups;
-  std::optional<std::string> key_prefix;
-  bool takes_locks = false;  // Only such a command records its key prefix on the servers.
-  std::string owner;
+  detail::Sources flags;         // Those of the table of settings.
+  bool private_servers = false;  // The program has started the nodes, which have no password.
+  bool takes_locks = false;      // Only such a command records its key prefix on the servers.
   std::string job;    // The command that runs under the lock. Others see its name beside the owner.
   pid_t process = 0;  // The process that holds the lock, if it is not this one.
-  std::string max_ttl;
-  std::string membership;
-  std::string pause_for_pollers;
-  bool new_installation = false;
   bool json = false;
   bool has_warned = false;  // Warnings about these settings were printed, or are not wanted.
 };
@@ -110,10 +97,6 @@ struct WaitOptions {
 void AddJson(CLI::App& app, bool& json);
 
 void AddCommonOptions(CLI::App& app, CommonOptions& options);
-
-// Returns the words that give another process these options, but for `json`, the servers and
-// their logins.
-std::vector<std::string> ToWords(const CommonOptions& options);
 
 // Adds NAME..., the names of one lock.
 CLI::Option* AddNames(CLI::App& app, std::vector<std::string>& names);

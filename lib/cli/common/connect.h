@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_CLI_COMMON_CONNECT_H_
 #define HOLDFAST_CLI_COMMON_CONNECT_H_
 
+#include <chrono>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -22,6 +23,9 @@ struct Settings {
 // that is wrong, and has the exit code kExitConfig if it is not a flag.
 absl::StatusOr<Settings> ReadSettings(const CommonOptions& options);
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
+
+// Returns the `max_ttl` of the settings, which need not name a server. The default after an error.
+std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options);
 
 // Returns who uses the program, for others to see: the --owner, or "alice@host".
 std::string WhoAsks(const CommonOptions& options);

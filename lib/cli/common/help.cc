@@ -8,8 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "cli/common/exit_codes.h"
+#include "config/settings.h"
 
 namespace holdfast::cli {
 namespace {
@@ -57,15 +59,27 @@ std::string Section(const std::string& title, const std::string& entries) {
 bool IsArgument(const CLI::Option* option) { return option->get_positional(); }
 bool IsServerOption(const CLI::Option* option) { return option->get_group() == kServerOptions; }
 
-std::string OptionEntry(const CLI::Option& option) {
+std::string OptionNames(const CLI::Option& option, const char* separator) {
   std::vector<std::string> names;
   for (const std::string& name : option.get_snames()) names.push_back("-" + name);
   for (const std::string& name : option.get_lnames()) names.push_back("--" + name);
-  std::string name = names.empty() ? option.get_name(true) : absl::StrJoin(names, ",");
-  if (!names.empty() && option.get_items_expected_max() > 0) name += " " + option.get_type_name();
-  std::string text = option.get_description();
-  if (!option.get_default_str().empty()) text += " (default: " + option.get_default_str() + ")";
-  return Entry(name, text);
+  return absl::StrJoin(names, separator);
+}
+
+std::string OptionValue(const CLI::Option& option) {
+  return option.get_items_expected_max() > 0 ? option.get_type_name() : "";
+}
+
+std::string OptionHelp(const CLI::Option& option) {
+  const std::string usual = option.get_default_str();
+  return option.get_description() + (usual.empty() ? "" : " (default: " + usual + ")");
+}
+
+std::string OptionEntry(const CLI::Option& option) {
+  if (IsArgument(&option)) return Entry(option.get_name(true), OptionHelp(option));
+  const std::string value = OptionValue(option);
+  const std::string placeholder = value.empty() ? "" : " " + value.substr(0, value.find(':'));
+  return Entry(OptionNames(option, ",") + placeholder, OptionHelp(option));
 }
 
 template <class Filter>
@@ -139,11 +153,14 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
       Entry("HOLDFAST_INSTANT", "The scheduled time in UTC") +
       Entry("HOLDFAST_RESULT", "The result, such as \"exit 3\" or \"timeout\"") +
       Entry("HOLDFAST_REASON", "The cause of the failure, in words");
+  std::string read;
+  for (const detail::Setting& each : detail::AllSettings()) {
+    const auto& [key, flag, variable] = each.names;
+    if (*flag == '\0' && *variable != '\0') read += Entry(variable, each.help);
+  }
   return "Variables that run and elect set for their command:\n" + set +
          Section("Variables for the onFailure command of a scheduled job", on_failure) +
-         Section("Variables that holdfast reads (for more, see holdfast help servers)",
-                 Entry("HOLDFAST_ACKNOWLEDGED_WARNINGS",
-                       "Comma-separated server warnings to suppress"));
+         Section("Variables that holdfast reads (for more, see holdfast help servers)", read);
 }
 
 struct HelpTopic {
@@ -172,6 +189,46 @@ std::string CommonHelp(const CLI::App& app) {
   return Section("Help topics (holdfast help TOPIC)", topics) + "\n" + ExitCodeHelp();
 }
 
+// Returns the fields PLACEHOLDER and CHOICES.
+std::string IndexOfValue(const std::string& value) {
+  if (value.find(':') == value.npos) return value + "|";
+  return absl::StrReplaceAll(value, {{"|", " "}, {":", "|"}});
+}
+
+// `path` is the full name of the command, such as "nodes up".
+std::string IndexOfCommand(const CLI::App& app, const std::string& path) {
+  std::string lines;
+  for (const CLI::Option* const option : app.get_options()) {
+    if (IsArgument(option)) continue;
+    const std::string names = OptionNames(*option, " ");
+    std::string excluded = option->get_expected_max() > 1 ? "" : names;
+    for (const CLI::Option* other : option->get_excludes()) {
+      excluded += " " + OptionNames(*other, " ");
+    }
+    absl::StrAppend(&lines, "option|", path, "|", names, "|", IndexOfValue(OptionValue(*option)),
+                    "|", excluded, "|", OptionHelp(*option), "\n");
+  }
+  for (const CLI::App* const sub : app.get_subcommands({})) {
+    const std::string& name = sub->get_name();
+    absl::StrAppend(&lines, "command|", path, "|", name, "|", UsageOf(*sub), "|||",
+                    SummaryAndUsage(*sub).first, "\n",
+                    IndexOfCommand(*sub, path.empty() ? name : path + " " + name));
+  }
+  return lines;
+}
+
+std::string IndexOfProgram(const CLI::App& program) {
+  std::string lines = IndexOfCommand(program, "");
+  for (const HelpTopic& topic : kHelpTopics) {
+    absl::StrAppend(&lines, "topic||", topic.name, "||||", topic.summary, "\n");
+  }
+  for (const detail::Setting& each : detail::AllSettings()) {
+    absl::StrAppend(&lines, "setting|", each.names.key, "|", each.names.flag, "|",
+                    IndexOfValue(each.value), "|", each.names.variable, "|", each.help, "\n");
+  }
+  return lines;
+}
+
 }  // namespace
 
 std::string HelpFormatter::make_help(const CLI::App* app, std::string /*name*/,
@@ -195,7 +252,7 @@ std::string TopicHelp(const CLI::App& program, const std::string& topic) {
   for (const HelpTopic& each : kHelpTopics) {
     if (each.name == topic) return each.page(program);
   }
-  return "";
+  return topic == "index" ? IndexOfProgram(program) : "";
 }
 
 }  // namespace holdfast::cli

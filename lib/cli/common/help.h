@@ -25,6 +25,13 @@ class HelpFormatter final : public CLI::FormatterBase {
 std::vector<std::string> HelpTopics();
 
 // Returns such a page, or an empty text if `topic` is none. `program` has all commands.
+//
+// The unlisted topic "index" is for the completions and scripts/reference.py. Its lines are:
+//   command|PARENT|NAME|USAGE|||TEXT
+//   option|COMMAND|NAMES|PLACEHOLDER|CHOICES|OPTIONS THAT CANNOT FOLLOW|TEXT
+//   topic||NAME||||TEXT
+//   setting|KEY|FLAG|PLACEHOLDER|CHOICES|VARIABLE|TEXT
+// An option's choices are part of its type name, as in "ACTION:term|kill|ignore".
 std::string TopicHelp(const CLI::App& program, const std::string& topic);
 
 }  // namespace holdfast::cli

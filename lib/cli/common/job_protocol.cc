@@ -69,12 +69,7 @@ struct FieldReader {
 
 template <class Order, class Options, class Visitor>
 void VisitFields(Order& order, Options& options, Visitor& visit) {
-  visit("node", options.nodes);
-  visit("cluster", options.clusters);
-  visit("sentinel", options.sentinels);
-  visit("sentinel_master", options.sentinel_masters);
-  visit("password_file", options.password_file);
-  visit("password_command", options.password_command);
+  visit("flag", options.flags.entries);
   visit("env", order.settings.env);
   visit("dir", order.settings.dir);
   visit("user", order.settings.user);

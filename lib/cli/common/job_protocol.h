@@ -42,12 +42,12 @@ struct JobOrder {
   bool failed_before = false;
 };
 
-// Returns "NAME=value" for the environment of the child. It carries the order, the servers and
-// their logins, because every user can read arguments, and these may contain passwords.
+// Returns "NAME=value" for the environment of the child. It carries the order and the flags of the
+// settings, because every user can read arguments, and these may contain passwords.
 std::string OrderVariable(const JobOrder& order, const CommonOptions& options);
 
 // Takes that variable out of the environment, so that the job's command does not get it, and adds
-// the servers to `options`. Returns nullopt if a user has started this process.
+// the flags to `options`. Returns nullopt if a user has started this process.
 std::optional<JobOrder> InheritFromParent(CommonOptions& options);
 
 // The socket between the scheduler and the process of one attempt.

@@ -100,8 +100,8 @@ absl::StatusOr<Credentials> OrLastOfProcess(const std::string& key,
 
 class LoginFollower {
  public:
-  LoginFollower(Reread reread, ConfiguredLogins logins)
-      : reread_(std::move(reread)), logins_(std::move(logins)) {}
+  LoginFollower(std::optional<LoginFile> file, const ConfiguredLogins& logins)
+      : file_(std::move(file)), in_file_(logins), logins_(logins) {}
 
   // `asked` has the user that the client falls back on.
   absl::StatusOr<Credentials> Fetch(const std::string& key, const Endpoint& asked) {
@@ -111,7 +111,7 @@ class LoginFollower {
     if (login.provider) result = login.provider(login.server);
     if (!result.ok()) problem = result.status();
     result = OrLastOfProcess(key, std::move(result));
-    Note(key, problem, result.ok() && !result->password.empty());
+    WarnOnce(key, problem, result.ok() && !result->password.empty());
     if (!result.ok()) return result;
     result->username = login.server.username;
     if (result->username.empty() && !asked.username.empty()) result->username = "default";
@@ -121,28 +121,37 @@ class LoginFollower {
  private:
   // Sets `login` to the latest settings that could be read.
   absl::Status Refresh(const std::string& key, ConfiguredLogin& login) {
-    absl::Status problem;
-    ConfiguredLogins fresh;
-    if (reread_) {
-      const absl::StatusOr<ClientOptions> options = reread_();
-      if (options.ok()) fresh = LoginsIn(*options);
-      problem = options.status();
-      if (problem.ok() && !fresh.contains(key)) {
-        problem = absl::NotFoundError("the configuration file no longer names it");
-      }
-    }
+    absl::Status problem = RereadFile();
     const std::lock_guard lock(mutex_);
-    if (fresh.contains(key)) logins_[key] = fresh[key];
+    if (in_file_.contains(key)) {
+      logins_[key] = in_file_[key];
+    } else if (file_) {
+      problem.Update(absl::NotFoundError("the configuration file no longer names it"));
+    }
     login = logins_[key];
     return problem;
   }
 
-  void Note(const std::string& key, const absl::Status& problem, bool has_password) {
+  // A file may refer to variables, which the program does not change once it has threads.
+  absl::Status RereadFile() {
     std::unique_lock lock(mutex_);
-    if (has_password) served_.insert(key);
+    const std::optional<LoginFile> file = file_;
+    lock.unlock();  // A file system that hangs must not block later calls.
+    if (!file || !detail::HasChanged(file->origin)) return absl::OkStatus();
+    auto fresh = detail::LoadConfigFile(file->path, file->format, detail::Overrides::All());
+    if (!fresh.ok()) return fresh.status();
+    if (file->fallback) detail::UseDefaultPassword(*file->fallback, fresh->config.locks);
+    lock.lock();
+    file_->origin = fresh->origin;
+    in_file_ = LoginsIn(fresh->config.locks);
+    return absl::OkStatus();
+  }
+
+  void WarnOnce(const std::string& key, const absl::Status& problem, bool has_password) {
+    std::unique_lock lock(mutex_);
     if (problem.ok()) failing_.erase(key);
     // Without an earlier password there is none to keep, and the client reports the failure.
-    if (problem.ok() || !served_.contains(key)) return;
+    if (problem.ok() || !has_password) return;
     const bool is_news = failing_.empty();
     failing_.insert(key);
     lock.unlock();
@@ -151,10 +160,10 @@ class LoginFollower {
                              ", so the last one stays in use: ", problem.message()));
   }
 
-  const Reread reread_;
   std::mutex mutex_;  // For all members below.
-  ConfiguredLogins logins_;
-  std::set<std::string> served_;
+  std::optional<LoginFile> file_;
+  ConfiguredLogins in_file_;  // As of `file_->origin`.
+  ConfiguredLogins logins_;   // The last ones in use.
   std::set<std::string> failing_;
 };
 
@@ -221,9 +230,9 @@ bool UsesDefaultPassword(const ClientOptions& options) {
                              [&](const auto& entry) { return entry.second.source() == fallback; });
 }
 
-void FollowLogins(Reread reread, ClientOptions& options) {
-  const bool rereads = reread != nullptr;
-  const auto follower = std::make_shared<LoginFollower>(std::move(reread), LoginsIn(options));
+void FollowLogins(std::optional<LoginFile> file, ClientOptions& options) {
+  const bool rereads = file.has_value();
+  const auto follower = std::make_shared<LoginFollower>(std::move(file), LoginsIn(options));
   const auto provider_for = [&follower](const std::string& key) {
     return [follower, key](const Endpoint& server) { return follower->Fetch(key, server); };
   };

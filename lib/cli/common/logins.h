@@ -2,10 +2,12 @@
 #ifndef HOLDFAST_CLI_COMMON_LOGINS_H_
 #define HOLDFAST_CLI_COMMON_LOGINS_H_
 
-#include <functional>
+#include <optional>
+#include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "config/config.h"
+#include "config/passwords.h"
 #include "holdfast/options.h"
 
 namespace holdfast::cli {
@@ -20,13 +22,18 @@ void PrefetchPasswords(const ClientOptions& options);
 // Whether a voter uses the default password, because it has none of its own.
 bool UsesDefaultPassword(const ClientOptions& options);
 
-// Returns the options as the configuration file has them now. Runs on background threads.
-using Reread = std::function<absl::StatusOr<ClientOptions>()>;
+// The configuration file that names the servers.
+struct LoginFile {
+  std::string path;  // Absolute, with its #section.
+  ConfigFormat format;
+  detail::FileOrigin origin;
+  std::optional<detail::PasswordSource> fallback = {};  // From a flag or a variable.
+};
 
-// Replaces the providers of `options` by ones that call `reread` first, unless it is empty. If that
-// fails, or a server is gone from its result, the server's last settings apply. A failure after a
+// Replaces the providers of `options` by ones that first read `file` again if it has changed. If
+// that fails, or a server is gone from it, the server's last settings apply. A failure after a
 // success is reported on stderr, once until all providers work again.
-void FollowLogins(Reread reread, ClientOptions& options);
+void FollowLogins(std::optional<LoginFile> file, ClientOptions& options);
 
 // Lets clients that start at the same time with these options share one run of a password command.
 void ShareLogins(ClientOptions& options);

@@ -18,7 +18,7 @@
 #include "cli/jobs_file/crontab_line.h"
 #include "cli/jobs_file/job_keys.h"
 #include "cli/jobs_file/jobs.h"
-#include "config/environment.h"
+#include "config/sources.h"
 
 namespace holdfast::cli {
 namespace {

@@ -161,7 +161,7 @@ void AddJobsFormat(CLI::App& app, JobsFormat& format) {
   app.add_option_function<std::string>("--format", choose,
                                        "Format of the jobs file: auto (default), yaml (also JSON), "
                                        "crontab, or system-crontab (with user names)")
-      ->type_name("FORMAT");
+      ->type_name("FORMAT:auto|yaml|crontab|system-crontab");
 }
 
 absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,

@@ -168,7 +168,7 @@ void AddLossOptions(CLI::App& app, RunCommand& run) {
          "--on-lost", [&run](const std::string& text) { run.on_lost = ParseOnLost(text); },
          "How to stop the command if the lock is lost: term (SIGTERM, then SIGKILL; the default), "
          "kill (SIGKILL), or ignore (let it continue)")
-      ->type_name("ACTION");
+      ->type_name("ACTION:term|kill|ignore");
   AddDuration(
       app, "--grace", run.grace,
       "Time between SIGTERM and SIGKILL (default: 2s, or a quarter of the TTL if that is shorter)");
@@ -203,7 +203,7 @@ void AddOnceOptions(CLI::App& app, RunCommand& run) {
          "--overlap", [&run](const std::string& text) { run.overlap = ParseOverlap(text); },
          "With --once-per or --once-at, if the previous run is still in progress: skip (default), "
          "queue or allow")
-      ->type_name("POLICY");
+      ->type_name("POLICY:skip|queue|allow");
   app.add_option_function<std::string>(
          "--catch-up-to",
          [&run](const std::string& text) { run.catch_up_to = ParseInstant("--catch-up-to", text); },

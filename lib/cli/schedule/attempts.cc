@@ -22,7 +22,7 @@ JobAttempts::JobAttempts(asio::io_context& io, detail::SchedulerIo& driver, JobL
       log_(log),
       common_(std::move(common)),
       prefix_output_(prefix_output) {
-  common_.new_installation = false;  // The scheduler applies it at its start.
+  common_.flags.Set(setting::kNewInstallation.flag, {});  // The scheduler applies it at its start.
 }
 
 void JobAttempts::Start(const Job& job, const core::JobAttempt& attempt) {

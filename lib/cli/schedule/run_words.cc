@@ -19,12 +19,9 @@ namespace {
 
 constexpr char kThisProgram[] = "/proc/self/exe";
 
-// `options` are further words for `holdfast run`.
 std::vector<std::string> WordsFor(const Job& job, JobRecord::Time planned,
-                                  std::chrono::milliseconds wait, Overlap overlap,
-                                  const std::vector<std::string>& options) {
+                                  std::chrono::milliseconds wait, Overlap overlap) {
   std::vector<std::string> words = {"holdfast", "run", "--once-at=" + InUtc(planned)};
-  words.insert(words.end(), options.begin(), options.end());
   const auto add_time = [&words](const char* flag, std::chrono::milliseconds time) {
     if (time.count() > 0) words.push_back(absl::StrCat(flag, "=", time.count(), "ms"));
   };
@@ -55,8 +52,7 @@ absl::StatusOr<pid_t> SpawnJob(const Job& job, const core::JobAttempt& attempt, 
                                const CommonOptions& common) {
   // The scheduler does the waiting for a previous run.
   const Overlap overlap = job.options.overlap == Overlap::kAllow ? Overlap::kAllow : Overlap::kSkip;
-  std::vector<std::string> words =
-      WordsFor(job, attempt.planned, attempt.wait, overlap, ToWords(common));
+  std::vector<std::string> words = WordsFor(job, attempt.planned, attempt.wait, overlap);
   const int channel = order.channel;
   std::vector<std::string> environment = EnvironmentFor(job, std::move(order), common);
   posix_spawnattr_t attributes;
@@ -80,8 +76,7 @@ absl::StatusOr<pid_t> SpawnJob(const Job& job, const core::JobAttempt& attempt, 
 }
 
 absl::Status ExecJobNow(const Job& job, const CommonOptions& common) {
-  std::vector<std::string> words =
-      WordsFor(job, detail::UnixNow(), {}, job.options.overlap, ToWords(common));
+  std::vector<std::string> words = WordsFor(job, detail::UnixNow(), {}, job.options.overlap);
   std::vector<std::string> environment = EnvironmentFor(job, {}, common);
   execve(kThisProgram, PointersTo(words).data(), PointersTo(environment).data());
   return SystemError("cannot start the job");

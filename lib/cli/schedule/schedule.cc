@@ -216,8 +216,8 @@ struct ScheduleCommand : RunnerOptions {
 
 int CheckJobsFile(const ScheduleCommand& command) {
   const bool json = command.common.json;
-  const ClientOptions client = MakeClientOptions(command.common).value_or(ClientOptions());
-  const absl::StatusOr<JobsFile> jobs = ReadJobs(command.file, command.format, client.max_ttl);
+  const absl::StatusOr<JobsFile> jobs =
+      ReadJobs(command.file, command.format, ConfiguredMaxTtl(command.common));
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   return PrintJobsFile(*jobs, json) ? kExitOk : kExitSystem;

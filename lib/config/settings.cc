@@ -1,0 +1,200 @@
+#include "config/settings.h"
+
+#include <chrono>
+#include <variant>
+#include <vector>
+
+#include "base/time.h"
+#include "config/servers.h"
+#include "lock/core/limits.h"
+#include "lock/core/nodes/seats.h"
+#include "lock/core/nodes/server_info.h"
+
+namespace holdfast::detail {
+namespace {
+
+// The parser for a member that needs no other check than its bounds.
+template <auto member, std::int64_t low = 0, std::int64_t high = 0>
+Row Into(ClientOptions& options) {
+  return {"", &(options.*member), low, high};
+}
+
+// The parser that calls `read`.
+template <void (*read)(const ConfigValue&, ConfigReader&, ClientOptions&)>
+Row Using(ClientOptions& options) {
+  return {"", [&options](const auto& value, auto& reader) { read(value, reader, options); }};
+}
+
+void ReadPause(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  if (value.text == "auto") {
+    options.pause_for_pollers = PauseForPollers::kAuto;
+  } else if (value.text == "always") {
+    options.pause_for_pollers = PauseForPollers::kAlways;
+  } else if (value.text == "never") {
+    options.pause_for_pollers = PauseForPollers::kNever;
+  } else {
+    reader.Report(value, "must be auto, always or never");
+  }
+}
+
+// Only a file's prefix must be free of control characters.
+void ReadKeyPrefix(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  const std::int64_t most = value.is_in_file() ? core::kMaxNameBytes : 0;
+  reader.Put(value, {"", &options.key_prefix, 0, most});
+  options.prefix_check.implied.reset();
+}
+
+void AddWarningNames(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  std::vector<std::string>& names = options.acknowledged_warnings;
+  reader.Put(value.is_in_file() ? value : ListOfUrls(value.text), {"", &names});
+  std::erase(names, "");
+  const absl::Status known = core::CheckWarningNames(names);
+  if (!known.ok()) reader.Report(value, MessageOf(known));
+}
+
+constexpr Setting kSettingsTable[] = {
+    {setting::kConfig, "FILE",
+     "Configuration file in YAML or JSON. If no option or variable names a file or a server, "
+     "holdfast reads ~/.config/holdfast.yaml or /etc/holdfast.yaml"},
+    {setting::kConfigFormat, "FORMAT:auto|holdfast|loopback|deepstream|node-redis|alova",
+     "Format of the configuration file: auto, holdfast, loopback, deepstream, node-redis or alova "
+     "(default: auto)"},
+    {setting::kNodes, "URL,URL", "The complete list of independent Redis or Valkey servers",
+     nullptr, Setting::kRepeatable},
+    {setting::kCluster, "URL,URL",
+     "One or more nodes of a Redis Cluster. A single cluster has --seats votes. With several "
+     "clusters, or with --nodes, each cluster has one vote. Locks ignore the variable if "
+     "HOLDFAST_NODES or the file lists nodes",
+     nullptr, Setting::kRepeatable},
+    {setting::kSentinel, "URL,URL",
+     "All Sentinels of one group, which has one vote. The default port is 26379. Credentials in "
+     "these URLs are used for the Sentinels. Locks ignore the variable if HOLDFAST_NODES or the "
+     "file lists nodes",
+     nullptr, Setting::kRepeatable},
+    {setting::kSentinelMaster, "NAME",
+     "Master name of the Sentinel group. To set the login and database of the data servers, write "
+     "redis://USER:PASSWORD@NAME/DB, or rediss:// for TLS",
+     nullptr, Setting::kRepeatable},
+    {setting::kCache, "URL", "The server of the library's cache, which the program does not use"},
+    {setting::kSeats, "N",
+     "Number of votes (seats) of a single cluster, 1 to 7. Must be the same for all clients "
+     "(default: 3)",
+     Into<&ClientOptions::seats, 1, core::kMaxSeats>},
+    {setting::kGroups, "G",
+     "Spread the locks of a single cluster over this many groups of seats, 1 to 16. Must be the "
+     "same for all clients (default: 1)",
+     Into<&ClientOptions::groups, 1, core::kMaxSeatGroups>},
+    {setting::kPasswordFile, "FILE",
+     "File that contains the password for servers that have none in their URL, except Sentinels. "
+     "The file is reread every 10s and for each new connection"},
+    {setting::kPasswordCommand, "TEXT",
+     "Shell command that prints the password, instead of --password-file. The command runs every "
+     "150s, and whenever a server rejects the password"},
+    {setting::kMaxTtl, "TIME",
+     "Longest TTL that a lock may have, 10ms to 24h. A server that may have lost locks grants none "
+     "for this long. Must be the same for all clients (default: 30s)",
+     Into<&ClientOptions::max_ttl, core::kMinTtl.count(), kDay>},
+    {{"membership", "--membership", "HOLDFAST_MEMBERSHIP"},
+     "TEXT",
+     "Name for this set of servers. Set it if clients reach the servers under different addresses "
+     "(default: the list of addresses)",
+     Into<&ClientOptions::membership, 0, core::kMaxMembershipBytes>},
+    {{"pauseForPollers", "--pause-for-pollers", "HOLDFAST_PAUSE_FOR_POLLERS"},
+     "WHEN:auto|always|never",
+     "When a lock's queue pauses for 300ms every 9s, so that polling clients can get the lock: "
+     "always, never, or auto, which pauses only if polling clients are detected (default: auto)",
+     Using<ReadPause>},
+    {setting::kNewInstallation, "",
+     "Skip the one-time safety wait (--max-ttl) on new servers. Use this only if the servers have "
+     "never granted a lock. If a server is empty because it has lost its data, two clients may get "
+     "the same lock",
+     Into<&ClientOptions::new_installation>},
+    {setting::kKeyPrefix, "TEXT", "Prefix of the Redis keys of locks (default: lock:)",
+     Using<ReadKeyPrefix>, Setting::kMayBeEmpty},
+    {setting::kOwner, "TEXT",
+     "The holder's name, as other clients see it (default: HOST:PID, to which the program adds "
+     "USER COMMAND)",
+     Into<&ClientOptions::owner, 0, core::kMaxOwnerBytes>},
+    {{"label"},
+     "TEXT",
+     "What follows HOST:PID in the default name of the holder",
+     Into<&ClientOptions::label, 0, core::kMaxLabelBytes>},
+    {{"acknowledgedWarnings", "", "HOLDFAST_ACKNOWLEDGED_WARNINGS"},
+     "NAME,NAME",
+     "Server warnings to suppress. The variable is comma-separated, and adds to the file's list",
+     Using<AddWarningNames>},
+    {{"clientName"},
+     "TEXT",
+     "Name of the connections in CLIENT LIST",
+     Into<&ClientOptions::client_name, kWord>},
+    {{"connectTimeout"},
+     "TIME",
+     "Time limit for connecting to a server (default: 5s)",
+     Into<&ClientOptions::connect_timeout, 1, kHour>},
+    {{"commandTimeout"},
+     "TIME",
+     "Time limit for each reply (default: 2s)",
+     Into<&ClientOptions::command_timeout, 1, kHour>},
+    {{"clusterNodeTimeout"},
+     "TIME",
+     "The cluster-node-timeout of a cluster whose servers do not allow CONFIG GET",
+     Into<&ClientOptions::cluster_node_timeout, 0, 600'000>},
+    {{"driftFactor"},
+     "NUMBER",
+     "Fraction by which a server's clock may run faster than the client's (default: 0.01)",
+     Into<&ClientOptions::drift_factor>},
+    {{"tolerateForgetful"},
+     "N",
+     "How many servers may silently lose their locks within one TTL without causing two holders. "
+     "With a higher value, more servers must grant each lock (default: 0)",
+     Into<&ClientOptions::tolerate_forgetful, 0, 14>},
+    {{"fencing"},
+     "",
+     "Whether locks get fencing tokens (default: true)",
+     Into<&ClientOptions::fencing>},
+    {{"trustPersistence"},
+     "",
+     "Whether a server that writes every change to disk before it replies may grant locks "
+     "immediately after a restart (default: true)",
+     Into<&ClientOptions::trust_persistence>},
+};
+
+// Only a file may give a time as a plain number.
+absl::Status CheckTimeText(const char* source, const std::string& text, const Row& row) {
+  const auto time = core::ParseDuration(text);
+  if (!time.ok()) {
+    // The parser's error quotes the text, which may be a misplaced URL.
+    const bool plain = text.find_first_of(":@=") == text.npos;
+    return ConfigError(source, plain ? MessageOf(time.status()) : "is not a duration, such as 30s");
+  }
+  if (time->count() >= row.low && time->count() <= row.high) return absl::OkStatus();
+  return ConfigError(source, "must be " + TimeBounds(row));
+}
+
+}  // namespace
+
+std::span<const Setting> AllSettings() { return kSettingsTable; }
+
+Table SettingRows(ClientOptions& options) {
+  Table rows;
+  for (const Setting& setting : kSettingsTable) {
+    if (setting.parser == nullptr || *setting.names.key == '\0') continue;
+    rows.push_back(setting.parser(options));
+    rows.back().key = setting.names.key;
+  }
+  return rows;
+}
+
+absl::Status ParseSetting(const Setting& setting, const char* source, const std::string& text,
+                          ClientOptions& options) {
+  if (setting.parser == nullptr) return absl::OkStatus();
+  const Row row = setting.parser(options);
+  if (std::holds_alternative<std::chrono::milliseconds*>(row.to)) {
+    if (absl::Status status = CheckTimeText(source, text, row); !status.ok()) return status;
+  }
+  ConfigReader reader(source, false);
+  reader.Put({.kind = ConfigValue::kText, .text = text}, row);
+  return reader.status();
+}
+
+}  // namespace holdfast::detail

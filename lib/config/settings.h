@@ -1,0 +1,72 @@
+// The table of the client's settings. Flags, variables, the keys of Holdfast's own files, --help,
+// the completions, the man page and docs/reference all come from it.
+#ifndef HOLDFAST_CONFIG_SETTINGS_H_
+#define HOLDFAST_CONFIG_SETTINGS_H_
+
+#include <span>
+#include <string>
+
+#include "absl/status/status.h"
+#include "config/reader.h"
+#include "holdfast/options.h"
+
+namespace holdfast::detail {
+
+// The names of a setting. A source that cannot give the setting has an empty name.
+struct SettingNames {
+  const char* key = "";
+  const char* flag = "";
+  const char* variable = "";
+};
+
+// The settings that code outside the table refers to.
+namespace setting {
+inline constexpr SettingNames kConfig = {"", "--config", "HOLDFAST_CONFIG"};
+inline constexpr SettingNames kConfigFormat = {"", "--config-format", "HOLDFAST_CONFIG_FORMAT"};
+inline constexpr SettingNames kNodes = {"nodes", "--nodes", "HOLDFAST_NODES"};
+inline constexpr SettingNames kCluster = {"cluster", "--cluster", "HOLDFAST_CLUSTER"};
+inline constexpr SettingNames kSentinel = {"sentinel", "--sentinel", "HOLDFAST_SENTINEL"};
+inline constexpr SettingNames kSentinelMaster = {"", "--sentinel-master",
+                                                 "HOLDFAST_SENTINEL_MASTER"};
+inline constexpr SettingNames kCache = {"cache", "", "HOLDFAST_CACHE"};
+inline constexpr SettingNames kSeats = {"seats", "--seats"};
+inline constexpr SettingNames kGroups = {"groups", "--groups"};
+inline constexpr SettingNames kPasswordFile = {"passwordFile", "--password-file",
+                                               "HOLDFAST_PASSWORD_FILE"};
+inline constexpr SettingNames kPasswordCommand = {"passwordCommand", "--password-command",
+                                                  "HOLDFAST_PASSWORD_COMMAND"};
+inline constexpr SettingNames kMaxTtl = {"maxTtl", "--max-ttl", "HOLDFAST_MAX_TTL"};
+inline constexpr SettingNames kNewInstallation = {"newInstallation", "--new-installation"};
+inline constexpr SettingNames kKeyPrefix = {"keyPrefix", "--key-prefix"};
+inline constexpr SettingNames kOwner = {"owner", "--owner"};
+}  // namespace setting
+
+struct Setting {
+  enum Form {
+    kSingle,  // An empty flag counts as not given.
+    kMayBeEmpty,
+    kRepeatable,
+  };
+
+  SettingNames names;
+  // The placeholder in --help, with the choices, if any: "WHEN:always|never". Empty for a Boolean.
+  const char* value;
+  const char* help;
+  // Returns where the value goes, and its bounds. Null for the settings that choose the file, the
+  // servers and their password, which depend on each other (sources.cc and own.cc).
+  Row (*parser)(ClientOptions& options) = nullptr;
+  Form form = kSingle;
+};
+
+std::span<const Setting> AllSettings();
+
+// Returns the rows that read these settings from a file.
+Table SettingRows(ClientOptions& options);
+
+// Applies the text of a flag or a variable. Errors begin with `source`, its name.
+absl::Status ParseSetting(const Setting& setting, const char* source, const std::string& text,
+                          ClientOptions& options);
+
+}  // namespace holdfast::detail
+
+#endif  // HOLDFAST_CONFIG_SETTINGS_H_

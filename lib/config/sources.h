@@ -1,0 +1,62 @@
+// Merges flags, variables and a file into one configuration (docs/configuration.md, Precedence).
+#ifndef HOLDFAST_CONFIG_SOURCES_H_
+#define HOLDFAST_CONFIG_SOURCES_H_
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "config/config.h"
+#include "config/settings.h"
+
+namespace holdfast::detail {
+
+// Reads a variable of this process. Strips line ends, as $(cat FILE) does in a shell: files with
+// secrets often end with one.
+std::string GetVariable(const char* variable);
+
+// The flags and variables that are given.
+struct Sources {
+  // Such as {"--seats", "5"} and {"HOLDFAST_MAX_TTL", "1m"}. A flag may occur several times.
+  std::vector<std::pair<std::string, std::string>> entries = {};
+
+  void AddProcessVariables();
+  void Set(std::string_view name, const std::vector<std::string>& texts);
+
+  std::vector<std::string> All(std::string_view name) const;
+  std::string Text(std::string_view name) const;  // All texts, with commas between them.
+  bool Has(std::string_view name) const { return !All(name).empty(); }
+
+  // Returns the name of the setting's flag if that is given, and otherwise of its variable.
+  const char* Winner(const SettingNames& names) const {
+    return Has(names.flag) ? names.flag : names.variable;
+  }
+  std::string Text(const SettingNames& names) const { return Text(Winner(names)); }
+
+  bool FlagsNameServers() const;
+  const char* VariableOfServers() const;  // The first variable that names lock servers, or null.
+  bool NameServers() const { return FlagsNameServers() || VariableOfServers() != nullptr; }
+};
+
+struct MergedConfig {
+  Config config;
+  FileConfig file;  // What the file alone says.
+  bool has_servers_of_file = true;
+};
+
+// Reads the file that `sources` name, applies the variables and the flags, and validates the
+// result, which need not name a server. A variable may be invalid if a flag overrides it.
+// `uses_cache` is false for callers that ignore HOLDFAST_CACHE.
+absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, bool uses_cache = true);
+
+// Adds the name of the file, or else of the servers' variable, to an error about the whole result.
+absl::Status BlameSources(const absl::Status& status, const Sources& sources);
+
+// Whether an error of these functions is caused by a flag.
+bool IsFlagError(const absl::Status& status);
+
+}  // namespace holdfast::detail
+
+#endif  // HOLDFAST_CONFIG_SOURCES_H_

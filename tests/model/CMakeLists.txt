@@ -3,6 +3,7 @@
 # broken as its line says.
 add_library(holdfast_model OBJECT token_model.cc token_moves.cc token_state.cc
   stream_model.cc stream_state.cc)
+target_include_directories(holdfast_model PUBLIC ..)
 # Searches of some million states: -O2 also where the rest is built to be debugged.
 target_compile_options(holdfast_model PRIVATE -O2)
 target_link_libraries(holdfast_model PRIVATE holdfast_flags)

@@ -20,11 +20,6 @@ constexpr char kPing[] = "*1\r\n$4\r\nPING\r\n";  // 14 bytes.
 constexpr char kPong[] = "+PONG\r\n";             // 7 bytes.
 constexpr auto kMoment = 100ms;                   // The wait for events that must not happen.
 
-std::uint16_t PortOf(const ScriptedPeer& peer) {
-  const std::string address = peer.address();
-  return static_cast<std::uint16_t>(std::stoi(address.substr(address.find(':') + 1)));
-}
-
 class ProxyTest : public ::testing::Test {
  protected:
   static std::string Ask(TcpClient& client) {
@@ -35,7 +30,7 @@ class ProxyTest : public ::testing::Test {
   ScriptedPeer peer_{[](const Received& received) {
     return Answer{.bytes = received.argv.at(0) == "PING" ? kPong : received.argv.at(0)};
   }};
-  std::uint16_t target_ = PortOf(peer_);
+  std::uint16_t target_ = peer_.port();
 };
 
 TEST_F(ProxyTest, ForwardsBothWaysAndCounts) {

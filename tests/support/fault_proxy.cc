@@ -1,9 +1,6 @@
 #include "support/fault_proxy.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include <array>
@@ -18,12 +15,6 @@
 
 namespace holdfast::testing {
 namespace {
-
-void Reset(Fd& socket) {
-  const linger at_once{.l_onoff = 1, .l_linger = 0};
-  setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-  socket.Close();
-}
 
 // Messages are small: they fit into the kernel's buffers.
 void SendAll(const Fd& to, std::string_view bytes) {
@@ -45,42 +36,8 @@ std::ostream& operator<<(std::ostream& os, StepFault fault) {
 }
 
 FaultProxy::FaultProxy(std::uint16_t target_port, StepFault fault, int step)
-    : target_port_(target_port),
-      fault_(fault),
-      step_(step),
-      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  for (int attempt = 0; attempt < 20 && !listener_.is_open(); ++attempt) {
-    port_ = FreePort();
-    Listen();  // Fails if another process took the port first.
-  }
-  if (!listener_.is_open()) abort();
-  thread_ = std::thread([this] { Run(); });
-}
-
-FaultProxy::~FaultProxy() {
-  ending_ = true;
-  Wake();
-  thread_.join();
-}
-
-void FaultProxy::Wake() const {
-  if (eventfd_write(wake_.get(), 1) != 0) abort();
-}
-
-void FaultProxy::Listen() {
-  listener_ = BindLoopback(port_);
-  if (listener_.is_open() && listen(listener_.get(), 64) != 0) listener_.Close();
-}
-
-// Address reuse keeps the remains of earlier connections from blocking the port.
-void FaultProxy::ListenAgain() {
-  ShareAddress(true);
-  refusing_ = listen(listener_.get(), 64) != 0;
-}
-
-void FaultProxy::ShareAddress(bool share) const {
-  const int value = share ? 1 : 0;
-  setsockopt(listener_.get(), SOL_SOCKET, SO_REUSEADDR, &value, sizeof value);
+    : LoopbackServer(Port::kReserved), target_port_(target_port), fault_(fault), step_(step) {
+  Start();
 }
 
 std::vector<Argv> FaultProxy::delivered() const {
@@ -88,42 +45,28 @@ std::vector<Argv> FaultProxy::delivered() const {
   return delivered_;
 }
 
-void FaultProxy::Run() {
-  while (!ending_) {
-    Poll();
-    eventfd_t ignored;
-    eventfd_read(wake_.get(), &ignored);
-    for (Link& link : links_) Serve(link);
-    if (!refusing_) Accept();
-    links_.remove_if([](const Link& link) { return !link.client.is_open(); });
-    open_ = static_cast<int>(links_.size());
-    // Not before all was refused that came: it may be the healing that was waited for.
-    if (healing_.exchange(false) && refusing_) ListenAgain();
-  }
+void FaultProxy::Serve() {
+  for (Link& link : links_) Pump(link);
+  links_.remove_if([](const Link& link) { return !link.client.is_open(); });
+  open_ = static_cast<int>(links_.size());
 }
 
-void FaultProxy::Poll() {
-  std::vector<pollfd> polled = {{wake_.get(), POLLIN, 0}};
-  if (!refusing_) polled.push_back({listener_.get(), POLLIN, 0});
+void FaultProxy::AddSockets(std::vector<pollfd>& polled) const {
   for (const Link& link : links_) {
     polled.push_back({link.client.get(), POLLIN, 0});
     if (link.target.is_open()) polled.push_back({link.target.get(), POLLIN, 0});
   }
-  poll(polled.data(), polled.size(), -1);
 }
 
-void FaultProxy::Accept() {
-  Fd client(accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
-  if (!client.is_open()) return;
-  const int on = 1;
-  setsockopt(client.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+void FaultProxy::OnAccepted(Fd client) {
   Link& link = links_.emplace_back();
   link.client = std::move(client);
   link.target = StartConnecting(target_port_);
   if (IsStruck()) Strike(link, Direction::kToTarget, "");
 }
 
-void FaultProxy::Serve(Link& link) {
+void FaultProxy::Pump(Link& link) {
+  if (!link.client.is_open()) return;
   const bool client_goes_on = Read(link.client, link.from_client);
   ForwardAll(link, Direction::kToTarget);
   if (!link.client.is_open()) return;
@@ -174,12 +117,14 @@ void FaultProxy::Strike(Link& link, Direction direction, std::string message) {
   fired_ = true;
   switch (fault_) {
     case StepFault::kRefused:
-      return RefuseAll();
+      SetRefusing(true);
+      for (Link& each : links_) each.client.Reset();
+      return;
     case StepFault::kResetBefore:
-      return Reset(link.client);
+      return link.client.Reset();
     case StepFault::kResetAfter:
       Pass(link, direction, message);
-      return Reset(link.client);
+      return link.client.Reset();
     case StepFault::kCutInside:
       SendAll(direction == Direction::kToTarget ? link.target : link.client,
               std::string_view(message).substr(0, message.size() / 2));
@@ -188,19 +133,11 @@ void FaultProxy::Strike(Link& link, Direction direction, std::string message) {
       link.silent = true;
       return;
     case StepFault::kGarbage:
-      if (message.empty()) return Reset(link.client);
+      if (message.empty()) return link.client.Reset();
       // A request keeps its first byte, or the server would parse it as an inline command.
       message[direction == Direction::kToTarget ? 1 : 0] = '\1';
       return SendAll(direction == Direction::kToTarget ? link.target : link.client, message);
   }
-}
-
-// The port stays taken: a server that another test starts meanwhile would get our client.
-void FaultProxy::RefuseAll() {
-  shutdown(listener_.get(), SHUT_RDWR);
-  ShareAddress(false);
-  refusing_ = true;
-  for (Link& link : links_) Reset(link.client);
 }
 
 }  // namespace holdfast::testing

@@ -13,9 +13,9 @@
 #include <thread>
 #include <vector>
 
+#include "support/loopback_server.h"
 #include "support/proxy.h"
 #include "support/request_parser.h"
-#include "support/socket.h"
 
 namespace holdfast::testing {
 
@@ -39,22 +39,18 @@ inline constexpr StepFault kStepFaults[] = {StepFault::kRefused,    StepFault::k
 //
 // A test runs its conversation with a fault at step 1, 2, 3 …, until a run ends without `fired()`.
 // The proxy is thread-safe.
-class FaultProxy {
+class FaultProxy final : public LoopbackServer {
  public:
   FaultProxy(std::uint16_t target_port, StepFault fault, int step);
-  ~FaultProxy();
-  FaultProxy(const FaultProxy&) = delete;
-  FaultProxy& operator=(const FaultProxy&) = delete;
-
-  std::uint16_t port() const { return port_; }
-  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
-  std::string url() const { return "redis://" + address(); }
+  ~FaultProxy() override { Stop(); }
 
   bool fired() const { return fired_; }
   int open_connections() const { return open_; }
 
   // Accepts connections again. Silent connections stay silent.
-  void Heal() { healing_ = true, Wake(); }
+  void Heal() {
+    Do([this] { SetRefusing(false); });
+  }
 
   // The requests that went to the server so far, whole and unharmed.
   std::vector<Argv> delivered() const;
@@ -68,43 +64,30 @@ class FaultProxy {
     bool silent = false;
   };
 
-  void Wake() const;
-  void Run();
-  void Poll();
-  void Listen();
-  void ListenAgain();
-  void ShareAddress(bool share) const;
-  void Accept();
-  void Serve(Link& link);
+  void AddSockets(std::vector<pollfd>& polled) const override;
+  void Serve() override;
+  void OnAccepted(Fd client) override;
+  void Pump(Link& link);
   // False at the end of the stream.
   static bool Read(const Fd& from, std::string& to);
   void ForwardAll(Link& link, Direction direction);
   void Forward(Link& link, Direction direction, std::string message);
   void Strike(Link& link, Direction direction, std::string message);
   void Pass(Link& link, Direction direction, const std::string& message);
-  void RefuseAll();
   bool IsStruck() { return ++steps_ == step_; }
 
   const std::uint16_t target_port_;
   const StepFault fault_;
   const int step_;
-  Fd wake_;
-  std::uint16_t port_ = 0;
 
   // Once the proxy's thread has started, no other thread touches these members.
-  Fd listener_;
   std::list<Link> links_;
   int steps_ = 0;
-  bool refusing_ = false;
 
-  std::atomic<bool> ending_ = false;
-  std::atomic<bool> healing_ = false;
   std::atomic<bool> fired_ = false;
   std::atomic<int> open_ = 0;
   mutable std::mutex mutex_;
   std::vector<Argv> delivered_;  // Guarded by mutex_.
-
-  std::thread thread_;  // Last: uses all of the above.
 };
 
 }  // namespace holdfast::testing

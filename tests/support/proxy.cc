@@ -1,9 +1,6 @@
 #include "support/proxy.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -25,73 +22,26 @@ Direction Other(Direction direction) {
   return direction == Direction::kToTarget ? Direction::kToClient : Direction::kToTarget;
 }
 
-void MakeClosingReset(const Fd& socket) {
-  const linger at_once{.l_onoff = 1, .l_linger = 0};
-  setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-}
-
 }  // namespace
 
 Proxy::Proxy(std::uint16_t target_port, ProxyFaults faults)
-    : target_port_(target_port), faults_(faults), wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  for (int attempt = 0; attempt < 20 && !listener_.is_open(); ++attempt) {
-    port_ = FreePort();
-    Listen();  // Fails if another process took the port first.
-  }
-  if (!listener_.is_open()) abort();
-  thread_ = std::thread([this] { Run(); });
+    : LoopbackServer(Port::kReserved), target_port_(target_port), faults_(faults) {
+  Start();
 }
 
-Proxy::~Proxy() {
-  Do([this] { ending_ = true; });
-  thread_.join();
+void Proxy::Serve() {
+  for (Link& link : links_) Pump(link);
+  links_.remove_if([](const Link& link) { return !link.client.is_open(); });
 }
 
-void Proxy::Listen() {
-  listener_ = BindLoopback(port_);
-  if (listener_.is_open() && listen(listener_.get(), 64) != 0) listener_.Close();
-}
-
-void Proxy::Do(std::function<void()> task) {
-  std::unique_lock lock(mutex_);
-  tasks_.push_back(std::move(task));
-  const int number = ++asked_;
-  if (eventfd_write(wake_.get(), 1) != 0) abort();
-  done_changed_.wait(lock, [this, number] { return done_ >= number; });
-}
-
-void Proxy::RunTasks() {
-  eventfd_t ignored;
-  eventfd_read(wake_.get(), &ignored);
-  const std::lock_guard lock(mutex_);
-  for (const auto& task : tasks_) task();
-  done_ += static_cast<int>(tasks_.size());
-  tasks_.clear();
-  done_changed_.notify_all();
-}
-
-void Proxy::Run() {
-  while (!ending_) {
-    Poll();
-    RunTasks();
-    for (Link& link : links_) Pump(link);
-    AcceptOne();
-    links_.remove_if([](const Link& link) { return !link.client.is_open(); });
-  }
-}
-
-void Proxy::Poll() {
-  std::vector<pollfd> polled = {{wake_.get(), POLLIN, 0}};
+void Proxy::AddSockets(std::vector<pollfd>& polled) const {
   const auto add = [&polled](const Fd& fd, short events) {
     if (fd.is_open() && events != 0) polled.push_back({fd.get(), events, 0});
   };
-  const bool accepts = !Frozen(Direction::kToTarget) || !Frozen(Direction::kToClient);
-  add(listener_, accepts ? POLLIN : 0);
   for (const Link& link : links_) {
     add(link.client, EventsOf(link, Direction::kToTarget));
     add(link.target, EventsOf(link, Direction::kToClient));
   }
-  poll(polled.data(), polled.size(), -1);
 }
 
 // The poll events for the socket that feeds direction `from`. With no events, the socket must not
@@ -105,14 +55,7 @@ short Proxy::EventsOf(const Link& link, Direction from) const {
   return events;
 }
 
-void Proxy::AcceptOne() {
-  if (!listener_.is_open() || (Frozen(Direction::kToTarget) && Frozen(Direction::kToClient))) {
-    return;
-  }
-  Fd client(accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
-  if (!client.is_open()) return;
-  const int on = 1;
-  setsockopt(client.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+void Proxy::OnAccepted(Fd client) {
   Link& link = links_.emplace_back();
   link.client = std::move(client);
   link.target = StartConnecting(target_port_);
@@ -120,7 +63,6 @@ void Proxy::AcceptOne() {
     link.streams[IndexOf(Direction::kToTarget)].limit = faults_.cut_to_target;
     link.streams[IndexOf(Direction::kToClient)].limit = faults_.cut_to_client;
   }
-  Pump(link);
 }
 
 void Proxy::Pump(Link& link) {
@@ -163,7 +105,7 @@ void Proxy::Write(Link& link, Direction direction) {
 
 void Proxy::Close(Link& link, bool reset) {
   for (Fd* socket : {&link.client, &link.target}) {
-    if (reset) MakeClosingReset(*socket);
+    if (reset) socket->Reset();
     socket->Close();
   }
 }
@@ -221,18 +163,11 @@ void Proxy::Reset() {
 }
 
 void Proxy::Refuse() {
-  Do([this] { listener_.Close(); });
+  Do([this] { SetRefusing(true); });
 }
 
 void Proxy::Accept() {
-  bool listens = false;
-  Do([&] {
-    if (!listener_.is_open()) Listen();
-    listens = listener_.is_open();
-  });
-  if (listens) return;
-  fprintf(stderr, "somebody else has taken the proxy's port %d\n", port_);
-  abort();
+  Do([this] { SetRefusing(false); });
 }
 
 }  // namespace holdfast::testing

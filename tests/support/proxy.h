@@ -2,7 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_PROXY_H_
 #define HOLDFAST_TESTS_SUPPORT_PROXY_H_
 
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -13,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "support/socket.h"
+#include "support/loopback_server.h"
 
 namespace holdfast::testing {
 
@@ -30,16 +29,10 @@ struct ProxyFaults {
 // Listens on a loopback port, on its own thread, and connects each client to the target. When one
 // side closes, the proxy delivers the remaining bytes and closes the other side. The methods are
 // thread-safe and return once they have taken effect.
-class Proxy {
+class Proxy final : public LoopbackServer {
  public:
   explicit Proxy(std::uint16_t target_port, ProxyFaults faults = {});
-  ~Proxy();
-  Proxy(const Proxy&) = delete;
-  Proxy& operator=(const Proxy&) = delete;
-
-  std::uint16_t port() const { return port_; }
-  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
-  std::string url() const { return "redis://" + address(); }
+  ~Proxy() override { Stop(); }
 
   int connections();  // Accepted so far.
   int open_connections();
@@ -75,12 +68,10 @@ class Proxy {
 
   static std::size_t IndexOf(Direction direction) { return static_cast<std::size_t>(direction); }
 
-  void Do(std::function<void()> task);
-  void Run();
-  void Poll();
-  void RunTasks();
-  void Listen();
-  void AcceptOne();
+  void AddSockets(std::vector<pollfd>& polled) const override;
+  void Serve() override;
+  void OnAccepted(Fd client) override;
+  bool Accepts() const override { return !frozen_[0] || !frozen_[1]; }
   void Pump(Link& link);
   void Forward(Link& link, Direction direction);
   void Write(Link& link, Direction direction);
@@ -92,22 +83,10 @@ class Proxy {
   // Once the proxy's thread has started, no other thread touches these members.
   const std::uint16_t target_port_;
   const ProxyFaults faults_;
-  Fd wake_;
-  Fd listener_;
-  std::uint16_t port_ = 0;
   std::list<Link> links_;
   int connections_ = 0;
   std::size_t bytes_[2] = {0, 0};
   bool frozen_[2] = {false, false};
-  bool ending_ = false;
-
-  std::mutex mutex_;
-  std::condition_variable done_changed_;
-  std::vector<std::function<void()>> tasks_;  // Guarded by mutex_, as are the next two.
-  int asked_ = 0;
-  int done_ = 0;
-
-  std::thread thread_;  // Last: uses all of the above.
 };
 
 }  // namespace holdfast::testing

@@ -1,9 +1,6 @@
 #include "support/scripted_peer.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -16,19 +13,8 @@
 namespace holdfast::testing {
 
 ScriptedPeer::ScriptedPeer(Handler handler, StreamFaults faults)
-    : handler_(std::move(handler)),
-      faults_(faults),
-      listener_(BindLoopback(0)),
-      wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
-      port_(PortOf(listener_)) {
-  if (listen(listener_.get(), 64) != 0) abort();
-  thread_ = std::thread([this] { Run(); });
-}
-
-ScriptedPeer::~ScriptedPeer() {
-  ending_ = true;
-  Wake();
-  thread_.join();
+    : LoopbackServer(Port::kAny), handler_(std::move(handler)), faults_(std::move(faults)) {
+  Start();
 }
 
 std::vector<Received> ScriptedPeer::received() const {
@@ -37,44 +23,26 @@ std::vector<Received> ScriptedPeer::received() const {
 }
 
 void ScriptedPeer::Disconnect() {
-  disconnect_ = true;
-  Wake();
-  Eventually([this] { return !disconnect_; });
+  Do([this] { open_.clear(); });
 }
 
-void ScriptedPeer::Wake() {
-  if (eventfd_write(wake_.get(), 1) != 0) abort();
+void ScriptedPeer::AddSockets(std::vector<pollfd>& polled) const {
+  for (const Connection& connection : open_) polled.push_back({connection.socket.get(), POLLIN, 0});
 }
 
-void ScriptedPeer::Run() {
-  while (!ending_) {
-    std::vector<pollfd> polled = {{listener_.get(), POLLIN, 0}, {wake_.get(), POLLIN, 0}};
-    for (const Connection& connection : open_) {
-      polled.push_back({connection.socket.get(), POLLIN, 0});
-    }
-    poll(polled.data(), polled.size(), -1);
-    eventfd_t ignored;
-    eventfd_read(wake_.get(), &ignored);
-    if (disconnect_) open_.clear();
-    disconnect_ = false;
-    for (Connection& connection : open_) Serve(connection);
-    open_.remove_if([](const Connection& connection) { return !connection.socket.is_open(); });
-    Accept();
-  }
+void ScriptedPeer::Serve() {
+  for (Connection& connection : open_) Read(connection);
+  open_.remove_if([](const Connection& connection) { return !connection.socket.is_open(); });
 }
 
-void ScriptedPeer::Accept() {
-  Fd socket(accept4(listener_.get(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
-  if (!socket.is_open()) return;
-  const int on = 1;
-  setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+void ScriptedPeer::OnAccepted(Fd client) {
   Connection& connection = open_.emplace_back();
   connection.number = connections_++;
-  connection.socket = std::move(socket);
+  connection.socket = std::move(client);
   Send(connection, faults_.greeting);
 }
 
-void ScriptedPeer::Serve(Connection& connection) {
+void ScriptedPeer::Read(Connection& connection) {
   std::array<char, 16 * 1024> buffer;
   const ssize_t n = recv(connection.socket.get(), buffer.data(), buffer.size(), 0);
   if (n < 0 && errno == EAGAIN) return;

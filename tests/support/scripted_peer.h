@@ -13,8 +13,8 @@
 #include <thread>
 #include <vector>
 
+#include "support/loopback_server.h"
 #include "support/request_parser.h"
-#include "support/socket.h"
 
 namespace holdfast::testing {
 
@@ -39,17 +39,12 @@ struct StreamFaults {
 
 // Listens on a loopback port, on a thread of its own, and answers each command as `handler` says.
 // The handler is called on that thread.
-class ScriptedPeer {
+class ScriptedPeer final : public LoopbackServer {
  public:
   using Handler = std::function<Answer(const Received&)>;
 
   explicit ScriptedPeer(Handler handler, StreamFaults faults = {});
-  ~ScriptedPeer();
-  ScriptedPeer(const ScriptedPeer&) = delete;
-  ScriptedPeer& operator=(const ScriptedPeer&) = delete;
-
-  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
-  std::string url() const { return "redis://" + address(); }
+  ~ScriptedPeer() override { Stop(); }
 
   // What came so far, in the order of arrival.
   std::vector<Received> received() const;
@@ -69,10 +64,10 @@ class ScriptedPeer {
     std::size_t sent = 0;
   };
 
-  void Run();
-  void Wake();
-  void Accept();
-  void Serve(Connection& connection);
+  void AddSockets(std::vector<pollfd>& polled) const override;
+  void Serve() override;
+  void OnAccepted(Fd client) override;
+  void Read(Connection& connection);
   void Handle(Connection& connection, Argv argv);
   void Send(Connection& connection, const std::string& bytes);
   void SendPiece(Connection& connection, std::string_view bytes);
@@ -80,20 +75,13 @@ class ScriptedPeer {
 
   const Handler handler_;
   const StreamFaults faults_;
-  Fd listener_;
-  Fd wake_;
-  std::uint16_t port_;
   std::list<Connection> open_;
 
-  std::atomic<bool> ending_ = false;
-  std::atomic<bool> disconnect_ = false;
   std::atomic<int> connections_ = 0;
   std::atomic<int> reads_ = 0;
   std::atomic<std::size_t> bytes_sent_ = 0;
   mutable std::mutex mutex_;
   std::vector<Received> received_;  // Guarded by mutex_.
-
-  std::thread thread_;  // Last: uses all of the above.
 };
 
 }  // namespace holdfast::testing

@@ -19,6 +19,7 @@ class Fd {
   int get() const { return fd_; }
   bool is_open() const { return fd_ >= 0; }
   void Close();
+  void Reset();  // Closes a socket with a RST instead of a FIN.
 
  private:
   int fd_ = -1;

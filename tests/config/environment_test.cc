@@ -25,7 +25,6 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using testing::Merge;
 using ::testing::Not;
-using testing::StatusIs;
 using testing::TempDir;
 
 using Variables = std::map<std::string, std::string>;

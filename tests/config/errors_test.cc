@@ -21,7 +21,6 @@ using testing::ErrorOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
-using testing::StatusIs;
 using testing::TempDir;
 
 TEST(ConfigErrorsTest, AnUnknownKeyIsToldWithTheOneThatWasMeant) {

@@ -15,7 +15,6 @@ using ::testing::AllOf;
 using testing::DataOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
-using testing::StatusIs;
 using testing::TempDir;
 
 constexpr char kSources[] = R"({

@@ -19,17 +19,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-struct Pipe {
-  Fd read;
-  Fd write;
-};
-
-Pipe MakePipe() {
-  std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) abort();
-  return {Fd(ends[0]), Fd(ends[1])};
-}
-
 // Missing modules are an error, because a silently skipped test proves nothing.
 void CheckModules() {
   if (std::filesystem::exists(HOLDFAST_PEER_MODULES "/node_modules/ioredis")) return;

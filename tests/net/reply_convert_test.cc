@@ -22,9 +22,7 @@ namespace {
 
 using absl::StatusCode;
 using ::testing::HasSubstr;
-using testing::IsOk;
 using testing::Parsed;
-using testing::StatusIs;
 
 std::string Bulk(const std::string& text) {
   return "$" + std::to_string(text.size()) + "\n" + text + "\n";

@@ -139,9 +139,9 @@ TEST(ReplyTest, FindsTheValueOfAField) {
 
 TEST(ReplyTest, OnlyAnErrorHasAnErrorsStatus) {
   EXPECT_THAT(Parsed("-OOM no memory\n").status(),
-              testing::StatusIs(absl::StatusCode::kResourceExhausted, "OOM no memory"));
-  EXPECT_THAT(Parsed("+OK\n").status(), testing::IsOk());
-  EXPECT_THAT(Parsed("*1\n-OOM no memory\n").status(), testing::IsOk());
+              StatusIs(absl::StatusCode::kResourceExhausted, "OOM no memory"));
+  EXPECT_THAT(Parsed("+OK\n").status(), IsOk());
+  EXPECT_THAT(Parsed("*1\n-OOM no memory\n").status(), IsOk());
 }
 
 TEST(ReplyTest, PrintsAsRedisCliDoes) {

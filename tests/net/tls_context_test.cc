@@ -19,15 +19,9 @@
 namespace holdfast::net::tls_context_test {
 namespace {
 
-using holdfast::testing::IsOk;
-using holdfast::testing::StatusIs;
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
-
-auto IsRefusedFor(const std::string& reason) {
-  return StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr(reason));
-}
 
 class TlsContextTest : public ::testing::Test {
  protected:

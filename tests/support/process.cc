@@ -14,17 +14,6 @@
 namespace holdfast::testing {
 namespace {
 
-struct Pipe {
-  Fd read;
-  Fd write;
-};
-
-Pipe MakePipe() {
-  std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0) abort();
-  return {Fd(ends[0]), Fd(ends[1])};
-}
-
 void ReadSome(const Fd& from, std::string& to) {
   std::array<char, 4096> buffer;
   for (;;) {

@@ -27,6 +27,10 @@ class RequestParser {
   std::string buffer_;
 };
 
+inline std::string Bulk(std::string_view text) {
+  return "$" + std::to_string(text.size()) + "\r\n" + std::string(text) + "\r\n";
+}
+
 }  // namespace holdfast::testing
 
 #endif  // HOLDFAST_TESTS_SUPPORT_REQUEST_PARSER_H_

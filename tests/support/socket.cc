@@ -1,11 +1,13 @@
 #include "support/socket.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdio>
@@ -83,6 +85,12 @@ std::uint16_t FreePort() {
     const bool free = probe.is_open() && listen(probe.get(), 1) == 0;
     if (free && Reserve(port)) return port;
   }
+}
+
+Pipe MakePipe() {
+  std::array<int, 2> ends{};
+  if (pipe2(ends.data(), O_CLOEXEC) != 0) abort();
+  return {Fd(ends[0]), Fd(ends[1])};
 }
 
 }  // namespace holdfast::testing

@@ -34,6 +34,13 @@ std::uint16_t PortOf(const Fd& socket);
 // kernel's ephemeral range, where a client that dials a dead server may connect to itself.
 std::uint16_t FreePort();
 
+struct Pipe {
+  Fd read;
+  Fd write;
+};
+
+Pipe MakePipe();
+
 }  // namespace holdfast::testing
 
 #endif  // HOLDFAST_TESTS_SUPPORT_SOCKET_H_

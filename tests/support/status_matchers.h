@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
-namespace holdfast::testing {
+namespace holdfast {
 
 inline const absl::Status& ToStatus(const absl::Status& status) { return status; }
 
@@ -72,6 +72,10 @@ inline auto FailsAs(bool (*predicate)(const absl::Status&)) {
   return StatusMatcher("is an error of that kind", predicate);
 }
 
-}  // namespace holdfast::testing
+inline auto IsRefusedFor(const std::string& what) {
+  return StatusIs(absl::StatusCode::kInvalidArgument, ::testing::HasSubstr(what));
+}
+
+}  // namespace holdfast
 
 #endif  // HOLDFAST_TESTS_SUPPORT_STATUS_MATCHERS_H_

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_TEMP_DIR_H_
 #define HOLDFAST_TESTS_SUPPORT_TEMP_DIR_H_
 
+#include <fstream>
 #include <string>
 
 namespace holdfast::testing {
@@ -28,6 +29,13 @@ class TempDir {
  private:
   std::string path_;
 };
+
+inline int ReadNumber(const std::string& path) {
+  std::ifstream file(path);
+  int number = 0;
+  file >> number;
+  return number;
+}
 
 }  // namespace holdfast::testing
 

@@ -11,17 +11,12 @@ namespace holdfast::core::duration_test {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using holdfast::testing::StatusIs;
 using ::testing::HasSubstr;
 
 milliseconds Read(std::string_view text) {
   const auto duration = ParseDuration(text);
   EXPECT_TRUE(duration.ok()) << duration.status();
   return duration.value_or(-1ms);
-}
-
-auto IsRefusedFor(const std::string& reason) {
-  return StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr(reason));
 }
 
 TEST(DurationTest, HasANumberAndAUnit) {

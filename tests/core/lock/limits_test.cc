@@ -17,15 +17,9 @@ namespace holdfast::core::limits_test {
 namespace {
 
 using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using holdfast::testing::IsOk;
-using holdfast::testing::StatusIs;
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
-
-auto IsRefusedFor(const std::string& what) {
-  return StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr(what));
-}
 
 ClientOptions Nodes(std::size_t count) {
   ClientOptions options;

@@ -16,7 +16,6 @@ using detail::MayBeExecuted;
 using detail::NotSent;
 using ::testing::HasSubstr;
 using ::testing::Not;
-using testing::StatusIs;
 
 std::string CodeOf(const char* reply) {
   return GetRedisError(ErrorReplyStatus(reply)).value_or(RedisError{.code = "none"}).code;

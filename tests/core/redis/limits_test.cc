@@ -12,7 +12,6 @@ namespace holdfast::core::redis_limits_test {
 namespace {
 
 using ::testing::HasSubstr;
-using testing::IsOk;
 using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 std::string ErrorOf(RedisOptions options) {

@@ -25,10 +25,6 @@ using Push = Subscriptions::Push;
 
 const TimePoint kNow{100s};
 
-std::string Bulk(const std::string& text) {
-  return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
-}
-
 std::string Array(const std::vector<std::string>& elements) {
   std::string bytes = "*" + std::to_string(elements.size()) + "\r\n";
   for (const std::string& element : elements) bytes += element;

@@ -10,8 +10,6 @@
 namespace holdfast::core::url_format_test {
 namespace {
 
-using holdfast::testing::IsOk;
-
 TEST(EndpointTest, NameIsAnAddress) {
   EXPECT_EQ(Endpoint{}.name(), "localhost:6379");
   EXPECT_EQ((Endpoint{.host = "a", .port = 1, .tls = true, .database = 3}).name(), "a:1");

@@ -8,8 +8,6 @@
 namespace holdfast::core::url_test {
 namespace {
 
-using holdfast::testing::IsOk;
-using holdfast::testing::StatusIs;
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
@@ -20,10 +18,6 @@ std::string Read(std::string_view url) {
   if (!endpoint.ok()) return std::string(endpoint.status().message());
   return endpoint->username + ":" + endpoint->password + "@" + endpoint->name() + "/" +
          std::to_string(endpoint->database);
-}
-
-auto IsRefusedFor(const std::string& reason) {
-  return StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr(reason));
 }
 
 TEST(UrlTest, ReadsEveryForm) {

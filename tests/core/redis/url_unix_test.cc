@@ -8,7 +8,6 @@
 namespace holdfast::core::url_unix_test {
 namespace {
 
-using holdfast::testing::StatusIs;
 using ::testing::HasSubstr;
 
 // "user:password@path?db" as it was read.
@@ -17,10 +16,6 @@ std::string Read(std::string_view url) {
   if (!endpoint.ok()) return std::string(endpoint.status().message());
   return endpoint->username + ":" + endpoint->password + "@" + endpoint->unix_socket + "?" +
          std::to_string(endpoint->database);
-}
-
-auto IsRefusedFor(const std::string& reason) {
-  return StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr(reason));
 }
 
 TEST(UnixUrlTest, ReadsEveryForm) {

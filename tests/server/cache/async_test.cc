@@ -23,6 +23,7 @@
 #include "holdfast/cache.h"
 #include "holdfast/errors.h"
 #include "server/cache/harness.h"
+#include "server/fixtures.h"
 #include "support/clients.h"
 
 namespace holdfast::testing::async_test {
@@ -33,30 +34,11 @@ using ::testing::HasSubstr;
 using ::testing::Pair;
 using namespace std::chrono_literals;
 
-class CacheAsyncTest : public ::testing::Test {
+class CacheAsyncTest : public LoopTest {
  protected:
   CacheAsyncTest() {
     const Client client = Must(Client::Create(io_.get_executor(), {.nodes = {server_.url()}}));
     cache_.emplace(Must(Cache::Create(client, {.prefix = "p:"})));
-  }
-
-  // Runs the loop until `done` is true.
-  bool RunUntil(const std::function<bool()>& done) {
-    return Eventually([&] {
-      io_.restart();
-      io_.poll();
-      return done();
-    });
-  }
-
-  // Runs `coroutine` to its end. An exception fails the test.
-  void Run(asio::awaitable<void> coroutine) {
-    bool ended = false;
-    asio::co_spawn(io_, std::move(coroutine), [&](std::exception_ptr error) {
-      EXPECT_EQ(error, nullptr);
-      ended = true;
-    });
-    EXPECT_TRUE(RunUntil([&] { return ended; }));
   }
 
   absl::StatusOr<std::string> Compute(Cache::Compute compute) {
@@ -71,7 +53,6 @@ class CacheAsyncTest : public ::testing::Test {
   }
 
   RedisServer server_;
-  asio::io_context io_;
   std::optional<Cache> cache_;
 };
 

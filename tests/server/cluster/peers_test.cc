@@ -19,10 +19,6 @@ using ::testing::AllOf;
 using ::testing::Contains;
 using ::testing::HasSubstr;
 
-std::string Bulk(const std::string& text) {
-  return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
-}
-
 std::string PortOf(const std::string& address) { return address.substr(address.find(':') + 1); }
 
 // All slots at the first of these nodes; the others are masters of none, as replicas of the first.

@@ -31,6 +31,7 @@
 #include "holdfast/client.h"
 #include "holdfast/errors.h"
 #include "holdfast/observer.h"
+#include "server/fixtures.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_server.h"
@@ -41,40 +42,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class AsyncTest : public ::testing::Test {
+class AsyncTest : public AsyncClientTest {
  protected:
-  AsyncTest() {
-    auto client = Client::Create(io_.get_executor(), {.nodes = nodes_.urls(), .owner = "alice"});
-    EXPECT_THAT(client, IsOk());
-    client_.emplace(*std::move(client));
-  }
-
-  // Runs the loop until `done`.
-  bool RunUntil(const std::function<bool()>& done) {
-    return Eventually([&] {
-      io_.restart();
-      io_.poll();
-      return done();
-    });
-  }
-
-  // Runs `coroutine` to its end; what it throws fails the test.
-  void Run(asio::awaitable<void> coroutine) {
-    bool ended = false;
-    asio::co_spawn(io_, std::move(coroutine), [&](std::exception_ptr error) {
-      EXPECT_EQ(error, nullptr);
-      ended = true;
-    });
-    EXPECT_TRUE(RunUntil([&] { return ended; }));
-  }
-
   bool Freed() {
     return RunUntil([this] { return nodes_.CountWith("lock:a") == 0; });
   }
-
-  Nodes nodes_{3};
-  asio::io_context io_;
-  std::optional<Client> client_;
 };
 
 // Both locks are released together, and the second expires during the release of the first.

@@ -150,13 +150,6 @@ TEST_F(AtomizeTest, ExcludesThreadsAndClients) {
   EXPECT_EQ(counter, 120);
 }
 
-int ReadNumber(const std::string& path) {
-  std::ifstream file(path);
-  int number = 0;
-  file >> number;
-  return number;
-}
-
 int RaiseFileOften(const Nodes& nodes, const std::string& path) {
   const auto raise = Atomize(
       NewClient(nodes), [] { return "file"; }, kContend,

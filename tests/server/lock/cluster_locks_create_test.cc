@@ -25,10 +25,6 @@ absl::Status Create(const ClientOptions& options) {
   return BlockingClient::Create(options).status();
 }
 
-auto IsRefusedFor(const std::string& what) {
-  return StatusIs(absl::StatusCode::kInvalidArgument, HasSubstr(what));
-}
-
 std::vector<std::string> NodesOf(const ClientOptions& options) {
   const auto client = BlockingClient::Create(options);
   EXPECT_THAT(client, IsOk());

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "holdfast/errors.h"
+#include "server/fixtures.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_server.h"
@@ -58,35 +59,8 @@ void Start(asio::io_context& io, const Function& function, End& end,
   asio::co_spawn(io, function(), asio::bind_cancellation_slot(slot, keep));
 }
 
-class CoAtomizeTest : public ::testing::Test {
+class CoAtomizeTest : public AsyncClientTest {
  protected:
-  CoAtomizeTest() {
-    auto client = Client::Create(io_.get_executor(), {.nodes = nodes_.urls(), .owner = "alice"});
-    EXPECT_THAT(client, IsOk());
-    client_.emplace(*std::move(client));
-  }
-
-  // Runs the loop until `done`.
-  bool RunUntil(const std::function<bool()>& done, std::chrono::milliseconds deadline = kPatience) {
-    return Eventually(
-        [&] {
-          io_.restart();
-          io_.poll();
-          return done();
-        },
-        deadline);
-  }
-
-  // Runs `coroutine` to its end; what it throws fails the test.
-  void Run(asio::awaitable<void> coroutine) {
-    bool ended = false;
-    asio::co_spawn(io_, std::move(coroutine), [&](std::exception_ptr error) {
-      EXPECT_EQ(error, nullptr);
-      ended = true;
-    });
-    EXPECT_TRUE(RunUntil([&] { return ended; }));
-  }
-
   template <class Function>
   void StartAndCancel(const Function& function, const bool& running, End& end);
 
@@ -94,10 +68,6 @@ class CoAtomizeTest : public ::testing::Test {
   bool Freed() {
     return RunUntil([this] { return nodes_.CountWith("lock:default") == 0; }, kLong / 2);
   }
-
-  Nodes nodes_{3};
-  asio::io_context io_;
-  std::optional<Client> client_;
 };
 
 asio::awaitable<void> Pause(std::chrono::milliseconds time) {

@@ -58,13 +58,6 @@ TEST(Exclusion, TwoClients) {
   EXPECT_EQ(counter, 50);
 }
 
-int ReadNumber(const std::string& path) {
-  std::ifstream file(path);
-  int number = 0;
-  file >> number;
-  return number;
-}
-
 void WriteNumber(const std::string& path, int number) { std::ofstream(path) << number << "\n"; }
 
 // Runs `body` in a child process, forked before this one has made any client; its result is the

@@ -22,6 +22,7 @@
 #include "holdfast/credentials.h"
 #include "holdfast/errors.h"
 #include "net/tls.h"
+#include "server/fixtures.h"
 #include "support/certificates.h"
 #include "support/clients.h"
 #include "support/eventually.h"
@@ -52,17 +53,6 @@ Finding UseInChild(const BlockingClient& client, BlockingLock& lock) {
   if (!Refused(lock.Extend(20s))) return kExtended;
   if (!Refused(lock.Release())) return kReleased;
   return kFine;
-}
-
-// The exit status of `child`, which is killed when it does not end.
-int StatusOf(pid_t child) {
-  int status = -1;
-  if (!Eventually([&] { return waitpid(child, &status, WNOHANG) == child; })) {
-    kill(child, SIGKILL);
-    waitpid(child, nullptr, 0);
-    ADD_FAILURE() << "the child hangs";
-  }
-  return status;
 }
 
 class ForkTest : public ::testing::Test {

@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "server/fixtures.h"
 #include "server/redis/harness.h"
 #include "support/redis_server.h"
 #include "support/status_matchers.h"
@@ -62,17 +63,6 @@ TEST_F(RedisThreadsTest, EightThreadsOnALoopOfFour) {
 
 // TSan cannot follow a child that was forked while other threads ran.
 #if !defined(HOLDFAST_TSAN)
-
-// The exit status of `child`, which is killed when it does not end.
-int StatusOf(pid_t child) {
-  int status = -1;
-  if (!Eventually([&] { return waitpid(child, &status, WNOHANG) == child; })) {
-    kill(child, SIGKILL);
-    waitpid(child, nullptr, 0);
-    ADD_FAILURE() << "the child hangs";
-  }
-  return status;
-}
 
 bool RefusedIn(const BlockingRedis& redis) {
   const auto refused = [](const absl::Status& status) {

@@ -8,23 +8,28 @@
 // program prints each fault, how long the contended lock was unavailable, and how long seats did
 // not vote. The exit status is 0 if there was no violation.
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cinttypes>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <map>
+#include <mutex>
 #include <random>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "chaos/cluster_trouble.h"
 #include "chaos/judge.h"
 #include "chaos/ledger.h"
-#include "chaos/processes.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
 #include "chaos/scenarios.h"
-#include "chaos/seat_watch.h"
+#include "chaos/worker.h"
+#include "holdfast/blocking.h"
+#include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_cluster.h"
 
@@ -33,6 +38,104 @@ namespace cluster_run {
 namespace {
 
 using namespace std::chrono_literals;
+
+// Tracks which seats of a cluster vote, through a client that only observes.
+
+// A time for which a seat did not vote.
+struct Silence {
+  std::string seat = {};
+  bool quarantined = false;  // True: the seat's server could not vote yet. False: no server.
+  std::int64_t from = 0;     // BootTime
+  std::int64_t until = 0;
+};
+
+// Polls continuously on its own thread.
+class SeatWatch {
+ public:
+  explicit SeatWatch(const ClientOptions& options);
+  ~SeatWatch();
+  SeatWatch(const SeatWatch&) = delete;
+  SeatWatch& operator=(const SeatWatch&) = delete;
+
+  // Whether the last poll came after `since` and found all seats voting.
+  bool AllVoteSince(std::int64_t since) const;
+
+  // All silences seen so far, including ongoing silences.
+  std::vector<Silence> silences() const;
+
+  // Why seats do not vote, in words.
+  std::string Reasons() const;
+
+ private:
+  void Look();
+  void Note(std::int64_t now, const NodeStatus& seat);
+
+  BlockingClient client_;
+  mutable std::mutex mutex_;
+  std::int64_t looked_ = 0;
+  std::map<std::string, Silence> open_;
+  std::map<std::string, std::string> reasons_;
+  std::vector<Silence> past_;
+  std::atomic<bool> stopping_ = false;
+  std::thread thread_;
+};
+
+SeatWatch::SeatWatch(const ClientOptions& options)
+    : client_(NewClient(options)), thread_([this] {
+        while (!stopping_) {
+          Look();
+          Yield();
+        }
+      }) {}
+
+SeatWatch::~SeatWatch() {
+  stopping_ = true;
+  thread_.join();
+}
+
+void SeatWatch::Look() {
+  const std::int64_t asked = BootTime();
+  const auto seats = client_.Nodes();
+  if (!seats.ok()) return;
+  const std::int64_t now = BootTime();
+  const std::lock_guard guard(mutex_);
+  for (const NodeStatus& seat : *seats) Note(now, seat);
+  looked_ = asked;
+}
+
+void SeatWatch::Note(std::int64_t now, const NodeStatus& seat) {
+  const bool quarantined = seat.votes_in.has_value();
+  const auto open = open_.find(seat.node);
+  if (open != open_.end()) {
+    open->second.until = now;
+    if (!seat.ready && open->second.quarantined == quarantined) return;
+    past_.push_back(open->second);
+    open_.erase(open);
+    reasons_.erase(seat.node);
+  }
+  if (seat.ready) return;
+  open_[seat.node] = {seat.node, quarantined, now, now};
+  reasons_[seat.node] = seat.reason;
+}
+
+bool SeatWatch::AllVoteSince(std::int64_t since) const {
+  const std::lock_guard guard(mutex_);
+  return looked_ > since && open_.empty();
+}
+
+std::vector<Silence> SeatWatch::silences() const {
+  const std::lock_guard guard(mutex_);
+  std::vector<Silence> all = past_;
+  for (const auto& [seat, silence] : open_) all.push_back(silence);
+  return all;
+}
+
+std::string SeatWatch::Reasons() const {
+  const std::lock_guard guard(mutex_);
+  std::string text;
+  for (const auto& [seat, reason] : reasons_) text += "  " + seat + ": " + reason + "\n";
+  return text;
+}
 
 constexpr int kSeats = 3;
 constexpr int kNodeTimeoutMs = 1000;

@@ -8,7 +8,7 @@
 
 #include "chaos/ledger.h"
 #include "support/eventually.h"
-#include "support/seats.h"
+#include "support/redis_cluster.h"
 
 namespace holdfast::testing {
 namespace {

@@ -36,8 +36,8 @@
 #include "holdfast/leader.h"
 #include "holdfast/scheduler.h"
 #include "support/eventually.h"
+#include "support/process.h"
 #include "support/redis_server.h"
-#include "support/spawn.h"
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {

@@ -21,6 +21,15 @@ std::vector<std::string> Violations(Ledger& ledger, Promise promise = Promise::k
 // Returns the `keys` that a node should not have long after the last client has ended.
 std::vector<std::string> LeftBehind(const std::vector<std::string>& keys);
 
+// Whether the holds of one name are what readers, writers and permits promise.
+
+// Checks that there are at most `permits` holders, no two holders share a slot, and a writer is
+// alone. A fence must exceed the fences of all earlier conflicting holders, and of all holders that
+// had the lock before the request. `permits` is 0 for readers and writers.
+std::vector<std::string> ShareViolations(std::vector<Hold> holds, int permits);
+
+int MostAtOnce(std::vector<Hold> holds);
+
 }  // namespace holdfast::testing
 
 #endif  // HOLDFAST_TESTS_CHAOS_JUDGE_H_

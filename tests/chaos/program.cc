@@ -10,7 +10,6 @@
 #include "nlohmann/json.hpp"
 #include "support/eventually.h"
 #include "support/process.h"
-#include "support/spawn.h"
 
 namespace holdfast::testing {
 namespace {

@@ -31,8 +31,8 @@
 #include "chaos/schedule_judge.h"
 #include "support/clients.h"
 #include "support/eventually.h"
+#include "support/process.h"
 #include "support/redis_server.h"
-#include "support/spawn.h"
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {

@@ -1,4 +1,4 @@
-// The judge of chaos_schedule, with bad histories.
+// The judge of `chaos schedule`, with bad histories.
 #include "chaos/schedule_judge.h"
 
 #include <gmock/gmock.h>

@@ -24,15 +24,15 @@
 
 #include "chaos/crew.h"
 #include "chaos/judge.h"
-#include "chaos/processes.h"
 #include "chaos/report.h"
 #include "chaos/scenarios.h"
 #include "chaos/sentinel_site.h"
 #include "chaos/sentinel_worker.h"
 #include "chaos/shared_memory.h"
 #include "chaos/store.h"
+#include "chaos/worker.h"
 #include "support/eventually.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 
 namespace holdfast::testing {
 namespace sentinel_run {

@@ -12,9 +12,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "chaos/report.h"
+#include "support/process.h"
 #include "support/sentinel_servers.h"
-#include "support/server_program.h"
-#include "support/spawn.h"
+#include "support/server_setup.h"
 
 namespace holdfast::testing {
 namespace {

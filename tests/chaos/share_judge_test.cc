@@ -1,11 +1,11 @@
 // The judge of readers, writers and permits finds what is wrong, and nothing in a good history.
-#include "chaos/share_judge.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <cstdint>
 #include <vector>
+
+#include "chaos/judge.h"
 
 namespace holdfast::testing::share_judge_test {
 namespace {

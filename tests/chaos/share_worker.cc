@@ -8,7 +8,6 @@
 #include <thread>
 #include <vector>
 
-#include "chaos/share_use.h"
 #include "holdfast/blocking.h"
 #include "holdfast/errors.h"
 #include "support/clients.h"

@@ -7,6 +7,7 @@
 // Exit 0: no violation; 77: this machine does not permit the networks that it takes.
 #include <algorithm>
 #include <cinttypes>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -14,19 +15,17 @@
 
 #include "chaos/client_faults.h"
 #include "chaos/crew.h"
-#include "chaos/cuts.h"
+#include "chaos/judge.h"
 #include "chaos/ledger.h"
+#include "chaos/mischief.h"
 #include "chaos/namespaces.h"
 #include "chaos/node_faults.h"
-#include "chaos/processes.h"
 #include "chaos/report.h"
 #include "chaos/run_options.h"
 #include "chaos/scenarios.h"
-#include "chaos/share_judge.h"
-#include "chaos/share_report.h"
-#include "chaos/share_use.h"
 #include "chaos/share_worker.h"
 #include "chaos/site.h"
+#include "chaos/worker.h"
 #include "support/eventually.h"
 
 namespace holdfast::testing {
@@ -34,6 +33,47 @@ namespace shares_run {
 namespace {
 
 using namespace std::chrono_literals;
+
+// Each client host is cut off from other nodes, so that each has a bare quorum of its own. A
+// semaphore that counts holders on each node hands out too many permits then.
+
+// For a site with as many client hosts as nodes.
+class Cuts : public Mischief {
+ public:
+  // The first cuts are made at once, and do not move before Step is called.
+  Cuts(Site& site, std::uint64_t seed) : Mischief(seed), site_(site) { Cut(minority()); }
+
+  // The cuts move, with pauses: only a client that reaches more than a bare quorum can open a node
+  // that lost its data.
+  void Step() override {
+    if (next_ == 0) next_ = After(1'000, 2'000);
+    if (BootTime() < next_) return;
+    cut_ ? Heal() : Cut(Draw(1, minority()));
+    next_ = cut_ ? After(2'000, 6'000) : After(1'000, 2'000);
+  }
+
+  void Heal() override { Cut(0); }
+
+ private:
+  int minority() const { return (site_.size() - 1) / 2; }
+
+  void Cut(int nodes_of_each) {
+    const int turn = Draw(0, site_.size() - 1);
+    for (int client = 0; client < site_.size(); ++client) {
+      for (int node = 0; node < site_.size(); ++node) {
+        const bool cut = (client + node + turn) % site_.size() < nodes_of_each;
+        site_.network().way(site_.ClientHost(client), node).cut = cut;
+        site_.network().way(node, site_.ClientHost(client)).cut = cut;
+      }
+    }
+    cut_ = nodes_of_each > 0;
+    if (cut_) Count("times each client host was cut off from other nodes");
+  }
+
+  Site& site_;
+  bool cut_ = false;
+  std::int64_t next_ = 0;
+};
 
 constexpr int kProcesses = 10;
 constexpr int kHoldsPerSecond = 5'000;  // Far more than the processes can take.

@@ -4,7 +4,6 @@
 
 #include "cli/program.h"
 #include "support/redis_cluster.h"
-#include "support/seats.h"
 
 namespace holdfast::testing::cluster_test {
 namespace {

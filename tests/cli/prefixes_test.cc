@@ -1,4 +1,4 @@
-// Clients with different key prefixes on the same servers learn of each other.
+// Configurations that get a notice about their key prefix or their database.
 #include <algorithm>
 #include <fstream>
 #include <string>

@@ -14,7 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "cli/program.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 
 namespace holdfast::testing::rights_test {
 namespace {

@@ -1,4 +1,5 @@
 // Servers as people run them: providers' URLs, servers that cannot hold locks, and warnings.
+#include <fstream>
 #include <string>
 #include <utility>
 
@@ -6,8 +7,11 @@
 #include "holdfast/blocking.h"
 #include "support/certificates.h"
 #include "support/fake_node.h"
+#include "support/redis_connection.h"
 #include "support/scripted_peer.h"
 #include "support/sentinel_servers.h"
+#include "support/sharding_proxy.h"
+#include "support/socket.h"
 
 namespace holdfast::testing::servers_test {
 namespace {
@@ -124,6 +128,50 @@ TEST(ServerWarnings, CanBeAcknowledged) {
   EXPECT_EQ(WarningOf(options), "");
   options.acknowledged_warnings = {"all"};
   EXPECT_THAT(WarningOf(options), HasSubstr("the names are eviction, fail-over, few-sentinels"));
+}
+
+// Errors that new users meet say how to fix the problem.
+
+Finished RunOnce(const std::string& url) {
+  return RunAlone({"run", "-n", "--nodes", url, "a", "--", "true"});
+}
+
+TEST(Hints, NodeOfAClusterAmongNodes) {
+  const RedisServer node({.cluster = true});
+  const Finished end = RunOnce(node.url());
+  EXPECT_EQ(end.exit_status, 78) << end;
+  EXPECT_THAT(end.err, AllOf(HasSubstr("name its cluster in `clusters` (--cluster)"),
+                             Not(HasSubstr("reconfigure"))));
+}
+
+TEST(Hints, PortOfASentinel) {
+  const TempDir dir;
+  const std::uint16_t port = FreePort();
+  const std::string path = dir.File("sentinel.conf");
+  std::ofstream(path) << "port " << port << "\nbind 127.0.0.1\ndir " << dir.path() << "\n";
+  const Process sentinel({"redis-server", path, "--sentinel"});
+  ASSERT_TRUE(Eventually([&] { return RedisConnection(port).Command({"PING"}) == "PONG"; }));
+  const std::string address = "127.0.0.1:" + std::to_string(port);
+  for (const std::string& url : {"redis://" + address, "redis://:secret@" + address + "/1"}) {
+    const Finished end = RunOnce(url);
+    EXPECT_EQ(end.exit_status, 78) << end;
+    EXPECT_THAT(end.err, AllOf(HasSubstr("it is a Sentinel"), HasSubstr("SENTINEL MASTERS")));
+  }
+}
+
+// The program with a service that requires all keys of a script in one hash slot.
+
+TEST(OneSlotProgram, TakesLocksAndDoctorIsContent) {
+  RedisServer server;
+  const ShardingProxy service(server.port());
+  const std::vector<std::string> env = {"HOLDFAST_NODES=" + service.url()};
+  const Finished run =
+      RunAlone({"run", "--new-installation", "-n", "a", "--", "echo", "done"}, env);
+  EXPECT_EQ(run.exit_status, 0) << run;
+  EXPECT_EQ(run.out, "done\n");
+  EXPECT_EQ(server.Command({"EXISTS", "{holdfast}holdfast:guard"}), "1");
+  const Finished doctor = RunAlone({"doctor"}, env);
+  EXPECT_EQ(doctor.exit_status, 0) << doctor;
 }
 
 }  // namespace

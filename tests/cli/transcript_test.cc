@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "cli/program.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 
 namespace holdfast::testing::transcript_test {
 namespace {

@@ -12,7 +12,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "support/spawn.h"
+#include "support/process.h"
 
 namespace holdfast::testing {
 namespace {

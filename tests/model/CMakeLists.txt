@@ -2,7 +2,7 @@
 # soak). Each variant of a model has to hold or to be
 # broken as its line says.
 add_library(holdfast_model OBJECT token_model.cc token_moves.cc token_state.cc
-  stream_model.cc stream_state.cc)
+  stream_model.cc)
 target_include_directories(holdfast_model PUBLIC ..)
 # Searches of some million states: -O2 also where the rest is built to be debugged.
 target_compile_options(holdfast_model PRIVATE -O2)

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "net/seat_harness.h"
-#include "support/black_hole.h"
-#include "support/key_slot.h"
+#include "support/redis_cluster.h"
 #include "support/scripted_peer.h"
+#include "support/socket.h"
 
 namespace holdfast::testing::cluster_seats_test {
 namespace {

@@ -5,10 +5,9 @@
 
 #include <string>
 
-#include "support/black_hole.h"
 #include "support/eventually.h"
 #include "support/scripted_peer.h"
-#include "support/tcp_client.h"
+#include "support/socket.h"
 
 namespace holdfast::testing::proxy_test {
 namespace {

@@ -33,6 +33,11 @@ struct Explored {
 
 Explored Explore(const Goal& goal);
 
+// A readable summary of many runs.
+
+// Ends in a line with the number of findings.
+void Print(const Goal& goal, const Explored& explored);
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_TESTS_SIM_EXPLORE_H_

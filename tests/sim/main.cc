@@ -29,7 +29,6 @@
 #include "core/seed.h"
 #include "digest.h"
 #include "explore.h"
-#include "report.h"
 #include "run.h"
 #include "shrink.h"
 

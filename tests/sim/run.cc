@@ -14,7 +14,6 @@
 #include "model_client.h"
 #include "model_node.h"
 #include "model_user.h"
-#include "permit_probe.h"
 #include "probe.h"
 #include "refusal_scene.h"
 #include "repair_scene.h"

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "support/eventually.h"
-#include "support/resp_message.h"
-#include "support/tcp_client.h"
+#include "support/request_parser.h"
+#include "support/socket.h"
 
 namespace holdfast::testing {
 namespace {

@@ -15,6 +15,21 @@
 
 namespace holdfast::testing {
 
+// Child processes that never outlive the test program.
+
+// Where the child's standard streams go; -1: /dev/null.
+struct Streams {
+  int in = -1;
+  int out = -1;
+  int err = -1;
+};
+
+// Starts argv[0], searched in PATH, with the variables `env` ("NAME=value") added to the
+// environment. The kernel kills the child when the calling thread ends, so that thread must outlive
+// the child. Aborts if no process can be created.
+pid_t Spawn(const std::vector<std::string>& argv, const Streams& streams,
+            const std::vector<std::string>& env = {});
+
 struct Finished {
   int exit_status = -1;  // -1: ended by `signal`, or not in time.
   int signal = 0;

@@ -11,7 +11,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "support/tcp_client.h"
+#include "support/socket.h"
 
 namespace holdfast::testing {
 namespace {

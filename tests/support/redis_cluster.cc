@@ -4,6 +4,9 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <sstream>
+#include <string>
+#include <vector>
 
 #include "support/eventually.h"
 
@@ -35,6 +38,43 @@ ServerSetup NodeSetup(const ClusterSetup& cluster) {
 
 bool Contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
+}
+
+// CRC-16/XMODEM, bit by bit.
+unsigned Crc16(std::string_view bytes) {
+  unsigned crc = 0;
+  for (const char byte : bytes) {
+    crc ^= static_cast<unsigned>(static_cast<unsigned char>(byte)) << 8;
+    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000U) != 0 ? 0x11021U : 0U);
+  }
+  return crc;
+}
+
+std::pair<int, int> ParseRange(const std::string& word) {
+  const int first = std::stoi(word);
+  const std::size_t dash = word.find('-');
+  return {first, dash == std::string::npos ? first : std::stoi(word.substr(dash + 1))};
+}
+
+// id address flags master ping pong epoch link slots…
+NodeLine ParseLine(const std::string& line) {
+  NodeLine node;
+  std::istringstream words(line);
+  std::string ignored;
+  words >> node.id >> ignored >> node.flags >> node.master_id;
+  for (int i = 0; i < 4; ++i) words >> ignored;
+  for (std::string word; words >> word;) {
+    if (word[0] == '[') continue;  // A slot on the move, which only its two nodes show.
+    node.slots.push_back(ParseRange(word));
+  }
+  return node;
+}
+
+std::vector<std::string> Lines(const std::string& text) {
+  std::vector<std::string> lines;
+  std::istringstream stream(text);
+  for (std::string line; std::getline(stream, line);) lines.push_back(line);
+  return lines;
 }
 
 }  // namespace
@@ -231,6 +271,98 @@ void RedisCluster::GiveUp(const std::string& what) {
             server->Command({"CLUSTER", "INFO"}).c_str());
   }
   abort();
+}
+
+int SlotOf(std::string_view key) {
+  const std::size_t open = key.find('{');
+  if (open != std::string_view::npos) {
+    const std::size_t close = key.find('}', open + 1);
+    const bool has_tag = close != std::string_view::npos && close != open + 1;
+    if (has_tag) key = key.substr(open + 1, close - open - 1);
+  }
+  return static_cast<int>(Crc16(key) % kClusterSlots);
+}
+
+std::string KeyIn(int slot, const std::string& prefix) {
+  for (int i = 0;; ++i) {
+    std::string key = prefix + std::to_string(i);
+    if (SlotOf(key) == slot) return key;
+  }
+}
+
+bool NodeLine::Has(const std::string& flag) const {
+  return ("," + flags + ",").find("," + flag + ",") != std::string::npos;
+}
+
+bool NodeLine::Owns(int slot) const {
+  return std::any_of(slots.begin(), slots.end(), [slot](const auto& range) {
+    return range.first <= slot && slot <= range.second;
+  });
+}
+
+std::string NodeLine::Summary() const {
+  std::string summary = id + (Has("master") ? " master" : " replica of " + master_id);
+  for (const auto& [first, last] : slots) {
+    summary += " " + std::to_string(first) + "-" + std::to_string(last);
+  }
+  return summary;
+}
+
+std::vector<NodeLine> ParseClusterNodes(const std::string& text) {
+  std::vector<NodeLine> nodes;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (!line.empty()) nodes.push_back(ParseLine(line));
+  }
+  return nodes;
+}
+
+void RedisCluster::MigrateSlot(int slot, int from, int to) {
+  BeginMigration(slot, from, to);
+  MoveKeys(slot, from, to);
+  EndMigration(slot, from, to);
+}
+
+// The order matters: `from` must not redirect clients to a node that does not expect them.
+void RedisCluster::BeginMigration(int slot, int from, int to) {
+  Must(to, {"CLUSTER", "SETSLOT", std::to_string(slot), "IMPORTING", id(from)});
+  Must(from, {"CLUSTER", "SETSLOT", std::to_string(slot), "MIGRATING", id(to)});
+}
+
+int RedisCluster::MoveKeys(int slot, int from, int to, int most) {
+  int moved = 0;
+  while (moved < most) {
+    const std::string count = std::to_string(std::min(100, most - moved));
+    const auto keys = Lines(Must(from, {"CLUSTER", "GETKEYSINSLOT", std::to_string(slot), count}));
+    if (keys.empty()) break;
+    Must(from, MigrateCommand((*this)[to], keys));
+    moved += static_cast<int>(keys.size());
+  }
+  return moved;
+}
+
+std::vector<std::string> RedisCluster::MigrateCommand(RedisServer& to,
+                                                      const std::vector<std::string>& keys) {
+  std::vector<std::string> argv = {"MIGRATE", "127.0.0.1", std::to_string(ClusterPortOf(to)),
+                                   "",        "0",         "10000"};
+  if (to.setup().has_users()) {
+    argv.insert(argv.end(), {"AUTH2", kTestUser, kTestPassword});
+  }
+  argv.emplace_back("KEYS");
+  argv.insert(argv.end(), keys.begin(), keys.end());
+  return argv;
+}
+
+// The new owner first: then there is no moment at which nobody owns the slot.
+void RedisCluster::EndMigration(int slot, int from, int to) {
+  const std::vector<std::string> command = {"CLUSTER", "SETSLOT", std::to_string(slot), "NODE",
+                                            id(to)};
+  Must(to, command);
+  Must(from, command);
+  for (int i = 0; i < size(); ++i) {
+    if (i != from && i != to && (*this)[i].runs() && IsMaster(i)) Must(i, command);
+  }
+  AwaitOk();
 }
 
 }  // namespace holdfast::testing

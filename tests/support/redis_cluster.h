@@ -5,13 +5,40 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
-#include "support/cluster_view.h"
-#include "support/key_slot.h"
 #include "support/redis_server.h"
 
 namespace holdfast::testing {
+
+// What a node of a Redis Cluster sees of its cluster.
+
+// One line of CLUSTER NODES.
+struct NodeLine {
+  std::string id = {};
+  std::string flags = {};                       // "myself,master"
+  std::string master_id = {};                   // "-": none.
+  std::vector<std::pair<int, int>> slots = {};  // First and last.
+
+  bool Has(const std::string& flag) const;
+  bool Owns(int slot) const;
+  std::string Summary() const;  // Omits the fields that differ between observers.
+};
+
+// From the reply of CLUSTER NODES.
+std::vector<NodeLine> ParseClusterNodes(const std::string& text);
+
+// Hash slots, computed independently of the library.
+
+inline constexpr int kClusterSlots = 16384;
+
+// The slot of a key, by its hash tag if it has one.
+int SlotOf(std::string_view key);
+
+// A key of that slot without a hash tag: `prefix` and a number.
+std::string KeyIn(int slot, const std::string& prefix = "key");
 
 // ServerSetup documents the fields that have no comment here.
 struct ClusterSetup {
@@ -97,6 +124,18 @@ class RedisCluster {
   std::vector<std::unique_ptr<RedisServer>> servers_;
   std::vector<std::string> ids_;
 };
+
+// The seats of a three-seat cluster, defined independently of the library.
+inline const std::vector<std::string> kSeatTags = {"{54h}", "{fjl}", "{1x3}"};
+
+inline std::string GuardOf(const std::string& tag) { return tag + "holdfast:guard"; }
+
+// The servers that have the seats now.
+inline std::vector<int> SeatMasters(RedisCluster& cluster) {
+  std::vector<int> masters;
+  for (const std::string& tag : kSeatTags) masters.push_back(cluster.MasterOf(tag));
+  return masters;
+}
 
 }  // namespace holdfast::testing
 

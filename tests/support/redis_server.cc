@@ -13,9 +13,9 @@
 #include <utility>
 
 #include "support/eventually.h"
-#include "support/server_program.h"
+#include "support/process.h"
+#include "support/server_setup.h"
 #include "support/socket.h"
-#include "support/spawn.h"
 
 namespace holdfast::testing {
 

@@ -31,6 +31,11 @@ inline std::string Bulk(std::string_view text) {
   return "$" + std::to_string(text.size()) + "\r\n" + std::string(text) + "\r\n";
 }
 
+// Where one message of a RESP stream ends.
+
+// The size of the first request or reply in `bytes`, or nullopt if the message is incomplete.
+std::optional<std::size_t> RespMessageSize(std::string_view bytes);
+
 }  // namespace holdfast::testing
 
 #endif  // HOLDFAST_TESTS_SUPPORT_REQUEST_PARSER_H_

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "support/eventually.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 
 namespace holdfast::testing {
 namespace {

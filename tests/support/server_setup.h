@@ -8,6 +8,17 @@
 
 namespace holdfast::testing {
 
+// The servers that the tests run on: Redis, or Valkey.
+
+// redis-server, or what HOLDFAST_TEST_SERVER names: "valkey-server", or a path to one.
+std::string ServerProgram();
+
+// The matching command-line client: redis-cli or valkey-cli.
+std::string ServerCli();
+
+// The value of `field` in an INFO reply; empty if the field is absent.
+std::string FieldOf(const std::string& info, const std::string& field);
+
 // What a server still knows when it is killed and restarted.
 enum class Durability {
   kAlways,  // Everything: appendfsync always.

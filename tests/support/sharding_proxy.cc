@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "support/key_slot.h"
-#include "support/resp_message.h"
+#include "support/redis_cluster.h"
+#include "support/request_parser.h"
 
 namespace holdfast::testing {
 namespace {

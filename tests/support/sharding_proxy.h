@@ -8,7 +8,7 @@
 #include <string>
 
 #include "support/scripted_peer.h"
-#include "support/tcp_client.h"
+#include "support/socket.h"
 
 namespace holdfast::testing {
 

@@ -3,10 +3,14 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/redis/topology_harness.h"
+#include "redis/core/node_address.h"
+#include "redis/core/slots.h"
 
 namespace holdfast::core::topology_test {
 namespace {
@@ -117,6 +121,81 @@ TEST(TopologyTest, LearnsNoReplicaOfAMasterForWhichThereWasNoRoom) {
   EXPECT_TRUE(topology.Contains(kA));
   EXPECT_FALSE(topology.Contains(kB));
   EXPECT_FALSE(topology.Contains(kC));
+}
+
+// Addresses of a cluster's nodes, as servers tell them.
+
+TEST(NodeAddressTest, HostHasOneSpelling) {
+  EXPECT_EQ(CleanHost("Node_1.Example-A"), "node_1.example-a");
+  EXPECT_EQ(CleanHost("127.0.0.1"), "127.0.0.1");
+  EXPECT_EQ(CleanHost("FE80::1%Eth0"), "fe80::1%eth0");
+  EXPECT_EQ(CleanHost("::ffff:1.2.3.4"), "::ffff:1.2.3.4");
+  EXPECT_EQ(CleanHost(std::string(255, 'a')), std::string(255, 'a'));
+}
+
+TEST(NodeAddressTest, WhatIsNoHostIsNone) {
+  for (const std::string& host :
+       {std::string(), std::string(256, 'a'), std::string("a b"), std::string("a/b"),
+        std::string("a{b"), std::string("a\x1b"), std::string("a\xff"), std::string("a@b"),
+        std::string("::g"), std::string("::1%"), std::string("::1%eth/0"), std::string("a:b_"),
+        std::string("[::1]")}) {
+    EXPECT_EQ(CleanHost(host), std::nullopt) << host;
+  }
+}
+
+TEST(NodeAddressTest, PortIsFromOneTo65535) {
+  EXPECT_EQ(CleanPort(1), 1);
+  EXPECT_EQ(CleanPort(65535), 65535);
+  for (const std::int64_t port : {-1L, 0L, 65536L, 1L << 32, (1L << 32) + 1}) {
+    EXPECT_EQ(CleanPort(port), std::nullopt) << port;
+  }
+}
+
+TEST(NodeAddressTest, IsHostAndPort) {
+  const NodeAddress address = {"a", 1};
+  EXPECT_EQ(address, (NodeAddress{"a", 1}));
+  EXPECT_NE(address, (NodeAddress{"b", 1}));
+  EXPECT_NE(address, (NodeAddress{"a", 2}));
+  EXPECT_EQ(address.name(), "a:1");
+  EXPECT_EQ((NodeAddress{"::1", 2}.name()), "[::1]:2");
+}
+
+// Slots of keys, as the servers compute them.
+
+TEST(SlotsTest, AreThoseOfTheServers) {
+  // As CLUSTER KEYSLOT answers.
+  const std::pair<std::string, int> expected[] = {
+      {"", 0},           {"123456789", 12739}, {"foo", 12182},
+      {"bar", 5061},     {"somekey", 11058},   {"hello", 866},
+      {"a", 15495},      {"{", 4092},          {std::string(1, '\0'), 0},
+      {"\xff\xff", 7439}};
+  for (const auto& [key, slot] : expected) EXPECT_EQ(SlotOf(key), slot) << key;
+}
+
+TEST(SlotsTest, AHashTagStandsForTheKey) {
+  EXPECT_EQ(SlotOf("{foo}"), SlotOf("foo"));
+  EXPECT_EQ(SlotOf("{user1000}.following"), SlotOf("{user1000}.followers"));
+  EXPECT_EQ(SlotOf("x{foo}y{bar}z"), SlotOf("foo"));
+}
+
+TEST(SlotsTest, AHashTagEndsAtTheFirstBraceThatCloses) {
+  EXPECT_EQ(SlotOf("foo{{bar}}zap"), 4015);
+  EXPECT_EQ(SlotOf("}{foo}"), SlotOf("foo"));
+}
+
+TEST(SlotsTest, WithoutAFullHashTagTheWholeKeyCounts) {
+  const std::pair<std::string, int> expected[] = {{"foo{}{bar}", 8363},
+                                                  {"{}", 15257},
+                                                  {"{}foo", 9500},
+                                                  {"foo{bar", 15278},
+                                                  {"foo}bar{", 11073}};
+  for (const auto& [key, slot] : expected) EXPECT_EQ(SlotOf(key), slot) << key;
+}
+
+TEST(SlotsTest, KeysAreSpreadOverAllSlots) {
+  std::array<int, kSlots> keys{};
+  for (int i = 0; i < 400'000; ++i) ++keys.at(SlotOf("key:" + std::to_string(i)));
+  for (int slot = 0; slot < kSlots; ++slot) EXPECT_GT(keys[static_cast<std::size_t>(slot)], 0);
 }
 
 }  // namespace

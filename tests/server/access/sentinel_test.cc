@@ -12,7 +12,7 @@
 #include "support/eventually.h"
 #include "support/process.h"
 #include "support/sentinel_servers.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 #include "support/status_matchers.h"
 #include "support/temp_dir.h"
 

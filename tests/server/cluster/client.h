@@ -12,7 +12,6 @@
 #include "holdfast/blocking_redis.h"
 #include "server/redis/harness.h"
 #include "support/eventually.h"
-#include "support/key_slot.h"
 #include "support/redis_cluster.h"
 
 namespace holdfast::testing {

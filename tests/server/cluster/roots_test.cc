@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "server/cluster/client.h"
-#include "support/black_hole.h"
 #include "support/certificates.h"
 #include "support/socket.h"
 #include "support/status_matchers.h"

@@ -11,7 +11,6 @@
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_cluster.h"
-#include "support/seats.h"
 
 namespace holdfast::testing {
 

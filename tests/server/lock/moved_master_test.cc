@@ -16,7 +16,7 @@
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_server.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 #include "support/status_matchers.h"
 #include "support/temp_dir.h"
 

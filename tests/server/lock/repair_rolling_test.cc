@@ -16,7 +16,7 @@
 #include "holdfast/leader.h"
 #include "server/lock/repair_harness.h"
 #include "support/eventually.h"
-#include "support/seats.h"
+#include "support/redis_cluster.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::repair_rolling_test {

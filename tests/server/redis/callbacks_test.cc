@@ -7,8 +7,8 @@
 #include <thread>
 
 #include "server/redis/harness.h"
-#include "support/black_hole.h"
 #include "support/redis_server.h"
+#include "support/socket.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::callbacks_test {

@@ -6,9 +6,9 @@
 
 #include "server/redis/harness.h"
 #include "server/redis/states.h"
-#include "support/black_hole.h"
 #include "support/proxy.h"
 #include "support/redis_server.h"
+#include "support/socket.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::silence_test {

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "server/redis/subscribe_harness.h"
-#include "support/black_hole.h"
 #include "support/eventually.h"
 #include "support/proxy.h"
 #include "support/redis_server.h"
 #include "support/scripted_peer.h"
 #include "support/server_states.h"
+#include "support/socket.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::subscribe_faults_test {

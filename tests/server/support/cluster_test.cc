@@ -5,11 +5,9 @@
 #include <vector>
 
 #include "support/certificates.h"
-#include "support/cluster_view.h"
-#include "support/key_slot.h"
 #include "support/process.h"
 #include "support/redis_cluster.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 #include "support/temp_dir.h"
 
 namespace holdfast::testing::cluster_test {

@@ -8,8 +8,8 @@
 #include "support/eventually.h"
 #include "support/fault_proxy.h"
 #include "support/redis_server.h"
-#include "support/resp_message.h"
-#include "support/tcp_client.h"
+#include "support/request_parser.h"
+#include "support/socket.h"
 
 namespace holdfast::testing::injected_test {
 namespace {

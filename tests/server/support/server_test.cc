@@ -8,7 +8,7 @@
 #include "support/eventually.h"
 #include "support/process.h"
 #include "support/redis_server.h"
-#include "support/server_program.h"
+#include "support/server_setup.h"
 #include "support/server_states.h"
 #include "support/temp_dir.h"
 

@@ -1,23 +1,15 @@
 // The C interface, through its shared library, on real servers.
-#include <gmock/gmock.h>
-#include <poll.h>
-#include <sys/wait.h>
-
-#include <cstdlib>
-#include <fstream>
 #include <regex>
-#include <set>
 
 #include "absl/strings/str_join.h"
 #include "holdfast/c.h"
 #include "support/clients.h"
-#include "support/eventually.h"
+#include "support/googletest.h"
 #include "support/process.h"
 
 namespace holdfast::testing::c_test {
 namespace {
 
-using ::testing::HasSubstr;
 using Words = std::vector<const char*>;
 using Settings = std::vector<std::pair<int64_t holdfast_options::*, int64_t>>;
 using O = holdfast_options;

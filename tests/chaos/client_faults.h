@@ -2,10 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_CLIENT_FAULTS_H_
 #define HOLDFAST_TESTS_CHAOS_CLIENT_FAULTS_H_
 
-#include <cstdint>
-#include <map>
-#include <utility>
-
 #include "chaos/crew.h"
 #include "chaos/mischief.h"
 

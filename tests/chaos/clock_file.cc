@@ -1,14 +1,6 @@
 #include "chaos/clock_file.h"
 
-#include <sys/mman.h>
-#include <unistd.h>
-
-#include <cstdio>
-#include <cstdlib>
-#include <new>
-#include <utility>
-
-#include "chaos/shared_memory.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

@@ -2,10 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_CLOCK_FILE_H_
 #define HOLDFAST_TESTS_CHAOS_CLOCK_FILE_H_
 
-#include <cstdint>
-#include <string>
-#include <vector>
-
 #include "chaos/wall_clock.h"
 #include "support/socket.h"
 

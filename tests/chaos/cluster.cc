@@ -7,37 +7,12 @@
 // Each master has a replica. Whether the cluster serves with a master missing is random. The
 // program prints each fault, how long the contended lock was unavailable, and how long seats did
 // not vote. The exit status is 0 if there was no violation.
-#include <algorithm>
-#include <atomic>
-#include <chrono>
-#include <cinttypes>
-#include <cstdint>
-#include <cstdio>
-#include <cstdlib>
-#include <map>
-#include <mutex>
-#include <random>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "chaos/cluster_trouble.h"
-#include "chaos/judge.h"
-#include "chaos/ledger.h"
-#include "chaos/report.h"
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
-#include "chaos/worker.h"
-#include "holdfast/blocking.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace cluster_run {
 namespace {
-
-using namespace std::chrono_literals;
 
 // Tracks which seats of a cluster vote, through a client that only observes.
 

@@ -1,14 +1,6 @@
 #include "chaos/cluster_trouble.h"
 
-#include <signal.h>
-
-#include <algorithm>
-#include <chrono>
-#include <utility>
-
-#include "chaos/ledger.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

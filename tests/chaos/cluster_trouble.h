@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_CLUSTER_TROUBLE_H_
 #define HOLDFAST_TESTS_CHAOS_CLUSTER_TROUBLE_H_
 
-#include <sys/types.h>
-
-#include <cstdint>
-#include <functional>
-#include <random>
-#include <string>
-#include <vector>
-
 #include "support/redis_cluster.h"
 
 namespace holdfast::testing {

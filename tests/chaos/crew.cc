@@ -1,13 +1,6 @@
 #include "chaos/crew.h"
 
-#include <signal.h>
-#include <sys/wait.h>
-
-#include <algorithm>
-#include <utility>
-
-#include "chaos/program.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_CREW_H_
 #define HOLDFAST_TESTS_CHAOS_CREW_H_
 
-#include <sys/types.h>
-
-#include <cstdint>
-#include <functional>
-#include <map>
-#include <string>
-#include <vector>
-
 #include "chaos/ledger.h"
 
 namespace holdfast::testing {

@@ -1,14 +1,7 @@
 // What `holdfast run` runs in a chaos run: while it lives, it has the lock, or so it was promised.
 //
 //   chaos holder LEDGER STORE NAME WORKER ASKED MILLISECONDS
-#include <cstdio>
-#include <cstdlib>
-#include <string>
-
-#include "chaos/ledger.h"
-#include "chaos/scenarios.h"
-#include "chaos/store.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

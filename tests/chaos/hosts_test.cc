@@ -1,32 +1,14 @@
 // Jobs on several hosts, whose clocks differ: by `holdfast schedule`, and by cron.
-#include <gmock/gmock.h>
-#include <signal.h>
-
-#include <chrono>
-#include <cstdint>
-#include <fstream>
-#include <memory>
-#include <set>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
 #include "absl/time/time.h"
 #include "chaos/clock_file.h"
 #include "support/clients.h"
-#include "support/eventually.h"
+#include "support/googletest.h"
 #include "support/process.h"
-#include "support/redis_server.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::hosts_test {
 namespace {
 
 using std::chrono::minutes;
-using std::chrono::nanoseconds;
-using std::chrono::system_clock;
-using namespace std::chrono_literals;
 using Hosts = std::vector<std::unique_ptr<Process>>;
 
 constexpr int kHosts = 4, kJobs = 5;

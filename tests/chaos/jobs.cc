@@ -5,47 +5,13 @@
 //   chaos jobs SERVERS SECONDS [--seed S]
 //
 // Prints what was done and what came of it. Exit 0: no violation.
-#include <fcntl.h>
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <chrono>
-#include <cinttypes>
-#include <cstdio>
-#include <cstdlib>
-#include <fstream>
-#include <map>
-#include <memory>
-#include <random>
-#include <set>
-#include <sstream>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
-#include "absl/strings/str_cat.h"
-#include "chaos/ledger.h"
-#include "chaos/report.h"
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
-#include "chaos/wall_clock.h"
-#include "holdfast/fenced_set.h"
+#include "chaos/suite.h"
 #include "holdfast/leader.h"
 #include "holdfast/scheduler.h"
-#include "support/eventually.h"
-#include "support/process.h"
-#include "support/redis_server.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing {
 namespace jobs_run {
 namespace {
-
-using namespace std::chrono_literals;
-using std::chrono::milliseconds;
 
 constexpr int kProcesses = 12, kJobs = 20;
 constexpr int kClocksApartMs = 300;

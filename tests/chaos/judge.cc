@@ -1,14 +1,6 @@
 #include "chaos/judge.h"
 
-#include <algorithm>
-#include <array>
-#include <cstdint>
-#include <iterator>
-#include <map>
-#include <set>
-#include <utility>
-
-#include "absl/strings/str_cat.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

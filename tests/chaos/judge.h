@@ -2,9 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_JUDGE_H_
 #define HOLDFAST_TESTS_CHAOS_JUDGE_H_
 
-#include <string>
-#include <vector>
-
 #include "chaos/ledger.h"
 
 namespace holdfast::testing {

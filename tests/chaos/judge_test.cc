@@ -1,19 +1,10 @@
 // The judge of chaos runs finds what is wrong with a history, and nothing in a good one.
 #include "chaos/judge.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-#include <vector>
+#include "support/googletest.h"
 
 namespace holdfast::testing::judge_test {
 namespace {
-
-using ::testing::Contains;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 
 constexpr int kName = kWorkers;
 

@@ -1,16 +1,6 @@
 #include "chaos/ledger.h"
 
-#include <fcntl.h>
-#include <sys/mman.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <cstdio>
-#include <cstdlib>
-#include <ctime>
-#include <new>
-
-#include "chaos/shared_memory.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

@@ -2,12 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_LEDGER_H_
 #define HOLDFAST_TESTS_CHAOS_LEDGER_H_
 
-#include <array>
-#include <atomic>
-#include <cstdint>
-#include <span>
-#include <string>
-
 #include "support/socket.h"
 
 namespace holdfast::testing {

@@ -8,36 +8,13 @@
 //   chaos logins NODES SECONDS
 //
 // Exit 0: no violation.
-#include <algorithm>
-#include <array>
-#include <atomic>
-#include <chrono>
-#include <cstdio>
-#include <cstdlib>
-#include <deque>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
-#include "absl/strings/str_cat.h"
-#include "chaos/ledger.h"
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
-#include "holdfast/blocking.h"
+#include "chaos/suite.h"
 #include "support/certificates.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing {
 namespace logins_run {
 namespace {
 
-using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 constexpr auto kRotation = 2s;

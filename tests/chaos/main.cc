@@ -1,10 +1,5 @@
 // Runs one chaos scenario. The file of the same name describes it.
-#include <cinttypes>
-#include <cstdio>
-#include <string_view>
-
-#include "chaos/scenarios.h"
-#include "chaos/site.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_MISCHIEF_H_
 #define HOLDFAST_TESTS_CHAOS_MISCHIEF_H_
 
-#include <cstdint>
-#include <map>
-#include <random>
-#include <string>
-
 #include "chaos/ledger.h"
 
 namespace holdfast::testing {

@@ -3,8 +3,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_NAMESPACES_H_
 #define HOLDFAST_TESTS_CHAOS_NAMESPACES_H_
 
-#include <string>
-
 #include "support/socket.h"
 
 namespace holdfast::testing {

@@ -1,19 +1,6 @@
 #include "chaos/network.h"
 
-#include <poll.h>
-#include <signal.h>
-#include <sys/mman.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <ctime>
-#include <new>
-#include <utility>
-
-#include "chaos/shared_memory.h"
-#include "chaos/worker.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

@@ -2,17 +2,7 @@
 #ifndef HOLDFAST_TESTS_CHAOS_NETWORK_H_
 #define HOLDFAST_TESTS_CHAOS_NETWORK_H_
 
-#include <sys/types.h>
-
-#include <array>
-#include <atomic>
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
 #include <queue>
-#include <random>
-#include <string>
-#include <vector>
 
 #include "chaos/namespaces.h"
 

@@ -1,6 +1,6 @@
 #include "chaos/node_faults.h"
 
-#include <algorithm>
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

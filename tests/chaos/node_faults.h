@@ -3,9 +3,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_NODE_FAULTS_H_
 #define HOLDFAST_TESTS_CHAOS_NODE_FAULTS_H_
 
-#include <cstdint>
-#include <vector>
-
 #include "chaos/mischief.h"
 #include "chaos/site.h"
 

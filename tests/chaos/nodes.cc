@@ -7,38 +7,11 @@
 // With --clock-steps the wall clocks of nodes are set while they run; then two may well hold a lock
 // at once, and the rest has to hold all the same. Prints what was done and what came of it. Exit 0:
 // no violation; 77: this machine does not permit the networks that it takes.
-#include <algorithm>
-#include <cinttypes>
-#include <cstdint>
-#include <cstdio>
-#include <cstdlib>
-#include <memory>
-#include <random>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "chaos/client_faults.h"
-#include "chaos/crew.h"
-#include "chaos/judge.h"
-#include "chaos/ledger.h"
-#include "chaos/mischief.h"
-#include "chaos/namespaces.h"
-#include "chaos/node_faults.h"
-#include "chaos/program.h"
-#include "chaos/report.h"
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
-#include "chaos/site.h"
-#include "chaos/store.h"
-#include "chaos/worker.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace nodes_run {
 namespace {
-
-using namespace std::chrono_literals;
 
 // Faults that cut the paths between clients and nodes, or drop, delay or reorder packets.
 

@@ -1,20 +1,11 @@
 #include "chaos/program.h"
 
-#include <algorithm>
-#include <chrono>
-#include <cstdio>
-#include <string_view>
-
-#include "absl/strings/str_join.h"
-#include "chaos/store.h"
+#include "chaos/suite.h"
 #include "nlohmann/json.hpp"
-#include "support/eventually.h"
-#include "support/process.h"
 
 namespace holdfast::testing {
 namespace {
 
-using namespace std::chrono_literals;
 using Words = std::vector<std::string>;
 
 // Far more than a call takes that is to end within a second or two.

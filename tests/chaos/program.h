@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_PROGRAM_H_
 #define HOLDFAST_TESTS_CHAOS_PROGRAM_H_
 
-#include <sys/types.h>
-
-#include <cstdint>
-#include <random>
-#include <string>
-#include <vector>
-
-#include "chaos/ledger.h"
 #include "chaos/worker.h"
 
 namespace holdfast::testing {

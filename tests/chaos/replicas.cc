@@ -5,34 +5,13 @@
 //   chaos replicas SERVERS SECONDS [--seed S]
 //
 // Exit 0: no violation.
-#include <unistd.h>
-
-#include <algorithm>
-#include <atomic>
-#include <chrono>
-#include <cinttypes>
-#include <cstdio>
-#include <functional>
-#include <mutex>
-#include <random>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
-#include "holdfast/blocking.h"
-#include "support/clients.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 #include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing {
 namespace replicas_run {
 namespace {
 
-using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 // Shorter than the 2 to 4 s for which the old master goes on writing.

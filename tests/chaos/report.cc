@@ -1,12 +1,6 @@
 #include "chaos/report.h"
 
-#include <algorithm>
-#include <cinttypes>
-#include <cstdio>
-#include <sstream>
-
-#include "chaos/judge.h"
-#include "chaos/share_worker.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

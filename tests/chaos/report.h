@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_REPORT_H_
 #define HOLDFAST_TESTS_CHAOS_REPORT_H_
 
-#include <cstdint>
-#include <limits>
-#include <string>
-#include <vector>
-
 #include "chaos/ledger.h"
 
 namespace holdfast::testing {

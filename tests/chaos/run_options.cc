@@ -1,11 +1,6 @@
 #include "chaos/run_options.h"
 
-#include <cstdio>
-#include <cstdlib>
-#include <random>
-#include <string_view>
-
-#include "chaos/ledger.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

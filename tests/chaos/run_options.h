@@ -2,8 +2,7 @@
 #ifndef HOLDFAST_TESTS_CHAOS_RUN_OPTIONS_H_
 #define HOLDFAST_TESTS_CHAOS_RUN_OPTIONS_H_
 
-#include <cstdint>
-#include <optional>
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

@@ -2,8 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SCENARIOS_H_
 #define HOLDFAST_TESTS_CHAOS_SCENARIOS_H_
 
-#include <string>
-
 #include "chaos/run_options.h"
 
 namespace holdfast::testing {

@@ -7,40 +7,13 @@
 //
 // If HOLDFAST_TEST_OLD_PROGRAM names the program of an earlier release, one host runs that program.
 // Prints what was done and what came of it. Exit 0: no violation.
-#include <fcntl.h>
-#include <signal.h>
-#include <sys/wait.h>
-
-#include <algorithm>
-#include <cinttypes>
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-#include <map>
-#include <random>
-#include <thread>
-
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "chaos/clock_file.h"
-#include "chaos/report.h"
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
 #include "chaos/schedule_judge.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/process.h"
-#include "support/redis_server.h"
-#include "support/temp_dir.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace schedule_run {
 namespace {
 
-using namespace std::chrono_literals;
-using std::chrono::milliseconds;
 using Time = JobRecord::Time;
 
 constexpr int kHosts = 3, kJobs = 20;

@@ -1,9 +1,7 @@
 #include "chaos/schedule_judge.h"
 
-#include <algorithm>
-#include <chrono>
-
 #include "absl/time/time.h"
+#include "chaos/suite.h"
 #include "holdfast/cron.h"
 
 namespace holdfast::testing {

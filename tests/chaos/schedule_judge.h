@@ -3,15 +3,10 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SCHEDULE_JUDGE_H_
 #define HOLDFAST_TESTS_CHAOS_SCHEDULE_JUDGE_H_
 
-#include <cstdint>
 #include <istream>
-#include <map>
-#include <set>
-#include <string>
-#include <utility>
-#include <vector>
 
 #include "holdfast/admin.h"
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

@@ -1,17 +1,11 @@
 // The judge of `chaos schedule`, with bad histories.
 #include "chaos/schedule_judge.h"
 
-#include <gmock/gmock.h>
-
-#include <sstream>
+#include "support/googletest.h"
 
 namespace holdfast::testing::schedule_judge_test {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::ElementsAre;
-using ::testing::EndsWith;
-using ::testing::IsEmpty;
 using Time = JobRecord::Time;
 
 constexpr Time kDue{10s};

@@ -6,39 +6,12 @@
 // The kinds of fail-over take turns: cut, frozen, crash, planned. The settings are short, or with
 // --advised those of docs/sentinel.md. The exit status is 0 if there was no violation, and 77 if
 // the machine does not permit network namespaces.
-#include <algorithm>
-#include <chrono>
-#include <cinttypes>
-#include <cstdio>
-#include <cstdlib>
-#include <functional>
-#include <new>
-#include <optional>
-#include <random>
-#include <set>
-#include <string>
-#include <string_view>
-#include <thread>
-#include <utility>
-#include <vector>
-
-#include "chaos/crew.h"
-#include "chaos/judge.h"
-#include "chaos/report.h"
-#include "chaos/scenarios.h"
-#include "chaos/sentinel_site.h"
 #include "chaos/sentinel_worker.h"
-#include "chaos/shared_memory.h"
-#include "chaos/store.h"
-#include "chaos/worker.h"
-#include "support/eventually.h"
-#include "support/server_setup.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace sentinel_run {
 namespace {
-
-using namespace std::chrono_literals;
 
 constexpr int kProcesses = 8;
 constexpr int kClientHosts = SentinelSite::kHosts - SentinelSite::kFirstClient;

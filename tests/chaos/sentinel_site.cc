@@ -1,20 +1,7 @@
 #include "chaos/sentinel_site.h"
 
-#include <fcntl.h>
-#include <signal.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-
-#include <algorithm>
-#include <cstdio>
-#include <fstream>
-#include <iterator>
-
-#include "absl/strings/str_cat.h"
-#include "chaos/report.h"
-#include "support/process.h"
+#include "chaos/suite.h"
 #include "support/sentinel_servers.h"
-#include "support/server_setup.h"
 
 namespace holdfast::testing {
 namespace {

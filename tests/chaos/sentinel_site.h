@@ -2,21 +2,9 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SENTINEL_SITE_H_
 #define HOLDFAST_TESTS_CHAOS_SENTINEL_SITE_H_
 
-#include <sys/types.h>
-
-#include <array>
-#include <chrono>
-#include <cstdint>
-#include <memory>
-#include <optional>
-#include <set>
-#include <string>
-#include <vector>
-
 #include "chaos/network.h"
 #include "holdfast/sentinel.h"
 #include "support/redis_server.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing {
 

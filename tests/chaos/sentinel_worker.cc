@@ -1,19 +1,9 @@
 #include "chaos/sentinel_worker.h"
 
-#include <chrono>
-#include <cstdio>
-#include <random>
-#include <thread>
-
-#include "chaos/store.h"
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 struct GroupWorker {
   bool Run(Role role) const {

@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SENTINEL_WORKER_H_
 #define HOLDFAST_TESTS_CHAOS_SENTINEL_WORKER_H_
 
-#include <array>
-#include <atomic>
-#include <cstdint>
-
-#include "chaos/ledger.h"
 #include "chaos/sentinel_site.h"
 #include "chaos/worker.h"
 

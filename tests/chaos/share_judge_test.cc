@@ -1,19 +1,9 @@
 // The judge of readers, writers and permits finds what is wrong, and nothing in a good history.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <vector>
-
 #include "chaos/judge.h"
+#include "support/googletest.h"
 
 namespace holdfast::testing::share_judge_test {
 namespace {
-
-using ::testing::Contains;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 
 Hold Writer(std::uint64_t fence, std::int64_t from, std::int64_t until) {
   return {.fence = fence, .from = from, .until = until};

@@ -1,22 +1,9 @@
 #include "chaos/share_worker.h"
 
-#include <atomic>
-#include <chrono>
-#include <cstdio>
-#include <random>
-#include <stop_token>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 class ShareWorker {
  public:

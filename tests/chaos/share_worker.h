@@ -2,9 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SHARE_WORKER_H_
 #define HOLDFAST_TESTS_CHAOS_SHARE_WORKER_H_
 
-#include <array>
-
-#include "chaos/ledger.h"
 #include "chaos/worker.h"
 
 namespace holdfast::testing {

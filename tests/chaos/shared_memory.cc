@@ -1,9 +1,6 @@
 #include "chaos/shared_memory.h"
 
-#include <sys/mman.h>
-
-#include <cstdio>
-#include <cstdlib>
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 

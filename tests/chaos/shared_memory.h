@@ -2,7 +2,7 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SHARED_MEMORY_H_
 #define HOLDFAST_TESTS_CHAOS_SHARED_MEMORY_H_
 
-#include <cstddef>
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

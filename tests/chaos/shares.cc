@@ -5,34 +5,11 @@
 //   chaos shares NODES SECONDS [--seed S]
 //
 // Exit 0: no violation; 77: this machine does not permit the networks that it takes.
-#include <algorithm>
-#include <cinttypes>
-#include <cstdint>
-#include <cstdio>
-#include <cstdlib>
-#include <string>
-#include <vector>
-
-#include "chaos/client_faults.h"
-#include "chaos/crew.h"
-#include "chaos/judge.h"
-#include "chaos/ledger.h"
-#include "chaos/mischief.h"
-#include "chaos/namespaces.h"
-#include "chaos/node_faults.h"
-#include "chaos/report.h"
-#include "chaos/run_options.h"
-#include "chaos/scenarios.h"
-#include "chaos/share_worker.h"
-#include "chaos/site.h"
-#include "chaos/worker.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace shares_run {
 namespace {
-
-using namespace std::chrono_literals;
 
 // Each client host is cut off from other nodes, so that each has a bare quorum of its own. A
 // semaphore that counts holders on each node hands out too many permits then.

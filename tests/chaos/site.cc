@@ -1,7 +1,6 @@
 #include "chaos/site.h"
 
-#include <sys/resource.h>
-
+#include "chaos/suite.h"
 #include "support/server_states.h"
 
 namespace holdfast::testing {

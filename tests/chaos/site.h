@@ -3,12 +3,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_SITE_H_
 #define HOLDFAST_TESTS_CHAOS_SITE_H_
 
-#include <cstdint>
-#include <memory>
-#include <random>
-#include <string>
-#include <vector>
-
 #include "chaos/clock_file.h"
 #include "chaos/network.h"
 #include "support/redis_server.h"

@@ -1,8 +1,6 @@
 #include "chaos/store.h"
 
-#include <cstdlib>
-
-#include "holdfast/fenced_set.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {

@@ -2,10 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_STORE_H_
 #define HOLDFAST_TESTS_CHAOS_STORE_H_
 
-#include <cstdint>
-#include <functional>
-#include <string>
-
 #include "chaos/ledger.h"
 #include "support/redis_connection.h"
 

@@ -1,31 +1,11 @@
 #include "chaos/worker.h"
 
-#include <signal.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include <atomic>
-#include <chrono>
-#include <cstdio>
-#include <memory>
-#include <optional>
-#include <random>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "chaos/store.h"
-#include "chaos/wall_clock.h"
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
+#include "chaos/suite.h"
 
 namespace holdfast::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kWait{1'000};
 constexpr std::int64_t kWaitNs = std::chrono::nanoseconds(kWait).count();

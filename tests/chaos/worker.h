@@ -2,13 +2,6 @@
 #ifndef HOLDFAST_TESTS_CHAOS_WORKER_H_
 #define HOLDFAST_TESTS_CHAOS_WORKER_H_
 
-#include <sys/types.h>
-
-#include <cstdint>
-#include <functional>
-#include <string>
-#include <vector>
-
 #include "chaos/ledger.h"
 #include "holdfast/options.h"
 

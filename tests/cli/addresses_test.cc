@@ -1,18 +1,9 @@
 // One host name with several addresses. The program runs in a mount namespace, where /etc/hosts is
 // a file of the test.
-#include <fstream>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::addresses_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // The servers have one port, on 127.0.0.2 and 127.0.0.3. Nothing listens on 127.0.0.4.
 class AddressesTest : public ::testing::Test {

@@ -1,24 +1,8 @@
 // `holdfast bench`.
-#include <signal.h>
-#include <sys/stat.h>
-
-#include <filesystem>
-#include <fstream>
-#include <sstream>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "cli/program.h"
-#include "support/eventually.h"
 
 namespace holdfast::testing::bench_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class BenchTest : public ProgramTest {
  protected:

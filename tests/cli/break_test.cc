@@ -1,15 +1,8 @@
 // `holdfast break`.
-#include <fstream>
-#include <memory>
-#include <string>
-
 #include "cli/program.h"
-#include "support/redis_cluster.h"
 
 namespace holdfast::testing::break_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 constexpr char kToken[] = "0123456789abcdef0123456789abcdef";
 

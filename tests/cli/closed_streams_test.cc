@@ -1,16 +1,8 @@
 // The program without some standard streams, as after `2>&-`.
-#include <fstream>
-#include <memory>
-#include <sstream>
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::closed_streams_test {
 namespace {
-
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 class ClosedStreamsTest : public ProgramTest {
  protected:

@@ -1,16 +1,8 @@
 // The program with a Redis Cluster that is named by flags, variables and files.
-#include <fstream>
-#include <string>
-
 #include "cli/program.h"
-#include "support/redis_cluster.h"
 
 namespace holdfast::testing::cluster_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kNode[] = "redis://127.0.0.1:1";
 constexpr char kRoot[] = "redis://127.0.0.1:2";

@@ -1,17 +1,8 @@
 // The completions of the shells offer what --help shows.
-#include <filesystem>
-#include <fstream>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "cli/manual.h"
 #include "cli/terminal_shell.h"
 
 namespace holdfast::testing::manual {
 namespace {
-
-using ::testing::HasSubstr;
 
 // Returns bash's completions at the end of `line`, or a note if bash defers to readline.
 Set OfferedByBash(const std::string& line, const std::string& more = "",

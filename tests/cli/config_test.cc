@@ -1,19 +1,10 @@
 // `--config FILE` and HOLDFAST_CONFIG, and the flags and variables that override the file.
 #include <sys/inotify.h>
-#include <unistd.h>
-
-#include <fstream>
-#include <string>
-#include <utility>
 
 #include "cli/program.h"
 
 namespace holdfast::testing::config_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class ConfigFileTest : public ProgramTest {
  protected:

@@ -1,9 +1,7 @@
 // The exclusion check of `holdfast bench` detects violations, which healthy servers never produce.
 #include "cli/bench/contest.h"
 
-#include <gtest/gtest.h>
-
-#include <chrono>
+#include "cli/program.h"
 
 namespace holdfast::testing::contest_test {
 namespace {

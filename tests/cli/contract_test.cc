@@ -1,19 +1,8 @@
 // What scripts rely on: the exit status of each command, and the keys of its JSON.
-#include <unistd.h>
-
-#include <set>
-#include <sstream>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "cli/manual.h"
-#include "cli/program.h"
 
 namespace holdfast::testing::contract_test {
 namespace {
-
-using ::testing::IsSupersetOf;
 
 const std::string kError = "error";
 const std::string kErrorKeys =

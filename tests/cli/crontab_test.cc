@@ -1,22 +1,8 @@
 // `holdfast schedule` with a crontab. The expected results follow crontab(5).
-#include <fstream>
-#include <functional>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "absl/strings/str_replace.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "cli/program.h"
 
 namespace holdfast::testing::crontab_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::MatchesRegex;
 
 // A local time. Sunday is weekday 0.
 struct Clock {

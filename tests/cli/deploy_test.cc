@@ -1,22 +1,8 @@
 // `holdfast schedule` while its file, its host and its servers change.
-#include <signal.h>
-
-#include <chrono>
-#include <string>
-
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "cli/scheduler.h"
 
 namespace holdfast::testing::deploy_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::MatchesRegex;
-using ::testing::Not;
 
 class DeployTest : public SchedulerProgramTest {
  protected:

@@ -1,19 +1,8 @@
 // No process of a stopped command outlives its lock, whatever its process group or session.
-#include <signal.h>
-
-#include <fstream>
-#include <memory>
-#include <string>
-#include <tuple>
-#include <vector>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::descendants_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // A line of a job's script that starts `sh worker` outside the script's process group.
 struct Escape {

@@ -1,20 +1,8 @@
 // `holdfast doctor` takes a test lock, and a waiting program prints why the servers refuse.
-#include <algorithm>
-#include <memory>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "cli/program.h"
-#include "support/fake_node.h"
 
 namespace holdfast::testing::doctor_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class DoctorTest : public ProgramTest {
  protected:

@@ -1,16 +1,8 @@
 // `holdfast elect`.
-#include <signal.h>
-
-#include <memory>
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::elect_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kIdle[] = "while :; do sleep 0.05; done";
 

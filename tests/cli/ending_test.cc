@@ -1,19 +1,11 @@
 // How `holdfast run` ends after a signal, and how it treats the processes around it.
-#include <signal.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
-
-#include <filesystem>
-#include <memory>
-#include <string>
 
 #include "cli/program.h"
 
 namespace holdfast::testing::ending_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class EndingTest : public ProgramTest {
  protected:

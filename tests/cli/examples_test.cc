@@ -1,24 +1,8 @@
 // The examples of docs/examples and of the man page do what they say.
-#include <signal.h>
-#include <sys/types.h>
-
-#include <chrono>
-#include <filesystem>
-#include <fstream>
-#include <memory>
-#include <regex>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "cli/manual.h"
 
 namespace holdfast::testing::manual {
 namespace {
-
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // The examples run with the test's program, servers and folder in place of the paths in them.
 class ExampleTest : public ProgramTest {

@@ -1,21 +1,8 @@
 // The wait on new servers is explained once, and that after a restart is not called one-time.
-#include <algorithm>
-#include <chrono>
-#include <fstream>
-#include <memory>
-#include <string>
-#include <vector>
-
-#include "absl/strings/str_split.h"
 #include "cli/program.h"
-#include "support/clients.h"
 
 namespace holdfast::testing::first_wait_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kWait[] = "one-time safety wait";
 

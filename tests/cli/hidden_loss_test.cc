@@ -1,22 +1,10 @@
 // Servers that lack locks although they were not restarted: a moved address, older data, evictions
 // and a proxy that hides the server.
-#include <unistd.h>
-
-#include <chrono>
-#include <string>
-
 #include "cli/program.h"
-#include "support/clients.h"
-#include "support/fake_node.h"
 #include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::hidden_loss_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // The quarantine outlasts the test. The address is a symbolic link to one server's unix socket.
 class HiddenLossTest : public ::testing::Test {

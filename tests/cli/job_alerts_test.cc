@@ -1,28 +1,8 @@
 // Watching jobs: outcomes, `jobs --check`, `jobs --prometheus`, and the example alert rules.
-#include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <fstream>
-#include <string>
-#include <thread>
-
-#include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "cli/manual.h"
-#include "cli/program.h"
-#include "holdfast/scheduler.h"
-#include "support/clients.h"
 
 namespace holdfast::testing::job_alerts_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::IsSupersetOf;
-using ::testing::Not;
-using ::testing::StartsWith;
 
 constexpr char kRules[] = "docs/examples/job-alerts.yaml";
 constexpr std::int64_t kHour = 3'600'000;

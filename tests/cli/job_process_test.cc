@@ -1,22 +1,8 @@
 // What `holdfast schedule` passes to its runs, and what it logs about them.
-#include <signal.h>
-
-#include <map>
-#include <string>
-
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "cli/scheduler.h"
 
 namespace holdfast::testing::job_process_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::MatchesRegex;
-using ::testing::Not;
-using ::testing::StartsWith;
 
 using JobProcessTest = SchedulerProgramTest;
 

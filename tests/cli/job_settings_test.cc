@@ -1,20 +1,10 @@
 // The settings of a job, and hosts that cannot start its command.
 #include <pwd.h>
-#include <signal.h>
-#include <unistd.h>
-
-#include <filesystem>
-#include <string>
 
 #include "cli/scheduler.h"
 
 namespace holdfast::testing::job_settings_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kHook[] = "onFailure: 'echo \"hook $HOLDFAST_NAME $HOLDFAST_RESULT.\"'";
 

@@ -1,23 +1,10 @@
 // `holdfast acquire --keep`.
-#include <signal.h>
-#include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
-
-#include <cstddef>
-#include <filesystem>
-#include <fstream>
-#include <memory>
-#include <sstream>
-#include <string>
 
 #include "cli/program.h"
 
 namespace holdfast::testing::keep_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
 
 class KeepTest : public ProgramTest {
  protected:

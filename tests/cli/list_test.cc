@@ -1,17 +1,8 @@
 // `holdfast list`.
-#include <algorithm>
-#include <set>
-#include <sstream>
-#include <string>
-
 #include "cli/program.h"
-#include "support/redis_cluster.h"
-#include "support/sharding_proxy.h"
 
 namespace holdfast::testing::list_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 constexpr char kToken[] = "0123456789abcdef0123456789abcdef";
 

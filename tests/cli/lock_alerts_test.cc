@@ -1,20 +1,9 @@
 // The metrics of clients on real servers, and the example alert rules.
-#include <chrono>
-#include <string>
-#include <vector>
-
 #include "cli/manual.h"
-#include "cli/program.h"
-#include "holdfast/scheduler.h"
 #include "holdfast/stats.h"
-#include "support/clients.h"
 
 namespace holdfast::testing::lock_alerts_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::IsSupersetOf;
 
 constexpr char kRules[] = "docs/examples/lock-alerts.yaml";
 

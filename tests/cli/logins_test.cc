@@ -1,15 +1,8 @@
 // Passwords from files and commands, and logins that change while the program runs.
-#include <unistd.h>
-
-#include <filesystem>
-#include <string>
-
 #include "cli/scheduler.h"
 
 namespace holdfast::testing::logins_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 class LoginsTest : public SchedulerProgramTest {
  protected:

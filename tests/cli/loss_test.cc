@@ -1,21 +1,8 @@
 // `holdfast run` ends its command in time if the lock is lost, or if `run` itself is killed.
-#include <signal.h>
-
-#include <algorithm>
-#include <chrono>
-#include <sstream>
-#include <string>
-#include <vector>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::loss_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kTtl = 4s;
 

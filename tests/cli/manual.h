@@ -2,16 +2,6 @@
 #ifndef HOLDFAST_TESTS_CLI_MANUAL_H_
 #define HOLDFAST_TESTS_CLI_MANUAL_H_
 
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <map>
-#include <regex>
-#include <set>
-#include <sstream>
-#include <string>
-#include <utility>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::manual {

@@ -1,13 +1,8 @@
 // The man page and the reference agree with --help.
 #include "cli/manual.h"
 
-#include <algorithm>
-#include <string>
-
 namespace holdfast::testing::manual {
 namespace {
-
-using ::testing::IsSupersetOf;
 
 TEST(Manual, GeneratedFilesAreCurrent) {
   const Finished end =

@@ -1,19 +1,8 @@
 // `holdfast run --once-per`.
-#include <chrono>
-#include <memory>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "cli/program.h"
 
 namespace holdfast::testing::once_per_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 class OncePerTest : public ProgramTest {
  protected:

@@ -1,21 +1,9 @@
 // `holdfast run` with a command that it may not signal, such as sudo, or a command of another user
 // in a container without CAP_KILL.
-#include <signal.h>
-#include <unistd.h>
-
-#include <chrono>
-#include <memory>
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::out_of_reach_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 const Words kWithoutTheRight = {"setpriv", "--bounding-set=-kill", "--inh-caps=-kill"};
 // The command ends by SIGUSR1 from the test, which has the right to send it.

@@ -1,18 +1,9 @@
 // Which of two sources wins. The results are those of released programs: any other would move
 // their users' locks.
-#include <filesystem>
-#include <string>
-#include <tuple>
-#include <utility>
-
-#include "absl/strings/match.h"
-#include "absl/strings/str_replace.h"
 #include "cli/program.h"
 
 namespace holdfast::testing::precedence_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 // A source is a flag, a variable, a line of the --config file, or '~' and a line of the user's
 // default file. '%' stands for its value.

@@ -1,19 +1,10 @@
 // Configurations that get a notice about their key prefix or their database.
-#include <algorithm>
-#include <fstream>
-#include <string>
-
 #include "cli/program.h"
 #include "config/config.h"
 #include "holdfast/config.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::prefixes_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 
 TEST(PrefixesTest, AFileWhoseLocksIgnoreItsDatabaseAlwaysWarns) {
   const TempDir dir;

@@ -2,16 +2,27 @@
 #ifndef HOLDFAST_TESTS_CLI_PROGRAM_H_
 #define HOLDFAST_TESTS_CLI_PROGRAM_H_
 
-#include <gmock/gmock.h>
+#include <regex>
 
-#include <memory>
-#include <string>
-#include <vector>
-
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "holdfast/scheduler.h"
 #include "nlohmann/json.hpp"
+#include "support/clients.h"
 #include "support/eventually.h"
+#include "support/fake_node.h"
+#include "support/googletest.h"
 #include "support/process.h"
+#include "support/redis_cluster.h"
 #include "support/redis_server.h"
+#include "support/sentinel_servers.h"
+#include "support/server_setup.h"
+#include "support/sharding_proxy.h"
 #include "support/temp_dir.h"
 
 namespace holdfast::testing {

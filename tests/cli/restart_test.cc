@@ -1,21 +1,9 @@
 // Locks without a spare node, `doctor --can-restart`, and holders in a rolling restart.
-#include <signal.h>
-
-#include <fstream>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "cli/program.h"
 #include "support/proxy.h"
 
 namespace holdfast::testing::restart_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kKeyOfBob[] = "0123456789abcdef0123456789abcdef:0:bob";
 

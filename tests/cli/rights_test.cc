@@ -1,28 +1,9 @@
 // The rights that a user of the servers needs, and the keys that scripts declare.
-#include <signal.h>
-
-#include <algorithm>
-#include <filesystem>
-#include <fstream>
-#include <set>
-#include <sstream>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
 #include "cli/program.h"
-#include "support/server_setup.h"
 
 namespace holdfast::testing::rights_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using ::testing::StartsWith;
 
 // Returns the words of the line in docs/operations.md that starts so, from its start on.
 Words WordsAfter(std::string_view start) {

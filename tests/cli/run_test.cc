@@ -1,16 +1,8 @@
 // `holdfast run` with working nodes, and with errors at its start.
-#include <signal.h>
-
-#include <cstdint>
-#include <fstream>
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::run_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 class RunTest : public ProgramTest {
  protected:
@@ -104,10 +96,6 @@ TEST_F(RunTest, OneAtATime) {
 }
 
 // `holdfast run` releases the lock even if its connections break just before the command ends.
-
-using ::testing::IsEmpty;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 class BrokenConnection : public ::testing::Test {
  protected:

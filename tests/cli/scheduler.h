@@ -2,15 +2,6 @@
 #ifndef HOLDFAST_TESTS_CLI_SCHEDULER_H_
 #define HOLDFAST_TESTS_CLI_SCHEDULER_H_
 
-#include <signal.h>
-
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "cli/program.h"
 
 namespace holdfast::testing {

@@ -1,10 +1,4 @@
 // The output that users see, with the variable parts masked.
-#include <regex>
-#include <sstream>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::screens_test {

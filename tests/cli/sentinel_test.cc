@@ -1,16 +1,8 @@
 // The commands on a Sentinel group.
-#include <signal.h>
-
-#include <string>
-
-#include "absl/strings/str_join.h"
 #include "cli/program.h"
-#include "support/sentinel_servers.h"
 
 namespace holdfast::testing::sentinel_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 Words With(Words words, const Words& more) {
   words.insert(words.end(), more.begin(), more.end());

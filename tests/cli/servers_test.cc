@@ -1,24 +1,9 @@
 // Servers as people run them: providers' URLs, servers that cannot hold locks, and warnings.
-#include <fstream>
-#include <string>
-#include <utility>
-
 #include "cli/program.h"
-#include "holdfast/blocking.h"
 #include "support/certificates.h"
-#include "support/fake_node.h"
-#include "support/redis_connection.h"
-#include "support/scripted_peer.h"
-#include "support/sentinel_servers.h"
-#include "support/sharding_proxy.h"
-#include "support/socket.h"
 
 namespace holdfast::testing::servers_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // Waits without a bound.
 Finished RunOn(const std::string& nodes, const std::string& flag = "--owner=me") {

@@ -1,19 +1,8 @@
 // Readers and permits in all commands.
-#include <signal.h>
-
-#include <memory>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::sharing_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
 
 constexpr char kReader[] = "--shared";
 constexpr char kPermit[] = "--max-holders=2";

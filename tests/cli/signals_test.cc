@@ -1,10 +1,8 @@
 #include "cli/common/signals.h"
 
-#include <gtest/gtest.h>
-#include <signal.h>
-
 #include <asio/io_context.hpp>
-#include <chrono>
+
+#include "cli/program.h"
 
 namespace holdfast::cli::signals_test {
 namespace {

@@ -2,15 +2,7 @@
 #ifndef HOLDFAST_TESTS_CLI_TERMINAL_SHELL_H_
 #define HOLDFAST_TESTS_CLI_TERMINAL_SHELL_H_
 
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-#include <array>
-#include <filesystem>
-#include <fstream>
-#include <optional>
-#include <string>
 
 #include "cli/manual.h"
 #include "net/system.h"

@@ -1,17 +1,8 @@
 // `holdfast acquire`, `extend`, `release` and `inspect`.
-#include <chrono>
-#include <cstdint>
-#include <string>
-#include <thread>
-
 #include "cli/program.h"
-#include "support/clients.h"
 
 namespace holdfast::testing::token_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::MatchesRegex;
 
 class TokenTest : public ProgramTest {
  protected:

@@ -1,19 +1,8 @@
 // `holdfast top`.
-#include <chrono>
-#include <cstdint>
-#include <fstream>
-#include <memory>
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::top_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::EndsWith;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // The escape sequences that restore the terminal.
 constexpr char kRestored[] = "\x1b[?25h\x1b[?1049l";

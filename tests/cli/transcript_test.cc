@@ -1,12 +1,5 @@
 // Makes a test of each case in transcripts/*.txt. transcript.sh runs it, and describes the format.
-#include <filesystem>
-#include <fstream>
-#include <string>
-
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/program.h"
-#include "support/server_setup.h"
 
 namespace holdfast::testing::transcript_test {
 namespace {

@@ -1,15 +1,8 @@
 // `holdfast wait`.
-#include <signal.h>
-
-#include <memory>
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::wait_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 class WaitTest : public ProgramTest {
  protected:

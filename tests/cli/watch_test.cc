@@ -1,15 +1,8 @@
 // `holdfast watch`.
-#include <signal.h>
-
-#include <string>
-
 #include "cli/program.h"
 
 namespace holdfast::testing::watch_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class WatchTest : public ProgramTest {
  protected:

@@ -2,13 +2,6 @@
 #ifndef HOLDFAST_TESTS_CONFIG_CONFIG_TEXT_H_
 #define HOLDFAST_TESTS_CONFIG_CONFIG_TEXT_H_
 
-#include <algorithm>
-#include <chrono>
-#include <cstddef>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"

@@ -1,30 +1,12 @@
 // Options from variables, and their precedence.
-
-#include <chrono>
-#include <cstdlib>
-#include <fstream>
-#include <initializer_list>
-#include <map>
-#include <string>
-#include <utility>
-
-#include "absl/strings/str_cat.h"
-#include "config/expect.h"
+#include "config/suite.h"
 #include "lock/core/nodes/quorum.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::environment_test {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::AllOf;
 using testing::DataOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using testing::Merge;
-using ::testing::Not;
 using testing::TempDir;
 
 using Variables = std::map<std::string, std::string>;

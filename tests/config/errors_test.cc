@@ -1,26 +1,10 @@
 // Errors of a file name the line, and show no secret.
-#include <sys/stat.h>
-
-#include <cstdint>
-#include <filesystem>
-#include <fstream>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
-#include "config/expect.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "config/suite.h"
 
 namespace holdfast::errors_test {
 namespace {
 
-using ::testing::AllOf;
 using testing::ErrorOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using ::testing::StartsWith;
 using testing::TempDir;
 
 TEST(ConfigErrorsTest, AnUnknownKeyIsToldWithTheOneThatWasMeant) {

@@ -2,17 +2,10 @@
 #ifndef HOLDFAST_TESTS_CONFIG_EXPECT_H_
 #define HOLDFAST_TESTS_CONFIG_EXPECT_H_
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <map>
-#include <string>
-#include <string_view>
-#include <utility>
-
 #include "config/sources.h"
 #include "holdfast/config.h"
 #include "redis/core/limits.h"
+#include "support/googletest.h"
 
 namespace holdfast::testing {
 

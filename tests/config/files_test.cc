@@ -1,29 +1,11 @@
 // Files as people have them, most of them for other tools: each gives what it means there, or an
 // error that names the cause.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <cstdlib>
-#include <filesystem>
-#include <ostream>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "config/config_text.h"
-#include "holdfast/config.h"
+#include "config/suite.h"
 
 namespace holdfast::files_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using ::testing::StartsWith;
 
 struct Sample {
   const char* file = "";       // In the folder `files`. `#name` selects a data source.

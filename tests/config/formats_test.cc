@@ -1,23 +1,11 @@
 // Which tool a file belongs to, and files that name no server.
-#include <fstream>
-#include <map>
-#include <string>
-
-#include "config/expect.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "config/suite.h"
 
 namespace holdfast::formats_test {
 namespace {
 
-using ::testing::AllOf;
 using testing::DataOf;
-using ::testing::ElementsAre;
 using testing::ErrorOf;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::Not;
-using ::testing::SizeIs;
 
 constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 constexpr char kAddresses[] = R"({"nodes": [{"host": "a", "port": 1}, {"host": "b"}]})";

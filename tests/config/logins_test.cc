@@ -1,20 +1,10 @@
 // Sentinel groups, and passwords from files and commands, in files and variables.
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <map>
-#include <string>
-#include <utility>
-
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "config/expect.h"
-#include "support/temp_dir.h"
+#include "config/suite.h"
 
 namespace holdfast::logins_test {
 namespace {
 
-using ::testing::HasSubstr;
 using Variables = std::map<std::string, std::string>;
 
 std::string LoginOf(const CredentialsProvider& provider, const Endpoint& server) {

@@ -1,18 +1,11 @@
 // Files with Holdfast's own options.
-#include <chrono>
-#include <string>
-
-#include "config/expect.h"
+#include "config/suite.h"
 
 namespace holdfast::own_test {
 namespace {
 
-using namespace std::chrono_literals;
 using testing::DataOf;
-using ::testing::ElementsAre;
 using testing::ErrorOf;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using testing::MustParse;
 
 TEST(ConfigOwnTest, AllOptionsOfTheLocksAreRead) {

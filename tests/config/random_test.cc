@@ -1,17 +1,9 @@
 // Reading any file returns options or an error.
-#include <array>
-#include <cstdint>
-#include <random>
-#include <string>
-#include <string_view>
-
-#include "config/expect.h"
+#include "config/suite.h"
 #include "core/seed.h"
 
 namespace holdfast::random_test {
 namespace {
-
-using ::testing::StartsWith;
 
 constexpr std::array<std::string_view, 47> kPieces = {"nodes",
                                                       "cluster",

@@ -1,20 +1,10 @@
 // One section of a file, which `#name` behind the file's name chooses.
-#include <chrono>
-#include <cstdlib>
-#include <fstream>
-#include <string>
-
-#include "config/expect.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "config/suite.h"
 
 namespace holdfast::sections_test {
 namespace {
 
-using ::testing::AllOf;
 using testing::DataOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 using testing::TempDir;
 
 constexpr char kSources[] = R"({

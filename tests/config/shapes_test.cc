@@ -1,19 +1,11 @@
 // Files of other packages, as in their documentation.
-#include <chrono>
-#include <cstdlib>
-#include <string>
-
-#include "config/expect.h"
+#include "config/suite.h"
 
 namespace holdfast::shapes_test {
 namespace {
 
-using namespace std::chrono_literals;
 using testing::DataOf;
-using ::testing::ElementsAre;
 using testing::ErrorOf;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using testing::MustParse;
 
 TEST(ConfigLoopBackTest, ADataSourceIsRead) {

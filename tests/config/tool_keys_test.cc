@@ -1,15 +1,10 @@
 // Each option that the other tools document has a meaning, a notice or an error with its reason.
-#include <string>
-
-#include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
-#include "config/expect.h"
+#include "config/suite.h"
 
 namespace holdfast::tool_keys_test {
 namespace {
 
 using testing::ErrorOf;
-using ::testing::HasSubstr;
 using testing::MustParse;
 
 // Settings with " | " between them.

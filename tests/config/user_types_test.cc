@@ -1,10 +1,5 @@
 // Templates of the public headers accept the types of users that earlier versions accepted.
-#include <gtest/gtest.h>
-
-#include <string>
-#include <string_view>
-#include <vector>
-
+#include "config/suite.h"
 #include "holdfast/command.h"
 #include "holdfast/held.h"
 

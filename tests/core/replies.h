@@ -2,13 +2,8 @@
 #ifndef HOLDFAST_TESTS_CORE_REPLIES_H_
 #define HOLDFAST_TESTS_CORE_REPLIES_H_
 
-#include <cstddef>
-#include <initializer_list>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "redis/core/resp.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

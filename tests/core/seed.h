@@ -2,10 +2,7 @@
 #ifndef HOLDFAST_TESTS_CORE_SEED_H_
 #define HOLDFAST_TESTS_CORE_SEED_H_
 
-#include <cstdint>
-#include <cstdlib>
-#include <random>
-#include <string>
+#include "support/standard.h"
 
 namespace holdfast::core {
 

@@ -2,15 +2,10 @@
 #ifndef HOLDFAST_TESTS_CORE_SEPARATE_H_
 #define HOLDFAST_TESTS_CORE_SEPARATE_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <stdexcept>
-#include <string>
-#include <vector>
-
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/resp.h"
 #include "redis/core/script_call.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

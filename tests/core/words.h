@@ -2,8 +2,7 @@
 #ifndef HOLDFAST_TESTS_CORE_WORDS_H_
 #define HOLDFAST_TESTS_CORE_WORDS_H_
 
-#include <string_view>
-#include <vector>
+#include "support/standard.h"
 
 namespace holdfast::core {
 

@@ -1,22 +1,10 @@
 // The programs in docs/examples/cpp do what their comments say.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <csignal>
-#include <fstream>
-#include <iterator>
-#include <string>
-#include <vector>
-
 #include "support/clients.h"
 #include "support/process.h"
 #include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing {
 namespace {
-
-using ::testing::HasSubstr;
 
 class CppExample : public ::testing::Test {
  protected:

@@ -2,13 +2,8 @@
 #ifndef HOLDFAST_TESTS_FUZZ_CHECK_H_
 #define HOLDFAST_TESTS_FUZZ_CHECK_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <cstdio>
-#include <string_view>
-
 #include "absl/status/status.h"
+#include "support/standard.h"
 
 namespace holdfast::fuzz {
 

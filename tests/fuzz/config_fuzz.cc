@@ -3,12 +3,6 @@
 //
 // An input is a file; or behind a '#', the values of the variables (nodes, cluster, cache, longest
 // ttl, membership) with '|' between them.
-#include <cstdint>
-#include <cstdlib>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "config/sources.h"
 #include "config/tree.h"
 #include "fuzz/check.h"

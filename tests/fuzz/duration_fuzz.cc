@@ -1,14 +1,5 @@
 // Fuzzes durations. The parser accepts exactly the documented form, and printing never overstates a
 // duration.
-#include <algorithm>
-#include <charconv>
-#include <cmath>
-#include <cstdint>
-#include <cstring>
-#include <optional>
-#include <string>
-#include <string_view>
-
 #include "base/text.h"
 #include "base/time.h"
 #include "fuzz/check.h"
@@ -16,8 +7,6 @@
 
 namespace holdfast::fuzz::duration_fuzz {
 namespace {
-
-using std::chrono::milliseconds;
 
 // Removes the unit from the end of `text` and returns its milliseconds, or 0 if there is no unit.
 std::int64_t TakeUnit(std::string_view& text) {

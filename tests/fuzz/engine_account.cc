@@ -1,8 +1,4 @@
 // What the nodes of a world answered, and what an engine may therefore believe.
-#include <algorithm>
-#include <functional>
-#include <utility>
-
 #include "fuzz/check.h"
 #include "fuzz/engine_world.h"
 #include "lock/core/key_set.h"

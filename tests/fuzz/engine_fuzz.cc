@@ -18,18 +18,12 @@
 //   +            the next thing happens in the same turn as the one after it
 //   w v s R      the witnesses agree, or do not; when settled; reconfigure
 //   F T          the next commands are not taken; the holder is told otherwise; or no longer
-#include <array>
-#include <cstdint>
-#include <string_view>
-
 #include "fuzz/check.h"
 #include "fuzz/engine_world.h"
 #include "fuzz/reply_text.h"
 
 namespace holdfast::fuzz::engine_fuzz {
 namespace {
-
-using std::chrono::milliseconds;
 
 constexpr std::array<AcquireOptions, 8> kOptions = {{
     {},

@@ -1,14 +1,9 @@
 // What happens in the world of an engine; what is checked is in engine_account.cc.
 #include "fuzz/engine_world.h"
 
-#include <algorithm>
-#include <string>
-#include <utility>
-
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
 #include "lock/core/nodes/quorum.h"
-#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::fuzz {
 namespace {

@@ -3,18 +3,6 @@
 #ifndef HOLDFAST_TESTS_FUZZ_ENGINE_WORLD_H_
 #define HOLDFAST_TESTS_FUZZ_ENGINE_WORLD_H_
 
-#include <array>
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
-#include <cstdlib>
-#include <deque>
-#include <memory>
-#include <span>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "core/separate.h"
 #include "lock/core/engine/engine.h"
 
@@ -55,8 +43,6 @@ inline Request ReadRequest(std::string_view script, const std::vector<std::strin
 }
 
 using core::LeaseId;
-using core::milliseconds;
-using core::nanoseconds;
 using core::ReplyView;
 using core::ScriptCall;
 using core::TimePoint;

@@ -2,15 +2,6 @@
 // names it. In other builds, one program runs any target over files and the files of folders:
 //
 //   replay TARGET PATH...
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-#include <map>
-#include <string_view>
-#include <vector>
-
 #include "fuzz/check.h"
 
 namespace holdfast::fuzz {

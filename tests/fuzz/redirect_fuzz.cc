@@ -1,10 +1,5 @@
 // Fuzzes error replies of cluster nodes. A redirection must have a valid slot and address and match
 // the text. A script's own errors must not redirect.
-#include <array>
-#include <cstdint>
-#include <string>
-#include <string_view>
-
 #include "fuzz/check.h"
 #include "redis/core/cluster/redirect_policy.h"
 #include "redis/core/node_address.h"

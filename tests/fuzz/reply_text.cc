@@ -1,11 +1,6 @@
 // See reply_text.h.
 #include "fuzz/reply_text.h"
 
-#include <algorithm>
-#include <charconv>
-#include <cstdint>
-#include <system_error>
-
 #include "fuzz/check.h"
 #include "redis/core/resp.h"
 

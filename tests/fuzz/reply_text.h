@@ -3,10 +3,8 @@
 #ifndef HOLDFAST_TESTS_FUZZ_REPLY_TEXT_H_
 #define HOLDFAST_TESTS_FUZZ_REPLY_TEXT_H_
 
-#include <string>
-#include <string_view>
-
 #include "redis/core/reply.h"
+#include "support/standard.h"
 
 namespace holdfast::fuzz {
 

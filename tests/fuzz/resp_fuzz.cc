@@ -3,11 +3,6 @@
 //
 // An input is a letter for the limits, a byte that the cuts follow from, and the stream: as it is,
 // or behind a '~' in the language of reply_text.h, with bytes as they are between double quotes.
-#include <array>
-#include <cstdint>
-#include <string>
-#include <string_view>
-
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
 #include "redis/core/resp.h"

@@ -1,9 +1,4 @@
 // Fuzzes the INFO parser. The last value of a field wins, and an invalid value counts as absent.
-#include <algorithm>
-#include <cstdint>
-#include <string>
-#include <string_view>
-
 #include "fuzz/check.h"
 #include "lock/core/nodes/server_info.h"
 

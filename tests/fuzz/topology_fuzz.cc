@@ -3,17 +3,9 @@
 //
 // An input is 's' (CLUSTER SLOTS), 'h' (SHARDS) or 't' (SHARDS through TLS), a letter for what
 // MOVED says later, and the reply in the language of reply_text.h.
-#include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "fuzz/check.h"
 #include "fuzz/reply_text.h"
 #include "redis/core/cluster/topology.h"
-#include "redis/core/reply.h"
 
 namespace holdfast::fuzz::topology_fuzz {
 namespace {

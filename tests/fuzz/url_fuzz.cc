@@ -3,10 +3,6 @@
 //
 // An input is a URL as it is; '^' in it stands for a secret. Where it has lines, they are also the
 // fields of an endpoint: user, password, host, path, and a number for the rest.
-#include <cstdint>
-#include <string>
-#include <string_view>
-
 #include "fuzz/check.h"
 #include "holdfast/endpoint.h"
 

@@ -1,15 +1,7 @@
 // One suite on in-memory nodes and on real servers, so that users' unit tests tell the truth.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include <asio/io_context.hpp>
 #include <asio/use_future.hpp>
-#include <atomic>
 #include <future>
-#include <optional>
-#include <string>
-#include <thread>
-#include <vector>
 
 #include "holdfast/client.h"
 #include "holdfast/sync.h"
@@ -20,8 +12,6 @@
 
 namespace holdfast::testing::behaviour_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 class Behaviour : public ::testing::TestWithParam<bool> {
  protected:

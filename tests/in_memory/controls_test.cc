@@ -1,14 +1,4 @@
 // What only in-memory nodes offer.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <cstdlib>
-#include <optional>
-#include <string>
-#include <utility>
-
 #include "holdfast/scheduler.h"
 #include "holdfast/testing.h"
 #include "support/clients.h"
@@ -18,9 +8,7 @@
 namespace holdfast::testing::controls_test {
 namespace {
 
-using namespace std::chrono_literals;
 using absl::StatusCode;
-using ::testing::HasSubstr;
 
 TEST(InMemoryNodes, HoldsANameAsSomebodyElse) {
   const InMemoryNodes nodes(1, {.key_prefix = "app:", .max_ttl = 8s});

@@ -1,8 +1,4 @@
 // Many processes of all libraries increment a counter that nothing but the lock protects.
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "interop/interop.h"
 
 namespace holdfast::testing::count_test {

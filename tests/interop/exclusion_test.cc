@@ -1,18 +1,8 @@
 // A holder in one library excludes the other library until the lock is released or expires.
-#include <string>
-
 #include "interop/interop.h"
 
 namespace holdfast::testing::exclusion_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Each;
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::Le;
-using ::testing::MatchesRegex;
-using namespace std::chrono_literals;
 
 class ExclusionTest : public InteropTest {
  protected:

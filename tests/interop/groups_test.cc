@@ -1,6 +1,4 @@
 // Several names at once, and keys on some of the nodes.
-#include <cstddef>
-
 #include "interop/interop.h"
 
 namespace holdfast::testing::groups_test {

@@ -1,27 +1,17 @@
 // Holdfast as a process that does what its standard input says, one JSON object per line, and
 // answers each with one line (peer.h).
 //   holdfast_peer KEY-PREFIX URL...
-#include <chrono>
-#include <cstdint>
-#include <functional>
 #include <iostream>
-#include <map>
-#include <string>
-#include <utility>
-#include <vector>
 
-#include "holdfast/blocking.h"
 #include "holdfast/errors.h"
 #include "nlohmann/json.hpp"
 #include "support/clients.h"
-#include "support/redis_connection.h"
 
 namespace holdfast::testing {
 namespace {
 
 using Json = nlohmann::json;
 using Words = std::vector<std::string>;
-using std::chrono::milliseconds;
 
 class HoldfastPeer {
  public:

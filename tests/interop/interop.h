@@ -2,13 +2,8 @@
 #ifndef HOLDFAST_TESTS_INTEROP_INTEROP_H_
 #define HOLDFAST_TESTS_INTEROP_INTEROP_H_
 
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
 #include "interop/peer.h"
-#include "support/eventually.h"
+#include "support/googletest.h"
 #include "support/redis_server.h"
 
 namespace holdfast::testing {

@@ -1,15 +1,9 @@
 // C++, Node, Python and the program increment a counter that nothing but their lock protects.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <cstdint>
-#include <fstream>
 #include <iostream>
-#include <map>
-#include <thread>
 
 #include "absl/strings/str_join.h"
 #include "support/clients.h"
+#include "support/googletest.h"
 #include "support/process.h"
 
 namespace holdfast::testing::languages_test {

@@ -1,6 +1,4 @@
 // Tests which names mean the same lock in both libraries.
-#include <string>
-
 #include "interop/interop.h"
 
 namespace holdfast::testing::names_test {

@@ -1,15 +1,8 @@
 // Neither library extends or releases the other's locks.
-#include <string>
-
 #include "interop/interop.h"
 
 namespace holdfast::testing::ownership_test {
 namespace {
-
-using ::testing::Each;
-using ::testing::Le;
-using ::testing::MatchesRegex;
-using namespace std::chrono_literals;
 
 class OwnershipTest : public InteropTest {
  protected:

@@ -1,23 +1,10 @@
 #include "interop/peer.h"
 
-#include <fcntl.h>
-#include <gtest/gtest.h>
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
-#include <utility>
-
+#include "support/googletest.h"
 #include "support/process.h"
 
 namespace holdfast::testing {
 namespace {
-
-using std::chrono::milliseconds;
 
 // Missing modules are an error, because a silently skipped test proves nothing.
 void CheckModules() {

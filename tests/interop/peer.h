@@ -2,15 +2,7 @@
 #ifndef HOLDFAST_TESTS_INTEROP_PEER_H_
 #define HOLDFAST_TESTS_INTEROP_PEER_H_
 
-#include <sys/types.h>
-
-#include <chrono>
-#include <ostream>
-#include <string>
-#include <vector>
-
 #include "nlohmann/json.hpp"
-#include "support/eventually.h"
 #include "support/socket.h"
 
 namespace holdfast::testing {

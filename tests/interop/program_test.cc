@@ -1,13 +1,9 @@
 // The program beside other libraries.
-#include <string>
-
 #include "interop/interop.h"
 #include "support/process.h"
 
 namespace holdfast::testing::program_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 class ProgramInteropTest : public NodesTest {
  protected:

@@ -3,15 +3,6 @@
 #ifndef HOLDFAST_TESTS_MODEL_REPORT_H_
 #define HOLDFAST_TESTS_MODEL_REPORT_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <cstdio>
-#include <cstdlib>
-#include <ctime>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "search.h"
 
 namespace holdfast::model {

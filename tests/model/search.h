@@ -9,13 +9,6 @@
 #ifndef HOLDFAST_TESTS_MODEL_SEARCH_H_
 #define HOLDFAST_TESTS_MODEL_SEARCH_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <deque>
-#include <string_view>
-#include <vector>
-
 #include "state_set.h"
 
 namespace holdfast::model {

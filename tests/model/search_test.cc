@@ -2,12 +2,7 @@
 // which four litres are to be measured.
 #include "search.h"
 
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <string>
-#include <utility>
-#include <vector>
+#include "support/googletest.h"
 
 namespace holdfast::model::search_test {
 namespace {

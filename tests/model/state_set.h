@@ -3,10 +3,8 @@
 #define HOLDFAST_TESTS_MODEL_STATE_SET_H_
 
 #include <compare>
-#include <cstddef>
-#include <cstdint>
-#include <deque>
-#include <vector>
+
+#include "support/standard.h"
 
 namespace holdfast::model {
 

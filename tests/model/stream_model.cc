@@ -1,8 +1,6 @@
 // The steps of the model of nonces and streams.
 #include "stream_model.h"
 
-#include <algorithm>
-
 namespace holdfast::model {
 namespace {
 

@@ -11,14 +11,7 @@
 #ifndef HOLDFAST_TESTS_MODEL_STREAM_MODEL_H_
 #define HOLDFAST_TESTS_MODEL_STREAM_MODEL_H_
 
-#include <array>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "search.h"
-#include "state_set.h"
 
 namespace holdfast::model {
 

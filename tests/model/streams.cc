@@ -1,8 +1,6 @@
 // Shows what breaks without one nonce per attempt and one ordered stream per node.
 //
 //   model_streams [--list | --small | --large | NAME...]
-#include <vector>
-
 #include "report.h"
 #include "stream_model.h"
 

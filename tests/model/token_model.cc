@@ -1,8 +1,6 @@
 // Where the model of fencing tokens begins, and how it tells what happens.
 #include "token_model.h"
 
-#include <algorithm>
-
 #include "token_moves.h"
 
 namespace holdfast::model {

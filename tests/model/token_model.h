@@ -27,11 +27,6 @@
 #ifndef HOLDFAST_TESTS_MODEL_TOKEN_MODEL_H_
 #define HOLDFAST_TESTS_MODEL_TOKEN_MODEL_H_
 
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "search.h"
 #include "token_state.h"
 

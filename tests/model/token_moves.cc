@@ -1,8 +1,6 @@
 // The protocol's steps, as the scripts and the engine do them.
 #include "token_moves.h"
 
-#include <algorithm>
-
 namespace holdfast::model {
 namespace {
 

@@ -2,10 +2,7 @@
 #ifndef HOLDFAST_TESTS_MODEL_TOKEN_MOVES_H_
 #define HOLDFAST_TESTS_MODEL_TOKEN_MOVES_H_
 
-#include <string_view>
-
 #include "token_model.h"
-#include "token_state.h"
 
 namespace holdfast::model {
 

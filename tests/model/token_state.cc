@@ -1,11 +1,6 @@
 // Packing states into two words, and printing them.
 #include "token_state.h"
 
-#include <algorithm>
-#include <cstdlib>
-#include <type_traits>
-#include <utility>
-
 namespace holdfast::model {
 namespace {
 

@@ -2,10 +2,6 @@
 #ifndef HOLDFAST_TESTS_MODEL_TOKEN_STATE_H_
 #define HOLDFAST_TESTS_MODEL_TOKEN_STATE_H_
 
-#include <array>
-#include <cstdint>
-#include <string>
-
 #include "state_set.h"
 
 namespace holdfast::model {

@@ -1,8 +1,6 @@
 // Fencing tokens: the protocol as it is, and as it must not be.
 //
 //   model_tokens [--list | --small | --large | NAME...]
-#include <vector>
-
 #include "report.h"
 #include "token_model.h"
 

@@ -1,13 +1,7 @@
 // A timer on the clock that runs on while the machine sleeps.
 #include "net/boot_timer.h"
 
-#include <gtest/gtest.h>
-
-#include <asio/io_context.hpp>
-#include <memory>
-#include <new>
-
-#include "net/clock.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::boot_timer_test {
 namespace {

@@ -1,22 +1,8 @@
 // Replies that arrive in pieces, and connections that end at any byte or command.
-#include <gmock/gmock.h>
-
-#include <cstddef>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/fake_node.h"
-#include "support/status_matchers.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::bytes_test {
 namespace {
-
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kCommandTimeout = 20s;
 

@@ -1,28 +1,11 @@
 // Finding the masters of a cluster's seats, among nodes that say what a test lets them.
 #include "lock/cluster_seats.h"
 
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <stdexcept>
-#include <string>
-#include <vector>
-
-#include "net/seat_harness.h"
+#include "net/suite.h"
 #include "support/redis_cluster.h"
-#include "support/scripted_peer.h"
-#include "support/socket.h"
 
 namespace holdfast::testing::cluster_seats_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 struct Owned {
   int first;

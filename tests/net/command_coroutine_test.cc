@@ -1,14 +1,8 @@
 // Commands made inside of a `co_await` expression, where gcc 12 destroys some temporaries twice; a
 // build with AddressSanitizer would see that.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include <asio.hpp>
-#include <exception>
-#include <string>
-#include <vector>
 
-#include "holdfast/command.h"
+#include "net/suite.h"
 
 namespace holdfast::command_coroutine_test {
 namespace {

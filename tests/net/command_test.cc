@@ -1,21 +1,8 @@
 // Commands as they are made and as they are sent.
-#include "holdfast/command.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <array>
-#include <cstdint>
-#include <limits>
-#include <vector>
-
-#include "redis/core/resp.h"
+#include "net/suite.h"
 
 namespace holdfast::command_test {
 namespace {
-
-using ::testing::ElementsAre;
-using namespace std::string_literals;
 
 std::string Sent(const Command& command) {
   std::string out;

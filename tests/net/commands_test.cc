@@ -1,30 +1,9 @@
 // What goes over the wire, and when: acquires are never repeated, failed ones are undone.
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <atomic>
-#include <memory>
-#include <set>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
 #include "holdfast/client.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/fake_node.h"
-#include "support/status_matchers.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::commands_test {
 namespace {
-
-using ::testing::Not;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 const Answer kBusy{.bytes = "*3\r\n$4\r\nBUSY\r\n:5000\r\n$3\r\nbob\r\n"};
 

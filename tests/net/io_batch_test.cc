@@ -1,19 +1,7 @@
 // Calls of blocking threads that start together.
-#include <gmock/gmock.h>
 #include <pthread.h>
-#include <signal.h>
 
-#include <asio/post.hpp>
-#include <atomic>
-#include <functional>
-#include <memory>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
-#include "net/io_loop.h"
-#include "support/eventually.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::io_batch_test {
 namespace {

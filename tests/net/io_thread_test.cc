@@ -1,31 +1,11 @@
 // Whose turn it is to run the loop of a blocking client.
-#include <gmock/gmock.h>
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
-#include <atomic>
-#include <chrono>
-#include <functional>
-#include <future>
-#include <memory>
-#include <stdexcept>
-#include <thread>
-#include <utility>
-#include <vector>
 
-#include "net/io_loop.h"
-#include "support/eventually.h"
-#include "support/status_matchers.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::io_thread_test {
 namespace {
 
-using namespace std::chrono_literals;
 using detail::IoThread;
 using Clock = std::chrono::steady_clock;
 using Id = std::thread::id;

@@ -1,24 +1,13 @@
 // The end of a lock is reported once, by the first thread to notice, and is final.
 #include "lock/lease_term.h"
 
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <functional>
-#include <memory>
-#include <stop_token>
-#include <thread>
-
-#include "net/clock.h"
-#include "support/eventually.h"
+#include "net/suite.h"
 
 namespace holdfast::detail::lease_term_test {
 namespace {
 
 using core::TimePoint;
 using holdfast::testing::Eventually;
-using ::testing::Gt;
-using namespace std::chrono_literals;
 
 std::shared_ptr<LeaseTerm> MakeTerm() {
   return std::make_shared<LeaseTerm>(**net::LossWatch::Get());

@@ -1,22 +1,10 @@
 // A new login on an open connection, against a server that the test plays.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <memory>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "net/clock.h"
+#include "net/suite.h"
 #include "redis/wire/login.h"
-#include "support/eventually.h"
 
 namespace holdfast::net::link_login_test {
 namespace {
 
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 using State = wire::LinkLogin::State;
 
 // Has sent AUTH with a second password, followed by the commands 1 and 2.

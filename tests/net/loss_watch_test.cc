@@ -1,21 +1,8 @@
 // Deadlines that are kept when nobody else runs.
-#include "net/loss_watch.h"
-
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <deque>
-#include <memory>
-#include <utility>
-#include <vector>
-
 #include "watched.h"
 
 namespace holdfast::net::loss_watch_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::Ge;
 
 // Keeps the watch thread in a callback, so that what is due meanwhile gathers.
 class Standstill {

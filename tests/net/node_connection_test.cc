@@ -1,19 +1,8 @@
 // The connection to an independent node whose server stops being a master.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <string>
-
-#include "net/seat_harness.h"
-#include "support/fake_node.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::node_connection_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 constexpr char kReadOnly[] = "-READONLY You can't write against a read only replica.\r\n";
 constexpr char kReplica[] = "it is a replica, and only masters can hold locks";

@@ -1,26 +1,8 @@
 // Peers that are no Redis, or a broken one: an error that says so, in time, and no memory spent.
-#include <gmock/gmock.h>
-
-#include <ostream>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/fake_node.h"
-#include "support/scripted_peer.h"
-#include "support/status_matchers.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::not_redis_test {
 namespace {
-
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 // What an acquire with the only node `url` ends with.
 absl::Status AcquireAt(const std::string& url) {

@@ -2,14 +2,8 @@
 #ifndef HOLDFAST_TESTS_NET_PARSED_REPLY_H_
 #define HOLDFAST_TESTS_NET_PARSED_REPLY_H_
 
-#include <gtest/gtest.h>
-
-#include <string>
-#include <string_view>
-
-#include "holdfast/reply.h"
+#include "net/suite.h"
 #include "redis/core/reply.h"
-#include "redis/core/resp.h"
 
 namespace holdfast::testing {
 

@@ -1,27 +1,12 @@
 // PasswordFromFile and PasswordFromCommand.
 #include "net/passwords.h"
 
-#include <fcntl.h>
-#include <gmock/gmock.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <csignal>
-#include <filesystem>
-#include <fstream>
-#include <string>
-
 #include "holdfast/credentials.h"
-#include "net/system.h"
+#include "net/suite.h"
 #include "support/process.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::passwords_test {
 namespace {
-
-using namespace std::chrono_literals;
-using namespace std::string_literals;
 
 // Returns "<password>", or the error.
 std::string Ask(const CredentialsProvider& provider, const std::string& host = "a") {

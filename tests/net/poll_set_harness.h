@@ -2,21 +2,7 @@
 #ifndef HOLDFAST_TESTS_NET_POLL_SET_HARNESS_H_
 #define HOLDFAST_TESTS_NET_POLL_SET_HARNESS_H_
 
-#include <gtest/gtest.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <array>
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <functional>
-#include <memory>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "net/poll_set.h"
-#include "net/system.h"
+#include "net/suite.h"
 
 namespace holdfast::net {
 

@@ -1,32 +1,13 @@
 // A poll set on a strand, as a client has it: handlers, calls and operations among its turns.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include <asio/any_io_executor.hpp>
 #include <asio/dispatch.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
 #include <asio/strand.hpp>
-#include <atomic>
-#include <chrono>
-#include <functional>
-#include <memory>
-#include <new>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
 
 #include "holdfast/detail/queued.h"
-#include "net/async.h"
-#include "net/clock.h"
-#include "net/poll_set.h"
 #include "net/poll_set_harness.h"
 
 namespace holdfast::net::poll_set_strand_test {
 namespace {
-
-using ::testing::ElementsAre;
 
 // As a client's handlers do it: on the loop, and from there on the strand.
 class PollSetOnAStrandTest : public PollSetTest {

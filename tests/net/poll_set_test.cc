@@ -1,23 +1,11 @@
-#include "net/poll_set.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <asio/execution_context.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <memory>
-#include <string>
 
 #include "net/poll_set_harness.h"
 
 namespace holdfast::net::poll_set_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 
 TEST_F(PollSetTest, AllAreReadBeforeWhatCameOfItGoesOut) {
   const auto a = Join("a");

@@ -1,19 +1,10 @@
 // The tests' own proxy and black holes: what they promise to the tests that use them.
 #include "support/proxy.h"
 
-#include <gmock/gmock.h>
-
-#include <string>
-
-#include "support/eventually.h"
-#include "support/scripted_peer.h"
-#include "support/socket.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::proxy_test {
 namespace {
-
-using ::testing::Ge;
-using namespace std::chrono_literals;
 
 constexpr char kPing[] = "*1\r\n$4\r\nPING\r\n";  // 14 bytes.
 constexpr char kPong[] = "+PONG\r\n";             // 7 bytes.

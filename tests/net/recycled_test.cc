@@ -1,14 +1,7 @@
 // Memory that each thread uses again.
 #include "holdfast/detail/recycled.h"
 
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <cstring>
-#include <memory>
-#include <set>
-#include <thread>
-#include <vector>
+#include "net/suite.h"
 
 namespace holdfast::detail::recycled_test {
 namespace {

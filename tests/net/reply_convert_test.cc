@@ -1,27 +1,13 @@
 // Converting replies to C++ values, and the errors when conversion fails.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cmath>
-#include <cstdint>
-#include <map>
-#include <optional>
-#include <string>
-#include <tuple>
 #include <unordered_map>
-#include <utility>
-#include <vector>
 
 #include "holdfast/redis_errors.h"
-#include "holdfast/reply.h"
 #include "net/parsed_reply.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::reply_convert_test {
 namespace {
 
 using absl::StatusCode;
-using ::testing::HasSubstr;
 using testing::Parsed;
 
 std::string Bulk(const std::string& text) {

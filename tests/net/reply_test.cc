@@ -1,22 +1,9 @@
 // Accessing public replies as the right type and as the wrong type.
-#include "holdfast/reply.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <limits>
-#include <utility>
-#include <vector>
-
 #include "net/parsed_reply.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::reply_test {
 namespace {
 
-using ::testing::EndsWith;
-using ::testing::HasSubstr;
-using ::testing::Not;
 using testing::Parsed;
 
 void ExpectNothing(const Reply& reply) {

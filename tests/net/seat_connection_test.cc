@@ -1,22 +1,8 @@
 // The connection of a cluster's seat follows it from server to server.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <memory>
-#include <optional>
-#include <string>
-
-#include "net/seat_harness.h"
-#include "support/fake_node.h"
-#include "support/socket.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::seat_connection_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 constexpr char kMoved[] = "-MOVED 3999 127.0.0.1:7001\r\n";
 constexpr char kFree[] = "*2\r\n$4\r\nFREE\r\n:1\r\n";

@@ -3,14 +3,6 @@
 #define HOLDFAST_TESTS_NET_SEAT_HARNESS_H_
 
 #include <asio/io_context.hpp>
-#include <cstdint>
-#include <functional>
-#include <initializer_list>
-#include <memory>
-#include <span>
-#include <string>
-#include <utility>
-#include <vector>
 
 #include "lock/connection.h"
 #include "lock/core/scripts/scripts.h"

@@ -1,24 +1,8 @@
 // The connection of a cluster's seat is used all the time, and given up when its server is silent.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <chrono>
-#include <memory>
-#include <optional>
-#include <string>
-#include <thread>
-
-#include "net/seat_harness.h"
-#include "support/fake_node.h"
+#include "net/suite.h"
 
 namespace holdfast::testing::seat_heartbeat_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
-using ::testing::SizeIs;
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 detail::ConnectionOptions NodeTimeout(core::milliseconds timeout) {
   return {.cluster_node_timeout = timeout};

@@ -1,17 +1,10 @@
 // A client may run on any executor.
-#include <gtest/gtest.h>
-
 #include <asio/thread_pool.hpp>
-#include <chrono>
-#include <functional>
-#include <future>
 
-#include "net/async.h"
+#include "net/suite.h"
 
 namespace holdfast::net::strand_test {
 namespace {
-
-using std::chrono::seconds;
 
 // A wait that takes longer fails the test.
 constexpr seconds kDeadline{10};

@@ -1,27 +1,11 @@
 // Which certificates, keys and files are refused when a client is made, and in which words.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
 #include <openssl/evp.h>
-#include <openssl/pem.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <cstdlib>
-#include <fstream>
-#include <string>
 
 #include "holdfast/script.h"
-#include "net/tls.h"
-#include "support/certificates.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "net/suite.h"
 
 namespace holdfast::net::tls_context_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 class TlsContextTest : public ::testing::Test {
  protected:

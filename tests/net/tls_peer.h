@@ -6,11 +6,6 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
-#include <array>
-#include <memory>
-#include <string>
-#include <string_view>
-
 #include "net/tls.h"
 #include "support/certificates.h"
 

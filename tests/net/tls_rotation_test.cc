@@ -1,20 +1,8 @@
 // Certificate files that change while a client runs.
-#include <gmock/gmock.h>
-
-#include <filesystem>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "net/tls_peer.h"
-#include "support/temp_dir.h"
+#include "net/suite.h"
 
 namespace holdfast::net::tls_rotation_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // An authority with a server that demands one of its client certificates.
 struct Generation {

@@ -1,20 +1,9 @@
 // TLS sessions: what goes through them, however it is cut, and how they end.
-#include "net/tls.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <memory>
-#include <string>
-
-#include "net/tls_peer.h"
-#include "support/status_matchers.h"
+#include "net/suite.h"
 
 namespace holdfast::net::tls_test {
 namespace {
 
-using ::testing::HasSubstr;
-using ::testing::Le;
 using State = TlsSession::State;
 
 class TlsSessionTest : public ::testing::Test {

@@ -1,18 +1,9 @@
 // Tests which peers a TLS session accepts, and its errors for the others.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <memory>
-#include <string>
-
-#include "net/tls.h"
-#include "net/tls_peer.h"
-#include "support/status_matchers.h"
+#include "net/suite.h"
 
 namespace holdfast::net::tls_verification_test {
 namespace {
 
-using ::testing::HasSubstr;
 using State = TlsSession::State;
 
 std::shared_ptr<const TlsContext> Trusting(const testing::CertificateAuthority& authority,

@@ -1,26 +1,11 @@
 // The watch thread in its process: signals, idleness, other threads, fork.
-#include <gmock/gmock.h>
-#include <signal.h>
 #include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <fstream>
-#include <functional>
-#include <memory>
-#include <random>
-#include <string>
-#include <thread>
-#include <vector>
 
 #include "core/seed.h"
 #include "watched.h"
 
 namespace holdfast::net::watch_thread_test {
 namespace {
-
-using ::testing::Lt;
 
 // A signal handler of the program must not run between a loss and its being told.
 TEST(WatchThreadTest, ThreadTakesNoSignals) {

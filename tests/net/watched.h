@@ -2,23 +2,11 @@
 #ifndef HOLDFAST_TESTS_NET_WATCHED_H_
 #define HOLDFAST_TESTS_NET_WATCHED_H_
 
-#include <gtest/gtest.h>
-
-#include <atomic>
-#include <chrono>
-#include <cstdlib>
-#include <functional>
-#include <memory>
-#include <utility>
-
-#include "net/clock.h"
-#include "net/loss_watch.h"
-#include "support/eventually.h"
+#include "net/suite.h"
 
 namespace holdfast::net {
 
 using holdfast::testing::Eventually;
-using namespace std::chrono_literals;
 
 inline constexpr auto kFarOff = 1h;
 

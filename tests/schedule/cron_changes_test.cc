@@ -1,16 +1,9 @@
 // The times of jobs where the clocks change, as cron(8) has them.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-#include <vector>
-
 #include "schedule/cron_texts.h"
+#include "support/googletest.h"
 
 namespace holdfast::testing::cron_changes_test {
 namespace {
-
-using ::testing::ElementsAre;
 
 // All times are UTC, in 2027.
 struct ChangeCase {

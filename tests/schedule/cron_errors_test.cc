@@ -1,21 +1,9 @@
 // Each wrong schedule and zone is refused with its true cause.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstdlib>
-#include <initializer_list>
-#include <string>
-#include <vector>
-
 #include "holdfast/cron.h"
 #include "support/status_matchers.h"
 
 namespace holdfast::testing::cron_errors_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 struct ErrorCase {
   std::string fields;

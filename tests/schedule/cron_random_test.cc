@@ -1,27 +1,11 @@
 // The times of jobs against a slow walk through all minutes or days.
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <array>
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
-#include <functional>
-#include <random>
-#include <set>
-#include <string>
-#include <vector>
-
 #include "absl/strings/str_cat.h"
 #include "absl/time/civil_time.h"
-#include "absl/time/time.h"
 #include "schedule/cron_texts.h"
+#include "support/googletest.h"
 
 namespace holdfast::testing::cron_random_test {
 namespace {
-
-using std::chrono::sys_seconds;
-using namespace std::chrono_literals;
 
 constexpr std::uint32_t kSeed = 20'270'328;
 

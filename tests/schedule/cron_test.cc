@@ -1,22 +1,9 @@
 // The times of jobs, for each form of a schedule.
-#include "holdfast/cron.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <chrono>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "schedule/cron_texts.h"
+#include "support/googletest.h"
 
 namespace holdfast::testing::cron_test {
 namespace {
-
-using std::chrono::sys_seconds;
-using namespace std::chrono_literals;
-using ::testing::ElementsAre;
 
 TEST(CronTimesTest, OneOfTwoRestrictedDaysIsEnough) {
   EXPECT_THAT(

@@ -2,16 +2,11 @@
 #ifndef HOLDFAST_TESTS_SCHEDULE_CRON_TEXTS_H_
 #define HOLDFAST_TESTS_SCHEDULE_CRON_TEXTS_H_
 
-#include <chrono>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "holdfast/cron.h"
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

@@ -1,21 +1,11 @@
 // The judgement of job records, and their metrics.
 #include "holdfast/job_health.h"
 
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-#include <vector>
+#include "support/googletest.h"
 
 namespace holdfast::job_health_test {
 namespace {
 
-using std::chrono::seconds;
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::Not;
 using GapKind = JobRecord::Gap::Kind;
 
 JobRecord::Time At(int second) { return JobRecord::Time(seconds(1'800'000'000 + second)); }

@@ -1,18 +1,10 @@
 // Labels of Prometheus.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
 #include "holdfast/scheduler.h"
 #include "holdfast/stats.h"
+#include "support/googletest.h"
 
 namespace holdfast::job_stats_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 TEST(PrometheusLabels, AreValidUtf8AndKeepJobsApart) {
   const std::vector<JobStats> jobs = {

@@ -1,19 +1,10 @@
 // Tests of the times that all hosts must agree on.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <set>
-#include <string>
-
 #include "holdfast/cron.h"
 #include "schedule/scheduler_io.h"
+#include "support/googletest.h"
 
 namespace holdfast::testing::plan_test {
 namespace {
-
-using std::chrono::seconds;
-using std::chrono::sys_seconds;
-using namespace std::chrono_literals;
 
 // 2027-01-15 08:00:00 UTC, a Friday.
 constexpr sys_seconds kStart{seconds(1'800'000'000)};

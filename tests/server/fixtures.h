@@ -2,17 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_FIXTURES_H_
 #define HOLDFAST_TESTS_SERVER_FIXTURES_H_
 
-#include <gmock/gmock.h>
-#include <signal.h>
-#include <sys/wait.h>
-
-#include <asio/co_spawn.hpp>
-#include <asio/io_context.hpp>
-
-#include "holdfast/client.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing {
 

@@ -1,14 +1,7 @@
 // Tests the admission of a server whose address has moved, whose data has gone back, or which has
 // evicted keys, and the list of key prefixes (docs/protocol.md, Admission).
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "lock/core/nodes/prefixes.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::admit_moved_test {
 namespace {

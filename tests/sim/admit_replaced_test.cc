@@ -1,13 +1,6 @@
 // Tests the quarantine of a server that has replaced a master (docs/protocol.md, F2, F4 and F5),
 // and of a restarted Redis 8.
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::admit_replaced_test {
 namespace {

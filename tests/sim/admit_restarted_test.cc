@@ -1,12 +1,5 @@
 // Tests how much of a quarantine remains after a restart.
-#include <gtest/gtest.h>
-
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "lock/core/nodes/fingerprint.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::admit_restarted_test {
 namespace {

@@ -1,17 +1,8 @@
 // Tests which configurations the admit script replaces. The seats must never change.
-#include <gtest/gtest.h>
-
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "lock/core/nodes/fingerprint.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::admit_seats_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 constexpr std::int64_t kNowUs = 1'700'000'000'000'000;
 

@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_BELIEFS_H_
 #define HOLDFAST_TESTS_SIM_BELIEFS_H_
 
-#include <map>
-#include <string>
-#include <string_view>
-#include <utility>
-
 #include "base/time.h"
 #include "role.h"
 

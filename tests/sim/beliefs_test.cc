@@ -1,16 +1,11 @@
 // Tests that the checks of the random test can fail.
 #include "beliefs.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
+#include "sim/suite.h"
 #include "tokens.h"
 
 namespace holdfast::core::beliefs_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 constexpr TimePoint t{100s};
 

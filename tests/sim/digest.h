@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_DIGEST_H_
 #define HOLDFAST_TESTS_SIM_DIGEST_H_
 
-#include <chrono>
-#include <cstdint>
-#include <string>
-#include <string_view>
-
 #include "absl/status/status.h"
 #include "holdfast/observer.h"
 #include "world.h"

@@ -1,13 +1,8 @@
 // Engines against each other, on nodes that run the scripts themselves on a model of Redis, under
 // random delays, broken connections, clients that sleep or die, drifting and stepping clocks, and
 // nodes that forget. (The program `sim` explores more of the same.)
-#include <gtest/gtest.h>
-
-#include <cstdint>
-
-#include "core/seed.h"
 #include "run.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::engine_random_test {
 namespace {

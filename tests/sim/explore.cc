@@ -1,22 +1,6 @@
 #include "explore.h"
 
-#include <signal.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <atomic>
-#include <cinttypes>
-#include <cstdio>
-#include <cstdlib>
-#include <new>
-#include <vector>
-
-#include "run.h"
-#include "testing/model/lua_runner.h"
 
 namespace holdfast::core {
 namespace {

@@ -2,13 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_EXPLORE_H_
 #define HOLDFAST_TESTS_SIM_EXPLORE_H_
 
-#include <chrono>
-#include <cstdint>
-#include <optional>
-
 #include "families.h"
-#include "happenings.h"
-#include "shape.h"
 
 namespace holdfast::core {
 

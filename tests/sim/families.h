@@ -2,9 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_FAMILIES_H_
 #define HOLDFAST_TESTS_SIM_FAMILIES_H_
 
-#include <cstdint>
-#include <string_view>
-
 #include "run.h"
 #include "sentinel/scenes.h"
 

@@ -1,8 +1,5 @@
 #include "fenced_store.h"
 
-#include <array>
-#include <string_view>
-
 #include "base/text.h"
 #include "lock/core/scripts/scripts.h"
 

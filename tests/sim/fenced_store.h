@@ -3,10 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_FENCED_STORE_H_
 #define HOLDFAST_TESTS_SIM_FENCED_STORE_H_
 
-#include <cstdint>
-#include <optional>
-#include <string>
-
+#include "support/standard.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core {

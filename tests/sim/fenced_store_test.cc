@@ -1,14 +1,10 @@
 // Tests that the store refuses stale tokens, and that its check can fail.
 #include "fenced_store.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
+#include "sim/suite.h"
 
 namespace holdfast::core::fenced_store_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Optional;
 
 class FencedStoreTest : public ::testing::Test {
  protected:

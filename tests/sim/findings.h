@@ -2,10 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_FINDINGS_H_
 #define HOLDFAST_TESTS_SIM_FINDINGS_H_
 
-#include <string>
-#include <string_view>
-#include <utility>
-
 #include "world.h"
 
 namespace holdfast::core {

@@ -1,14 +1,6 @@
 // The scripts that mark for which instant a job runs.
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "jobs/released.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::firing_scripts_test {
 namespace {

@@ -2,11 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_HAPPENINGS_H_
 #define HOLDFAST_TESTS_SIM_HAPPENINGS_H_
 
-#include <array>
-#include <cstdint>
-#include <string_view>
-
 #include "base/time.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

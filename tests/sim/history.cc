@@ -1,7 +1,5 @@
 #include "history.h"
 
-#include <algorithm>
-
 namespace holdfast::core {
 
 std::size_t History::Begin(TimePoint asked, TimePoint got, std::int64_t token) {

@@ -4,12 +4,8 @@
 #ifndef HOLDFAST_TESTS_SIM_HISTORY_H_
 #define HOLDFAST_TESTS_SIM_HISTORY_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <string>
-#include <vector>
-
 #include "base/time.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

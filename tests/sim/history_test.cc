@@ -1,14 +1,10 @@
 // Tests that History distinguishes valid lock histories from invalid ones.
 #include "history.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
+#include "sim/suite.h"
 
 namespace holdfast::core::history_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 TimePoint At(int second) { return TimePoint(std::chrono::seconds(second)); }
 

@@ -1,22 +1,7 @@
 // Calls that are carried out as one: each is answered as if it came alone, and the data are the
 // same afterwards.
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <cstdint>
-#include <cstdio>
-#include <map>
-#include <string>
-#include <string_view>
-#include <variant>
-#include <vector>
-
-#include "core/replies.h"
-#include "core/seed.h"
 #include "core/separate.h"
-#include "lock/core/scripts/scripts.h"
-#include "random_words.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::joined_scripts_test {
 namespace {

@@ -1,10 +1,5 @@
 #include "keeper.h"
 
-#include <algorithm>
-#include <span>
-#include <utility>
-
-#include "base/text.h"
 #include "lock/core/share.h"
 
 namespace holdfast::core {

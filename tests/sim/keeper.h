@@ -3,12 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_KEEPER_H_
 #define HOLDFAST_TESTS_SIM_KEEPER_H_
 
-#include <string>
-#include <vector>
-
 #include "model_client.h"
-#include "role.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

@@ -2,17 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_KEY_WATCH_H_
 #define HOLDFAST_TESTS_SIM_KEY_WATCH_H_
 
-#include <algorithm>
-#include <map>
-#include <set>
-#include <string>
-#include <string_view>
-
-#include "base/text.h"
-#include "lock/core/scripts/scripts.h"
 #include "model_link.h"
-#include "model_node.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

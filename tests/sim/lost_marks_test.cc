@@ -1,13 +1,6 @@
 // J3: the times that a node refuses, because it may have lost their marks.
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "jobs/released.h"
-#include "testing/model/lua_runner.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::lost_marks_test {
 namespace {

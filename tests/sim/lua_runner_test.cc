@@ -1,16 +1,5 @@
 // Scripts in the model against scripts in a real server: values, errors, and who knows them.
-#include "testing/model/lua_runner.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <deque>
-#include <string>
-#include <string_view>
-
-#include "core/replies.h"
-#include "lock/core/scripts/scripts.h"
-#include "twins.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::lua_runner_test {
 namespace {

@@ -18,18 +18,10 @@
 // The exit status is 0 for no finding, 1 for a finding, and 2 for a usage error.
 #include <getopt.h>
 
-#include <cinttypes>
-#include <cstdio>
-#include <cstdlib>
-#include <string>
-#include <string_view>
-#include <thread>
-
 #include "base/text.h"
 #include "core/seed.h"
 #include "digest.h"
 #include "explore.h"
-#include "run.h"
 #include "shrink.h"
 
 namespace holdfast::core {

@@ -3,7 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_MISTAKES_H_
 #define HOLDFAST_TESTS_SIM_MISTAKES_H_
 
-#include <string_view>
+#include "support/standard.h"
 
 namespace holdfast::core {
 

@@ -1,8 +1,5 @@
 #include "model_client.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "core/separate.h"
 
 namespace holdfast::core {

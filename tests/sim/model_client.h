@@ -3,25 +3,8 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_CLIENT_H_
 #define HOLDFAST_TESTS_SIM_MODEL_CLIENT_H_
 
-#include <cstdint>
-#include <deque>
-#include <functional>
-#include <map>
-#include <memory>
-#include <optional>
-#include <set>
-#include <span>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "digest.h"
 #include "key_watch.h"
-#include "lock/core/engine/engine.h"
 #include "model_ear.h"
-#include "model_link.h"
-#include "model_node.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

@@ -2,16 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_EAR_H_
 #define HOLDFAST_TESTS_SIM_MODEL_EAR_H_
 
-#include <algorithm>
-#include <memory>
-#include <string>
-#include <string_view>
-#include <utility>
-
-#include "lock/core/engine/engine.h"
 #include "model_link.h"
-#include "model_node.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

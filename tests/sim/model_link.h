@@ -2,22 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_LINK_H_
 #define HOLDFAST_TESTS_SIM_MODEL_LINK_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <deque>
-#include <functional>
-#include <memory>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
-#include "lock/core/engine/engine.h"
-#include "lock/core/nodes/handshake.h"
 #include "model_node.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

@@ -1,10 +1,5 @@
 #include "model_node.h"
 
-#include <algorithm>
-#include <utility>
-#include <variant>
-
-#include "base/text.h"
 #include "core/replies.h"
 
 namespace holdfast::core {

@@ -3,24 +3,12 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_NODE_H_
 #define HOLDFAST_TESTS_SIM_MODEL_NODE_H_
 
-#include <cstdint>
-#include <functional>
-#include <map>
-#include <optional>
-#include <set>
-#include <span>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 #include "lock/core/engine/engine.h"
 #include "lock/core/key_set.h"
 #include "lock/core/nodes/handshake.h"
 #include "refusal.h"
 #include "request.h"
 #include "stage.h"
-#include "testing/model/lua_runner.h"
 
 namespace holdfast::core {
 

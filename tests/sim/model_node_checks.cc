@@ -1,9 +1,4 @@
 // What a node checks of the requests that reach it, and of its own answers.
-#include <algorithm>
-#include <set>
-#include <utility>
-
-#include "base/text.h"
 #include "model_node.h"
 
 namespace holdfast::core {

@@ -1,9 +1,5 @@
 // What a node checks of repairs (docs/protocol.md, Repair).
-#include <algorithm>
-#include <variant>
-
 #include "key_watch.h"
-#include "model_node.h"
 
 namespace holdfast::core {
 

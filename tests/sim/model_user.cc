@@ -1,10 +1,5 @@
 #include "model_user.h"
 
-#include <algorithm>
-#include <span>
-
-#include "base/text.h"
-
 namespace holdfast::core {
 
 ModelUser::ModelUser(ModelClient& client)

@@ -3,16 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_MODEL_USER_H_
 #define HOLDFAST_TESTS_SIM_MODEL_USER_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "lock/core/engine/engine.h"
 #include "model_client.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

@@ -1,8 +1,4 @@
 // Users that run jobs, each for an instant.
-#include <algorithm>
-#include <cstdint>
-#include <string>
-
 #include "sim/model_user.h"
 
 namespace holdfast::core {

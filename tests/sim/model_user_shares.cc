@@ -1,7 +1,4 @@
 // What a user does in runs with readers and permits, and with its token.
-#include <string>
-
-#include "base/text.h"
 #include "lock/core/share.h"
 #include "model_user.h"
 

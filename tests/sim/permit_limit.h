@@ -2,9 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_PERMIT_LIMIT_H_
 #define HOLDFAST_TESTS_SIM_PERMIT_LIMIT_H_
 
-#include <set>
-
 #include "base/time.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

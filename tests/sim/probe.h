@@ -2,14 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_PROBE_H_
 #define HOLDFAST_TESTS_SIM_PROBE_H_
 
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
-
-#include "lock/core/engine/engine.h"
 #include "model_client.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

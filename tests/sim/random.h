@@ -2,11 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_RANDOM_H_
 #define HOLDFAST_TESTS_SIM_RANDOM_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <span>
-
 #include "base/time.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

@@ -2,10 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_RANDOM_WORDS_H_
 #define HOLDFAST_TESTS_SIM_RANDOM_WORDS_H_
 
-#include <cstdint>
-#include <random>
-#include <string>
-#include <vector>
+#include "support/standard.h"
 
 namespace holdfast::core {
 

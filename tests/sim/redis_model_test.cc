@@ -1,16 +1,7 @@
 // The model of Redis against a real server, and its clock.
 #include "testing/model/redis_model.h"
 
-#include <gtest/gtest.h>
-
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "core/replies.h"
-#include "core/seed.h"
-#include "random_words.h"
-#include "twins.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::redis_model_test {
 namespace {

@@ -2,12 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_REFUSAL_H_
 #define HOLDFAST_TESTS_SIM_REFUSAL_H_
 
-#include <algorithm>
-#include <array>
-#include <string>
-#include <string_view>
-#include <utility>
-
 #include "random.h"
 #include "testing/model/redis_model.h"
 

@@ -1,7 +1,5 @@
 #include "refusal_scene.h"
 
-#include <algorithm>
-
 #include "absl/strings/str_cat.h"
 
 namespace holdfast::core {

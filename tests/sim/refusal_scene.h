@@ -4,14 +4,8 @@
 #ifndef HOLDFAST_TESTS_SIM_REFUSAL_SCENE_H_
 #define HOLDFAST_TESTS_SIM_REFUSAL_SCENE_H_
 
-#include <deque>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "keeper.h"
 #include "lock/core/nodes/quorum.h"
-#include "stage.h"
 #include "trouble.h"
 
 namespace holdfast::core {

@@ -1,9 +1,5 @@
 #include "repair_scene.h"
 
-#include <algorithm>
-#include <memory>
-#include <utility>
-
 namespace holdfast::core {
 namespace {
 

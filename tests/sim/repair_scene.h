@@ -3,14 +3,7 @@
 #ifndef HOLDFAST_TESTS_SIM_REPAIR_SCENE_H_
 #define HOLDFAST_TESTS_SIM_REPAIR_SCENE_H_
 
-#include <deque>
-#include <functional>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "keeper.h"
-#include "stage.h"
 #include "trouble.h"
 
 namespace holdfast::core {

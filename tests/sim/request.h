@@ -2,17 +2,12 @@
 #ifndef HOLDFAST_TESTS_SIM_REQUEST_H_
 #define HOLDFAST_TESTS_SIM_REQUEST_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <vector>
-
 #include "base/text.h"
 #include "base/time.h"
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

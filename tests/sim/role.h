@@ -2,9 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_ROLE_H_
 #define HOLDFAST_TESTS_SIM_ROLE_H_
 
-#include <string>
-
 #include "holdfast/options.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

@@ -1,30 +1,16 @@
 #include "run.h"
 
-#include <algorithm>
-#include <array>
-#include <cstdint>
-#include <memory>
-#include <optional>
-#include <vector>
-
 #include "base/assert.h"
 #include "lock/core/nodes/fingerprint.h"
-#include "lock/core/nodes/quorum.h"
 #include "lock/core/nodes/seats.h"
-#include "model_client.h"
-#include "model_node.h"
 #include "model_user.h"
 #include "probe.h"
 #include "refusal_scene.h"
 #include "repair_scene.h"
-#include "stage.h"
-#include "trouble.h"
 #include "waiting_line.h"
 
 namespace holdfast::core {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 class Schedule {
  public:

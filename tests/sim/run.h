@@ -2,13 +2,9 @@
 #ifndef HOLDFAST_TESTS_SIM_RUN_H_
 #define HOLDFAST_TESTS_SIM_RUN_H_
 
-#include <cstdio>
-#include <string>
-
 #include "happenings.h"
 #include "jobs/scenes.h"
 #include "shape.h"
-#include "testing/model/lua_runner.h"
 
 namespace holdfast::core {
 

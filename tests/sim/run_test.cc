@@ -1,22 +1,10 @@
 // Tests that a run can be reproduced and shrunk.
-#include "run.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstdio>
-#include <cstdlib>
-#include <memory>
-#include <string>
-
 #include "digest.h"
 #include "shrink.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::run_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 std::string TraceOf(const Plan& plan) {
   LuaRunner lua;

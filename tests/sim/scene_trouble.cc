@@ -1,6 +1,4 @@
 // What goes wrong in the rare scenes (scene.h).
-#include <algorithm>
-
 #include "trouble.h"
 
 namespace holdfast::core {

@@ -1,15 +1,6 @@
 // Runs our scripts with random arguments. The model must give the same answers and end with the
 // same data as a real server, which validates the simulated nodes.
-#include "lock/core/scripts/scripts.h"
-
-#include <gtest/gtest.h>
-
-#include <string>
-#include <vector>
-
-#include "core/seed.h"
-#include "random_words.h"
-#include "twins.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::scripts_test {
 namespace {

@@ -2,13 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_SHAPE_H_
 #define HOLDFAST_TESTS_SIM_SHAPE_H_
 
-#include <cstdint>
-#include <optional>
-#include <set>
-
-#include "base/time.h"
 #include "mistakes.h"
-#include "random.h"
 #include "scene.h"
 
 namespace holdfast::core {

@@ -1,14 +1,6 @@
 // The scripts for readers and permits, and repair, with random words: the model answers as a real
 // server does, and is left with the same data.
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <string>
-
-#include "core/seed.h"
-#include "lock/core/scripts/scripts.h"
-#include "random_words.h"
-#include "twins.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::share_scripts_test {
 namespace {

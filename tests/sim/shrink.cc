@@ -1,11 +1,5 @@
 #include "shrink.h"
 
-#include <algorithm>
-#include <cstdio>
-#include <sstream>
-#include <utility>
-#include <vector>
-
 namespace holdfast::core {
 namespace {
 

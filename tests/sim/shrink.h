@@ -2,11 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_SHRINK_H_
 #define HOLDFAST_TESTS_SIM_SHRINK_H_
 
-#include <functional>
-#include <string>
-
 #include "run.h"
-#include "shape.h"
 
 namespace holdfast::core {
 

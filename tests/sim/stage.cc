@@ -1,8 +1,5 @@
 #include "stage.h"
 
-#include <algorithm>
-#include <string>
-
 #include "model_node.h"
 
 namespace holdfast::core {

@@ -2,17 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_STAGE_H_
 #define HOLDFAST_TESTS_SIM_STAGE_H_
 
-#include <algorithm>
-#include <cstdint>
-#include <map>
-#include <memory>
-#include <optional>
-#include <set>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "base/time.h"
 #include "beliefs.h"
 #include "digest.h"
 #include "fenced_store.h"
@@ -20,11 +9,9 @@
 #include "happenings.h"
 #include "history.h"
 #include "permit_limit.h"
-#include "role.h"
 #include "shape.h"
 #include "tokens.h"
 #include "trace.h"
-#include "world.h"
 
 namespace holdfast::core {
 

@@ -1,18 +1,9 @@
 // Tests that holders' beliefs are checked against the nodes.
-#include "stage.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "lock/core/nodes/fingerprint.h"
 #include "model_node.h"
+#include "sim/suite.h"
 
 namespace holdfast::core::stage_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 constexpr milliseconds kMaxTtl{1'000};
 const std::string kNonce(32, 'a');

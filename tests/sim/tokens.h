@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_TOKENS_H_
 #define HOLDFAST_TESTS_SIM_TOKENS_H_
 
-#include <algorithm>
-#include <cstdint>
-#include <map>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 #include "role.h"
 
 namespace holdfast::core {

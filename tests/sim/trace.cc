@@ -1,7 +1,4 @@
-#include <string>
 
-#include "base/text.h"
-#include "lock/core/key_set.h"
 #include "model_node.h"
 
 namespace holdfast::core {

@@ -2,10 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_TRACE_H_
 #define HOLDFAST_TESTS_SIM_TRACE_H_
 
-#include <cstdio>
-#include <string>
-#include <string_view>
-
 #include "world.h"
 
 namespace holdfast::core {

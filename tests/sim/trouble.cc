@@ -1,8 +1,5 @@
 #include "trouble.h"
 
-#include <algorithm>
-#include <utility>
-
 namespace holdfast::core {
 
 Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& without,

@@ -2,15 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_TROUBLE_H_
 #define HOLDFAST_TESTS_SIM_TROUBLE_H_
 
-#include <functional>
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
-
 #include "model_client.h"
-#include "model_node.h"
-#include "stage.h"
 
 namespace holdfast::core {
 

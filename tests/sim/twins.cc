@@ -1,18 +1,11 @@
 #include "twins.h"
 
-#include <gtest/gtest.h>
 #include <hiredis/hiredis.h>
 #include <sys/time.h>
 
-#include <algorithm>
-#include <chrono>
-#include <optional>
-#include <stdexcept>
-#include <string_view>
-#include <thread>
-
 #include "base/text.h"
 #include "core/replies.h"
+#include "support/googletest.h"
 
 namespace holdfast::core {
 namespace {

@@ -2,13 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_TWINS_H_
 #define HOLDFAST_TESTS_SIM_TWINS_H_
 
-#include <cstdint>
-#include <deque>
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
-
 #include "lock/core/scripts/scripts.h"
 #include "redis/core/reply.h"
 #include "support/redis_server.h"

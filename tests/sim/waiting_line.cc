@@ -1,8 +1,5 @@
 #include "waiting_line.h"
 
-#include <algorithm>
-#include <cstdlib>
-
 namespace holdfast::core {
 namespace {
 

@@ -3,13 +3,6 @@
 #ifndef HOLDFAST_TESTS_SIM_WAITING_LINE_H_
 #define HOLDFAST_TESTS_SIM_WAITING_LINE_H_
 
-#include <deque>
-#include <string>
-#include <vector>
-
-#include "model_client.h"
-#include "role.h"
-#include "stage.h"
 #include "trouble.h"
 
 namespace holdfast::core {

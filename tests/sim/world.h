@@ -2,13 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_WORLD_H_
 #define HOLDFAST_TESTS_SIM_WORLD_H_
 
-#include <algorithm>
-#include <cstdint>
-#include <utility>
-#include <vector>
-
 #include "absl/functional/any_invocable.h"
-#include "base/time.h"
 #include "random.h"
 
 namespace holdfast::core {

@@ -2,9 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_CERTIFICATES_H_
 #define HOLDFAST_TESTS_SUPPORT_CERTIFICATES_H_
 
-#include <memory>
-#include <string>
-#include <vector>
+#include "support/standard.h"
 
 struct evp_pkey_st;
 struct x509_st;

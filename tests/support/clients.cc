@@ -1,9 +1,5 @@
 #include "support/clients.h"
 
-#include <algorithm>
-#include <cstdio>
-#include <cstdlib>
-
 #include "support/eventually.h"
 
 namespace holdfast::testing {

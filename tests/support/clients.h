@@ -2,8 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_CLIENTS_H_
 #define HOLDFAST_TESTS_SUPPORT_CLIENTS_H_
 
-#include <string>
-
 #include "holdfast/blocking.h"
 #include "holdfast/options.h"
 #include "support/redis_server.h"

@@ -1,9 +1,5 @@
 #include "support/eventually.h"
 
-#include <poll.h>
-
-#include <ctime>
-
 namespace holdfast::testing {
 
 using Clock = std::chrono::steady_clock;

@@ -2,8 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_EVENTUALLY_H_
 #define HOLDFAST_TESTS_SUPPORT_EVENTUALLY_H_
 
-#include <chrono>
-#include <functional>
+#include "support/standard.h"
 
 // Sanitizers slow everything down, and TSan cannot follow threads in a forked child.
 #if defined(__SANITIZE_THREAD__)

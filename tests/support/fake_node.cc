@@ -1,11 +1,6 @@
 #include "support/fake_node.h"
 
-#include <algorithm>
-#include <array>
 #include <cctype>
-#include <chrono>
-#include <cstdint>
-#include <utility>
 
 #include "lock/core/scripts/scripts.h"
 

@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_FAKE_NODE_H_
 #define HOLDFAST_TESTS_SUPPORT_FAKE_NODE_H_
 
-#include <functional>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "support/scripted_peer.h"
 
 namespace holdfast::testing {

@@ -1,18 +1,5 @@
 #include "support/fault_proxy.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-
-#include <array>
-#include <cerrno>
-#include <cstdio>
-#include <cstdlib>
-#include <utility>
-
-#include "support/eventually.h"
-#include "support/request_parser.h"
-#include "support/socket.h"
-
 namespace holdfast::testing {
 namespace {
 

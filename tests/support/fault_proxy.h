@@ -2,18 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_FAULT_PROXY_H_
 #define HOLDFAST_TESTS_SUPPORT_FAULT_PROXY_H_
 
-#include <atomic>
-#include <cstdint>
-#include <functional>
-#include <list>
-#include <mutex>
-#include <ostream>
-#include <string>
-#include <string_view>
-#include <thread>
-#include <vector>
-
-#include "support/loopback_server.h"
 #include "support/proxy.h"
 #include "support/request_parser.h"
 

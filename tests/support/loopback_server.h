@@ -2,15 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_LOOPBACK_SERVER_H_
 #define HOLDFAST_TESTS_SUPPORT_LOOPBACK_SERVER_H_
 
-#include <poll.h>
-
-#include <atomic>
 #include <condition_variable>
-#include <functional>
-#include <mutex>
-#include <string>
-#include <thread>
-#include <vector>
 
 #include "support/socket.h"
 

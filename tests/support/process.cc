@@ -1,17 +1,6 @@
 #include "support/process.h"
 
-#include <fcntl.h>
-#include <signal.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
-#include <cstdio>
-#include <cstdlib>
-#include <fstream>
-#include <string_view>
-#include <utility>
 
 #include "cli/common/process.h"
 

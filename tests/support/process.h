@@ -2,15 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_PROCESS_H_
 #define HOLDFAST_TESTS_SUPPORT_PROCESS_H_
 
-#include <sys/types.h>
-
-#include <chrono>
-#include <optional>
-#include <ostream>
-#include <string>
-#include <vector>
-
-#include "support/eventually.h"
 #include "support/socket.h"
 
 namespace holdfast::testing {

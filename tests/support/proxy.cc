@@ -1,18 +1,5 @@
 #include "support/proxy.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <cerrno>
-#include <cstdio>
-#include <cstdlib>
-#include <utility>
-
-#include "support/socket.h"
-
 namespace holdfast::testing {
 namespace {
 

@@ -2,16 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_PROXY_H_
 #define HOLDFAST_TESTS_SUPPORT_PROXY_H_
 
-#include <cstddef>
-#include <cstdint>
-#include <functional>
-#include <list>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "support/loopback_server.h"
 
 namespace holdfast::testing {

@@ -1,19 +1,9 @@
 #include "support/redis_cluster.h"
 
-#include <algorithm>
-#include <chrono>
-#include <cstdio>
-#include <cstdlib>
-#include <sstream>
-#include <string>
-#include <vector>
-
 #include "support/eventually.h"
 
 namespace holdfast::testing {
 namespace {
-
-using namespace std::chrono_literals;
 
 // Forming a cluster takes some three seconds; a busy machine may need much more.
 constexpr std::chrono::milliseconds kClusterPatience = 60s;

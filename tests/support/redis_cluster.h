@@ -2,13 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_REDIS_CLUSTER_H_
 #define HOLDFAST_TESTS_SUPPORT_REDIS_CLUSTER_H_
 
-#include <functional>
-#include <memory>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 #include "support/redis_server.h"
 
 namespace holdfast::testing {

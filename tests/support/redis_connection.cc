@@ -1,10 +1,7 @@
 #include "support/redis_connection.h"
 
 #include <hiredis/hiredis.h>
-#include <sys/socket.h>
 #include <sys/time.h>
-
-#include <cerrno>
 
 namespace holdfast::testing {
 namespace {

@@ -2,10 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_REDIS_CONNECTION_H_
 #define HOLDFAST_TESTS_SUPPORT_REDIS_CONNECTION_H_
 
-#include <cstdint>
-#include <memory>
-#include <string>
-#include <vector>
+#include "support/standard.h"
 
 struct redisContext;
 

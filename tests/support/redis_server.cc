@@ -1,21 +1,6 @@
 #include "support/redis_server.h"
 
-#include <fcntl.h>
-#include <signal.h>
-#include <sys/wait.h>
-
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
-#include <system_error>
-#include <utility>
-
-#include "support/eventually.h"
 #include "support/process.h"
-#include "support/server_setup.h"
-#include "support/socket.h"
 
 namespace holdfast::testing {
 

@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_REDIS_SERVER_H_
 #define HOLDFAST_TESTS_SUPPORT_REDIS_SERVER_H_
 
-#include <sys/types.h>
-
-#include <cstdint>
-#include <memory>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "support/redis_connection.h"
 #include "support/server_setup.h"
 #include "support/temp_dir.h"

@@ -1,9 +1,5 @@
 #include "support/request_parser.h"
 
-#include <cstdio>
-#include <cstdlib>
-#include <string>
-
 namespace holdfast::testing {
 namespace {
 

@@ -2,11 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_REQUEST_PARSER_H_
 #define HOLDFAST_TESTS_SUPPORT_REQUEST_PARSER_H_
 
-#include <cstddef>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <vector>
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

@@ -1,15 +1,5 @@
 #include "support/scripted_peer.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <cstdlib>
-
-#include "support/eventually.h"
-
 namespace holdfast::testing {
 
 ScriptedPeer::ScriptedPeer(Handler handler, StreamFaults faults)

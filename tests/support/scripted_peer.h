@@ -2,17 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_SCRIPTED_PEER_H_
 #define HOLDFAST_TESTS_SUPPORT_SCRIPTED_PEER_H_
 
-#include <atomic>
-#include <cstddef>
-#include <cstdint>
-#include <functional>
-#include <list>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "support/loopback_server.h"
 #include "support/request_parser.h"
 

@@ -1,11 +1,6 @@
 #include "support/sentinel_servers.h"
 
-#include <cstdio>
-#include <cstdlib>
-#include <functional>
-
 #include "support/eventually.h"
-#include "support/server_setup.h"
 
 namespace holdfast::testing {
 namespace {

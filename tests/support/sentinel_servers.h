@@ -2,12 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_SENTINEL_SERVERS_H_
 #define HOLDFAST_TESTS_SUPPORT_SENTINEL_SERVERS_H_
 
-#include <chrono>
-#include <cstddef>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "holdfast/sentinel.h"
 #include "support/redis_server.h"
 

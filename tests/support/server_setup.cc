@@ -1,9 +1,5 @@
 #include "support/server_setup.h"
 
-#include <cstdlib>
-#include <fstream>
-#include <sstream>
-
 #include "support/socket.h"
 
 namespace holdfast::testing {

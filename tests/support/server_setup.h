@@ -2,9 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_SERVER_SETUP_H_
 #define HOLDFAST_TESTS_SUPPORT_SERVER_SETUP_H_
 
-#include <cstdint>
-#include <string>
-#include <vector>
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

@@ -1,8 +1,5 @@
 #include "support/server_states.h"
 
-#include <cstdio>
-#include <cstdlib>
-
 #include "support/eventually.h"
 
 namespace holdfast::testing {

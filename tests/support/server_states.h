@@ -2,9 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_SERVER_STATES_H_
 #define HOLDFAST_TESTS_SUPPORT_SERVER_STATES_H_
 
-#include <string>
-
-#include "support/redis_connection.h"
 #include "support/redis_server.h"
 
 namespace holdfast::testing {

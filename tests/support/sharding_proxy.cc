@@ -1,9 +1,6 @@
 #include "support/sharding_proxy.h"
 
-#include <set>
-
 #include "support/redis_cluster.h"
-#include "support/request_parser.h"
 
 namespace holdfast::testing {
 namespace {

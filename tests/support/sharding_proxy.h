@@ -2,13 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_SHARDING_PROXY_H_
 #define HOLDFAST_TESTS_SUPPORT_SHARDING_PROXY_H_
 
-#include <atomic>
-#include <cstdint>
-#include <map>
-#include <string>
-
 #include "support/scripted_peer.h"
-#include "support/socket.h"
 
 namespace holdfast::testing {
 

@@ -1,22 +1,9 @@
 #include "support/socket.h"
 
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
-#include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <cerrno>
-#include <chrono>
-#include <cstddef>
-#include <cstdio>
-#include <cstdlib>
-#include <limits>
 
 namespace holdfast::testing {
 namespace {
@@ -30,7 +17,6 @@ sockaddr_in Loopback(std::uint16_t port) {
 }
 
 using Clock = std::chrono::steady_clock;
-using std::chrono::milliseconds;
 
 }  // namespace
 

@@ -2,13 +2,6 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_SOCKET_H_
 #define HOLDFAST_TESTS_SUPPORT_SOCKET_H_
 
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <utility>
-
 #include "support/eventually.h"
 
 namespace holdfast::testing {

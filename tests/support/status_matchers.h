@@ -6,14 +6,9 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_STATUS_MATCHERS_H_
 #define HOLDFAST_TESTS_SUPPORT_STATUS_MATCHERS_H_
 
-#include <gmock/gmock.h>
-
-#include <ostream>
-#include <string>
-#include <utility>
-
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "support/googletest.h"
 
 namespace holdfast {
 

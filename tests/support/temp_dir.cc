@@ -1,14 +1,6 @@
 #include "support/temp_dir.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-#include <array>
-#include <cstdio>
-#include <filesystem>
-#include <fstream>
-#include <system_error>
 
 namespace holdfast::testing {
 namespace {

@@ -2,8 +2,7 @@
 #ifndef HOLDFAST_TESTS_SUPPORT_TEMP_DIR_H_
 #define HOLDFAST_TESTS_SUPPORT_TEMP_DIR_H_
 
-#include <fstream>
-#include <string>
+#include "support/standard.h"
 
 namespace holdfast::testing {
 

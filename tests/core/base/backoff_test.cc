@@ -1,14 +1,10 @@
 // When to try again to connect.
 #include "base/backoff.h"
 
-#include <gtest/gtest.h>
-
-#include <limits>
+#include "core/suite.h"
 
 namespace holdfast::core::backoff_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 TEST(ReconnectPauseTest, DoublesUpToTwoSeconds) {
   const nanoseconds expected[] = {50ms, 100ms, 200ms, 400ms, 800ms, 1600ms, 2s, 2s};

@@ -1,17 +1,9 @@
 // Reading and writing durations.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-
 #include "base/time.h"
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::core::duration_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using ::testing::HasSubstr;
 
 milliseconds Read(std::string_view text) {
   const auto duration = ParseDuration(text);

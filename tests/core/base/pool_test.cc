@@ -1,6 +1,6 @@
 #include "base/pool.h"
 
-#include <gtest/gtest.h>
+#include "core/suite.h"
 
 namespace holdfast::core::pool_test {
 namespace {

@@ -1,13 +1,7 @@
 // The queue that keeps its memory.
 #include "base/ring.h"
 
-#include <gtest/gtest.h>
-
-#include <deque>
-#include <memory>
-#include <random>
-
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::ring_test {
 namespace {

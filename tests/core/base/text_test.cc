@@ -1,16 +1,10 @@
 // Small conversions between text and what it means.
 #include "base/text.h"
 
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <limits>
-#include <string>
+#include "core/suite.h"
 
 namespace holdfast::core::text_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 TEST(ParseNumberTest, ReadsWholeDecimalNumbersOnly) {
   EXPECT_EQ(ParseNumber<int>("0"), 0);

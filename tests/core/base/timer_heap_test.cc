@@ -1,12 +1,7 @@
 // Many timers behind one.
 #include "base/timer_heap.h"
 
-#include <gtest/gtest.h>
-
-#include <map>
-#include <random>
-
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::timer_heap_test {
 namespace {

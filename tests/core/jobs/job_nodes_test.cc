@@ -1,22 +1,13 @@
 // Syncs and verdicts for answers of the nodes that the scenes rarely produce.
 #include "jobs/job_nodes.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <deque>
-#include <string>
-#include <vector>
-
-#include "core/replies.h"
+#include "core/suite.h"
 #include "jobs/job_rules.h"
 #include "jobs/job_sync.h"
-#include "redis/core/reply.h"
 
 namespace holdfast::core::job_nodes_test {
 namespace {
 
-using ::testing::HasSubstr;
 using Kind = JobVerdict::Kind;
 
 JobTime At(std::int64_t ms) { return JobTime(milliseconds(ms)); }

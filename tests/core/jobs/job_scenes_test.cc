@@ -1,6 +1,5 @@
 // Each scene of the simulator of schedulers, with a few seeds. `sim --only jobs` tries many more.
-#include <gtest/gtest.h>
-
+#include "core/suite.h"
 #include "sim/jobs/scenes.h"
 
 namespace holdfast::core::job_sim {

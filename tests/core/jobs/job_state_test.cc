@@ -1,12 +1,6 @@
 #include "jobs/job_state.h"
 
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <string>
-#include <vector>
-
-#include "core/seed.h"
+#include "core/suite.h"
 #include "jobs/mark_list.h"
 #include "sim/random.h"
 

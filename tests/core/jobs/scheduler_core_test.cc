@@ -1,16 +1,9 @@
 // What the random scenes do not reach, on the same stage and with the same checks.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-
+#include "core/suite.h"
 #include "sim/jobs/stage.h"
 
 namespace holdfast::core::job_sim {
 namespace {
-
-using ::testing::Contains;
-using ::testing::HasSubstr;
 
 class SchedulerCoreTest : public ::testing::Test {
  protected:

@@ -1,16 +1,8 @@
 // Acquisitions, rule by rule (docs/protocol.md).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <set>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::acquire_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 TEST(AcquireTest, AsksAllNodesAtOnceUnderOneNonce) {
   Connected h(5);

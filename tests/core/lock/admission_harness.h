@@ -2,22 +2,10 @@
 #ifndef HOLDFAST_TESTS_CORE_LOCK_ADMISSION_HARNESS_H_
 #define HOLDFAST_TESTS_CORE_LOCK_ADMISSION_HARNESS_H_
 
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <cstdint>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
-#include "core/replies.h"
-#include "core/separate.h"
-#include "lock/core/nodes/admission.h"
+#include "core/suite.h"
 
 namespace holdfast::core {
 
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 using Standing = Admission::Standing;
 
 // What a node's guard says, and how the node behaves.

@@ -1,16 +1,9 @@
 // When a quarantine ends, and above which counter the node then grants (docs/protocol.md,
 // Admission).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include "core/lock/admission_harness.h"
 
 namespace holdfast::core::admission_opening_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
-using ::testing::UnorderedElementsAre;
 
 // Nodes of which the first is quarantined for another 30 s.
 class OpeningTest : public ::testing::Test {

@@ -1,15 +1,9 @@
 // Nodes that must not vote, those that lost their data, and how a configuration is replaced
 // (docs/protocol.md, Admission).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include "core/lock/admission_harness.h"
-#include "lock/core/nodes/fingerprint.h"
 
 namespace holdfast::core::admission_refusal_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 constexpr std::string_view kTheirs = "schema=1 nodes=3 quorum=3 max_ttl=30000 membership=m";
 

@@ -1,17 +1,8 @@
 // Masters with replicas (docs/protocol.md, F1 to F4), and servers with I/O threads.
-#include <gmock/gmock.h>
-
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "core/lock/admission_harness.h"
 
 namespace holdfast::core::admission_replicas_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 std::string WarningFor(int replicas, bool limited, std::optional<int> min_replicas,
                        bool cluster = false) {

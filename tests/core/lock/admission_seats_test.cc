@@ -1,15 +1,9 @@
 // Seats of a cluster: what their servers are asked, when they are trusted, and in which words they
 // are refused (docs/protocol.md, Clusters).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include "core/lock/seat_harness.h"
 
 namespace holdfast::core::admission_seats_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 AdmissionOptions OneOfThreeVoters() {
   AdmissionOptions options = AdmissionHarness::OptionsFor(3, 2);

@@ -1,20 +1,9 @@
 // What a node is asked on each connection, and where it stands by its answer (docs/protocol.md,
 // Admission).
-#include "lock/core/nodes/admission.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include "core/lock/admission_harness.h"
 
 namespace holdfast::core::admission_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using ::testing::StartsWith;
 
 // The flags of an admit: trust, new, wiped, force.
 std::string Flags(const AdmissionHarness& h, int node,

@@ -1,20 +1,6 @@
 // In steady state the core allocates nothing for a lock, in the engine or in encoding commands and
 // reading replies. Retrying a refused attempt allocates nothing either.
-#include <gtest/gtest.h>
-
-#include <array>
-#include <cstddef>
-#include <cstdlib>
-#include <new>
-#include <span>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "core/lock/engine_harness.h"
-#include "lock/core/engine/engine.h"
-#include "redis/core/pipeline.h"
-#include "redis/core/script_call.h"
+#include "core/suite.h"
 
 namespace {
 

@@ -1,7 +1,5 @@
 // Locks taken over by their token (docs/protocol.md, rule 6).
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::attach_test {
 namespace {

@@ -1,12 +1,6 @@
 // Attempt after attempt: each undone before the next, none sent twice (docs/protocol.md, rules
 // 4 and 5).
-#include <gtest/gtest.h>
-
-#include <span>
-#include <string>
-#include <vector>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::attempts_test {
 namespace {

@@ -2,13 +2,7 @@
 // (docs/protocol.md, rule 5).
 #include "lock/core/nodes/backlog.h"
 
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <optional>
-#include <string>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::backlog_test {
 namespace {

@@ -1,13 +1,8 @@
 // Operations on a released lock affect neither the nodes nor another lock.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::closed_lease_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 class ClosedLeaseTest : public ::testing::Test, public LeaseObserver {
  protected:

@@ -1,14 +1,8 @@
 // The engine asks only admitted nodes for votes (docs/protocol.md, Admission).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::engine_admission_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 constexpr std::string_view kTheirs = "schema=1 nodes=3 quorum=2 max_ttl=1 membership=m";
 

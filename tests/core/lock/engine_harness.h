@@ -3,27 +3,11 @@
 #ifndef HOLDFAST_TESTS_CORE_LOCK_ENGINE_HARNESS_H_
 #define HOLDFAST_TESTS_CORE_LOCK_ENGINE_HARNESS_H_
 
-#include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <deque>
-#include <initializer_list>
-#include <iterator>
-#include <optional>
-#include <span>
-#include <stdexcept>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 #include "core/replies.h"
 #include "core/separate.h"
 #include "lock/core/engine/engine.h"
 
 namespace holdfast::core {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 // A command that the engine sent and nobody has answered.
 struct Sent {

@@ -1,17 +1,9 @@
 // The engine reports how the nodes stand, and replaces their configuration (docs/protocol.md,
 // Admission).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
-#include "core/lock/event_log.h"
+#include "core/suite.h"
 
 namespace holdfast::core::engine_nodes_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 
 class NodeEventsTest : public ::testing::Test {
  protected:

@@ -1,16 +1,9 @@
 // Seats of a cluster as the engine uses them: their keys, their witnesses, and redirections as
 // votes (docs/protocol.md, Clusters).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::engine_seats_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 constexpr char kMoved[] = "MOVED 2730 10.0.0.7:7003";
 

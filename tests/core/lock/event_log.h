@@ -2,13 +2,9 @@
 #ifndef HOLDFAST_TESTS_CORE_LOCK_EVENT_LOG_H_
 #define HOLDFAST_TESTS_CORE_LOCK_EVENT_LOG_H_
 
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
-
 #include "holdfast/errors.h"
 #include "holdfast/observer.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

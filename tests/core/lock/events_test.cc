@@ -1,15 +1,8 @@
 // What observers and statistics hear of locks.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
-#include "core/lock/event_log.h"
+#include "core/suite.h"
 
 namespace holdfast::core::events_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 
 class EventsTest : public ::testing::Test {
  protected:

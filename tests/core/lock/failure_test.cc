@@ -1,21 +1,12 @@
 // Errors and what they carry.
 #include "lock/core/failure.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <random>
-#include <utility>
-#include <vector>
-
 #include "absl/strings/cord.h"
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::failure_test {
 namespace {
 
-using ::testing::HasSubstr;
-using ::testing::Not;
 using Kind = Failure::Kind;
 
 constexpr char kPayload[] = "holdfast/failure";

@@ -1,13 +1,8 @@
 // Fencing tokens that are final in one round trip (docs/protocol.md, rule 3).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::fencing_test {
 namespace {
-
-using ::testing::ElementsAre;
 
 // The hint of the acquire that `node` was sent last.
 std::string HintAt(EngineHarness& h, int node) {

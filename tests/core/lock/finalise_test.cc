@@ -1,14 +1,8 @@
 // Fencing tokens that the nodes do not agree on at once (docs/protocol.md, rule 3).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::finalise_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 // Five nodes, of which three granted with other counters: 5, 9, 7.
 class FinaliseTest : public ::testing::Test {

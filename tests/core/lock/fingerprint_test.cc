@@ -1,20 +1,8 @@
 // What clients of the same nodes must agree on, and how a difference is told.
-#include "lock/core/nodes/fingerprint.h"
-
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
-#include "holdfast/endpoint.h"
+#include "core/suite.h"
 
 namespace holdfast::core::fingerprint_test {
 namespace {
-
-using ::testing::Each;
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 Endpoint At(const std::string& host, std::uint16_t port = 6379) {
   Endpoint endpoint;

@@ -1,11 +1,5 @@
 // Jobs that run once for each instant (docs/protocol.md, Once per firing).
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-
-#include "core/lock/engine_harness.h"
-#include "holdfast/errors.h"
+#include "core/suite.h"
 
 namespace holdfast::core::firing_test {
 namespace {

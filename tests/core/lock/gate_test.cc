@@ -1,16 +1,8 @@
 // How long a client's first operations wait for its connections (lib/lock/core/nodes/node_table.h).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-#include <vector>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::gate_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 TEST(GateTest, FirstAcquisitionWaitsForTheFirstConnections) {
   EngineHarness h(3);

@@ -1,22 +1,11 @@
 // What is said on a new connection.
 #include "lock/core/nodes/handshake.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <map>
-#include <string>
-
-#include "core/replies.h"
-#include "lock/core/scripts/scripts.h"
+#include "core/suite.h"
 
 namespace holdfast::core::handshake_test {
 namespace {
 
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
 using State = Handshake::State;
 
 const TimePoint kNow{1000s};

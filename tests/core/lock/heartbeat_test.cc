@@ -1,12 +1,8 @@
 // Whether the server of a cluster's seat was heard of lately.
-#include "lock/core/nodes/heartbeat.h"
-
-#include <gtest/gtest.h>
+#include "core/suite.h"
 
 namespace holdfast::core::heartbeat_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 constexpr TimePoint kStart{1000s};
 

@@ -1,21 +1,8 @@
 // The histogram beside exact quantiles.
-#include "metrics/histogram.h"
-
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <cmath>
-#include <limits>
-#include <random>
-#include <string>
-#include <vector>
-
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::histogram_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 constexpr nanoseconds kRange{std::int64_t{1} << 42};
 

@@ -1,21 +1,8 @@
 // Which questions go to a node as one call of a script, and how.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstddef>
-#include <deque>
-#include <functional>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::joined_calls_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::SizeIs;
 
 using Names = std::vector<std::string>;
 

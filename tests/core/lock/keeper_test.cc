@@ -1,19 +1,8 @@
 // Automatic extension (docs/protocol.md, rule 6).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <random>
-#include <string>
-
-#include "core/lock/engine_harness.h"
-#include "core/lock/event_log.h"
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::keeper_test {
 namespace {
-
-using ::testing::ElementsAre;
 
 constexpr AcquireOptions kKept = {.ttl = 9s, .auto_extend = true};
 

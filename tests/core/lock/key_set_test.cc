@@ -1,9 +1,7 @@
 // The keys of a lock on a node.
 #include "lock/core/key_set.h"
 
-#include <gtest/gtest.h>
-
-#include "core/replies.h"
+#include "core/suite.h"
 
 namespace holdfast::core::key_set_test {
 namespace {

@@ -1,25 +1,8 @@
 // Bounds on what users may ask for: each on both sides, each named in its message.
-#include "lock/core/limits.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cmath>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "holdfast/names.h"
-#include "redis/core/limits.h"
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::core::limits_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 ClientOptions Nodes(std::size_t count) {
   ClientOptions options;

@@ -1,16 +1,8 @@
 // Locks on several names at once: all or none of them.
-#include "holdfast/names.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::names_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 TEST(NamesTest, AreSortedAndEachOnce) {
   EXPECT_THAT(Names("b", "a", "b").list(), ElementsAre("a", "b"));

@@ -1,9 +1,6 @@
 // One server under two names: what it granted under one never counts together with what it does
 // under the other (docs/protocol.md, Admission).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::one_server_test {
 namespace {

@@ -1,9 +1,5 @@
 // The number of permits that the nodes remember (docs/protocol.md, S6).
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/lock/share_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::permit_limit_test {
 namespace {

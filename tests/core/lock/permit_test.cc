@@ -1,9 +1,5 @@
 // Permits of callers that do not queue (docs/protocol.md, S4 and S5).
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/lock/share_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::permit_test {
 namespace {

@@ -1,17 +1,9 @@
 // When a release offers the pause for polling clients (docs/protocol.md, Polling clients).
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <string>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 #include "lock/core/nodes/earlier_releases.h"
-#include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core::pollers_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 // One node, at the start of a period.
 class Holder {

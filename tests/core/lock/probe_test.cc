@@ -1,19 +1,8 @@
 // Having each node take a lock of its own, to see whether it can.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <optional>
-#include <string>
-#include <vector>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::probe_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 class ProbeTest : public ::testing::Test {
  protected:

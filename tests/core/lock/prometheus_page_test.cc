@@ -1,17 +1,8 @@
 // The series of nodes and leaders, and several texts on one page.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "holdfast/stats.h"
+#include "core/suite.h"
 
 namespace holdfast::prometheus_page_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 TEST(PrometheusPage, HasSeriesOfNodesAndLeaders) {
   const NodeStats node = {"{fjl}\"", true, false, true, std::chrono::milliseconds(1'500), 1, 2, 3};

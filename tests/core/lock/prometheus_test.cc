@@ -1,19 +1,10 @@
 // Stats as text for Prometheus.
-#include <gmock/gmock.h>
-
-#include <map>
 #include <regex>
-#include <set>
-#include <sstream>
-#include <string>
 
-#include "holdfast/stats.h"
+#include "core/suite.h"
 
 namespace holdfast::prometheus_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 // All values differ, so that a mix-up shows.
 Stats SomeStats() {

@@ -1,17 +1,8 @@
 // Running a script on chosen nodes.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <optional>
-
-#include "core/lock/engine_harness.h"
-#include "lock/core/scripts/scripts.h"
+#include "core/suite.h"
 
 namespace holdfast::core::query_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 class QueryTest : public ::testing::Test {
  protected:

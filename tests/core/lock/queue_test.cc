@@ -1,22 +1,8 @@
 // Waiting in the queue of a lock (docs/protocol.md, Queues).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <string>
-#include <string_view>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::queue_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::AnyOf;
-using ::testing::Ge;
-using ::testing::HasSubstr;
-using ::testing::Le;
-using ::testing::StartsWith;
 
 constexpr int kNodes = 3;
 constexpr int kClient = 7;  // Indices of the arguments of `wait`.

@@ -1,9 +1,7 @@
 // Counting votes (docs/protocol.md, rules 2 and 8).
 #include "lock/core/nodes/quorum.h"
 
-#include <gtest/gtest.h>
-
-#include <array>
+#include "core/suite.h"
 
 namespace holdfast::core::quorum_test {
 namespace {

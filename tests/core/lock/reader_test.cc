@@ -1,9 +1,5 @@
 // Readers, the writers that wait for them, and downgrades (docs/protocol.md, S1 to S3 and S7).
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/lock/share_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::reader_test {
 namespace {

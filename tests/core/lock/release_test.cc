@@ -1,7 +1,5 @@
 // The end of a lock (docs/protocol.md, rules 4 and 7).
-#include <gtest/gtest.h>
-
-#include "core/lock/engine_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::release_test {
 namespace {

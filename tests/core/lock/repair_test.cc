@@ -1,11 +1,5 @@
 // A holder puts its keys on nodes that lack them (docs/protocol.md, Repair).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/lock/event_log.h"
-#include "core/lock/share_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::repair_test {
 namespace {

@@ -1,18 +1,10 @@
 // When a waiting call makes its attempt again, and what that attempt replaces (docs/protocol.md,
 // Queues).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <string>
-
-#include "core/lock/share_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::requeue_test {
 namespace {
 
-using ::testing::EndsWith;
-using ::testing::StartsWith;
 using Arg = ShareArgument;
 
 constexpr int kPrevious = 9;  // The index of this argument of `wait`.

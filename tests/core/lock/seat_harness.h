@@ -2,12 +2,7 @@
 #ifndef HOLDFAST_TESTS_CORE_LOCK_SEAT_HARNESS_H_
 #define HOLDFAST_TESTS_CORE_LOCK_SEAT_HARNESS_H_
 
-#include <gtest/gtest.h>
-
-#include <string>
-
 #include "core/lock/admission_harness.h"
-#include "lock/core/nodes/fingerprint.h"
 
 namespace holdfast::core {
 

@@ -1,18 +1,11 @@
 // Where a cluster's seats are: for ever the same, all apart, and spread over the key space.
 #include "lock/core/nodes/seats.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <set>
-
-#include "redis/core/slots.h"
+#include "core/suite.h"
 
 namespace holdfast::core::seats_test {
 namespace {
 
-using ::testing::ElementsAre;
 using ::testing::ElementsAreArray;
 
 // The tags of all groups in one list.

@@ -1,12 +1,7 @@
 // Reading a server's INFO, also when it is none.
 #include "lock/core/nodes/server_info.h"
 
-#include <gtest/gtest.h>
-
-#include <random>
-#include <string>
-
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::server_info_test {
 namespace {

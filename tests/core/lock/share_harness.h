@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_CORE_LOCK_SHARE_HARNESS_H_
 #define HOLDFAST_TESTS_CORE_LOCK_SHARE_HARNESS_H_
 
-#include <cstddef>
-#include <optional>
-#include <string>
-#include <string_view>
-
 #include "core/lock/engine_harness.h"
 
 namespace holdfast::core {

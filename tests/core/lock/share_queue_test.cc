@@ -1,9 +1,5 @@
 // Readers and permits in the queue of a lock (docs/protocol.md, S3 to S6).
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/lock/share_harness.h"
+#include "core/suite.h"
 
 namespace holdfast::core::share_queue_test {
 namespace {

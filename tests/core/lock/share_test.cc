@@ -1,10 +1,7 @@
 // Grants, slots and tokens of readers and permits.
 #include "lock/core/share.h"
 
-#include <gtest/gtest.h>
-
-#include <string>
-#include <vector>
+#include "core/suite.h"
 
 namespace holdfast::core::share_test {
 namespace {

@@ -1,17 +1,9 @@
 // The statistics of several engines as one.
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <cstring>
-#include <vector>
-
+#include "core/suite.h"
 #include "lock/core/engine/report.h"
-#include "metrics/histogram.h"
 
 namespace holdfast::core::stats_sum_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 constexpr std::size_t kCounters = offsetof(Stats, acquire) / sizeof(std::uint64_t);
 

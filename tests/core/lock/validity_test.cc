@@ -1,18 +1,7 @@
 // Held locks: valid, extended, lost (docs/protocol.md, rules 1 and 6).
 #include "lock/core/engine/validity.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <optional>
-#include <random>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "core/lock/engine_harness.h"
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::validity_test {
 namespace {

@@ -1,14 +1,8 @@
 // The three seats of which two say how their cluster is set up (docs/protocol.md, Clusters).
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
 #include "core/lock/seat_harness.h"
 
 namespace holdfast::core::witnesses_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 AdmissionHarness TheWitnesses() { return AdmissionHarness(SeatOptions(Witnesses::kHere)); }
 AdmissionHarness Others() { return AdmissionHarness(SeatOptions(Witnesses::kElsewhere)); }

@@ -1,12 +1,5 @@
 // Reading CLUSTER SHARDS, and any reply at all in place of a topology.
-#include <gtest/gtest.h>
-
-#include <random>
-#include <string>
-
-#include "core/redis/topology_harness.h"
-#include "core/seed.h"
-#include "redis/core/cluster/topology.h"
+#include "core/suite.h"
 
 namespace holdfast::core::cluster_shards_test {
 namespace {

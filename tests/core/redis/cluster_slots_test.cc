@@ -1,10 +1,5 @@
 // Reading CLUSTER SLOTS, including hostile replies.
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/redis/topology_harness.h"
-#include "redis/core/cluster/topology.h"
+#include "core/suite.h"
 
 namespace holdfast::core::cluster_slots_test {
 namespace {

@@ -1,15 +1,5 @@
 // Which words of a command are keys.
-#include <gtest/gtest.h>
-
-#include <algorithm>
-#include <random>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "core/seed.h"
-#include "core/words.h"
-#include "redis/core/cluster/command_table.h"
+#include "core/suite.h"
 
 namespace holdfast::core::command_keys_test {
 namespace {

@@ -1,11 +1,5 @@
 // Where a command may be sent: by its slot, to replicas, on a shared connection.
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "core/words.h"
-#include "redis/core/cluster/command_table.h"
-#include "redis/core/slots.h"
+#include "core/suite.h"
 
 namespace holdfast::core::command_routing_test {
 namespace {

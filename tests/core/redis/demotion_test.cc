@@ -1,12 +1,8 @@
 // Servers that stopped being masters.
-#include <gtest/gtest.h>
-
-#include "redis/core/errors.h"
+#include "core/suite.h"
 
 namespace holdfast::core::demotion_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 TEST(ShowsReplicaTest, KnowsTheWordsOfServers) {
   EXPECT_TRUE(ShowsReplica("READONLY You can't write against a read only replica."));

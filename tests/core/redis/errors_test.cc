@@ -1,12 +1,5 @@
 // The errors of commands: what a server said, and whether the command may have been executed.
-#include "redis/core/errors.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <utility>
-
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::errors_test {
 namespace {
@@ -14,8 +7,6 @@ namespace {
 using detail::ErrorReplyStatus;
 using detail::MayBeExecuted;
 using detail::NotSent;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 std::string CodeOf(const char* reply) {
   return GetRedisError(ErrorReplyStatus(reply)).value_or(RedisError{.code = "none"}).code;

@@ -1,18 +1,8 @@
 // What the options of a Redis client may be: each error names the option and the way out.
-#include "redis/core/limits.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::core::redis_limits_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 std::string ErrorOf(RedisOptions options) {
   const absl::Status status = CheckRedisOptions(options);

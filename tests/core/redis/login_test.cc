@@ -1,22 +1,9 @@
 // What a client of commands says on a new connection.
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "core/replies.h"
-#include "redis/core/auth.h"
+#include "core/suite.h"
 
 namespace holdfast::core::login_test {
 namespace {
 
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
 using State = Login::State;
 
 const TimePoint kDeadline{1000s};

@@ -1,18 +1,7 @@
 // Commands that are cut by slot.
 #include "redis/core/cluster/multi_key.h"
 
-#include <gtest/gtest.h>
-
-#include <random>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "core/replies.h"
-#include "core/seed.h"
-#include "core/words.h"
-#include "redis/core/reply.h"
-#include "redis/core/slots.h"
+#include "core/suite.h"
 
 namespace holdfast::core::multi_key_test {
 namespace {

@@ -1,24 +1,8 @@
 // One connection's conversation.
-#include "redis/core/pipeline.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <functional>
-#include <initializer_list>
-#include <new>
-#include <span>
-#include <string>
-#include <vector>
-
-#include "core/replies.h"
+#include "core/suite.h"
 
 namespace holdfast::core::pipeline_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 const TimePoint kNow{100s};
 

@@ -1,10 +1,7 @@
 // The way of one command through a cluster.
 #include "redis/core/cluster/redirect_policy.h"
 
-#include <gtest/gtest.h>
-
-#include <string>
-#include <vector>
+#include "core/suite.h"
 
 namespace holdfast::core::redirect_policy_test {
 namespace {

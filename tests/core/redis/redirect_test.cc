@@ -1,13 +1,7 @@
 // Error replies of a cluster's nodes, also malformed ones.
 #include "redis/core/redirect.h"
 
-#include <gtest/gtest.h>
-
-#include <random>
-#include <string>
-#include <utility>
-
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::redirect_test {
 namespace {

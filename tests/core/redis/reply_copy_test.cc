@@ -1,12 +1,5 @@
 // Copies of replies equal the originals and own their memory.
-#include <gtest/gtest.h>
-
-#include <random>
-#include <string>
-
-#include "core/replies.h"
-#include "core/seed.h"
-#include "redis/core/reply.h"
+#include "core/suite.h"
 
 namespace holdfast::core::reply_copy_test {
 namespace {

@@ -1,11 +1,5 @@
 // Accessing a reply's elements as the right type and as the wrong type.
-#include "redis/core/reply.h"
-
-#include <gtest/gtest.h>
-
-#include <limits>
-
-#include "core/replies.h"
+#include "core/suite.h"
 
 namespace holdfast::core::reply_test {
 namespace {

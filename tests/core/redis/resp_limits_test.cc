@@ -1,17 +1,8 @@
 // Input from a broken, foreign or hostile peer gives a readable error and uses little memory.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/replies.h"
-#include "redis/core/resp.h"
+#include "core/suite.h"
 
 namespace holdfast::core::resp_limits_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 auto BrokenBecause(const std::string& words) {
   return ElementsAre(AllOf(StartsWith("error: "), HasSubstr(words)));

@@ -1,16 +1,8 @@
 // Commands to bytes, bytes to replies.
-#include "redis/core/resp.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/replies.h"
+#include "core/suite.h"
 
 namespace holdfast::core::resp_test {
 namespace {
-
-using namespace std::string_literals;  // NOLINT(build/namespaces): bytes with zeros in them.
-using ::testing::ElementsAre;
 
 struct Example {
   std::string bytes;

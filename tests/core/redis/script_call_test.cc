@@ -1,16 +1,8 @@
 // How a call of a script is written.
-#include "redis/core/script_call.h"
-
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "core/replies.h"
-#include "core/separate.h"
+#include "core/suite.h"
 
 namespace holdfast::core::script_call_test {
 namespace {
-
-using ::testing::ElementsAre;
 
 constexpr Script kScript = {"name", "0123456789012345678901234567890123456789", "return 1"};
 

@@ -1,18 +1,10 @@
 #include "redis/core/sentinel.h"
 
-#include <gmock/gmock.h>
-
-#include <string>
-#include <string_view>
-
+#include "core/suite.h"
 #include "lock/core/nodes/group_rules.h"
-#include "lock/core/nodes/heartbeat.h"
 
 namespace holdfast::core::sentinel_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 // One letter for each answer: the master a or b; silent, unknown group, denied, or no Sentinel.
 std::string Outcome(std::size_t sentinels, std::string_view answers) {

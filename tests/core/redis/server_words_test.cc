@@ -1,10 +1,5 @@
 // Error texts taken from servers of each version.
-#include <gtest/gtest.h>
-
-#include <string>
-
-#include "redis/core/auth.h"
-#include "redis/core/errors.h"
+#include "core/suite.h"
 
 namespace holdfast::core::server_words_test {
 namespace {

@@ -1,26 +1,11 @@
 // The commands sent for subscribers, and how the server's pushes reach those subscribers.
 #include "redis/core/subscriptions.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <cstdint>
-#include <map>
-#include <random>
-#include <set>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "core/replies.h"
-#include "core/seed.h"
+#include "core/suite.h"
 
 namespace holdfast::core::subscriptions_test {
 namespace {
 
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
 using Push = Subscriptions::Push;
 
 const TimePoint kNow{100s};

@@ -2,12 +2,9 @@
 #ifndef HOLDFAST_TESTS_CORE_REDIS_TOPOLOGY_HARNESS_H_
 #define HOLDFAST_TESTS_CORE_REDIS_TOPOLOGY_HARNESS_H_
 
-#include <charconv>
-#include <string>
-#include <string_view>
-
 #include "redis/core/cluster/topology.h"
 #include "redis/core/reply.h"
+#include "support/standard.h"
 
 namespace holdfast::core {
 

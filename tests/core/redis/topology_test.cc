@@ -1,16 +1,6 @@
 // What a client knows of a cluster, and how it changes.
-#include "redis/core/cluster/topology.h"
-
-#include <gtest/gtest.h>
-
-#include <array>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "core/redis/topology_harness.h"
+#include "core/suite.h"
 #include "redis/core/node_address.h"
-#include "redis/core/slots.h"
 
 namespace holdfast::core::topology_test {
 namespace {

@@ -1,11 +1,5 @@
 // What is shown of endpoints and URLs, and that a formatted endpoint is read as what it was.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <vector>
-
-#include "holdfast/endpoint.h"
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::core::url_format_test {
 namespace {

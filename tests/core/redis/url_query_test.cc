@@ -1,20 +1,10 @@
 // URLs as providers and other libraries write them, and their effect on a client's options.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <utility>
-
-#include "holdfast/endpoint.h"
+#include "core/suite.h"
 #include "holdfast/options.h"
-#include "lock/core/limits.h"
-#include "redis/core/limits.h"
 
 namespace holdfast::core::url_query_test {
 namespace {
 
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 using Case = std::pair<const char*, const char*>;
 
 // Returns the URL as FormatUrl() spells it, or the error.

@@ -1,16 +1,8 @@
 // URLs of servers behind a host: every form, every mistake, and no password in any message.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "holdfast/endpoint.h"
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::core::url_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
 
 // "user:password@host:port/db" as it was read.
 std::string Read(std::string_view url) {

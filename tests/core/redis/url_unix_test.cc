@@ -1,14 +1,8 @@
 // URLs of unix sockets: every form and every mistake.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "holdfast/endpoint.h"
-#include "support/status_matchers.h"
+#include "core/suite.h"
 
 namespace holdfast::core::url_unix_test {
 namespace {
-
-using ::testing::HasSubstr;
 
 // "user:password@path?db" as it was read.
 std::string Read(std::string_view url) {

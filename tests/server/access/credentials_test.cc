@@ -1,33 +1,10 @@
 // Logins that change while clients run.
-#include "holdfast/credentials.h"
-
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
 #include <asio/local/stream_protocol.hpp>
-#include <atomic>
-#include <chrono>
-#include <filesystem>
-#include <future>
-#include <memory>
-#include <mutex>
-#include <stdexcept>
-#include <string>
 
-#include "holdfast/blocking.h"
-#include "holdfast/blocking_redis.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::credentials_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 // A provider that the test controls.
 class Vault : public std::enable_shared_from_this<Vault> {

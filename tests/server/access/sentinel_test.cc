@@ -1,28 +1,9 @@
 // Locks and commands through real Sentinels.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <string>
-
-#include "holdfast/blocking.h"
-#include "holdfast/blocking_redis.h"
-#include "support/certificates.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/process.h"
+#include "server/suite.h"
 #include "support/sentinel_servers.h"
-#include "support/server_setup.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::sentinel_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kPatiently = {.ttl = 1s, .wait = 2 * kPatience};
 

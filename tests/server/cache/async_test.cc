@@ -1,38 +1,10 @@
 // The asynchronous cache: callbacks, coroutines, cancellation.
-#include <gmock/gmock.h>
-
-#include <asio/awaitable.hpp>
-#include <asio/bind_cancellation_slot.hpp>
-#include <asio/cancellation_signal.hpp>
-#include <asio/co_spawn.hpp>
-#include <asio/experimental/deferred.hpp>
-#include <asio/io_context.hpp>
-#include <asio/use_awaitable.hpp>
-#include <asio/use_future.hpp>
-#include <exception>
-#include <functional>
-#include <future>
-#include <map>
-#include <optional>
-#include <stdexcept>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
 #include "holdfast/cache.h"
-#include "holdfast/errors.h"
 #include "server/cache/harness.h"
 #include "server/fixtures.h"
-#include "support/clients.h"
 
 namespace holdfast::testing::async_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Pair;
-using namespace std::chrono_literals;
 
 class CacheAsyncTest : public LoopTest {
  protected:

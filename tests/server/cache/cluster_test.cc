@@ -1,20 +1,9 @@
 // A cache on a cluster.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
 #include "server/cache/harness.h"
 #include "server/cluster/client.h"
 
 namespace holdfast::testing::cluster_test {
 namespace {
-
-using ::testing::Each;
-using ::testing::ElementsAre;
-using ::testing::Optional;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 constexpr int kKeys = 300;
 

@@ -1,26 +1,8 @@
 // GetOrCompute of the blocking cache.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <stdexcept>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/errors.h"
-#include "holdfast/redis_errors.h"
 #include "server/cache/harness.h"
-#include "support/clients.h"
 
 namespace holdfast::testing::compute_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::Le;
-using namespace std::chrono_literals;
 
 constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 

@@ -2,18 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_CACHE_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_CACHE_HARNESS_H_
 
-#include <gmock/gmock.h>
-
-#include <cstdlib>
-#include <iostream>
-#include <optional>
-#include <string>
-#include <utility>
-
-#include "holdfast/blocking_cache.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing {
 

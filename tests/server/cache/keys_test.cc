@@ -1,24 +1,8 @@
 // Operations of the cache on keys and hashes.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
 #include "server/cache/harness.h"
 
 namespace holdfast::testing::keys_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::Le;
-using ::testing::Optional;
-using ::testing::Pair;
-using namespace std::chrono_literals;
-using std::chrono::system_clock;
 
 constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 

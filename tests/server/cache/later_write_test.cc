@@ -1,24 +1,9 @@
 // A write that comes while GetOrCompute computes wins over the computed value.
-#include <gmock/gmock.h>
-
-#include <functional>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "server/cache/harness.h"
 #include "server/cluster/client.h"
-#include "support/clients.h"
-#include "support/proxy.h"
 
 namespace holdfast::testing::later_write_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::IsEmpty;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
-using std::chrono::system_clock;
 
 using Key = const std::string&;
 using Writer = const BlockingCache&;

@@ -1,22 +1,9 @@
 // GetOrCompute with CacheOptions::compute_when_unavailable.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <future>
-#include <stop_token>
-#include <string>
-#include <vector>
-
-#include "holdfast/errors.h"
 #include "server/cache/harness.h"
-#include "support/clients.h"
-#include "support/proxy.h"
-#include "support/redis_cluster.h"
 
 namespace holdfast::testing::outage_test {
 namespace {
 
-using namespace std::chrono_literals;
 using Result = absl::StatusOr<std::string>;
 
 // The timeouts of these tests are longer than the patience, so a call that waits for one is late.

@@ -1,20 +1,8 @@
 // Scan and Clear of the cache.
-#include <gmock/gmock.h>
-
-#include <set>
-#include <string>
-#include <vector>
-
 #include "server/cache/harness.h"
 
 namespace holdfast::testing::scan_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 

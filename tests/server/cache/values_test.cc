@@ -1,25 +1,8 @@
 // Operations of the cache on values and counters.
-#include <gmock/gmock.h>
-
-#include <limits>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "holdfast/redis_errors.h"
 #include "server/cache/harness.h"
 
 namespace holdfast::testing::values_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::Le;
-using ::testing::Optional;
-using namespace std::chrono_literals;
-using std::chrono::system_clock;
 
 constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 

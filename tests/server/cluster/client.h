@@ -2,17 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_CLUSTER_CLIENT_H_
 #define HOLDFAST_TESTS_SERVER_CLUSTER_CLIENT_H_
 
-#include <algorithm>
-#include <chrono>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "absl/status/statusor.h"
-#include "holdfast/blocking_redis.h"
 #include "server/redis/harness.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
 
 namespace holdfast::testing {
 

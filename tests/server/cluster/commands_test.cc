@@ -1,21 +1,8 @@
 // The client on a real cluster that does not change.
-#include <gmock/gmock.h>
-
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "server/cluster/client.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::commands_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using ::testing::StartsWith;
-using ::testing::UnorderedElementsAre;
 
 class ClusterCommandsTest : public ::testing::Test {
  protected:

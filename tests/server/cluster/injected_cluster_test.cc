@@ -1,23 +1,9 @@
 // The client of a cluster while one step of its conversations with one of the nodes fails.
-#include <gmock/gmock.h>
-
-#include <map>
-#include <mutex>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "server/cluster/client.h"
 #include "server/support/injected_harness.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::injected_cluster_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Ge;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 // Node 0 reports the topology and redirects to node 1: permanently for a moved slot, and for
 // missing keys of a migrating slot.

@@ -1,26 +1,8 @@
 // Many commands while the cluster changes: none lost, none doubled, every error told.
-
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <map>
-#include <mutex>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking_redis.h"
-#include "holdfast/redis_errors.h"
 #include "server/cluster/client.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::load_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 // Threads that count on a cluster, and what became of each count.
 struct Tally {

@@ -1,23 +1,8 @@
 // Nodes of a cluster that send the client where it must not go.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <string>
-#include <vector>
-
 #include "server/cluster/client.h"
-#include "support/scripted_peer.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::peers_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Contains;
-using ::testing::HasSubstr;
 
 std::string PortOf(const std::string& address) { return address.substr(address.find(':') + 1); }
 

@@ -1,21 +1,8 @@
 // Slots that move from node to node: MOVED, ASK and TRYAGAIN on a real cluster.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
 #include "server/cluster/client.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::redirect_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 // How often the node answered MOVED.
 int MovedBy(RedisServer& node) {

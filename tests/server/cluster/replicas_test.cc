@@ -1,22 +1,8 @@
 // Reads from replicas, events, and the ends of a cluster's client.
-#include <gmock/gmock.h>
-
-#include <functional>
-#include <map>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "server/cluster/client.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::replicas_test {
 namespace {
-
-using ::testing::ElementsAre;
-using namespace std::chrono_literals;
 
 class ReplicaReadsTest : public ::testing::Test {
  protected:

@@ -1,24 +1,8 @@
 // How a client finds its cluster, and logs in there.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
 #include "server/cluster/client.h"
-#include "support/certificates.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::roots_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::Not;
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 // A command to each master.
 void ExpectServes(const BlockingRedis& redis) {

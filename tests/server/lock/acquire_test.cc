@@ -1,24 +1,8 @@
 // Taking, extending and giving up locks on real servers that are all well.
-#include <gmock/gmock.h>
-
-#include <string>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::acquire_test {
 namespace {
-
-using std::chrono::milliseconds;
-using ::testing::AllOf;
-using ::testing::Gt;
-using ::testing::Le;
-using ::testing::MatchesRegex;
-using namespace std::chrono_literals;
 
 class AcquireTest : public ::testing::TestWithParam<int> {
  protected:

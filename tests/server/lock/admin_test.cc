@@ -1,29 +1,10 @@
 // Listing, judging and breaking locks, and reading and pausing jobs, on real servers.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <asio/io_context.hpp>
-#include <future>
-#include <map>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
 #include "server/lock/cluster_locks.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/proxy.h"
-#include "support/redis_connection.h"
-#include "support/redis_server.h"
-#include "support/sharding_proxy.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::admin_test {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
 using State = LockVerdict::State;
 using Locks = std::map<std::string, LockVerdict>;
 

@@ -2,15 +2,8 @@
 #ifndef HOLDFAST_TESTS_SERVER_LOCK_ADMISSION_SCRIPTS_H_
 #define HOLDFAST_TESTS_SERVER_LOCK_ADMISSION_SCRIPTS_H_
 
-#include <gmock/gmock.h>
-
-#include <cstdint>
-#include <cstdlib>
-#include <sstream>
-#include <string>
-#include <vector>
-
 #include "server/lock/script_node.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::admission_scripts {
 

@@ -1,27 +1,8 @@
 // Nodes that may have forgotten locks (docs/protocol.md, Admission).
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <cstdint>
-#include <ctime>
-#include <ostream>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::admission_test {
 namespace {
-
-using std::chrono::milliseconds;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kTryForLong{
     .ttl = 1s, .wait = kPatience, .retry_delay = 10ms, .retry_jitter = 5ms};

@@ -1,18 +1,8 @@
 // When a node may be asked for locks.
-#include <gmock/gmock.h>
-
-#include <string>
-
 #include "server/lock/admission_scripts.h"
-#include "support/eventually.h"
 
 namespace holdfast::testing::admission_scripts {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::Le;
 
 class AdmitScriptTest : public AdmissionScriptsTest {};
 

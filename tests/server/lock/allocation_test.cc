@@ -1,21 +1,5 @@
 // What a free lock costs in allocations, from the call to the handler, on real servers.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <asio/io_context.hpp>
-#include <cstddef>
-#include <cstdlib>
-#include <limits>
-#include <memory>
-#include <new>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "holdfast/client.h"
-#include "support/clients.h"
-#include "support/redis_server.h"
+#include "server/suite.h"
 
 namespace {
 

@@ -1,24 +1,8 @@
 // Bad input: a clear error that names what is wrong, before anybody is asked.
-#include <gmock/gmock.h>
-
-#include <ostream>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::arguments_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ContainsRegex;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 constexpr absl::StatusCode kInvalid = absl::StatusCode::kInvalidArgument;
 

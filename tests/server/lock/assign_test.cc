@@ -1,12 +1,5 @@
 // Assigning over a client or a lock lets go of what was there, without waiting for what is new.
-#include <gtest/gtest.h>
-
-#include <optional>
-
-#include "holdfast/blocking.h"
-#include "support/clients.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::assign_test {
 namespace {

@@ -2,27 +2,9 @@
 #ifndef HOLDFAST_TESTS_SERVER_LOCK_ASYNC_RUNS_H_
 #define HOLDFAST_TESTS_SERVER_LOCK_ASYNC_RUNS_H_
 
-#include <gtest/gtest.h>
-
-#include <asio/co_spawn.hpp>
-#include <asio/io_context.hpp>
-#include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
-#include <asio/use_awaitable.hpp>
-#include <asio/use_future.hpp>
-#include <chrono>
-#include <cstdlib>
-#include <future>
-#include <memory>
-#include <optional>
-#include <string>
-#include <thread>
-#include <vector>
 
-#include "holdfast/client.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
+#include "server/suite.h"
 
 namespace holdfast::testing {
 

@@ -1,46 +1,10 @@
 // The client without a thread of its own: callbacks, futures, coroutines, cancellation.
-#include <gmock/gmock.h>
-
-#include <asio/awaitable.hpp>
-#include <asio/bind_cancellation_slot.hpp>
-#include <asio/bind_executor.hpp>
-#include <asio/cancellation_signal.hpp>
-#include <asio/co_spawn.hpp>
-#include <asio/experimental/awaitable_operators.hpp>
-#include <asio/experimental/deferred.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
-#include <asio/use_awaitable.hpp>
-#include <asio/use_future.hpp>
-#include <atomic>
-#include <chrono>
-#include <exception>
-#include <functional>
-#include <future>
-#include <memory>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <string_view>
-#include <thread>
-#include <utility>
-#include <vector>
 
-#include "holdfast/client.h"
-#include "holdfast/errors.h"
-#include "holdfast/observer.h"
 #include "server/fixtures.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::async_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 class AsyncTest : public AsyncClientTest {
  protected:

@@ -1,40 +1,9 @@
 // Functions that run under a lock.
-#include "holdfast/atomize.h"
-
-#include <gmock/gmock.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <chrono>
-#include <fstream>
-#include <functional>
-#include <memory>
-#include <stdexcept>
-#include <stop_token>
-#include <string>
-#include <string_view>
-#include <thread>
-#include <type_traits>
-#include <utility>
-#include <vector>
-
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::atomize_test {
 namespace {
 
-using ::testing::ElementsAre;
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 constexpr AtomizeLimits kContend{

@@ -1,26 +1,12 @@
 // Schedulers and leaders on background threads, and the signal masks of all threads.
-#include <gmock/gmock.h>
-#include <signal.h>
-
-#include <algorithm>
-#include <atomic>
-#include <filesystem>
-#include <fstream>
-#include <optional>
-#include <stdexcept>
-#include <string>
-
-#include "holdfast/credentials.h"
 #include "holdfast/sync.h"
 #include "net/system.h"
 #include "server/lock/async_runs.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::background_test {
 namespace {
 
 using absl::StatusCode;
-using namespace std::chrono_literals;
 
 class BackgroundTest : public ::testing::Test {
  protected:

@@ -1,33 +1,9 @@
 // Blocking clients whose callers do the work of their thread.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/blocking_redis.h"
-#include "holdfast/errors.h"
-#include "net/clock.h"
 #include "server/redis/harness.h"
 #include "server/redis/subscribe_harness.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::blocking_turns_test {
 namespace {
-
-using ::testing::Each;
-using ::testing::Gt;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kLong{.ttl = 30s, .wait = kPatience / 2};
 constexpr AcquireOptions kKept{.ttl = 1s, .wait = kPatience, .auto_extend = true};

@@ -1,27 +1,9 @@
 // `Client::Close`: waiting calls end at once, held locks are kept until their holders let them go,
 // and then the loop has nothing left to do, whatever copies of the client there are.
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <functional>
-#include <future>
-#include <optional>
-#include <string>
-#include <thread>
-#include <utility>
-
-#include "holdfast/client.h"
-#include "holdfast/mutex.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::close_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 template <class T>
 using Result = std::optional<absl::StatusOr<T>>;

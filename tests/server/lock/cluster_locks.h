@@ -2,12 +2,6 @@
 #ifndef HOLDFAST_TESTS_SERVER_LOCK_CLUSTER_LOCKS_H_
 #define HOLDFAST_TESTS_SERVER_LOCK_CLUSTER_LOCKS_H_
 
-#include <chrono>
-#include <sstream>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
 #include "support/clients.h"
 #include "support/eventually.h"
 #include "support/redis_cluster.h"

@@ -1,21 +1,9 @@
 // What a client of several groups of seats does with all of them at once.
-#include <gmock/gmock.h>
-
-#include <cstdint>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/errors.h"
 #include "server/lock/cluster_locks.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_client_test {
 namespace {
-
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 constexpr int kGroups = 3;
 constexpr int kSeats = 3;

@@ -1,20 +1,8 @@
 // What a lock client may be told of clusters, and what it says when that is wrong.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_create_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 // Nobody listens there.
 const std::string kNode = "redis://127.0.0.1:1";

@@ -1,17 +1,9 @@
 // Masters that die with locks that their replicas have not heard of.
-#include <gmock/gmock.h>
-
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "server/lock/cluster_locks.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_failover_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 // Five masters, three of them with seats: enough to replace two at once.
 class LostGrantTest : public ::testing::Test {

@@ -1,25 +1,9 @@
 // Node filters limit which nodes a client reaches, but never change the quorum.
-#include <gmock/gmock.h>
-
-#include <map>
-#include <mutex>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/errors.h"
 #include "server/lock/cluster_locks.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_filter_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{.ttl = 10s, .wait = 60s, .retry_delay = 5ms, .retry_jitter = 5ms};
 

@@ -1,20 +1,9 @@
 // Locks of a cluster in several groups of seats.
-#include <gmock/gmock.h>
-
-#include <set>
-#include <string>
-#include <vector>
-
-#include "holdfast/errors.h"
 #include "server/lock/cluster_locks.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_groups_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 class ClusterGroupsTest : public ::testing::Test {
  protected:

@@ -1,19 +1,9 @@
 // Locks of a Redis Cluster while its seats get other servers.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-#include <vector>
-
-#include "holdfast/errors.h"
 #include "server/lock/cluster_locks.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_moves_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{
     .ttl = 2s, .wait = 60s, .retry_delay = 20ms, .retry_jitter = 20ms};

@@ -1,20 +1,10 @@
 // Clients of a cluster that do not agree on how it is set up, and servers that are not what they
 // are given for.
-#include <gmock/gmock.h>
-
-#include <string>
-
-#include "holdfast/errors.h"
 #include "server/lock/cluster_locks.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_refusal_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 ClientOptions With(const RedisCluster& cluster, int seats, int groups) {
   ClientOptions options = LockOptions(cluster);

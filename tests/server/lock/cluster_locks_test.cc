@@ -1,32 +1,10 @@
 // Locks on a Redis Cluster: what works there, and where its keys are.
 #include "server/lock/cluster_locks.h"
 
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <atomic>
-#include <map>
-#include <mutex>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/atomize.h"
-#include "holdfast/blocking_cache.h"
-#include "holdfast/errors.h"
-#include "holdfast/mutex.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_test {
 namespace {
-
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::SizeIs;
-using ::testing::UnorderedElementsAre;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{
     .ttl = 10s, .wait = 60s, .retry_delay = 10ms, .retry_jitter = 10ms};

@@ -1,19 +1,9 @@
 // Clusters that have one vote each.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
-#include "holdfast/errors.h"
 #include "server/lock/cluster_locks.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_locks_voters_test {
 namespace {
-
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 bool Has(RedisServer& server, const std::string& key) {
   return server.Command({"EXISTS", key}) == "1";

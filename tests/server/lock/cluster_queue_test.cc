@@ -1,17 +1,9 @@
 // Waiting in the queue of a lock on a Redis Cluster.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <future>
-#include <string>
-
 #include "server/lock/cluster_locks.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_queue_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 // The pause between two tries would be longer than the tests may take.
 constexpr AcquireOptions kPatient = {

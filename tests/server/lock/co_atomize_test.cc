@@ -1,41 +1,12 @@
 // Coroutines that run under a lock.
 #include "holdfast/co_atomize.h"
 
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <asio/bind_cancellation_slot.hpp>
-#include <asio/cancellation_signal.hpp>
-#include <asio/co_spawn.hpp>
-#include <asio/io_context.hpp>
 #include <asio/redirect_error.hpp>
-#include <asio/steady_timer.hpp>
-#include <chrono>
-#include <exception>
-#include <functional>
-#include <memory>
-#include <optional>
-#include <stdexcept>
-#include <string>
-#include <system_error>
-#include <type_traits>
-#include <utility>
-#include <vector>
 
-#include "holdfast/errors.h"
 #include "server/fixtures.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::co_atomize_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::Gt;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kLong = 30s;
 constexpr AtomizeLimits kContend{

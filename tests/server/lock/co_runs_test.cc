@@ -1,27 +1,13 @@
 // Jobs and leaders as coroutines.
-#include <gmock/gmock.h>
-
-#include <asio/experimental/awaitable_operators.hpp>
-#include <atomic>
-#include <map>
-#include <memory>
-#include <mutex>
-#include <stdexcept>
-#include <string>
-
 #include "holdfast/co_leader.h"
 #include "holdfast/co_scheduler.h"
-#include "holdfast/errors.h"
 #include "server/lock/async_runs.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::co_runs_test {
 namespace {
 
 using absl::StatusCode;
-using ::testing::HasSubstr;
 using namespace asio::experimental::awaitable_operators;
-using namespace std::chrono_literals;
 
 class CoRunsTest : public AsyncRuns {
  protected:

@@ -1,22 +1,10 @@
 // Hundreds of locks in flight, when the loop wakes up only for the node that decides
 // (core::Engine::DecidingNode).
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <string>
-#include <vector>
-
-#include "holdfast/client.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::crowd_test {
 namespace {
 
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 using Clock = std::chrono::steady_clock;
 
 constexpr int kInFlight = 300;

@@ -1,25 +1,9 @@
 // An exception inside the library's work, here an observer's, ends the client: nobody may rely on
 // what it left undone.
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <memory>
-#include <optional>
-#include <stdexcept>
-#include <string>
-#include <utility>
-
-#include "holdfast/client.h"
-#include "holdfast/errors.h"
-#include "holdfast/observer.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::exception_test {
 namespace {
-
-using namespace std::chrono_literals;  // NOLINT(build/namespaces): durations read like the docs.
 
 struct Thrower final : Observer {
   void OnAcquired(const LockEvent& lock, std::chrono::nanoseconds, int) override {

@@ -1,28 +1,8 @@
 // Mutual exclusion: a lock has one holder at a time.
-#include <gmock/gmock.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <filesystem>
-#include <fstream>
-#include <functional>
-#include <set>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::exclusion_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{
     .ttl = 10s, .wait = 60s, .retry_delay = 10ms, .retry_jitter = 10ms};

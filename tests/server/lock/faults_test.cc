@@ -1,24 +1,8 @@
 // Real servers that were killed or are stopped.
-#include <gmock/gmock.h>
-
-#include <ostream>
-#include <string>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::faults_test {
 namespace {
-
-using std::chrono::milliseconds;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 enum class Fault { kKilled, kStopped };
 

@@ -1,28 +1,13 @@
 // Fenced writes on a real server.
 #include "holdfast/fenced_set.h"
 
-#include <gmock/gmock.h>
 #include <hiredis/hiredis.h>
 
-#include <algorithm>
-#include <memory>
-#include <random>
-#include <string>
-#include <vector>
-
 #include "core/seed.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::fenced_set_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Ge;
-using ::testing::HasSubstr;
-using ::testing::Le;
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 constexpr std::uint64_t kLargest = (std::uint64_t{1} << 53) - 1;
 

@@ -1,18 +1,10 @@
 // The fencing counters on one real server: they never go back, whatever happens
 // to their keys.
-#include <gmock/gmock.h>
-
-#include <string>
-
 #include "server/lock/script_node.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::fencing_scripts_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Gt;
-using ::testing::Le;
-using ::testing::StartsWith;
 
 constexpr std::int64_t kDayUs = 86'400'000'000;
 

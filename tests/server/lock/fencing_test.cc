@@ -1,29 +1,8 @@
 // Fencing tokens on real servers (docs/protocol.md rule 3).
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <chrono>
-#include <cstdint>
-#include <ctime>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::fencing_test {
 namespace {
-
-using ::testing::Each;
-using ::testing::ElementsAre;
-using ::testing::Gt;
-using ::testing::Lt;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{
     .ttl = 10s, .wait = kPatience, .retry_delay = 5ms, .retry_jitter = 5ms};

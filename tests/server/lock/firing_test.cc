@@ -1,21 +1,8 @@
 // Locks for jobs that run once for each instant, on real servers.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::firing_test {
 namespace {
-
-using std::chrono::milliseconds;
-using namespace std::chrono_literals;
 
 using Instant = std::chrono::sys_time<milliseconds>;
 

@@ -1,23 +1,8 @@
 // Keys of others at the lock's name, and ties.
-#include <gmock/gmock.h>
-
-#include <ostream>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::foreign_test {
 namespace {
-
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 // What other Redlock libraries and people with redis-cli do.
 const std::vector<std::string> kForeignLock = {"SET", "lock:a", "somebody", "NX", "PX", "20000"};

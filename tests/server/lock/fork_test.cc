@@ -1,42 +1,15 @@
 // A client in a forked child: it works in its parent only.
 #include "net/fork.h"
 
-#include <gmock/gmock.h>
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <asio/io_context.hpp>
-#include <asio/use_future.hpp>
-#include <atomic>
-#include <filesystem>
-#include <fstream>
-#include <future>
 #include <latch>
-#include <optional>
-#include <string>
-#include <thread>
 
-#include "holdfast/blocking.h"
-#include "holdfast/client.h"
-#include "holdfast/credentials.h"
-#include "holdfast/errors.h"
-#include "net/tls.h"
 #include "server/fixtures.h"
-#include "support/certificates.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 // TSan cannot follow a child that was forked while other threads ran.
 #if !defined(HOLDFAST_TSAN)
 
 namespace holdfast::testing::fork_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 // What the child found wrong is its exit status.
 enum Finding { kFine, kValid, kAcquired, kInspected, kExtended, kReleased };

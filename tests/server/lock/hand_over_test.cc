@@ -1,35 +1,10 @@
 // Hand-overs that must not stall: in bursts, between different clients, and with lost
 // notifications.
-#include <gmock/gmock.h>
-
-#include <asio/executor_work_guard.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <asio/use_future.hpp>
-#include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <cstdlib>
-#include <future>
-#include <iostream>
-#include <string>
-#include <thread>
-#include <utility>
-#include <vector>
-
-#include "holdfast/blocking_redis.h"
-#include "holdfast/client.h"
 #include "server/lock/script_node.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::hand_over_test {
 namespace {
-
-using namespace std::chrono_literals;
-using ::testing::ElementsAre;
-using ::testing::StartsWith;
 
 constexpr char kQueue[] = "holdfast:wait:lock:a";
 const std::string kCarol(32, 'c');

@@ -1,32 +1,8 @@
 // Locks while one step of the conversation with one node fails.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <chrono>
-#include <map>
-#include <set>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
 #include "server/support/injected_harness.h"
-#include "support/clients.h"
-#include "support/fake_node.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::injected_locks_test {
 namespace {
-
-using std::chrono::milliseconds;
-using ::testing::Each;
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::IsSupersetOf;
-using ::testing::Pair;
-using ::testing::StartsWith;
-using namespace std::chrono_literals;
 
 // The last node is behind the proxy.
 class InjectedLocksTest : public ::testing::TestWithParam<StepFault> {

@@ -1,30 +1,11 @@
 // What Scheduler records and reports for each scheduled time: at deploys, outages and restarts.
-#include <gmock/gmock.h>
 #include <sys/resource.h>
 
-#include <atomic>
-#include <mutex>
-#include <thread>
-
-#include "absl/strings/str_cat.h"
-#include "holdfast/schedule.h"
-#include "holdfast/scheduler.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::job_outcomes_test {
 namespace {
 
-using namespace std::chrono_literals;
-using std::chrono::seconds;
-using std::chrono::sys_seconds;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::IsEmpty;
-using ::testing::Not;
 using GapKind = JobRecord::Gap::Kind;
 
 sys_seconds Now() { return std::chrono::floor<seconds>(std::chrono::system_clock::now()); }

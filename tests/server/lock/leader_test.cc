@@ -1,22 +1,8 @@
 // Functions that run on the machine that leads.
-#include "holdfast/leader.h"
-
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <stdexcept>
-#include <thread>
-
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::leader_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 class LeaderTest : public ::testing::Test {
  protected:

@@ -1,39 +1,13 @@
 // Every kind of connection asks its locator before each try, and uses the answer.
 #include "redis/wire/locator.h"
 
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <chrono>
-#include <cstddef>
-#include <cstdint>
-#include <functional>
-#include <memory>
-#include <optional>
-#include <string>
-#include <tuple>
-#include <utility>
-#include <vector>
-
 #include "lock/connection.h"
-#include "net/tls.h"
 #include "redis/wire/session.h"
 #include "redis/wire/subscriber.h"
-#include "support/certificates.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::locator_test {
 namespace {
-
-using ::testing::Contains;
-using ::testing::ContainsRegex;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 // Gives the answer that the test has set: inside the call, or in a later turn of the loop.
 struct TestLocator final : wire::Locator {

@@ -1,22 +1,8 @@
 // Passwords, users and databases.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::login_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 constexpr absl::StatusCode kDenied = absl::StatusCode::kPermissionDenied;
 

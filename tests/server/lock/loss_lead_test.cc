@@ -1,45 +1,11 @@
 // Tests how early a holder is warned of the end of its lock, for each cause of loss.
-#include <gmock/gmock.h>
-#include <signal.h>
-#include <sys/mman.h>
-#include <sys/types.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <atomic>
-#include <chrono>
-#include <cstdlib>
-#include <functional>
-#include <memory>
-#include <new>
-#include <optional>
-#include <random>
-#include <stop_token>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "net/clock.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/process.h"
-#include "support/redis_server.h"
-#include "support/server_setup.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::loss_lead_test {
 namespace {
 
 using core::TimePoint;
 using std::chrono::duration_cast;
-using std::chrono::milliseconds;
-using std::chrono::nanoseconds;
-using ::testing::Ge;
-using ::testing::Gt;
-using namespace std::chrono_literals;
 
 // A server in a network of its own, from which a test can cut it off.
 

@@ -1,27 +1,8 @@
 // Locks that end before their holder gives them up.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <functional>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <thread>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::loss_test {
 namespace {
-
-using ::testing::Gt;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 class LossTest : public ::testing::Test {
  protected:

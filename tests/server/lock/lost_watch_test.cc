@@ -1,42 +1,10 @@
 // The loss of a lock is told also when the client's executor does not run.
-#include <gmock/gmock.h>
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <asio/executor_work_guard.hpp>
-#include <asio/io_context.hpp>
-#include <asio/post.hpp>
-#include <asio/use_future.hpp>
-#include <atomic>
-#include <chrono>
-#include <cstdio>
-#include <functional>
-#include <future>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <thread>
-
-#include "holdfast/blocking.h"
-#include "holdfast/client.h"
-#include "holdfast/errors.h"
-#include "net/clock.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::lost_watch_test {
 namespace {
 
 using core::TimePoint;
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kTtl = 4s;
 

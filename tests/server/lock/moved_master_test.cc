@@ -1,31 +1,9 @@
 // Fail-overs behind one address: it leads to the new master, while the old one goes on as a replica
 // and keeps its connections.
-#include <gmock/gmock.h>
-#include <unistd.h>
-
-#include <chrono>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/blocking_redis.h"
-#include "holdfast/errors.h"
-#include "holdfast/redis_errors.h"
 #include "server/redis/harness.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/server_setup.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::moved_master_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Le;
-using namespace std::chrono_literals;
 
 // The address is a symbolic link to one server's unix socket.
 class MovedMaster : public ::testing::Test {

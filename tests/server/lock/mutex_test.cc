@@ -1,34 +1,9 @@
 // Named locks as C++ mutexes.
-#include "holdfast/mutex.h"
-
-#include <gmock/gmock.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <atomic>
-#include <chrono>
-#include <functional>
-#include <mutex>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <type_traits>
-#include <vector>
-
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::mutex_test {
 namespace {
 
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 using Clock = std::chrono::steady_clock;
 
 static_assert(!std::is_copy_constructible_v<Mutex> && !std::is_move_constructible_v<Mutex>);

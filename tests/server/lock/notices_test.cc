@@ -1,25 +1,10 @@
 // The subscriptions of clients that wait in queues.
 #include "lock/notices.h"
 
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <functional>
-#include <memory>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "holdfast/endpoint.h"
-#include "support/redis_server.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::notices_test {
 namespace {
-
-using ::testing::ElementsAre;
-using namespace std::chrono_literals;
 
 class NoticesTest : public ::testing::Test, public detail::Notices::Owner {
  protected:

@@ -1,21 +1,8 @@
 // Locks on services that want all keys of a script in one hash slot.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/redis_server.h"
-#include "support/sharding_proxy.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::one_slot_test {
 namespace {
-
-using ::testing::Gt;
-using namespace std::chrono_literals;
 
 class OneSlot : public ::testing::Test {
  protected:

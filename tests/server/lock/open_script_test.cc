@@ -1,16 +1,8 @@
 // How a node that was shut is opened.
-#include <gmock/gmock.h>
-
-#include <string>
-
 #include "server/lock/admission_scripts.h"
 
 namespace holdfast::testing::admission_scripts {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Ge;
-using ::testing::Le;
 
 class OpenScriptTest : public AdmissionScriptsTest {};
 

@@ -1,32 +1,9 @@
 // Locks whose connections break just before they are released: a new connection takes the release
 // there, also where the client ends with it.
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <atomic>
-#include <chrono>
-#include <memory>
-#include <optional>
-#include <string>
-#include <string_view>
-#include <thread>
-#include <utility>
-
-#include "holdfast/blocking.h"
-#include "holdfast/client.h"
-#include "holdfast/errors.h"
-#include "holdfast/observer.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::owed_release_test {
 namespace {
-
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 // Far beyond what the tests take, so that no key ends by itself.
 constexpr AcquireOptions kLong = {.ttl = 30s};

@@ -1,31 +1,8 @@
 // Waiting in the queue of a lock, on real servers.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <chrono>
-#include <future>
-#include <memory>
-#include <mutex>
-#include <set>
-#include <sstream>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/atomize.h"
-#include "holdfast/errors.h"
-#include "holdfast/mutex.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::queue_test {
 namespace {
-
-using std::chrono::milliseconds;
-using ::testing::ElementsAre;
-using namespace std::chrono_literals;
 
 class QueueTest : public ::testing::Test {
  protected:

@@ -1,18 +1,10 @@
 // Clients with the option `read_only`, on empty servers.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "holdfast/blocking.h"
 #include "server/lock/cluster_locks.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::read_only_test {
 namespace {
 
-using ::testing::HasSubstr;
 using State = LockVerdict::State;
 
 State StateOf(const BlockingClient& reader) {

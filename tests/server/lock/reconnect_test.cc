@@ -1,21 +1,8 @@
 // Servers that come back, and scripts they forgot.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <string>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::reconnect_test {
 namespace {
-
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 class ReconnectTest : public ::testing::Test {
  protected:

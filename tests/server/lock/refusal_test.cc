@@ -1,28 +1,8 @@
 // Nodes that must not vote for this client, and how they are told (docs/protocol.md, Admission).
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <memory>
-#include <mutex>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "holdfast/observer.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::refusal_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Contains;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 std::string ReasonOf(const BlockingClient& client, int node) {
   const auto nodes = client.Nodes();

@@ -2,9 +2,6 @@
 #ifndef HOLDFAST_TESTS_SERVER_LOCK_REPAIR_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_LOCK_REPAIR_HARNESS_H_
 
-#include <cstdlib>
-
-#include "holdfast/blocking.h"
 #include "support/clients.h"
 
 namespace holdfast::testing::repair_harness {

@@ -1,28 +1,13 @@
 // Holders of all kinds keep their locks while each server in turn forgets everything.
 // HOLDFAST_TEST_ROLLS is the number of rolling restarts; the default is one.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <functional>
-#include <list>
 #include <regex>
-#include <string>
-#include <thread>
-#include <vector>
 
-#include "holdfast/leader.h"
 #include "server/lock/repair_harness.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::repair_rolling_test {
 namespace {
 
-using namespace std::chrono_literals;
 using namespace repair_harness;
 
 // Also the quarantine. A holder survives a stall of more than half this time.

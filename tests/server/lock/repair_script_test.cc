@@ -1,18 +1,9 @@
 // The script `repair` on a real server.
-#include <gmock/gmock.h>
-
-#include <string>
-
 #include "server/lock/script_node.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::repair_script_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Gt;
-using ::testing::Le;
-using ::testing::MatchesRegex;
-using ::testing::StartsWith;
 
 constexpr char kQueue[] = "holdfast:wait:lock:a";
 constexpr char kWay[] = "way:[0-9]+:0:0:5";

@@ -1,30 +1,11 @@
 // Tests which locks a client repairs on real servers, and how many requests a repair takes.
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <chrono>
-#include <cstdio>
-#include <iterator>
-#include <sstream>
-#include <string>
-#include <vector>
-
-#include "holdfast/errors.h"
-#include "lock/core/scripts/scripts.h"
 #include "server/lock/repair_harness.h"
-#include "support/eventually.h"
-#include "support/proxy.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::repair_test {
 namespace {
 
-using namespace std::chrono_literals;
 using namespace repair_harness;
-using ::testing::AnyOf;
-using ::testing::Each;
-using ::testing::IsEmpty;
-using ::testing::StartsWith;
 
 // So long that no regular extension is due during a test.
 constexpr std::chrono::milliseconds kTtl = 10min;

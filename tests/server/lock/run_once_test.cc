@@ -1,33 +1,9 @@
 // Functions that one of several machines runs.
-#include <gmock/gmock.h>
-
-#include <asio/awaitable.hpp>
-#include <asio/bind_cancellation_slot.hpp>
-#include <asio/cancellation_signal.hpp>
-#include <asio/co_spawn.hpp>
-#include <asio/io_context.hpp>
-#include <atomic>
-#include <chrono>
-#include <exception>
-#include <stdexcept>
-#include <string>
-#include <thread>
-#include <type_traits>
-#include <vector>
-
 #include "holdfast/co_schedule.h"
-#include "holdfast/errors.h"
-#include "holdfast/schedule.h"
-#include "support/clients.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::run_once_test {
 namespace {
-
-using std::chrono::milliseconds;
-using ::testing::Each;
-using namespace std::chrono_literals;
 
 using Instant = std::chrono::sys_time<milliseconds>;
 

@@ -1,30 +1,8 @@
 // Functions that run at their times, each on one of several machines.
-#include "holdfast/scheduler.h"
-
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <map>
-#include <mutex>
-#include <stdexcept>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::scheduler_test {
 namespace {
-
-using std::chrono::sys_seconds;
-using ::testing::AllOf;
-using ::testing::AnyOf;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 // The events of one scheduler, by their kinds.
 class Events {

@@ -2,11 +2,6 @@
 #ifndef HOLDFAST_TESTS_SERVER_LOCK_SCRIPT_NODE_H_
 #define HOLDFAST_TESTS_SERVER_LOCK_SCRIPT_NODE_H_
 
-#include <cstdint>
-#include <cstdlib>
-#include <string>
-#include <vector>
-
 #include "lock/core/scripts/scripts.h"
 #include "support/redis_server.h"
 

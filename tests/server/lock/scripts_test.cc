@@ -1,24 +1,9 @@
 // What the scripts answer and do about the locks themselves, on a real server.
-#include <gmock/gmock.h>
-
-#include <mutex>
-#include <string>
-
-#include "holdfast/blocking_redis.h"
-#include "holdfast/endpoint.h"
 #include "server/lock/script_node.h"
-#include "support/eventually.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::scripts_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Ge;
-using ::testing::Gt;
-using ::testing::Le;
-using ::testing::MatchesRegex;
-using ::testing::StartsWith;
 
 class ScriptsTest : public ::testing::Test {
  protected:

@@ -1,25 +1,9 @@
 // The locators of a real cluster's seats follow their slots.
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "lock/cluster_seats.h"
-#include "net/clock.h"
-#include "net/tls.h"
-#include "support/certificates.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::seat_locator_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 constexpr char kTag[] = "{fjl}";
 

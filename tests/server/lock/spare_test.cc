@@ -1,23 +1,9 @@
 // Holders without a spare node, the check before a restart, and breaking a holder that repairs.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_cluster.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::spare_test {
 namespace {
 
-using namespace std::chrono_literals;
-using ::testing::HasSubstr;
 using State = RestartCheck::State;
 
 std::string KeyOf(int number) {

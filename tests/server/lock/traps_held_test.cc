@@ -1,31 +1,8 @@
 // What went wrong in other lock libraries while a lock was held, lost or given up: one test each.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <cstdint>
-#include <memory>
-#include <optional>
-#include <stop_token>
-#include <string>
-#include <thread>
-
-#include "holdfast/atomize.h"
-#include "holdfast/blocking.h"
-#include "holdfast/errors.h"
-#include "holdfast/observer.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::traps_held_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Gt;
-using ::testing::Le;
-using namespace std::chrono_literals;
 
 constexpr AcquireOptions kContend{.wait = kPatience, .retry_delay = 20ms, .retry_jitter = 5ms};
 

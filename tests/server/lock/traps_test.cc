@@ -1,40 +1,9 @@
 // One test for each bug observed in other lock libraries. This file covers acquiring a lock;
 // traps_held_test.cc covers holding and releasing.
-#include <gmock/gmock.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
-#include <asio/io_context.hpp>
-#include <atomic>
-#include <chrono>
-#include <ctime>
-#include <memory>
-#include <optional>
-#include <set>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "holdfast/client.h"
-#include "holdfast/errors.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/fake_node.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::traps_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::Gt;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 // Far below the command timeout of Patient(), so a call that waits for a silent node fails.
 constexpr std::chrono::milliseconds kSoon = 5s;

@@ -1,23 +1,10 @@
 // The operation that completes when a lock is over.
-#include <gmock/gmock.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <asio/bind_cancellation_slot.hpp>
-#include <asio/bind_executor.hpp>
-#include <asio/experimental/awaitable_operators.hpp>
-#include <functional>
-#include <memory>
-
-#include "holdfast/errors.h"
 #include "server/lock/async_runs.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::wait_lost_test {
 namespace {
 
 using namespace asio::experimental::awaitable_operators;
-using namespace std::chrono_literals;
 
 class WaitLostTest : public AsyncRuns {
  protected:

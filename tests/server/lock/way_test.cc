@@ -1,26 +1,9 @@
 // Clients that poll get a lock whose queue never empties (docs/protocol.md, Polling clients).
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <future>
-#include <mutex>
-#include <stop_token>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "absl/strings/str_cat.h"
-#include "holdfast/blocking_redis.h"
 #include "server/lock/script_node.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::way_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 constexpr char kQueue[] = "holdfast:wait:lock:a";
 constexpr char kMark[] = "holdfast:way:polled:lock:a";

@@ -1,21 +1,9 @@
 // What callbacks may do to the client that calls them.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <future>
-#include <memory>
-#include <thread>
-
 #include "server/redis/harness.h"
-#include "support/redis_server.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::callbacks_test {
 namespace {
 
-using ::testing::ElementsAre;
-using namespace std::chrono_literals;
 using Kind = ConnectionEvent::Kind;
 
 class RedisCallbacksTest : public ::testing::Test {

@@ -1,21 +1,8 @@
 // What a client sends and gets back: single commands and pipelines.
-#include <gmock/gmock.h>
-
-#include <map>
-#include <string>
-
 #include "server/redis/harness.h"
-#include "support/redis_server.h"
-#include "support/server_states.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::commands_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Not;
-using ::testing::SizeIs;
-using namespace std::string_literals;
 
 class RedisCommandsTest : public ::testing::Test {
  protected:

@@ -1,22 +1,8 @@
 // A connection that is cut at every byte of a conversation, in both directions.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <functional>
-#include <string>
-#include <vector>
-
 #include "server/redis/harness.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
 
 namespace holdfast::testing::cut_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::Ge;
-using ::testing::Le;
-using namespace std::chrono_literals;
 
 // What a client was told of the counter that it increments.
 struct Told {

@@ -1,27 +1,9 @@
 // How a client ends: with what is under way, or without.
-#include <gmock/gmock.h>
-
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <memory>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "server/redis/harness.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::ending_test {
 namespace {
 
-using ::testing::Each;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 using Kind = ConnectionEvent::Kind;
 
 class RedisEndingTest : public ::testing::Test {

@@ -1,23 +1,9 @@
 // Where a client connects to, and how it logs in.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-
-#include "holdfast/blocking.h"
 #include "server/redis/harness.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::endpoints_test {
 namespace {
 
-using ::testing::AllOf;
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 using Kind = ConnectionEvent::Kind;
 
 std::string TextOf(const absl::StatusOr<Reply>& reply) {

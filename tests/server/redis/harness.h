@@ -2,24 +2,9 @@
 #ifndef HOLDFAST_TESTS_SERVER_REDIS_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_REDIS_HARNESS_H_
 
-#include <gtest/gtest.h>
-
-#include <asio/io_context.hpp>
-#include <chrono>
-#include <cstdlib>
-#include <functional>
-#include <iostream>
-#include <memory>
-#include <mutex>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
-
-#include "holdfast/blocking_redis.h"
 #include "holdfast/redis.h"
 #include "holdfast/redis_options.h"
-#include "support/eventually.h"
+#include "server/suite.h"
 
 namespace holdfast::testing {
 

@@ -1,26 +1,9 @@
 // A server that breaks the protocol loses its connection and cannot exhaust the client's memory.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <fstream>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "server/redis/harness.h"
-#include "support/fake_node.h"
-#include "support/redis_server.h"
-#include "support/scripted_peer.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::hostile_test {
 namespace {
 
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using namespace std::chrono_literals;
-using namespace std::string_literals;
 using Kind = ConnectionEvent::Kind;
 
 std::string Repeat(const std::string& text, int times) {

@@ -1,21 +1,9 @@
 // The Redis client while one step of its conversations with a server fails.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <memory>
-#include <string>
-#include <utility>
-
 #include "server/redis/harness.h"
 #include "server/support/injected_harness.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::injected_redis_test {
 namespace {
-
-using ::testing::Ge;
-using namespace std::chrono_literals;
 
 class InjectedRedisTest : public ::testing::TestWithParam<StepFault> {
  protected:

@@ -1,29 +1,9 @@
 // What a client does about a connection that is not there: strategies, and commands that wait.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <memory>
-#include <string>
-#include <vector>
-
 #include "server/redis/harness.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::reconnect_test {
 namespace {
 
-using ::testing::AllOf;
-using ::testing::Each;
-using ::testing::ElementsAre;
-using ::testing::Ge;
-using ::testing::HasSubstr;
-using ::testing::Le;
-using ::testing::Lt;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 using Kind = ConnectionEvent::Kind;
 
 std::string NobodysUrl() { return "redis://127.0.0.1:" + std::to_string(FreePort()); }

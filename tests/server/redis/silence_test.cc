@@ -1,23 +1,9 @@
 // Servers that say nothing: no call waits for longer than it may.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <memory>
-
-#include "server/redis/harness.h"
 #include "server/redis/states.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::silence_test {
 namespace {
 
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 using Kind = ConnectionEvent::Kind;
 
 class RedisSilenceTest : public RedisStatesTest {};

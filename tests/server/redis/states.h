@@ -2,14 +2,6 @@
 #ifndef HOLDFAST_TESTS_SERVER_REDIS_STATES_H_
 #define HOLDFAST_TESTS_SERVER_REDIS_STATES_H_
 
-#include <gtest/gtest.h>
-
-#include <chrono>
-#include <memory>
-#include <string>
-#include <utility>
-#include <vector>
-
 #include "server/redis/harness.h"
 
 namespace holdfast::testing {

@@ -1,25 +1,9 @@
 // The states of a connection and the order of its events, whatever happens to the server.
 #include "server/redis/states.h"
 
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <string>
-#include <vector>
-
-#include "server/redis/harness.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/server_states.h"
-#include "support/status_matchers.h"
-
 namespace holdfast::testing::states_test {
 namespace {
 
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 using Kind = ConnectionEvent::Kind;
 
 TEST_F(RedisStatesTest, FromTheFirstConnectionToTheEnd) {

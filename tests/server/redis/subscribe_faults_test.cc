@@ -1,28 +1,9 @@
 // Subscriptions when connections break, servers die or refuse.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <future>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "server/redis/subscribe_harness.h"
-#include "support/eventually.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/scripted_peer.h"
-#include "support/server_states.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::subscribe_faults_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using namespace std::chrono_literals;
 
 RedisOptions OptionsFor(const std::string& url) {
   return {.url = url, .reconnect = ReconnectAfter(10ms)};

@@ -1,26 +1,9 @@
 // Messages that subscriptions hear.
-#include <gmock/gmock.h>
-
-#include <asio/awaitable.hpp>
-#include <asio/co_spawn.hpp>
-#include <asio/detached.hpp>
-#include <asio/use_awaitable.hpp>
-#include <functional>
-#include <future>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "server/redis/subscribe_harness.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::subscribe_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
 
 class SubscribeTest : public ::testing::Test {
  protected:

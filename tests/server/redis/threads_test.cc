@@ -1,30 +1,9 @@
 // Clients in several threads, and in a forked child.
-#include <gmock/gmock.h>
-#include <signal.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <asio/executor_work_guard.hpp>
-#include <asio/io_context.hpp>
-#include <asio/use_future.hpp>
-#include <atomic>
-#include <chrono>
-#include <future>
-#include <memory>
-#include <optional>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "server/fixtures.h"
 #include "server/redis/harness.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::threads_test {
 namespace {
-
-using namespace std::chrono_literals;
 
 class RedisThreadsTest : public ::testing::Test {
  protected:

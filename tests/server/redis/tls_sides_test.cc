@@ -1,35 +1,8 @@
 // TLS on one side only, and how a connection through TLS ends.
-#include <gmock/gmock.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <array>
-#include <chrono>
-#include <fstream>
-#include <iterator>
-#include <sstream>
-#include <string>
-#include <thread>
-
-#include "holdfast/errors.h"
 #include "server/redis/harness.h"
-#include "support/certificates.h"
-#include "support/clients.h"
-#include "support/redis_server.h"
-#include "support/scripted_peer.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::tls_sides_test {
 namespace {
-
-using ::testing::AllOf;
-using ::testing::HasSubstr;
-using ::testing::Not;
-using namespace std::chrono_literals;
 
 constexpr char kWriteRediss[] = "does it speak TLS? Then its URL starts with rediss://";
 constexpr char kWriteRedis[] = "does it speak TLS?); without TLS its URL starts with redis://";

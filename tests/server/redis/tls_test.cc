@@ -1,28 +1,10 @@
 // Connections through TLS, to real servers with certificates of the test's own authority.
-#include <gmock/gmock.h>
 #include <sys/inotify.h>
-#include <unistd.h>
 
-#include <array>
-#include <chrono>
-#include <cstdlib>
-#include <fstream>
-#include <string>
-
-#include "holdfast/blocking.h"
 #include "server/redis/harness.h"
-#include "support/certificates.h"
-#include "support/redis_server.h"
-#include "support/socket.h"
-#include "support/status_matchers.h"
-#include "support/temp_dir.h"
 
 namespace holdfast::testing::tls_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 class RedisTlsTest : public ::testing::Test {
  protected:

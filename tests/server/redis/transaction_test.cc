@@ -1,25 +1,8 @@
 // Several commands as one: transactions and scripts.
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "server/redis/harness.h"
-#include "support/fake_node.h"
-#include "support/redis_server.h"
-#include "support/scripted_peer.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::transaction_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::Lt;
-using ::testing::SizeIs;
-using namespace std::chrono_literals;
 
 class RedisTransactionTest : public ::testing::Test {
  protected:

@@ -1,21 +1,8 @@
 // Transactions on watched keys: executed if nobody changed them, and never otherwise.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <thread>
-#include <vector>
-
 #include "server/redis/harness.h"
-#include "support/proxy.h"
-#include "support/redis_server.h"
-#include "support/server_states.h"
-#include "support/status_matchers.h"
 
 namespace holdfast::testing::watch_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::SizeIs;
 
 class RedisWatchTest : public ::testing::Test {
  protected:

@@ -2,21 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_SHARE_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_SHARE_HARNESS_H_
 
-#include <gmock/gmock.h>
-
-#include <algorithm>
-#include <chrono>
-#include <future>
-#include <stop_token>
-#include <string>
-#include <vector>
-
-#include "holdfast/blocking.h"
-#include "lock/core/scripts/scripts.h"
-#include "support/clients.h"
-#include "support/eventually.h"
-#include "support/redis_server.h"
-#include "support/status_matchers.h"
+#include "server/suite.h"
 
 namespace holdfast::testing {
 

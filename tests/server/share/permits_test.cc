@@ -1,21 +1,10 @@
 // Permits (docs/protocol.md, S4 to S6).
-#include <asio/co_spawn.hpp>
-#include <asio/detached.hpp>
-#include <asio/io_context.hpp>
-#include <asio/use_awaitable.hpp>
-#include <set>
-
-#include "holdfast/atomize.h"
 #include "holdfast/semaphore.h"
 #include "server/lock/cluster_locks.h"
 #include "server/share/harness.h"
-#include "support/sharding_proxy.h"
 
 namespace holdfast::testing::permits_test {
 namespace {
-
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 
 class PermitsTest : public ShareTest {
  protected:

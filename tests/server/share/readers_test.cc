@@ -1,8 +1,5 @@
 // Shared locks (docs/protocol.md, S1 to S3 and S7).
-#include <asio/io_context.hpp>
-#include <atomic>
 #include <shared_mutex>
-#include <thread>
 
 #include "holdfast/shared_mutex.h"
 #include "server/share/harness.h"
@@ -10,8 +7,6 @@
 namespace holdfast::testing::readers_test {
 namespace {
 
-using ::testing::HasSubstr;
-using namespace std::chrono_literals;
 using ReadersTest = ShareTest;
 
 TEST_F(ReadersTest, ReadersHoldTogetherAndAWriterAlone) {

@@ -1,22 +1,8 @@
 // The tests' own clusters: what they promise to the tests that use them.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
-#include "support/certificates.h"
-#include "support/process.h"
-#include "support/redis_cluster.h"
-#include "support/server_setup.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::cluster_test {
 namespace {
-
-using ::testing::ElementsAre;
-using ::testing::HasSubstr;
-using ::testing::Pair;
-using ::testing::StartsWith;
 
 TEST(ClusterView, LinesOfClusterNodesAreRead) {
   const auto nodes = ParseClusterNodes(

@@ -2,20 +2,7 @@
 #ifndef HOLDFAST_TESTS_SERVER_SUPPORT_INJECTED_HARNESS_H_
 #define HOLDFAST_TESTS_SERVER_SUPPORT_INJECTED_HARNESS_H_
 
-#include <gmock/gmock.h>
-
-#include <atomic>
-#include <chrono>
-#include <cstdlib>
-#include <functional>
-#include <string>
-#include <thread>
-#include <vector>
-
-#include "absl/status/status.h"
-#include "holdfast/redis_errors.h"
-#include "support/eventually.h"
-#include "support/fault_proxy.h"
+#include "server/suite.h"
 
 namespace holdfast::testing {
 

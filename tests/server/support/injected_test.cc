@@ -1,21 +1,8 @@
 // The proxy that lets one step fail does what it says.
-#include <gmock/gmock.h>
-
-#include <chrono>
-#include <optional>
-#include <string>
-
-#include "support/eventually.h"
-#include "support/fault_proxy.h"
-#include "support/redis_server.h"
-#include "support/request_parser.h"
-#include "support/socket.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::injected_test {
 namespace {
-
-using ::testing::AnyOf;
-using namespace std::chrono_literals;
 
 TEST(RespMessageTest, EndsWhereItsLastPartDoes) {
   for (const std::string message :

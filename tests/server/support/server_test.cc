@@ -1,22 +1,8 @@
 // The tests' own servers: what they promise to the tests that use them.
-#include <gmock/gmock.h>
-
-#include <string>
-#include <vector>
-
-#include "support/certificates.h"
-#include "support/eventually.h"
-#include "support/process.h"
-#include "support/redis_server.h"
-#include "support/server_setup.h"
-#include "support/server_states.h"
-#include "support/temp_dir.h"
+#include "server/suite.h"
 
 namespace holdfast::testing::server_test {
 namespace {
-
-using ::testing::HasSubstr;
-using ::testing::StartsWith;
 
 // The output of a PING by redis-cli with these arguments.
 std::string PingBy(const std::vector<std::string>& arguments) {

@@ -1,9 +1,5 @@
 #include "sim/jobs/attempt.h"
 
-#include <memory>
-#include <utility>
-#include <vector>
-
 #include "lock/core/key_set.h"
 #include "sim/jobs/released.h"
 

@@ -2,11 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_ATTEMPT_H_
 #define HOLDFAST_TESTS_SIM_JOBS_ATTEMPT_H_
 
-#include <functional>
-#include <string>
-
 #include "sim/jobs/ledger.h"
-#include "sim/jobs/world.h"
 
 namespace holdfast::core::job_sim {
 

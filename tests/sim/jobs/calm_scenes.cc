@@ -1,7 +1,4 @@
 // Scenes in which the job's state must survive, and no run may be lost without need.
-#include <algorithm>
-#include <array>
-
 #include "sim/jobs/director.h"
 
 namespace holdfast::core::job_sim {

@@ -1,8 +1,5 @@
 #include "sim/jobs/director.h"
 
-#include <algorithm>
-#include <array>
-
 #include "sim/jobs/scenes.h"
 
 namespace holdfast::core::job_sim {

@@ -1,7 +1,5 @@
 #include "sim/jobs/ledger.h"
 
-#include <algorithm>
-
 namespace holdfast::core::job_sim {
 namespace {
 

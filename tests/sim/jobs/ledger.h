@@ -2,12 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_LEDGER_H_
 #define HOLDFAST_TESTS_SIM_JOBS_LEDGER_H_
 
-#include <map>
-#include <optional>
-#include <set>
-#include <string>
-#include <vector>
-
 #include "jobs/job_rules.h"
 #include "sim/jobs/world.h"
 

@@ -1,7 +1,4 @@
 // Scenes in which much is lost. No time may run twice, and no outcome may be wrong.
-#include <array>
-#include <utility>
-
 #include "sim/jobs/director.h"
 
 namespace holdfast::core::job_sim {

@@ -2,10 +2,7 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_SCENES_H_
 #define HOLDFAST_TESTS_SIM_JOBS_SCENES_H_
 
-#include <cstdint>
-#include <cstdio>
-#include <string>
-
+#include "support/standard.h"
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::job_sim {

@@ -1,8 +1,5 @@
 #include "sim/jobs/stage.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "lock/core/key_set.h"
 #include "sim/jobs/released.h"
 

@@ -2,16 +2,8 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_STAGE_H_
 #define HOLDFAST_TESTS_SIM_JOBS_STAGE_H_
 
-#include <deque>
-#include <memory>
-#include <optional>
-#include <string>
-#include <vector>
-
 #include "jobs/scheduler_core.h"
 #include "sim/jobs/attempt.h"
-#include "sim/jobs/ledger.h"
-#include "sim/jobs/world.h"
 
 namespace holdfast::core::job_sim {
 

@@ -1,9 +1,5 @@
 #include "sim/jobs/world.h"
 
-#include <algorithm>
-#include <memory>
-#include <utility>
-
 #include "lock/core/key_set.h"
 #include "redis/core/reply.h"
 #include "sim/jobs/released.h"

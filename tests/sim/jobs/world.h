@@ -2,13 +2,6 @@
 #ifndef HOLDFAST_TESTS_SIM_JOBS_WORLD_H_
 #define HOLDFAST_TESTS_SIM_JOBS_WORLD_H_
 
-#include <cstdio>
-#include <deque>
-#include <functional>
-#include <map>
-#include <string>
-#include <vector>
-
 #include "absl/strings/str_cat.h"
 #include "jobs/job_state.h"
 #include "lock/core/query.h"
@@ -16,10 +9,6 @@
 #include "testing/model/lua_runner.h"
 
 namespace holdfast::core::job_sim {
-
-using std::chrono_literals::operator""h;
-using std::chrono_literals::operator""ms;
-using std::chrono_literals::operator""s;
 
 // A multiple of every period.
 inline constexpr JobTime kEpoch{milliseconds(1'800'000'000'000)};

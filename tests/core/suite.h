@@ -1,0 +1,35 @@
+// The headers that the tests of the core have in common.
+#ifndef HOLDFAST_TESTS_CORE_SUITE_H_
+#define HOLDFAST_TESTS_CORE_SUITE_H_
+
+#include "core/lock/engine_harness.h"
+#include "core/lock/event_log.h"
+#include "core/lock/share_harness.h"
+#include "core/redis/topology_harness.h"
+#include "core/replies.h"
+#include "core/seed.h"
+#include "core/separate.h"
+#include "core/words.h"
+#include "holdfast/endpoint.h"
+#include "holdfast/names.h"
+#include "holdfast/stats.h"
+#include "lock/core/limits.h"
+#include "lock/core/nodes/admission.h"
+#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/nodes/heartbeat.h"
+#include "lock/core/scripts/scripts.h"
+#include "metrics/histogram.h"
+#include "redis/core/auth.h"
+#include "redis/core/cluster/command_table.h"
+#include "redis/core/cluster/topology.h"
+#include "redis/core/errors.h"
+#include "redis/core/limits.h"
+#include "redis/core/pipeline.h"
+#include "redis/core/reply.h"
+#include "redis/core/resp.h"
+#include "redis/core/script_call.h"
+#include "redis/core/slots.h"
+#include "support/googletest.h"
+#include "support/status_matchers.h"
+
+#endif  // HOLDFAST_TESTS_CORE_SUITE_H_

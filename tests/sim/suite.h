@@ -1,0 +1,14 @@
+// The headers that the simulator's tests have in common.
+#ifndef HOLDFAST_TESTS_SIM_SUITE_H_
+#define HOLDFAST_TESTS_SIM_SUITE_H_
+
+#include "core/replies.h"
+#include "core/seed.h"
+#include "lock/core/nodes/fingerprint.h"
+#include "lock/core/scripts/scripts.h"
+#include "sim/random_words.h"
+#include "sim/twins.h"
+#include "support/googletest.h"
+#include "testing/model/lua_runner.h"
+
+#endif  // HOLDFAST_TESTS_SIM_SUITE_H_

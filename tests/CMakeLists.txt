@@ -37,7 +37,10 @@ function(holdfast_tests folder)
   target_include_directories(${folder}_test PRIVATE . ../lib)
   target_link_libraries(${folder}_test PRIVATE GTest::gtest_main GTest::gmock holdfast_flags
     ${ARGN})
-  compile_in_units(${folder}_test FOLDERS)
+  # Each unit compiles the same templates again, so only the many tests of locks get their own.
+  compile_in_units(${folder}_test)
+  list(FILTER sources INCLUDE REGEX "/tests/${folder}/(lock|share)/")
+  set_property(SOURCE ${sources} PROPERTY UNITY_GROUP locks)
   if(folder IN_LIST computing)
     add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1)
     set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})

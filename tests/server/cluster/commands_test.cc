@@ -1,7 +1,7 @@
 // The client on a real cluster that does not change.
 #include "server/cluster/client.h"
 
-namespace holdfast::testing::commands_test {
+namespace holdfast::testing::cluster_commands_test {
 namespace {
 
 class ClusterCommandsTest : public ::testing::Test {
@@ -190,4 +190,4 @@ TEST(ClusterOfOneTest, NothingWaitsWithANodeThatIsDown) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing::commands_test
+}  // namespace holdfast::testing::cluster_commands_test

@@ -1,7 +1,7 @@
 // The tests' own clusters: what they promise to the tests that use them.
 #include "server/suite.h"
 
-namespace holdfast::testing::cluster_test {
+namespace holdfast::testing::support_cluster_test {
 namespace {
 
 TEST(ClusterView, LinesOfClusterNodesAreRead) {
@@ -122,4 +122,4 @@ TEST(RedisClusterTest, NodesTalkTlsAndTellTheirTlsPorts) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing::cluster_test
+}  // namespace holdfast::testing::support_cluster_test

@@ -117,6 +117,7 @@ if(HOLDFAST_QUICK_TESTS)
 endif()
 holdfast_tests(sim holdfast holdfast_test_support holdfast_sim holdfast_job_sim)
 target_sources(sim_test PRIVATE sim/twins.cc)
+compile_in_units(sim_test)
 target_compile_options(sim_test PRIVATE $<$<CONFIG:Release>:-O1>)  # This computes, too.
 add_subdirectory(sim/mutants)
 

@@ -1,6 +1,6 @@
 // Processes read, write, downgrade and take permits: at first with each client host cut off from
 // other nodes, then without cuts, and at last with cuts that come and go, while nodes and processes
-// are killed and stopped. share_judge.h says what must hold.
+// are killed and stopped. judge.h says what must hold.
 //
 //   chaos shares NODES SECONDS [--seed S]
 //

@@ -1,10 +1,13 @@
-// The interfaces through which the code without I/O gets random bytes and the time of day.
+// The interfaces through which the code without I/O gets random bytes, the time and timers.
 #ifndef HOLDFAST_BASE_ENVIRONMENT_H_
 #define HOLDFAST_BASE_ENVIRONMENT_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
+
+#include "base/time.h"
 
 namespace holdfast::core {
 
@@ -28,6 +31,20 @@ class WallClock {
 
  protected:
   ~WallClock() = default;
+};
+
+// One timer of an event loop, and the loop's clock.
+class Alarm {
+ public:
+  virtual ~Alarm() = default;
+
+  virtual TimePoint Now() const = 0;
+  // Both drop the previous action, but an action that is already due may still run.
+  virtual void Set(nanoseconds pause, std::function<void()> action) = 0;
+  virtual void Cancel() = 0;
+  virtual nanoseconds remaining() const = 0;
+  // Runs `action` after the current handler, and leaves the timer as it is.
+  virtual void Post(std::function<void()> action) = 0;
 };
 
 }  // namespace holdfast::core

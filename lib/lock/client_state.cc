@@ -85,7 +85,7 @@ ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
                                         std::shared_ptr<const net::TlsContext> tls,
                                         std::shared_ptr<net::PollSet> polls) {
   ConnectionOptions connection;
-  connection.client_name = options.client_name;
+  connection.policy.client_name = options.client_name;
   connection.link.connect_timeout = options.connect_timeout;
   connection.link.command_timeout = options.command_timeout;
   connection.link.keep_alive = kKeepAlive;
@@ -94,8 +94,8 @@ ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
   if (options.connector) {
     connection.link.shortcut = std::bind_front(&Connector::Connect, options.connector);
   }
-  connection.cluster_node_timeout = options.cluster_node_timeout;
-  connection.reads_replicas = options.read_only;
+  connection.policy.cluster_node_timeout = options.cluster_node_timeout;
+  connection.policy.reads_replicas = options.read_only;
   return connection;
 }
 
@@ -168,7 +168,7 @@ std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
                                                const std::vector<std::string>& tags,
                                                const ConnectionOptions& connection) const {
   std::vector<wire::Route> routes;
-  const auto add = [&](std::shared_ptr<wire::Locator> locator) {
+  const auto add = [&](std::shared_ptr<core::Locator> locator) {
     routes.push_back(
         {std::move(locator), voters.logins[voters.is_one_cluster() ? 0 : routes.size()]});
   };
@@ -176,11 +176,10 @@ std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
     for (const std::string& tag : tags) add(clusters_.front()->LocatorFor(tag));
     return routes;
   }
-  for (const Endpoint& node : voters.nodes) add(std::make_shared<wire::FixedLocator>(node));
+  for (const Endpoint& node : voters.nodes) add(std::make_shared<core::FixedLocator>(node));
   for (const auto& cluster : clusters_) add(cluster->LocatorFor(tags[routes.size()]));
   for (const wire::SentinelSetup& group : voters.sentinel_groups) {
-    add(std::make_shared<wire::SentinelLocator>(strand_, group, connection.link,
-                                                connection.client_name));
+    add(wire::MakeSentinelLocator(strand_, group, connection.link, connection.policy.client_name));
   }
   return routes;
 }

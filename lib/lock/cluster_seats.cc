@@ -21,7 +21,7 @@ cluster::TopologyReader::Options ReadingOptions(const ClusterSeats::Options& opt
 
 }  // namespace
 
-class ClusterSeats::SeatLocator final : public wire::Locator,
+class ClusterSeats::SeatLocator final : public core::Locator,
                                         public std::enable_shared_from_this<SeatLocator> {
  public:
   SeatLocator(std::shared_ptr<ClusterSeats> seats, std::uint16_t slot)
@@ -67,7 +67,7 @@ ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options&
       reader_(std::make_shared<cluster::TopologyReader>(executor, ReadingOptions(options),
                                                         endpoints_)) {}
 
-std::shared_ptr<wire::Locator> ClusterSeats::LocatorFor(const std::string& tag) {
+std::shared_ptr<core::Locator> ClusterSeats::LocatorFor(const std::string& tag) {
   return std::make_shared<SeatLocator>(shared_from_this(), core::SlotOf(tag));
 }
 

@@ -12,8 +12,8 @@
 #include "holdfast/node_filter.h"
 #include "redis/cluster/endpoints.h"
 #include "redis/cluster/topology_reader.h"
+#include "redis/core/locator.h"
 #include "redis/wire/link.h"
-#include "redis/wire/locator.h"
 
 namespace holdfast::detail {
 
@@ -32,7 +32,7 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
   ClusterSeats(const asio::any_io_executor& executor, const Options& options);
 
   // Returns a new locator for the seat with this hash tag, such as "{fjl}".
-  std::shared_ptr<wire::Locator> LocatorFor(const std::string& tag);
+  std::shared_ptr<core::Locator> LocatorFor(const std::string& tag);
 
   // Ends all searches with the error that the client was closed. Their callbacks run inside this
   // call.

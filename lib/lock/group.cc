@@ -4,8 +4,25 @@
 #include <utility>
 
 #include "lock/core/scripts/scripts.h"
+#include "net/async.h"
 
 namespace holdfast::detail {
+
+std::shared_ptr<core::NodeConnection> MakeConnection(const asio::any_io_executor& strand, int node,
+                                                     std::shared_ptr<core::Locator> locator,
+                                                     std::string_view tag,
+                                                     ConnectionOptions options,
+                                                     core::NodeConnection::Listener& listener) {
+  auto make_link = [strand, link = options.link](wire::Link::Owner& owner,
+                                                 std::vector<std::string> tried) mutable {
+    link.addresses.last = std::move(tried);
+    return std::make_shared<wire::Link>(strand, link, owner);
+  };
+  core::NodeConnection::Io io = {std::move(locator), options.link.connect_timeout,
+                                 std::make_unique<net::StrandAlarm>(strand), std::move(make_link)};
+  return std::make_shared<core::NodeConnection>(node, tag, std::move(options.policy), std::move(io),
+                                                listener);
+}
 
 LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions options,
                      std::vector<wire::Route> routes, const ConnectionOptions& connection,
@@ -20,8 +37,8 @@ LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions opti
   for (int node = 0; node < engine_->node_count(); ++node) {
     ConnectionOptions of_node = connection;
     of_node.link.logins = routes_[node].logins;
-    connections_.push_back(std::make_shared<Connection>(strand, node, routes_[node].locator,
-                                                        TagOf(node), std::move(of_node), *this));
+    connections_.push_back(MakeConnection(strand, node, routes_[node].locator, TagOf(node),
+                                          std::move(of_node), *this));
   }
 }
 
@@ -30,11 +47,11 @@ void LockGroup::Start() {
 }
 
 void LockGroup::Hurry(core::TimePoint until) {
-  for (const auto& connection : connections_) connection->Hurry(until);
+  for (const auto& connection : connections_) connection->ShortenBackoff(until);
 }
 
 void LockGroup::Reconnect() {
-  for (const auto& connection : connections_) connection->Reconnect();
+  for (const auto& connection : connections_) connection->EndBackoff();
 }
 
 void LockGroup::Close() {
@@ -85,12 +102,15 @@ bool LockGroup::Send(int node, std::span<const core::Tag> tags, const core::Scri
   return true;
 }
 
-void LockGroup::Hurry(int node, core::TimePoint until) { connections_[node]->Hurry(until); }
+void LockGroup::Hurry(int node, core::TimePoint until) {
+  connections_[node]->ShortenBackoff(until);
+}
 
 void LockGroup::Listen(int node, const std::string& channel) {
   if (notices_ == nullptr) {
-    notices_ = std::make_shared<Notices>(strand_, *this, engine_->node_count(),
-                                         connection_options_.link, connection_options_.client_name);
+    notices_ =
+        std::make_shared<Notices>(strand_, *this, engine_->node_count(), connection_options_.link,
+                                  connection_options_.policy.client_name);
   }
   const std::string tag = TagOf(node);
   notices_->Listen(node, {routes_[node].locator, tag + channel, !tag.empty(),

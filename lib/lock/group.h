@@ -12,19 +12,31 @@
 #include <utility>
 #include <vector>
 
-#include "lock/connection.h"
 #include "lock/core/engine/engine.h"
+#include "lock/core/nodes/node_connection.h"
 #include "lock/notices.h"
 #include "net/clock.h"
 #include "net/poll_set.h"
-#include "redis/wire/locator.h"
+#include "redis/wire/link.h"
 
 namespace holdfast::detail {
+
+struct ConnectionOptions {
+  core::ConnectionPolicy policy = {};
+  wire::LinkOptions link = {};
+};
+
+// Returns a connection that uses sockets and timers on `strand`.
+std::shared_ptr<core::NodeConnection> MakeConnection(const asio::any_io_executor& strand, int node,
+                                                     std::shared_ptr<core::Locator> locator,
+                                                     std::string_view tag,
+                                                     ConnectionOptions options,
+                                                     core::NodeConnection::Listener& listener);
 
 // Passes the engine's commands to the connections, and their events to the engine. A client has one
 // group, or on a cluster one for each group of seats. Only for the client's strand.
 class LockGroup final : public core::Transport,
-                        public Connection::Listener,
+                        public core::NodeConnection::Listener,
                         public Notices::Owner,
                         public net::PollSet::Asker {
  public:
@@ -112,7 +124,7 @@ class LockGroup final : public core::Transport,
   net::SystemWallClock wall_clock_;
   std::optional<core::Engine> engine_;  // Always has a value.
   std::vector<wire::Route> routes_;
-  std::vector<std::shared_ptr<Connection>> connections_;
+  std::vector<std::shared_ptr<core::NodeConnection>> connections_;
   std::shared_ptr<Notices> notices_;  // Null until a caller waits in a queue.
   bool closed_ = false;
   bool abandoned_ = false;

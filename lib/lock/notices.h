@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "redis/core/locator.h"
 #include "redis/wire/link.h"
-#include "redis/wire/locator.h"
 #include "redis/wire/subscriber.h"
 
 namespace holdfast::detail {
@@ -33,7 +33,7 @@ class Notices final : public std::enable_shared_from_this<Notices> {
           const wire::LinkOptions& link, const std::string& client_name);
 
   struct Source {
-    std::shared_ptr<wire::Locator> locator;
+    std::shared_ptr<core::Locator> locator;
     std::string channel;
     bool sharded = false;  // The channel is in the slot of a cluster's seat.
     // The IP address that the node's locks use, because a host name may lead to several servers.

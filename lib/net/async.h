@@ -1,4 +1,4 @@
-// Additions to Asio: strands with few allocations, weak handlers, and waits for stop tokens.
+// Additions to Asio: strands with few allocations, weak handlers, timers and stop tokens.
 #ifndef HOLDFAST_NET_ASYNC_H_
 #define HOLDFAST_NET_ASYNC_H_
 
@@ -9,9 +9,11 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/query.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/strand.hpp>
 #include <chrono>
 #include <forward_list>
+#include <functional>
 #include <initializer_list>
 #include <memory>
 #include <optional>
@@ -20,6 +22,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "net/clock.h"
 
 namespace holdfast::net {
 
@@ -88,6 +91,29 @@ auto WeakHandler(const asio::any_io_executor& strand, std::weak_ptr<Object> obje
     if (const auto self = object.lock()) (self.get()->*member)(std::forward<Args>(args)...);
   });
 }
+
+class StrandAlarm final : public core::Alarm {
+ public:
+  explicit StrandAlarm(const asio::any_io_executor& strand) : timer_(strand) {}
+
+  core::TimePoint Now() const override { return net::Now(); }
+  void Set(core::nanoseconds pause, std::function<void()> action) override {
+    timer_.expires_after(pause);
+    timer_.async_wait([action = std::move(action)](asio::error_code error) {
+      if (!error) action();
+    });
+  }
+  void Cancel() override { timer_.cancel(); }
+  core::nanoseconds remaining() const override {
+    return timer_.expiry() - asio::steady_timer::clock_type::now();
+  }
+  void Post(std::function<void()> action) override {
+    asio::post(timer_.get_executor(), std::move(action));
+  }
+
+ private:
+  asio::steady_timer timer_;
+};
 
 // A token that fires when the first of several tokens does, on the same thread.
 class AnyStop {

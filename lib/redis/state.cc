@@ -94,10 +94,10 @@ std::shared_ptr<wire::Router> RedisState::MakeRouter(
   if (!options_.cluster.empty()) {
     return std::make_shared<cluster::ClusterRouter>(strand_, session_, options_, std::move(sink));
   }
-  std::shared_ptr<wire::Locator> locator = std::make_shared<wire::FixedLocator>(options_.server);
+  std::shared_ptr<core::Locator> locator = std::make_shared<core::FixedLocator>(options_.server);
   if (sentinel) {
-    locator = std::make_shared<wire::SentinelLocator>(strand_, *std::move(sentinel), session_.link,
-                                                      options_.client_name);
+    locator = wire::MakeSentinelLocator(strand_, *std::move(sentinel), session_.link,
+                                        options_.client_name);
   }
   return std::make_shared<wire::SingleRouter>(strand_, session_, locator, std::move(sink));
 }

@@ -53,7 +53,7 @@ class WatchHandle final {
     options.max_queued = 1;        // For WATCH itself.
     return std::make_shared<wire::Session>(
         state().strand(), std::move(options),
-        std::make_shared<wire::FixedLocator>(std::move(endpoint)), [](const ConnectionEvent&) {});
+        std::make_shared<core::FixedLocator>(std::move(endpoint)), [](const ConnectionEvent&) {});
   }
 
   const std::shared_ptr<RedisHandle> client_;

@@ -31,28 +31,6 @@ constexpr char kServerInfo[] =
 
 std::string Sha1Of(std::string_view text) { return Script(std::string(text)).sha1(); }
 
-void AppendReply(std::string& out, core::ReplyView reply) {
-  switch (reply.type()) {
-    case ReplyType::kNil:
-      out += "$-1";
-      break;
-    case ReplyType::kInteger:
-      out += ":" + std::to_string(reply.integer());
-      break;
-    case ReplyType::kStatus:
-    case ReplyType::kError:
-      out.append(reply.is_error() ? "-" : "+").append(reply.text());
-      break;
-    case ReplyType::kString:
-      return core::AppendArguments(out, {{reply.text()}});
-    case ReplyType::kArray:
-      core::AppendCount(out, reply.size());
-      for (const core::ReplyView element : reply) AppendReply(out, element);
-      return;
-  }
-  out += "\r\n";
-}
-
 }  // namespace
 
 MemoryNode::MemoryNode(std::uint64_t id) : redis_(id) {
@@ -73,7 +51,7 @@ void MemoryNode::Execute(Peer& peer, core::Words command, std::int64_t now_us) {
     Answer(command, now_us);
   }
   std::string bytes;
-  AppendReply(bytes, reply_.root());
+  core::AppendReply(bytes, reply_.root());
   peer.Send(bytes);
 }
 

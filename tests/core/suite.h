@@ -16,7 +16,7 @@
 #include "lock/core/limits.h"
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/fingerprint.h"
-#include "lock/core/nodes/heartbeat.h"
+#include "lock/core/nodes/node_connection.h"
 #include "lock/core/scripts/scripts.h"
 #include "metrics/histogram.h"
 #include "redis/core/auth.h"

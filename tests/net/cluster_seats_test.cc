@@ -95,7 +95,7 @@ class ClusterSeatsTest : public ::testing::Test {
 
   asio::io_context io_;
   std::shared_ptr<detail::ClusterSeats> seats_;
-  std::vector<std::shared_ptr<wire::Locator>> locators_;
+  std::vector<std::shared_ptr<core::Locator>> locators_;
   std::vector<std::string> answers_;
   absl::StatusCode code_ = absl::StatusCode::kUnknown;
 };

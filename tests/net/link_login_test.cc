@@ -32,7 +32,7 @@ class RenewalTest : public ::testing::Test, private core::Pipeline::Receiver {
     if (ended_) return;
     if (!std::exchange(ready_, true)) {
       EXPECT_EQ(login_.OnReply(reply, Now()), State::kDone);
-    } else if (tag == wire::LinkLogin::kTag) {
+    } else if (tag == core::kLinkTag) {
       ended_ = !login_.OnRenewed(reply, Now());
     } else {
       replies_.push_back(std::to_string(tag) + std::string(reply.text()));

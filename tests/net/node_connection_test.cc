@@ -72,7 +72,8 @@ TEST(NodeConnection, IdleOneIsAskedWhetherItsServerStillIsAMaster) {
     return InfoOf("slave");
   });
   FakePeer master;
-  Listened node(NodeAt({PlaceAt(old.url()), PlaceAt(master.url())}), {.identity_interval = 20ms});
+  Listened node(NodeAt({PlaceAt(old.url()), PlaceAt(master.url())}),
+                {.policy = {.identity_interval = 20ms}});
   ASSERT_TRUE(node.AwaitLine("ready"));
   const std::size_t asked = old.Commands("info").size();
   ASSERT_TRUE(node.RunUntil([&] { return old.Commands("info").size() > asked + 1; }));
@@ -128,7 +129,7 @@ TEST(NodeConnection, IsTriedSoonerWhileSomebodyWaits) {
   const auto locator = NodeAt({PlaceAt("redis://127.0.0.1:" + std::to_string(PortOf(bound)))});
   Listened node(locator);
   ASSERT_TRUE(node.AwaitLine("down", 5));  // The next pause is 800 ms.
-  node.connection->Hurry(net::Now() + 10s);
+  node.connection->ShortenBackoff(net::Now() + 10s);
   const core::TimePoint hurried = net::Now();
   ASSERT_TRUE(node.AwaitLine("down", 8));
   EXPECT_LT(net::Now() - hurried, 700ms);

@@ -108,7 +108,7 @@ TEST(SeatConnection, ProblemOfTheLocatorIsToldAndTheLocatorAskedAgain) {
 }
 
 // Answers when it is told to.
-class LateLocator final : public wire::Locator {
+class LateLocator final : public core::Locator {
  public:
   void Locate(core::TimePoint, Located done) override { answer = std::move(done); }
   Located answer;
@@ -128,7 +128,7 @@ TEST(SeatConnection, AnswerOfTheLocatorBehindTheEndIsIgnored) {
 
 TEST(SeatConnection, IndependentNodeTakesARedirectionForAnyError) {
   FakePeer peer(AnswerInspections({kMoved, kFree}));
-  Listened node(std::make_shared<wire::FixedLocator>(*ParseUrl(peer.url())), "");
+  Listened node(std::make_shared<core::FixedLocator>(*ParseUrl(peer.url())), "");
   ASSERT_TRUE(node.AwaitLine("ready"));
   ASSERT_TRUE(node.Send(1));
   ASSERT_TRUE(node.AwaitLine("reply 1 MOVED"));

@@ -4,11 +4,11 @@
 
 #include <asio/io_context.hpp>
 
-#include "lock/connection.h"
 #include "lock/core/scripts/scripts.h"
+#include "lock/group.h"
 #include "net/clock.h"
+#include "redis/core/locator.h"
 #include "redis/core/script_call.h"
-#include "redis/wire/locator.h"
 #include "support/eventually.h"
 
 namespace holdfast::testing {
@@ -27,7 +27,7 @@ inline bool RunUntil(asio::io_context& io, const std::function<bool()>& conditio
 using Place = absl::StatusOr<Endpoint>;
 
 // Goes through the places that it was given, and stays at the last one.
-class ListedLocator final : public wire::Locator {
+class ListedLocator final : public core::Locator {
  public:
   ListedLocator(std::string its_tag, std::vector<Place> places)
       : tag(std::move(its_tag)), places_(std::move(places)) {}
@@ -51,14 +51,14 @@ inline constexpr char kGuardKey[] = "{fjl}holdfast:guard";
 
 // Hears of one connection, as lines: "ready 127.0.0.1:7000", "down it is a replica", "reply 1 OK",
 // "no reply 2".
-class Listened final : public detail::Connection::Listener {
+class Listened final : public core::NodeConnection::Listener {
  public:
   Listened(const std::shared_ptr<ListedLocator>& locator, detail::ConnectionOptions options = {})
       : Listened(locator, locator->tag, std::move(options)) {}
-  Listened(std::shared_ptr<wire::Locator> locator, const std::string& tag,
+  Listened(std::shared_ptr<core::Locator> locator, const std::string& tag,
            detail::ConnectionOptions options = {})
-      : connection(std::make_shared<detail::Connection>(io.get_executor(), 0, std::move(locator),
-                                                        tag, std::move(options), *this)) {
+      : connection(detail::MakeConnection(io.get_executor(), 0, std::move(locator), tag,
+                                          std::move(options), *this)) {
     connection->Start();
   }
   ~Listened() {
@@ -106,7 +106,7 @@ class Listened final : public detail::Connection::Listener {
   std::vector<std::string> heard;
   std::function<void()> on_ready;
   std::function<void()> on_reply;
-  std::shared_ptr<detail::Connection> connection;
+  std::shared_ptr<core::NodeConnection> connection;
 };
 
 }  // namespace holdfast::testing

@@ -5,7 +5,7 @@ namespace holdfast::testing::seat_heartbeat_test {
 namespace {
 
 detail::ConnectionOptions NodeTimeout(core::milliseconds timeout) {
-  return {.cluster_node_timeout = timeout};
+  return {.policy = {.cluster_node_timeout = timeout}};
 }
 
 std::shared_ptr<ListedLocator> SeatAt(const FakePeer& peer) {
@@ -133,7 +133,7 @@ TEST(SeatHeartbeat, ProcessThatWasStoppedGivesUpIdleConnectionsToo) {
 
 TEST(SeatHeartbeat, IndependentNodeIsSentNothingMore) {
   FakePeer peer;
-  Listened node(std::make_shared<wire::FixedLocator>(*ParseUrl(peer.url())), "", NodeTimeout(40ms));
+  Listened node(std::make_shared<core::FixedLocator>(*ParseUrl(peer.url())), "", NodeTimeout(40ms));
   ASSERT_TRUE(node.AwaitLine("ready"));
   StopFor(200ms);
   node.io.poll();

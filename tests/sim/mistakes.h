@@ -15,8 +15,6 @@ enum class Mistake {
   kFilterChangesQuorum,         // The quorum is computed from the filtered nodes only.
   kVotePerNode,                 // A server gets one vote instead of one per seat.
   kRedirectCountedTwice,        // A grant from a seat's new server counts twice.
-  kMasterNotConfirmed,          // The Sentinels are not asked again after the handshake.
-  kSentinelsNotAskedAgain,      // The Sentinels are not asked every 2 s.
 };
 
 // The mistake that `mutant` makes, or kNone.
@@ -27,8 +25,6 @@ constexpr Mistake MistakeOf(std::string_view mutant) {
   if (mutant == "filter_changes_quorum") return Mistake::kFilterChangesQuorum;
   if (mutant == "vote_per_node_not_per_seat") return Mistake::kVotePerNode;
   if (mutant == "redirect_counted_twice") return Mistake::kRedirectCountedTwice;
-  if (mutant == "sentinel_not_confirmed") return Mistake::kMasterNotConfirmed;
-  if (mutant == "sentinel_not_asked_again") return Mistake::kSentinelsNotAskedAgain;
   return Mistake::kNone;
 }
 

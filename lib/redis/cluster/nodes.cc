@@ -50,7 +50,7 @@ wire::Session& ClusterNodes::At(const core::NodeAddress& node) {
   const std::string name = node.name();
   const auto found = sessions_.find(name);
   if (found != sessions_.end()) return *found->second;
-  const auto locator = std::make_shared<wire::FixedLocator>(endpoints_->Reach(node));
+  const auto locator = std::make_shared<core::FixedLocator>(endpoints_->Reach(node));
   const auto session = std::make_shared<wire::Session>(executor_, session_, locator, SinkFor(name));
   // The address map of the user may have sent a command to the node meanwhile.
   const auto [entry, is_new] = sessions_.emplace(name, session);

@@ -69,7 +69,7 @@ void ClusterDiscovery::AskNext() {
     if (!discovery || event.kind != ConnectionEvent::Kind::kError) return;
     discovery->asked_[index].problem = event.error;
   };
-  const auto locator = std::make_shared<wire::FixedLocator>(candidates_[index].endpoint);
+  const auto locator = std::make_shared<core::FixedLocator>(candidates_[index].endpoint);
   asked_.push_back({std::make_shared<wire::Session>(executor_, session_, locator, std::move(sink)),
                     absl::UnavailableError(locator->name() + ": no answer yet")});
   ++under_way_;

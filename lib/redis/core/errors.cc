@@ -108,10 +108,10 @@ namespace {
 // The payload is the text of the server's error, cleaned.
 constexpr char kErrorUrl[] = "holdfast/redis_error";
 
-// The payload is one of the two below.
+// The payload is one of the two remarks below, with which the message ends.
 constexpr char kDeliveryUrl[] = "holdfast/redis_delivery";
-constexpr char kNotSent[] = "not sent";
-constexpr char kMayBeExecuted[] = "may have been executed";
+constexpr char kNotSent[] = "; the command was not sent";
+constexpr char kMayBeExecuted[] = "; the command may have been executed";
 
 // The most bytes of an error reply that a message repeats.
 constexpr std::size_t kLongest = 500;
@@ -198,7 +198,7 @@ bool HasDelivery(const absl::Status& status, std::string_view delivery) {
 }
 
 absl::Status WithDelivery(absl::StatusCode code, const std::string& message, const char* delivery) {
-  absl::Status status(code, message);
+  absl::Status status(code, message + delivery);
   status.SetPayload(kDeliveryUrl, absl::Cord(delivery));
   return status;
 }
@@ -230,7 +230,7 @@ absl::Status ErrorReplyStatus(std::string_view error_reply) {
 }
 
 absl::Status NotSent(absl::StatusCode code, const std::string& why) {
-  return WithDelivery(code, why + "; the command was not sent", kNotSent);
+  return WithDelivery(code, why, kNotSent);
 }
 
 absl::Status NotSent(const absl::Status& why) {
@@ -238,7 +238,12 @@ absl::Status NotSent(const absl::Status& why) {
 }
 
 absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why) {
-  return WithDelivery(code, why + "; the command may have been executed", kMayBeExecuted);
+  return WithDelivery(code, why, kMayBeExecuted);
+}
+
+absl::Status WithoutDelivery(const absl::Status& status) {
+  const std::size_t remark = status.GetPayload(kDeliveryUrl).value_or(absl::Cord()).size();
+  return absl::Status(status.code(), status.message().substr(0, status.message().size() - remark));
 }
 
 absl::Status Reworded(const absl::Status& status, absl::StatusCode code,

@@ -65,6 +65,9 @@ absl::Status NotSent(const absl::Status& why);
 // remark that says so.
 absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why);
 
+// Undoes NotSent() or MayBeExecuted().
+absl::Status WithoutDelivery(const absl::Status& status);
+
 // An error with this code and message, and with the payloads of `status`, which GetRedisError() and
 // similar functions read.
 absl::Status Reworded(const absl::Status& status, absl::StatusCode code,

@@ -10,6 +10,14 @@
 namespace holdfast::core {
 namespace {
 
+// A master that is cut off, or was replaced on purpose, may not notice for a long time.
+constexpr milliseconds kRecheckInterval{2'000};
+
+struct MasterRequest {
+  MasterVote vote;
+  Locator::Located done;  // Empty once it was called.
+};
+
 absl::Status CheckGroupName(const std::string& name) {
   const auto is_plain = [](char c) { return c > ' ' && c <= '~'; };
   if (!name.empty() && name.size() <= kMaxGroupNameBytes && std::ranges::all_of(name, is_plain)) {
@@ -108,6 +116,93 @@ absl::Status MasterVote::Failure() const {
       absl::StrCat(majority(), " of ", sentinels_, " Sentinels must name the same master", details);
   if (sentinels_ - unfit < majority()) return absl::FailedPreconditionError(text);
   return absl::UnavailableError(text);
+}
+
+MasterLocator::MasterLocator(Endpoint data, NodeAddressMap node_address, std::size_t sentinels,
+                             std::unique_ptr<Alarm> alarm)
+    : data_(std::move(data)),
+      node_address_(std::move(node_address)),
+      sentinels_(sentinels),
+      alarm_(std::move(alarm)) {}
+
+std::string MasterLocator::pending() const {
+  return "still connecting: too few Sentinels have answered; check their addresses, and whether "
+         "they use TLS (rediss://)";
+}
+
+void MasterLocator::Locate(TimePoint deadline, Located done) {
+  active_ = true;
+  AskAllSentinels(/*counts=*/true, deadline, std::move(done));
+}
+
+// F6: each call sends its own requests, because the answer must be newer than the call.
+void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located done) {
+  const auto request = std::make_shared<MasterRequest>(
+      MasterRequest{MasterVote(name(), sentinels_), std::move(done)});
+  const auto answered = [weak = weak_from_this(), request, counts](absl::StatusOr<GroupView> view) {
+    const auto self = weak.lock();
+    if (!self || !request->done) return;
+    request->vote.Add(std::move(view));
+    const auto result = request->vote.Result();
+    if (!result) return;
+    if (counts && result->ok()) self->view_ = **result;
+    std::exchange(request->done, nullptr)(self->ApplyVote(*result));
+  };
+  for (std::size_t i = 0; i < sentinels_; ++i) AskSentinel(i, counts, deadline, answered);
+}
+
+absl::StatusOr<Endpoint> MasterLocator::ApplyVote(const absl::StatusOr<GroupView>& result) {
+  if (!result.ok()) {
+    // The options were right before, so the Sentinels are probably being set up again.
+    return view_ ? absl::UnavailableError(result.status().message()) : result.status();
+  }
+  // The user's map gets no password, and cannot turn TLS off.
+  Endpoint address = {.host = result->master.host, .port = result->master.port};
+  address.tls = data_.tls;
+  if (node_address_) address = node_address_(address);
+  Endpoint master = data_;
+  master.host = address.host;
+  master.port = address.port;
+  master.unix_socket = address.unix_socket;
+  EndLinksToOthers(master);
+  return master;
+}
+
+void MasterLocator::EndLinksToOthers(const Endpoint& master) {
+  // A copy, because the owner of a link that ends may connect again at once.
+  for (const std::weak_ptr<LinkBase>& weak : std::vector(links_)) {
+    const std::shared_ptr<LinkBase> link = weak.lock();
+    if (link == nullptr || link->endpoint().name() == master.name()) continue;
+    link->Fail({Vote::kDown, "fail-over: the Sentinels name " + master.name() + " as the master"});
+  }
+}
+
+void MasterLocator::Track(const std::shared_ptr<LinkBase>& link) {
+  std::erase_if(links_, [](const std::weak_ptr<LinkBase>& other) { return other.expired(); });
+  if (links_.empty()) ScheduleRecheck();
+  links_.push_back(link);
+}
+
+// Without a majority of Sentinels, the connections stay where they are.
+void MasterLocator::Recheck() {
+  if (!active_ || std::exchange(rechecking_, true)) return;
+  AskAllSentinels(/*counts=*/false, alarm_->Now() + kRecheckInterval,
+                  [this](const absl::StatusOr<Endpoint>&) {
+                    rechecking_ = false;
+                    if (active_) ScheduleRecheck();
+                  });
+}
+
+void MasterLocator::ScheduleRecheck() {
+  alarm_->Set(kRecheckInterval, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Recheck();
+  });
+}
+
+void MasterLocator::Stop() {
+  active_ = false;
+  alarm_->Cancel();
+  links_.clear();
 }
 
 }  // namespace holdfast::core

@@ -3,15 +3,17 @@
 #define HOLDFAST_REDIS_CORE_SENTINEL_H_
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/environment.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/sentinel.h"
-#include "redis/core/node_address.h"
+#include "redis/core/locator.h"
 
 namespace holdfast::core {
 
@@ -24,15 +26,6 @@ absl::StatusOr<std::vector<Endpoint>> CheckSentinelGroup(const SentinelGroup& gr
 // Returns the login, database and TLS setting of the data servers. The host is the group's name,
 // and the port is 0.
 Endpoint DataEndpointOf(const SentinelGroup& group);
-
-// A group as one Sentinel sees it, or as a majority does.
-struct GroupView {
-  NodeAddress master = {};
-  // Both counts include dead ones, until SENTINEL RESET.
-  int servers = 1;
-  int sentinels = 1;
-  int named_sentinels = 1;  // In the client's options.
-};
 
 // Counts the answers of the Sentinels to one request. A single answer is not enough, because a
 // Sentinel that was cut off still names the old master.
@@ -57,6 +50,44 @@ class MasterVote {
   const std::size_t sentinels_;
   std::vector<GroupView> views_;
   std::vector<absl::Status> errors_;
+};
+
+// Finds the master of a group, and ends the links to a master that was replaced. A subclass
+// transports the requests. Must be created by std::make_shared.
+class MasterLocator : public Locator, public std::enable_shared_from_this<MasterLocator> {
+ public:
+  // `data` is the result of DataEndpointOf().
+  MasterLocator(Endpoint data, NodeAddressMap node_address, std::size_t sentinels,
+                std::unique_ptr<Alarm> alarm);
+
+  void Locate(TimePoint deadline, Located done) override;
+  std::string name() const override { return data_.host; }
+  std::string pending() const override;
+  std::optional<GroupView> group() const override { return view_; }
+  void Track(const std::shared_ptr<LinkBase>& link) override;
+  void Recheck() override;
+  void Stop() override;
+
+ protected:
+  // Calls `done` once, by `deadline`, but not inside this call. With `counts`, also asks for the
+  // numbers of servers and Sentinels.
+  using Answered = absl::AnyInvocable<void(absl::StatusOr<GroupView>)>;
+  virtual void AskSentinel(std::size_t index, bool counts, TimePoint deadline, Answered done) = 0;
+
+ private:
+  void AskAllSentinels(bool counts, TimePoint deadline, Located done);
+  absl::StatusOr<Endpoint> ApplyVote(const absl::StatusOr<GroupView>& result);
+  void EndLinksToOthers(const Endpoint& master);
+  void ScheduleRecheck();
+
+  const Endpoint data_;
+  const NodeAddressMap node_address_;
+  const std::size_t sentinels_;
+  const std::unique_ptr<Alarm> alarm_;
+  std::optional<GroupView> view_;  // The last one that a majority agreed on.
+  std::vector<std::weak_ptr<LinkBase>> links_;
+  bool active_ = false;  // From Locate() until Stop().
+  bool rechecking_ = false;
 };
 
 }  // namespace holdfast::core

@@ -17,9 +17,6 @@ namespace {
 using core::NodeProblem;
 using core::TimePoint;
 
-// The reply to INFO is large on servers with many features and databases.
-constexpr core::ReplyLimits kHandshakeLimits = {.bytes = 4 * 1024 * 1024};
-
 // A server that expects TLS may answer plain text with an alert, which starts with this byte. No
 // reply starts with it.
 constexpr char kTlsAlert = 21;
@@ -58,8 +55,9 @@ Link::Link(const asio::any_io_executor& executor, LinkOptions options, Owner& ow
       options_(std::move(options)),
       owner_(&owner),
       polls_(options_.polls ? options_.polls : std::make_shared<net::PollSet>(executor)),
-      timer_(executor),
-      pipeline_(kHandshakeLimits) {}
+      timer_(executor) {
+  command_timeout_ = options_.command_timeout;
+}
 
 void Link::Start(const Endpoint& endpoint, std::optional<core::LoginOptions> login) {
   endpoint_ = endpoint;
@@ -148,7 +146,7 @@ void Link::OnLogin(core::Tag tag, core::ReplyView reply) {
     case core::Login::State::kUnderWay:
       return;
     case core::Login::State::kDone:
-      SetReady();
+      SetReady(command_timeout_);
       return owner_->OnLoggedIn();
     case core::Login::State::kNotYet:
       return LogInLater();
@@ -275,7 +273,7 @@ void Link::Receive(std::string_view bytes) {
 void Link::OnReply(core::Tag tag, core::ReplyView reply) {
   if (phase_ == Phase::kAuthenticating)
     return Authenticate(link_login_->OnReply(reply, net::Now()));
-  if (phase_ == Phase::kReady && tag == LinkLogin::kTag) {
+  if (phase_ == Phase::kReady && tag == core::kLinkTag) {
     if (link_login_->OnRenewed(reply, net::Now())) return;
     return Fail({Vote::kDown, "the new login is in doubt: " + core::Printable(reply.text())});
   }
@@ -292,7 +290,7 @@ void Link::OnPush(core::ReplyView reply) {
 }
 
 void Link::OnNoReply(core::Tag tag) {
-  if (owner_ != nullptr && tag != LinkLogin::kTag) owner_->OnNoReply(tag);
+  if (owner_ != nullptr && tag != core::kLinkTag) owner_->OnNoReply(tag);
 }
 
 // One timer watches the connection attempt, and then the oldest unanswered command. It is not set

@@ -20,6 +20,7 @@
 #include "net/system.h"
 #include "net/tls.h"
 #include "redis/core/auth.h"
+#include "redis/core/locator.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/resp.h"
 #include "redis/wire/login.h"
@@ -39,74 +40,25 @@ struct LinkOptions {
   net::Shortcut shortcut = {};               // Only for in-memory nodes.
 };
 
-// Connects, sets up TLS if the endpoint asks for it, logs in, and moves the bytes of a pipeline.
-// Each connection attempt needs a new link. Lives on one strand, `executor`, as does its owner.
-// Before the owner is destroyed it must have called Detach() or received OnEnd().
-class Link final : public std::enable_shared_from_this<Link>,
+// A link on a socket: connects, sets up TLS if the endpoint asks for it, and logs in. Lives on one
+// strand, `executor`, as does its owner.
+class Link final : public core::LinkBase,
+                   public std::enable_shared_from_this<Link>,
                    private net::PollSet::Member,
                    private core::Pipeline::Receiver {
  public:
-  // Gets the replies, too.
-  class Owner : public core::Pipeline::Receiver {
-   public:
-    // The connection is open, but TLS or the login is not complete yet. `missing` is the problem if
-    // that never happens.
-    virtual void OnStillConnecting(core::NodeProblem /*missing*/) {}
-    // The connection is open. Now the link logs in, or the owner starts its own handshake.
-    virtual void OnOpen() {}
-    // The server is loading its data, or is busy with a script. The link will log in again in a
-    // moment.
-    virtual void OnNotYet(const core::NodeProblem& /*problem*/) {}
-    // The link has logged in, and is ready for commands.
-    virtual void OnLoggedIn() {}
-    // Called before each write: the last moment to add commands to it.
-    virtual void BeforeWrite() {}
-    // The credentials have changed, and the connection cannot log in again, because it receives
-    // pushes. The owner must replace the link.
-    virtual void OnLoginOutdated() {}
-    // The connection has ended. OnNoReply() follows for each unanswered command, unless the link
-    // was not ready yet.
-    virtual void OnEnd(core::NodeProblem problem) = 0;
-
-   protected:
-    ~Owner() = default;
-  };
-
   Link(const asio::any_io_executor& executor, LinkOptions options, Owner& owner);
 
-  // Connects, and logs in with `login`. Without `login` the owner does its own handshake from
-  // OnOpen() on, and ends it with SetReady().
-  void Start(const Endpoint& endpoint, std::optional<core::LoginOptions> login = {});
+  void Start(const Endpoint& endpoint, std::optional<core::LoginOptions> login) override;
+  void SetReady(core::milliseconds command_timeout) override;
+  void ScheduleFlush() override;
+  void SetAwaited(bool awaited) override;
+  void Fail(core::NodeProblem problem) override;
+  void Detach() override;
+  std::string address() const override { return dialer_->dialed().address; }
+  bool has_more_addresses() const override { return dialer_->dialed().has_more; }
 
-  // Ends the owner's handshake. From now on each command has `command_timeout` for its reply.
-  void SetReady() { SetReady(options_.command_timeout); }
-  void SetReady(core::milliseconds command_timeout);
-
-  // Add commands here, and call ScheduleFlush().
-  core::Pipeline& pipeline() { return pipeline_; }
-
-  // Writes all added commands in one piece at the end of the turn (PollSet).
-  void ScheduleFlush();
-
-  // Whether the loop wakes up for received bytes (PollSet::SetAwaited). Has no effect before the
-  // link is ready.
-  void SetAwaited(bool awaited);
-
-  // Valid from Start() on, also after the end of the link.
-  const net::Dialed& dialed() const { return dialer_->dialed(); }
-
-  // From OnOpen() on, this has the login that the handshake must send.
-  const Endpoint& endpoint() const { return endpoint_; }
-
-  // The deadline of the handshake.
-  core::TimePoint connect_deadline() const { return connect_deadline_; }
-
-  // Ends the connection, and calls OnEnd() with this problem.
-  void Fail(core::NodeProblem problem);
-
-  // Ends the connection without calling the owner.
-  void Detach();
-  // The same, but the server sees the connection open for as long as the caller keeps the socket.
+  // As Detach(), but the server sees the connection open while the caller keeps the socket.
   net::UniqueFd DetachSocket();
 
  private:
@@ -159,7 +111,6 @@ class Link final : public std::enable_shared_from_this<Link>,
   Owner* owner_;  // Null after Detach().
 
   Phase phase_ = Phase::kDialing;
-  Endpoint endpoint_;
   std::optional<core::LoginOptions> login_options_;
   std::optional<LinkLogin> link_login_;  // Only with `LinkOptions::logins`.
   core::Login login_;
@@ -168,10 +119,7 @@ class Link final : public std::enable_shared_from_this<Link>,
   const std::shared_ptr<net::PollSet> polls_;
   net::UniqueFd socket_;
   asio::steady_timer timer_;
-  core::TimePoint connect_deadline_;
-  core::milliseconds command_timeout_{0};
   std::optional<net::TlsSession> tls_;
-  core::Pipeline pipeline_;
   std::string secured_;  // Encrypted bytes that are to be written.
   std::string secured_writing_;
   std::string_view unwritten_;  // The rest of a piece that the socket had no room for.

@@ -256,7 +256,7 @@ LinkLogin::State LinkLogin::Advance(core::TimePoint now, core::TimePoint deadlin
   const Endpoint endpoint = With(**answer);
   if (!HasLogin(endpoint)) return Finish({});
   sent_ = **answer;
-  core::PushAuth(pipeline_, kTag, endpoint, deadline);
+  core::PushAuth(pipeline_, core::kLinkTag, endpoint, deadline);
   return State::kSent;
 }
 
@@ -303,10 +303,10 @@ bool LinkLogin::Renew(core::TimePoint now, core::TimePoint deadline) {
   }
   if (latest.login == refused_ && now < retry_at_) return true;
   sent_ = latest.login;
-  core::PushAuth(pipeline_, kTag, With(latest.login), deadline);
+  core::PushAuth(pipeline_, core::kLinkTag, With(latest.login), deadline);
   // Redis 8.8 does not answer a refused AUTH while earlier replies are still unsent.
   // Without this PING, each later reply would then be taken for that of the command before it.
-  pipeline_.Command(kTag, {{"PING"}}, deadline);
+  pipeline_.Command(core::kLinkTag, {{"PING"}}, deadline);
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include "holdfast/endpoint.h"
 #include "holdfast/sentinel.h"
 #include "redis/core/auth.h"
+#include "redis/core/locator.h"
 #include "redis/core/pipeline.h"
 
 namespace holdfast::wire {
@@ -73,9 +74,6 @@ class LoginSource {
 // The first AUTH has a round trip of its own, so that a refusal can be followed by a second try.
 class LinkLogin {
  public:
-  // The tag of this class's commands, which no owner of a link uses.
-  static constexpr core::Tag kTag = static_cast<core::Tag>(-3);
-
   enum class State {
     kFetching,  // Call Advance() again by `next()`.
     kSent,      // Flush the pipeline, and pass the reply to OnReply().
@@ -122,6 +120,12 @@ class LinkLogin {
   int refusals_ = 0;
   core::TimePoint retry_at_ = core::kLongAgo;  // For `refused_`, on an open connection.
   core::NodeProblem problem_;
+};
+
+// How connections reach a server. `logins` is for `LinkOptions::logins`.
+struct Route {
+  std::shared_ptr<core::Locator> locator;
+  std::shared_ptr<LoginSource> logins = {};
 };
 
 }  // namespace holdfast::wire

@@ -17,7 +17,7 @@ CommandBatch MakeUnit(Request request) {
 }
 
 SingleRouter::SingleRouter(const asio::any_io_executor& executor, const SessionOptions& options,
-                           std::shared_ptr<Locator> locator, EventSink on_event)
+                           std::shared_ptr<core::Locator> locator, EventSink on_event)
     : executor_(executor), locator_(std::move(locator)), on_event_(std::move(on_event)) {
   auto sink = [this](ConnectionEvent event) { OnEvent(std::move(event)); };
   session_ = std::make_shared<Session>(executor, options, locator_, std::move(sink));

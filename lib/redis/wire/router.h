@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "holdfast/command.h"
 #include "holdfast/endpoint.h"
-#include "redis/wire/locator.h"
+#include "redis/core/locator.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::wire {
@@ -43,7 +43,7 @@ enum class Outage { kNone, kPartial, kTotal };
 
 // Stays alive while requests are under way. Lives on one strand, as do its callbacks, which never
 // run inside the call that they belong to.
-class Router : public Locator {
+class Router : public core::Locator {
  public:
   virtual void Start() = 0;
   virtual void Execute(Request request) = 0;
@@ -74,7 +74,7 @@ class Router : public Locator {
 class SingleRouter final : public Router {
  public:
   SingleRouter(const asio::any_io_executor& executor, const SessionOptions& options,
-               std::shared_ptr<Locator> locator, EventSink on_event);
+               std::shared_ptr<core::Locator> locator, EventSink on_event);
 
   void Start() override { session_->Start(); }
   void Execute(Request request) override;
@@ -83,7 +83,7 @@ class SingleRouter final : public Router {
   void Nodes(core::TimePoint deadline, Listed done) override;
   void Quit(absl::AnyInvocable<void()> done) override;
   void Disconnect() override;
-  void Track(const std::shared_ptr<Link>& link) override { locator_->Track(link); }
+  void Track(const std::shared_ptr<core::LinkBase>& link) override { locator_->Track(link); }
   bool is_open() const override { return session_->is_open(); }
   bool is_connected() const override { return session_->is_connected(); }
   bool is_ready() const override { return session_->is_ready(); }
@@ -93,7 +93,7 @@ class SingleRouter final : public Router {
   void OnEvent(ConnectionEvent event);
 
   const asio::any_io_executor executor_;
-  const std::shared_ptr<Locator> locator_;
+  const std::shared_ptr<core::Locator> locator_;
   const EventSink on_event_;
   std::shared_ptr<Session> session_;
   std::vector<absl::AnyInvocable<void()>> on_end_;

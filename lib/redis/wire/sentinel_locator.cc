@@ -2,28 +2,23 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
 #include "base/text.h"
+#include "net/async.h"
 #include "redis/core/errors.h"
 #include "redis/core/resp.h"
+#include "redis/wire/session.h"
 
 namespace holdfast::wire {
 namespace {
-
-// A master that is cut off, or was replaced on purpose, may not notice for a long time.
-constexpr core::milliseconds kRecheckInterval{2'000};
 
 // A Sentinel has no vote while the client is not connected to it, so the pauses are short.
 constexpr core::milliseconds kLeastSentinelPause{50};
 constexpr core::milliseconds kLongestSentinelPause{1'000};
 constexpr std::size_t kMaxSentinelRequests = 10'000;
-
-struct MasterRequest {
-  core::MasterVote vote;
-  Locator::Located done;  // Empty once it was called.
-};
 
 CommandBatch AskForGroup(std::string_view name, bool counts, core::TimePoint deadline) {
   constexpr std::string_view kSubcommands[] = {"GET-MASTER-ADDR-BY-NAME", "MASTER", "REPLICAS"};
@@ -67,17 +62,55 @@ absl::StatusOr<core::GroupView> ReadGroupView(const Replies& replies) {
   return view;
 }
 
-absl::StatusOr<core::GroupView> GroupViewOf(const Endpoint& sentinel,
+absl::StatusOr<core::GroupView> GroupViewOf(const std::string& sentinel,
                                             const absl::StatusOr<Replies>& replies) {
-  if (!replies.ok()) {
-    // Whether the command was sent does not matter here.
-    const absl::string_view why = replies.status().message();
-    return absl::Status(replies.status().code(), why.substr(0, why.rfind("; the command ")));
-  }
+  if (!replies.ok()) return detail::WithoutDelivery(replies.status());
   absl::StatusOr<core::GroupView> view = ReadGroupView(*replies);
-  if (!view.ok()) return detail::WithContext(sentinel.name(), view.status());
+  if (!view.ok()) return detail::WithContext(sentinel, view.status());
   return view;
 }
+
+class SentinelLocator final : public core::MasterLocator {
+ public:
+  SentinelLocator(const asio::any_io_executor& executor, SentinelSetup setup,
+                  SessionOptions options)
+      : MasterLocator(setup.data, setup.node_address, setup.sentinels.size(),
+                      std::make_unique<net::StrandAlarm>(executor)),
+        executor_(executor),
+        endpoints_(std::move(setup.sentinels)),
+        options_(std::move(options)) {}
+
+  void Stop() override {
+    MasterLocator::Stop();
+    for (const auto& session : std::exchange(sessions_, {})) session->Disconnect();
+  }
+
+ private:
+  void AskSentinel(std::size_t index, bool counts, core::TimePoint deadline,
+                   Answered done) override {
+    if (sessions_.empty()) Connect();
+    CommandBatch batch = AskForGroup(name(), counts, deadline);
+    batch.waiter.done = [sentinel = endpoints_[index].name(),
+                         done = std::move(done)](const absl::StatusOr<Replies>& replies) mutable {
+      done(GroupViewOf(sentinel, replies));
+    };
+    sessions_[index]->Send(std::move(batch));
+  }
+
+  void Connect() {
+    for (const Endpoint& sentinel : endpoints_) {
+      sessions_.push_back(std::make_shared<Session>(executor_, options_,
+                                                    std::make_shared<core::FixedLocator>(sentinel),
+                                                    [](const ConnectionEvent&) {}));
+      sessions_.back()->Start();
+    }
+  }
+
+  const asio::any_io_executor executor_;
+  const std::vector<Endpoint> endpoints_;
+  const SessionOptions options_;
+  std::vector<std::shared_ptr<Session>> sessions_;  // Empty, or one for each Sentinel.
+};
 
 }  // namespace
 
@@ -96,113 +129,19 @@ absl::StatusOr<SentinelSetup> SentinelSetup::Of(const SentinelGroup& group, cons
       .sentinel_logins = LoginSource::For(group.sentinel_credentials, sentinels->front())};
 }
 
-SentinelLocator::SentinelLocator(const asio::any_io_executor& executor, SentinelSetup setup,
-                                 const LinkOptions& link, const std::string& client_name)
-    : executor_(executor),
-      setup_(std::move(setup)),
-      options_{.link = link,
-               .login = {.client_name = client_name},
-               .reconnect = ReconnectWithBackoff(kLeastSentinelPause, kLongestSentinelPause),
-               .keep_queued = false,
-               .max_queued = kMaxSentinelRequests},
-      timer_(executor) {
-  options_.link.tls = setup_.sentinel_tls;
-  options_.link.logins = setup_.sentinel_logins;
-  options_.link.reply_limits = {};
-}
-
-std::string SentinelLocator::pending() const {
-  return "still connecting: too few Sentinels have answered; check their addresses, and whether "
-         "they use TLS (rediss://)";
-}
-
-void SentinelLocator::Connect() {
-  for (const Endpoint& sentinel : setup_.sentinels) {
-    sessions_.push_back(std::make_shared<Session>(executor_, options_,
-                                                  std::make_shared<FixedLocator>(sentinel),
-                                                  [](const ConnectionEvent&) {}));
-    sessions_.back()->Start();
-  }
-}
-
-void SentinelLocator::Locate(core::TimePoint deadline, Located done) {
-  Ask(/*counts=*/true, deadline, std::move(done));
-}
-
-// Each call sends its own request, because the caller relies on an answer that is newer than the
-// call (F6).
-void SentinelLocator::Ask(bool counts, core::TimePoint deadline, Located done) {
-  if (sessions_.empty()) Connect();
-  const auto request = std::make_shared<MasterRequest>(
-      MasterRequest{core::MasterVote(name(), sessions_.size()), std::move(done)});
-  for (std::size_t i = 0; i < sessions_.size(); ++i) {
-    CommandBatch unit = AskForGroup(name(), counts, deadline);
-    unit.waiter.done = [weak = weak_from_this(), request, counts,
-                        i](const absl::StatusOr<Replies>& replies) {
-      const auto self = weak.lock();
-      if (!self || !request->done) return;
-      request->vote.Add(GroupViewOf(self->setup_.sentinels[i], replies));
-      const auto result = request->vote.Result();
-      if (!result) return;
-      if (counts && result->ok()) self->view_ = **result;
-      std::exchange(request->done, nullptr)(self->Accept(*result));
-    };
-    sessions_[i]->Send(std::move(unit));
-  }
-}
-
-absl::StatusOr<Endpoint> SentinelLocator::Accept(const absl::StatusOr<core::GroupView>& result) {
-  if (!result.ok()) {
-    // The options were right before, so the Sentinels are probably being set up again.
-    return view_ ? absl::UnavailableError(result.status().message()) : result.status();
-  }
-  // The user's map gets no password, and cannot turn TLS off.
-  Endpoint address = {.host = result->master.host, .port = result->master.port};
-  address.tls = setup_.data.tls;
-  if (setup_.node_address) address = setup_.node_address(address);
-  Endpoint master = setup_.data;
-  master.host = address.host;
-  master.port = address.port;
-  master.unix_socket = address.unix_socket;
-  LeaveFor(master);
-  return master;
-}
-
-void SentinelLocator::LeaveFor(const Endpoint& master) {
-  // A copy, because the owner of a link that ends may connect again at once.
-  for (const std::weak_ptr<Link>& weak : std::vector(links_)) {
-    const std::shared_ptr<Link> link = weak.lock();
-    if (link == nullptr || link->endpoint().name() == master.name()) continue;
-    link->Fail({Vote::kDown, "fail-over: the Sentinels name " + master.name() + " as the master"});
-  }
-}
-
-void SentinelLocator::Track(const std::shared_ptr<Link>& link) {
-  std::erase_if(links_, [](const std::weak_ptr<Link>& other) { return other.expired(); });
-  if (links_.empty()) RecheckLater();
-  links_.push_back(link);
-}
-
-// Without a majority of Sentinels, the connections stay where they are.
-void SentinelLocator::Recheck() {
-  if (sessions_.empty() || std::exchange(rechecking_, true)) return;
-  Ask(/*counts=*/false, net::Now() + kRecheckInterval, [this](const absl::StatusOr<Endpoint>&) {
-    rechecking_ = false;
-    if (!sessions_.empty()) RecheckLater();
-  });
-}
-
-void SentinelLocator::RecheckLater() {
-  timer_.expires_after(kRecheckInterval);
-  timer_.async_wait([weak = weak_from_this()](asio::error_code error) {
-    if (const auto self = weak.lock(); self && !error) self->Recheck();
-  });
-}
-
-void SentinelLocator::Stop() {
-  timer_.cancel();
-  links_.clear();
-  for (const auto& session : std::exchange(sessions_, {})) session->Disconnect();
+std::shared_ptr<core::Locator> MakeSentinelLocator(const asio::any_io_executor& executor,
+                                                   SentinelSetup setup, const LinkOptions& link,
+                                                   const std::string& client_name) {
+  SessionOptions options = {
+      .link = link,
+      .login = {.client_name = client_name},
+      .reconnect = ReconnectWithBackoff(kLeastSentinelPause, kLongestSentinelPause),
+      .keep_queued = false,
+      .max_queued = kMaxSentinelRequests};
+  options.link.tls = setup.sentinel_tls;
+  options.link.logins = setup.sentinel_logins;
+  options.link.reply_limits = {};
+  return std::make_shared<SentinelLocator>(executor, std::move(setup), std::move(options));
 }
 
 }  // namespace holdfast::wire

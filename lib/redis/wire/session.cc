@@ -56,7 +56,7 @@ ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback wait
 }
 
 Session::Session(const asio::any_io_executor& executor, SessionOptions options,
-                 std::shared_ptr<Locator> locator, EventSink on_event)
+                 std::shared_ptr<core::Locator> locator, EventSink on_event)
     : executor_(executor),
       options_(std::move(options)),
       locator_(std::move(locator)),
@@ -107,7 +107,7 @@ void Session::OnNotYet(const core::NodeProblem& problem) {
 }
 
 void Session::OnLoggedIn() {
-  const bool has_choice = link_->dialed().has_more || locator_->group();
+  const bool has_choice = link_->has_more_addresses() || locator_->group();
   if (!options_.follows_master || !has_choice) return SetReady();
   core::PushCommand(link_->pipeline(), 0, net::Now() + options_.link.command_timeout,
                     {"INFO", "replication"});
@@ -117,8 +117,8 @@ void Session::OnLoggedIn() {
 // A server that does not report its role is taken for a master.
 void Session::OnRole(core::ReplyView reply) {
   if (reply.text().find("\nrole:slave") == std::string_view::npos) return SetReady();
-  if (!link_->dialed().has_more) return link_->Fail({Vote::kDown, "it is a replica"});
-  replicas_.push_back(link_->dialed().address);
+  if (!link_->has_more_addresses()) return link_->Fail({Vote::kDown, "it is a replica"});
+  replicas_.push_back(link_->address());
   link_->Detach();
   Dial();
 }

@@ -25,8 +25,8 @@
 #include "holdfast/reply.h"
 #include "redis/core/auth.h"
 #include "redis/core/errors.h"
+#include "redis/core/locator.h"
 #include "redis/wire/link.h"
-#include "redis/wire/locator.h"
 
 namespace holdfast::wire {
 
@@ -85,7 +85,7 @@ struct SessionOptions {
 class Session final : public std::enable_shared_from_this<Session>, private Link::Owner {
  public:
   Session(const asio::any_io_executor& executor, SessionOptions options,
-          std::shared_ptr<Locator> locator, EventSink on_event);
+          std::shared_ptr<core::Locator> locator, EventSink on_event);
   ~Session();
 
   void Start();
@@ -161,7 +161,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
 
   const asio::any_io_executor executor_;
   const SessionOptions options_;
-  const std::shared_ptr<Locator> locator_;
+  const std::shared_ptr<core::Locator> locator_;
   const EventSink on_event_;
 
   std::atomic<State> state_ = State::kIdle;

@@ -29,7 +29,7 @@ SessionOptions ForPushes(SessionOptions options) {
 }  // namespace
 
 Subscriber::Subscriber(const asio::any_io_executor& executor, const SessionOptions& options,
-                       std::shared_ptr<Locator> locator, bool sharded)
+                       std::shared_ptr<core::Locator> locator, bool sharded)
     : executor_(executor),
       options_(ForPushes(options)),
       locator_(std::move(locator)),

@@ -17,9 +17,9 @@
 #include "base/time.h"
 #include "holdfast/endpoint.h"
 #include "holdfast/subscription.h"
+#include "redis/core/locator.h"
 #include "redis/core/subscriptions.h"
 #include "redis/wire/link.h"
-#include "redis/wire/locator.h"
 #include "redis/wire/session.h"
 
 namespace holdfast::wire {
@@ -40,7 +40,7 @@ class Subscriber final : public std::enable_shared_from_this<Subscriber>, privat
  public:
   // The channels of a cluster's slot are `sharded`: only its master has them.
   Subscriber(const asio::any_io_executor& executor, const SessionOptions& options,
-             std::shared_ptr<Locator> locator, bool sharded = false);
+             std::shared_ptr<core::Locator> locator, bool sharded = false);
   ~Subscriber();
 
   // Calls `done` once, by `deadline`: with OK when all channels are confirmed; with an error after
@@ -101,7 +101,7 @@ class Subscriber final : public std::enable_shared_from_this<Subscriber>, privat
 
   const asio::any_io_executor executor_;
   const SessionOptions options_;
-  const std::shared_ptr<Locator> locator_;
+  const std::shared_ptr<core::Locator> locator_;
 
   State state_ = State::kIdle;
   absl::Status end_;         // Not OK after End().

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "redis/core/resp.h"
 
 namespace holdfast::core {
 namespace {
@@ -373,6 +374,28 @@ void RedisModel::HGetAll(const Call& call) {
     call.reply.AddText(array, ReplyType::kString, name);
     call.reply.AddText(array, ReplyType::kString, value);
   }
+}
+
+void AppendReply(std::string& out, ReplyView reply) {
+  switch (reply.type()) {
+    case ReplyType::kNil:
+      out += "$-1";
+      break;
+    case ReplyType::kInteger:
+      out += ":" + std::to_string(reply.integer());
+      break;
+    case ReplyType::kStatus:
+    case ReplyType::kError:
+      out.append(reply.is_error() ? "-" : "+").append(reply.text());
+      break;
+    case ReplyType::kString:
+      return AppendArguments(out, {{reply.text()}});
+    case ReplyType::kArray:
+      AppendCount(out, reply.size());
+      for (const ReplyView element : reply) AppendReply(out, element);
+      return;
+  }
+  out += "\r\n";
 }
 
 }  // namespace holdfast::core

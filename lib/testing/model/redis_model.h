@@ -147,6 +147,9 @@ class RedisModel {
   std::string run_id_;
 };
 
+// Appends `reply` as a server sends it.
+void AppendReply(std::string& out, ReplyView reply);
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_TESTING_MODEL_REDIS_MODEL_H_

@@ -118,9 +118,9 @@ TEST(HeartbeatTest, ServerThatSleptForTheNodeTimeoutIsStale) {
 
 TEST(HeartbeatTest, BoundsWhatIsUnansweredToHalfTheNodeTimeout) {
   const Heartbeat heartbeat(8s, kStart);
-  EXPECT_EQ(heartbeat.Bound(5s), 4s);
-  EXPECT_EQ(heartbeat.Bound(300ms), 300ms);
-  EXPECT_EQ(Heartbeat(10ms, kStart).Bound(5s), 50ms);
+  EXPECT_EQ(heartbeat.CapCommandTimeout(5s), 4s);
+  EXPECT_EQ(heartbeat.CapCommandTimeout(300ms), 300ms);
+  EXPECT_EQ(Heartbeat(10ms, kStart).CapCommandTimeout(5s), 50ms);
 }
 
 TEST(HeartbeatTest, AnswerToNothingIsIgnored) {

@@ -1,6 +1,5 @@
 // When a release offers the pause for polling clients (docs/protocol.md, Polling clients).
 #include "core/suite.h"
-#include "lock/core/nodes/earlier_releases.h"
 
 namespace holdfast::core::pollers_test {
 namespace {
@@ -91,31 +90,6 @@ TEST(PollersTest, OnlyARefusedCallerThatWillNotQueueSaysThatItPolls) {
   EXPECT_EQ(fence_of_undo({.wait = 5s, .fair = false}), "polls");
   EXPECT_EQ(fence_of_undo({.wait = 5s, .max_attempts = 3}), "polls");
   EXPECT_EQ(fence_of_undo({.wait = 5s}), "0");
-}
-
-TEST(PollersTest, NoScriptOfThisVersionCountsAsThatOfAnEarlierRelease) {
-  for (const Script* script : {&kAcquireScript, &kAcquireAllScript, &kShareAcquireScript}) {
-    EXPECT_EQ(std::ranges::count(EarlierReleaseCheck::kCommand, script->sha1), 0) << script->name;
-  }
-}
-
-TEST(PollersTest, TheCheckForEarlierReleasesIsRareAndErrsOnTheirSide) {
-  const auto read = [](EarlierReleaseCheck& check, std::string_view bytes) {
-    ReplyReader reader;
-    reader.Feed(bytes);
-    return reader.Next() != ReplyReader::Result::kError && check.Read(reader.reply().root());
-  };
-  EarlierReleaseCheck check;
-  const TimePoint start;
-  EXPECT_TRUE(check.TakeTurn(start));
-  EXPECT_FALSE(check.TakeTurn(start + 999ms));
-  EXPECT_FALSE(read(check, "*2\r\n:0\r\n:0\r\n"));
-  EXPECT_TRUE(read(check, "*2\r\n:0\r\n:1\r\n"));
-  EXPECT_TRUE(read(check, "-BUSY a script runs\r\n"));
-  EXPECT_TRUE(check.TakeTurn(start + 1s));
-  EXPECT_TRUE(read(check, "-NOPERM no\r\n"));
-  EXPECT_FALSE(check.TakeTurn(start + 1min));
-  EXPECT_TRUE(check.TakeTurn(start + 2min));
 }
 
 }  // namespace

@@ -127,5 +127,12 @@ TEST(RedisErrorsTest, ContextKeepsWhatTheErrorTells) {
   EXPECT_EQ(GetRedisError(status)->message, "no memory");
 }
 
+TEST(DeliveryRemark, CanBeRemoved) {
+  const absl::Status why = absl::UnavailableError("silent");
+  EXPECT_EQ(detail::WithoutDelivery(why), why);
+  EXPECT_EQ(detail::WithoutDelivery(detail::NotSent(why)), why);
+  EXPECT_EQ(detail::WithoutDelivery(detail::MayBeExecuted(why.code(), "silent")), why);
+}
+
 }  // namespace
 }  // namespace holdfast::errors_test

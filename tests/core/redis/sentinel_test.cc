@@ -1,7 +1,6 @@
 #include "redis/core/sentinel.h"
 
 #include "core/suite.h"
-#include "lock/core/nodes/group_rules.h"
 
 namespace holdfast::core::sentinel_test {
 namespace {
@@ -98,14 +97,6 @@ TEST(GroupRulesTest, AWritingMasterNeedsAMajorityOfTheServers) {
     EXPECT_TRUE(refusal.empty() ? found.empty() : found.find(refusal) != std::string::npos)
         << servers << " servers: " << found;
   }
-}
-
-TEST(GroupRulesTest, TheOverlapCoversTheLongestSilence) {
-  const Greeting master = {.overlap = milliseconds(4'000), .group = GroupView()};
-  const Heartbeat heartbeat(GroupTimeout(master), TimePoint());
-  const TimePoint last = TimePoint() + GroupOverlap(master) - master.overlap;
-  EXPECT_FALSE(heartbeat.IsStale(last));
-  EXPECT_TRUE(heartbeat.IsStale(last + milliseconds(1)));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // Every kind of connection asks its locator before each try, and uses the answer.
-#include "redis/wire/locator.h"
+#include "redis/core/locator.h"
 
-#include "lock/connection.h"
+#include "lock/group.h"
 #include "redis/wire/session.h"
 #include "redis/wire/subscriber.h"
 #include "server/suite.h"
@@ -10,7 +10,7 @@ namespace holdfast::testing::locator_test {
 namespace {
 
 // Gives the answer that the test has set: inside the call, or in a later turn of the loop.
-struct TestLocator final : wire::Locator {
+struct TestLocator final : core::Locator {
   explicit TestLocator(asio::io_context& loop) : io(loop) {}
 
   void Locate(core::TimePoint, Located done) override {
@@ -26,7 +26,7 @@ struct TestLocator final : wire::Locator {
 };
 
 // Starts one connection, whose name on the server is "located", on a loop that the test runs.
-class LocatorTest : public ::testing::Test, public detail::Connection::Listener {
+class LocatorTest : public ::testing::Test, public core::NodeConnection::Listener {
  protected:
   LocatorTest() {
     options_.login.client_name = "located";
@@ -44,10 +44,11 @@ class LocatorTest : public ::testing::Test, public detail::Connection::Listener 
   }
 
   void StartConnection() {
-    connection_ = std::make_shared<detail::Connection>(
+    connection_ = detail::MakeConnection(
         io_.get_executor(), 0, locator_, "",
-        detail::ConnectionOptions{.client_name = "located", .link = options_.link}, *this);
-    connection_->Hurry(core::kNever);
+        detail::ConnectionOptions{.policy = {.client_name = "located"}, .link = options_.link},
+        *this);
+    connection_->ShortenBackoff(core::kNever);
     connection_->Start();
   }
   void StartSession() {
@@ -96,7 +97,7 @@ class LocatorTest : public ::testing::Test, public detail::Connection::Listener 
   asio::io_context io_;
   const std::shared_ptr<TestLocator> locator_ = std::make_shared<TestLocator>(io_);
   wire::SessionOptions options_;
-  std::shared_ptr<detail::Connection> connection_;
+  std::shared_ptr<core::NodeConnection> connection_;
   std::shared_ptr<wire::Session> session_;
   std::shared_ptr<wire::Subscriber> subscriber_;
   int connected_ = 0;

@@ -17,7 +17,7 @@ class NoticesTest : public ::testing::Test, public detail::Notices::Owner {
     io_.run_for(10ms);
   }
   void Listen(const std::string& channel) {
-    notices_->Listen(0, {std::make_shared<wire::FixedLocator>(*ParseUrl(server_.url())), channel});
+    notices_->Listen(0, {std::make_shared<core::FixedLocator>(*ParseUrl(server_.url())), channel});
   }
   void SetAcl(const std::string& rule) { server_.Command({"ACL", "SETUSER", "default", rule}); }
   void RunUntil(const std::function<bool()>& done) {

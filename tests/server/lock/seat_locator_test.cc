@@ -42,7 +42,7 @@ class Asker {
  private:
   asio::io_context io_;
   std::shared_ptr<detail::ClusterSeats> seats_;
-  std::shared_ptr<wire::Locator> locator_;
+  std::shared_ptr<core::Locator> locator_;
 };
 
 TEST(SeatLocator, FollowsASlotThatMoves) {

@@ -24,11 +24,50 @@ EngineOptions EngineOptionsOf(const Settings& settings, const std::string& owner
 
 GroupClient::GroupClient(Site& site, Group& group, int number)
     : site_(site),
+      group_(group),
       host_(site.NewHost("client " + std::to_string(number))),
-      connection_(site, group, host_, engine_, [this] { Work(); }),
-      engine_(EngineOptionsOf(site.settings, host_.name), connection_, *this, *this, site.now()) {
+      engine_(EngineOptionsOf(site.settings, host_.name), *this, *this, *this, site.now()) {
+  After(site_.UpTo(100ms), &GroupClient::Connect);
+}
+
+void GroupClient::Connect() {
+  const auto make_link = [this](LinkBase::Owner& owner, const std::vector<std::string>&) {
+    if (at_located) std::exchange(at_located, nullptr)();
+    return link_ = std::make_shared<ServerLink>(owner, site_, group_, host_);
+  };
+  NodeConnection::Io io = {std::make_shared<GroupLocator>(site_, group_, host_),
+                           site_.settings.timeout, std::make_unique<HostAlarm>(site_, host_),
+                           make_link};
+  connection_ = std::make_shared<NodeConnection>(0, "", ConnectionPolicy(), std::move(io), *this);
+  connection_->Start();
   After(site_.UpTo(100ms), &GroupClient::Acquire);
 }
+
+bool GroupClient::Send(int, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
+                       TimePoint now) {
+  group_.scripts.insert(&call.script());
+  return connection_->Send(tags, call, urgent, now);
+}
+
+void GroupClient::OnReady(int node, const Greeting& greeting) {
+  site_.Say(host_.name, "is connected to " + greeting.server);
+  engine_.OnNodeReady(node, greeting, site_.now());
+  Work();
+}
+
+void GroupClient::OnDown(int node, NodeProblem problem) {
+  site_.Say(host_.name, "has no connection: " + problem.reason);
+  engine_.OnNodeDown(node, std::move(problem), site_.now());
+  After(0ms, &GroupClient::Work);  // After the calls of OnNoReply().
+}
+
+void GroupClient::OnReply(int node, Tag tag, ReplyView reply) {
+  engine_.OnNodeReply(node, tag, reply, site_.now());
+  Work();
+}
+
+// OnDown() has been called, or follows at once.
+void GroupClient::OnNoReply(int node, Tag tag) { engine_.OnNodeNoReply(node, tag, site_.now()); }
 
 void GroupClient::Work() {
   engine_.OnTimer(site_.now());
@@ -65,10 +104,10 @@ void GroupClient::Acquire() {
 void GroupClient::Hold(LeaseId id) {
   lease_ = id;
   ++holds;
-  ++connection_.server().holds;
+  ++link_->server().holds;
   ++site_.happenings.acquired;
   const std::int64_t fence = engine_.fences(id).front();
-  site_.Say(host_.name, "gets " + names_.front() + " from " + connection_.server().host.name +
+  site_.Say(host_.name, "gets " + names_.front() + " from " + link_->server().host.name +
                             " with fence " + std::to_string(fence));
   engine_.Observe(id, this);
   site_.findings.Expect(fence > std::exchange(site_.fences[names_.front()], fence),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <span>
 
+#include "absl/strings/str_cat.h"
 #include "lock/core/key_set.h"
 
 namespace holdfast::core::sentinel_sim {
@@ -11,12 +12,6 @@ namespace {
 constexpr int kSentinels = 3;
 constexpr milliseconds kWatchInterval = 100ms;
 constexpr seconds kReplTimeout = 60s;  // For so long a silent replica counts as connected.
-
-Reply ErrorReply(std::string_view text) {
-  Reply reply;
-  reply.AddText(Reply::kNone, ReplyType::kError, text);
-  return reply;
-}
 
 }  // namespace
 
@@ -77,25 +72,37 @@ void Group::Acknowledge(Server& replica) {
   });
 }
 
-Greeting Group::Greet(const Server& server, TimePoint sent) const {
-  Greeting greeting;
-  greeting.clock_offset_ms = site_.UnixUs() / 1000 + 1 - FloorMs(sent);
-  greeting.server = server.host.name;
-  greeting.info.run_id = server.node.redis().run_id();
-  greeting.info.uptime_s = ceil<seconds>(site_.now() - server.started).count();
-  greeting.info.promoted = server.promoted;
-  greeting.info.replica = server.master != nullptr;
-  greeting.info.replicas = CountReplicas(server, kReplTimeout);
-  greeting.info.needs_replicas = NeedsReplicas();
-  if (settings_.shows_config) greeting.min_replicas = settings_.min_replicas;
-  greeting.overlap = settings_.overlap();
-  return greeting;
+ServerFacts Group::FactsOf(const Server& server) const {
+  ServerFacts facts = {.info = "run_id:" + server.node.redis().run_id(), .unix_us = site_.UnixUs()};
+  const auto add = [&](const char* key, const auto& value) {
+    absl::StrAppend(&facts.info, "\r\n", key, ":", value);
+  };
+  add("uptime_in_seconds", ceil<seconds>(site_.now() - server.started).count());
+  add("role", server.master == nullptr ? "master" : "slave");
+  add("second_repl_offset", server.promoted.empty() ? "-1" : server.promoted);
+  add("connected_slaves", CountReplicas(server, kReplTimeout));
+  if (NeedsReplicas()) add("min_slaves_good_slaves", server.good_replicas);
+  if (settings_.shows_config) {
+    facts.config = {"min-replicas-to-write", std::to_string(settings_.min_replicas),
+                    "min-replicas-max-lag", std::to_string(settings_.max_lag.count())};
+  }
+  return facts;
+}
+
+std::string Group::Execute(Server& server, const CommandWords& words) {
+  if (words[0].starts_with("EVAL")) {
+    for (const Script* script : scripts) {
+      const bool is_called = words[1] == script->sha1 || words[1] == script->text;
+      if (is_called) return RunScript(server, *script, words);
+    }
+  }
+  return FactsOf(server).ReplyTo(words);
 }
 
 // A real server would refuse only the first write of a script.
-Reply Group::Execute(Server& server, const Script& script, const std::vector<std::string>& words) {
+std::string Group::RunScript(Server& server, const Script& script, const CommandWords& words) {
   if (NeedsReplicas() && server.good_replicas < settings_.min_replicas) {
-    return ErrorReply("NOREPLICAS Not enough good replicas to write.");
+    return "-NOREPLICAS Not enough good replicas to write.\r\n";
   }
   const std::vector<std::string_view> rest(words.begin() + 3, words.end());
   const std::size_t keys = std::stoul(words[2]);
@@ -105,7 +112,9 @@ Reply Group::Execute(Server& server, const Script& script, const std::vector<std
   if (reply.root().is_error()) {
     site_.findings.Add(Checker::kProtocol, "a script failed: " + std::string(reply.root().text()));
   }
-  return reply;
+  std::string bytes;
+  AppendReply(bytes, reply.root());
+  return bytes;
 }
 
 void Group::Follow(Server& server, Server& master) {

@@ -4,10 +4,11 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "lock/core/nodes/handshake.h"
+#include "core/fake_link.h"
 #include "redis/core/sentinel.h"
 #include "sim/sentinel/site.h"
 #include "testing/model/lua_runner.h"
@@ -39,14 +40,12 @@ class Group {
   // Server 0 is the master, and is marked as new.
   Group(Site& site, LuaRunner& lua);
 
-  Server& ServerAt(const NodeAddress& address) { return servers.at(address.port); }
   // The master of the latest fail-over.
   Server& master() { return *master_; }
 
   GroupView ViewOf(const Sentinel& sentinel) const;
-  Greeting Greet(const Server& server, TimePoint sent) const;
-  // `words` are those of EVAL or EVALSHA.
-  Reply Execute(Server& server, const Script& script, const std::vector<std::string>& words);
+  // Returns the bytes of the reply.
+  std::string Execute(Server& server, const CommandWords& words);
 
   // Promotes a replica that `leader` reaches, if there is one.
   void FailOver(Sentinel& leader);
@@ -56,8 +55,11 @@ class Group {
 
   std::deque<Server> servers;
   std::deque<Sentinel> sentinels;
+  std::set<const Script*> scripts;  // All that clients have called.
 
  private:
+  ServerFacts FactsOf(const Server& server) const;
+  std::string RunScript(Server& server, const Script& script, const CommandWords& words);
   bool NeedsReplicas() const;
   int CountReplicas(const Server& master, seconds max_lag) const;
   void Repeat(Host& host, nanoseconds first, nanoseconds period, const Action& action);

@@ -89,9 +89,9 @@ class Director {
   // A client and the master freeze between the Sentinels' answer and the handshake.
   void FreezeBeforeHandshake() {
     BeginSafely();
-    GroupConnection& connection = clients_.front().connection();
-    connection.at_located = [this] { Freeze(1); };
-    connection.End({Vote::kDown, "Connection reset by peer"});
+    GroupClient& client = clients_.front();
+    client.at_located = [this] { Freeze(1); };
+    client.link().Fail({Vote::kDown, "Connection reset by peer"});
     Await("the Sentinels' answer", [this] { return old().host.frozen; });
     CutAfterAcknowledgements(site_.random.Chance(50));
     ResumeAfterNewMaster();
@@ -266,7 +266,7 @@ static_assert(std::size(kAllScenes) == kScenes);
 Outcome Play(const Plan& plan, LuaRunner& lua, Happenings& happenings, std::FILE* trace) {
   ++happenings.runs;
   const NamedScene& scene = kAllScenes[plan.seed % kScenes];
-  Site site(plan.seed, plan.mistake, happenings, trace);
+  Site site(plan.seed, happenings, trace);
   site.Say("scene", scene.name);
   Director director(site, lua);
   try {

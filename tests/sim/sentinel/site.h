@@ -12,7 +12,6 @@
 #include "sim/beliefs.h"
 #include "sim/findings.h"
 #include "sim/happenings.h"
-#include "sim/mistakes.h"
 #include "sim/trace.h"
 #include "sim/world.h"
 
@@ -58,8 +57,8 @@ struct Host {
 
 // What all parts of one run share.
 struct Site {
-  Site(std::uint64_t seed, Mistake made, Happenings& counts, std::FILE* file)
-      : world(seed), trace(world, file), mistake(made), happenings(counts) {}
+  Site(std::uint64_t seed, Happenings& counts, std::FILE* file)
+      : world(seed), trace(world, file), happenings(counts) {}
 
   TimePoint now() const { return world.now(); }
   // All wall clocks agree, because over a fail-over fences are only as good as the clocks.
@@ -83,7 +82,6 @@ struct Site {
   World world;
   Random& random = world.random();
   Trace trace;
-  const Mistake mistake;
   Happenings& happenings;
   Settings settings;
   Findings findings{world};

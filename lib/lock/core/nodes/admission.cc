@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "lock/core/nodes/fingerprint.h"
 #include "lock/core/nodes/handshake.h"
-#include "lock/core/nodes/heartbeat.h"
 #include "lock/core/nodes/prefixes.h"
 #include "lock/core/scripts/scripts.h"
 

@@ -6,7 +6,6 @@
 
 #include "base/text.h"
 #include "lock/core/nodes/seats.h"
-#include "lock/core/scripts/scripts.h"
 #include "redis/core/auth.h"
 #include "redis/core/errors.h"
 
@@ -40,11 +39,6 @@ struct HandshakeStep {
     kLoad
   };
 };
-
-// A node that lacks a script may miss a lock that the other nodes grant meanwhile.
-const Script* const kScripts[] = {&kAdmitScript,      &kOpenScript,     &kAcquireScript,
-                                  &kAcquireAllScript, &kFinaliseScript, &kReleaseScript,
-                                  &kExtendScript,     &kInspectScript,  &kWaitScript};
 
 // Whether an error reply to AUTH says that the server takes no such login at all.
 bool TakesNoLogin(std::string_view error) {
@@ -115,7 +109,7 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
     AskForOneSlot(pipeline, HandshakeStep::kSlots, deadline);
   }
   last_ = HandshakeStep::kLoad;
-  for (const Script* script : kScripts) {
+  for (const Script* script : kHandshakeScripts) {
     PushCommand(pipeline, last_++, deadline, {"SCRIPT", "LOAD", script->text});
   }
   --last_;
@@ -174,7 +168,7 @@ void Handshake::Read(Tag tag, ReplyView reply) {
   } else if (tag == HandshakeStep::kSlots) {
     greeting_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag >= HandshakeStep::kLoad &&
-             reply.text() != kScripts[tag - HandshakeStep::kLoad]->sha1) {
+             reply.text() != kHandshakeScripts[tag - HandshakeStep::kLoad]->sha1) {
     Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1"});
   }
 }

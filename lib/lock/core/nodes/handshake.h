@@ -10,10 +10,11 @@
 #include "base/time.h"
 #include "holdfast/endpoint.h"
 #include "lock/core/nodes/server_info.h"
+#include "lock/core/scripts/scripts.h"
 #include "redis/core/auth.h"
+#include "redis/core/locator.h"
 #include "redis/core/pipeline.h"
 #include "redis/core/reply.h"
-#include "redis/core/sentinel.h"
 
 namespace holdfast::core {
 
@@ -29,6 +30,14 @@ bool IsCrossSlot(std::string_view error_reply);
 // Sends a script that does nothing, with keys in three slots. Only an IsCrossSlot() error matters
 // as an answer.
 void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline);
+
+// The default cluster-node-timeout of Redis, for servers that do not report theirs.
+inline constexpr milliseconds kDefaultNodeTimeout{15'000};
+
+// A node that lacks a script may miss a lock that the other nodes grant meanwhile.
+inline constexpr const Script* kHandshakeScripts[] = {
+    &kAdmitScript,   &kOpenScript,   &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
+    &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript};
 
 // The facts about a server that the handshake finds out.
 struct Greeting {

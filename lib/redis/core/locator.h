@@ -1,0 +1,141 @@
+// The interfaces through which a connection finds its server, and reaches it.
+#ifndef HOLDFAST_REDIS_CORE_LOCATOR_H_
+#define HOLDFAST_REDIS_CORE_LOCATOR_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/time.h"
+#include "holdfast/endpoint.h"
+#include "redis/core/auth.h"
+#include "redis/core/node_address.h"
+#include "redis/core/pipeline.h"
+
+namespace holdfast::core {
+
+// The tag of a link's own commands, which its owner must not use.
+inline constexpr Tag kLinkTag = static_cast<Tag>(-3);
+
+// Moves the bytes of a pipeline to and from one server. Each connection attempt needs a new link.
+// Before the owner is destroyed, it must have called Detach() or received OnEnd().
+class LinkBase {
+ public:
+  // Gets the replies, too.
+  class Owner : public Pipeline::Receiver {
+   public:
+    // The connection is open, but TLS or the login is not complete yet. `missing` is the problem if
+    // that never happens.
+    virtual void OnStillConnecting(NodeProblem /*missing*/) {}
+    // The connection is open. Now the link logs in, or the owner starts its own handshake.
+    virtual void OnOpen() {}
+    // The server is loading its data, or is busy with a script. The link will log in again in a
+    // moment.
+    virtual void OnNotYet(const NodeProblem& /*problem*/) {}
+    // The link has logged in, and is ready for commands.
+    virtual void OnLoggedIn() {}
+    // Called before each write: the last moment to add commands to it.
+    virtual void BeforeWrite() {}
+    // The credentials have changed, and the connection cannot log in again, because it receives
+    // pushes. The owner must replace the link.
+    virtual void OnLoginOutdated() {}
+    // The connection has ended. OnNoReply() follows for each unanswered command, unless the link
+    // was not ready yet.
+    virtual void OnEnd(NodeProblem problem) = 0;
+
+   protected:
+    ~Owner() = default;
+  };
+
+  // Connects, and logs in with `login`. Without `login` the owner does its own handshake from
+  // OnOpen() on, and ends it with SetReady().
+  virtual void Start(const Endpoint& endpoint, std::optional<LoginOptions> login) = 0;
+  // Ends the owner's handshake. From now on each command has `command_timeout` for its reply.
+  virtual void SetReady(milliseconds command_timeout) = 0;
+
+  // Add commands here, and call ScheduleFlush().
+  Pipeline& pipeline() { return pipeline_; }
+  // Writes all added commands in one piece at the end of the event loop's iteration.
+  virtual void ScheduleFlush() = 0;
+  // Sets whether the event loop wakes up for received bytes. Has no effect before SetReady().
+  virtual void SetAwaited(bool awaited) = 0;
+
+  // Ends the connection, and calls OnEnd() with this problem.
+  virtual void Fail(NodeProblem problem) = 0;
+  // Ends the connection without calling the owner.
+  virtual void Detach() = 0;
+
+  // The IP address, and whether the host name has untried ones. Also valid after the end.
+  virtual std::string address() const = 0;
+  virtual bool has_more_addresses() const = 0;
+  // From OnOpen() on, this has the login that the handshake must send.
+  const Endpoint& endpoint() const { return endpoint_; }
+  TimePoint connect_deadline() const { return connect_deadline_; }  // Includes the handshake.
+  milliseconds command_timeout() const { return command_timeout_; }
+
+ protected:
+  ~LinkBase() = default;
+
+  // The reply to INFO in the handshake is large on servers with many features and databases.
+  Pipeline pipeline_{{.bytes = 4 * 1024 * 1024}};
+  Endpoint endpoint_;
+  TimePoint connect_deadline_;
+  milliseconds command_timeout_{0};
+};
+
+// A group as one Sentinel sees it, or as a majority does.
+struct GroupView {
+  NodeAddress master = {};
+  // Both counts include dead ones, until SENTINEL RESET.
+  int servers = 1;
+  int sentinels = 1;
+  int named_sentinels = 1;  // In the client's options.
+};
+
+// Each try takes its address, TLS setting, login and database from the locator's answer. An error
+// counts as a failed try. A locator lives on the strand of the connections that share it.
+class Locator {
+ public:
+  virtual ~Locator() = default;
+
+  // Calls `done` once, perhaps inside this call, and by `deadline` at the latest. Errors:
+  // kPermissionDenied fails waiting commands and subscriptions at once; kFailedPrecondition tells
+  // locks that waiting will not help.
+  using Located = absl::AnyInvocable<void(absl::StatusOr<Endpoint>)>;
+  virtual void Locate(TimePoint deadline, Located done) = 0;
+
+  // What messages call the server until it is found.
+  virtual std::string name() const { return "the server"; }
+
+  // The rest is for Sentinel groups.
+
+  // What messages say until the first Locate() has ended; empty: nothing special.
+  virtual std::string pending() const { return ""; }
+  // What the Sentinels said when the master was last located.
+  virtual std::optional<GroupView> group() const { return std::nullopt; }
+  // Ends `link`, which was started for an answer, when another server becomes the master.
+  virtual void Track(const std::shared_ptr<LinkBase>& /*link*/) {}
+  // Checks at once whether another server has become the master.
+  virtual void Recheck() {}
+  // Closes the locator's own connections, until the next Locate().
+  virtual void Stop() {}
+};
+
+// For a server whose address and login never change.
+class FixedLocator final : public Locator {
+ public:
+  explicit FixedLocator(Endpoint endpoint) : endpoint_(std::move(endpoint)) {}
+
+  void Locate(TimePoint, Located done) override { done(endpoint_); }
+  std::string name() const override { return endpoint_.name(); }
+
+ private:
+  const Endpoint endpoint_;
+};
+
+}  // namespace holdfast::core
+
+#endif  // HOLDFAST_REDIS_CORE_LOCATOR_H_

@@ -1,0 +1,404 @@
+// The life cycle of a connection, on links and a clock that the test controls.
+#include "lock/core/nodes/node_connection.h"
+
+#include "core/fake_link.h"
+#include "core/suite.h"
+#include "redis/core/sentinel.h"
+
+namespace holdfast::core::node_connection_test {
+namespace {
+
+const std::string kMaster = "run_id:" + std::string(40, 'a') + "\n";
+const std::string kReplica = kMaster + "role:slave\n";
+
+struct Loop {
+  TimePoint now{1000s};
+  std::multimap<TimePoint, std::pair<const Alarm*, std::function<void()>>> events;
+};
+
+struct LoopAlarm final : Alarm {
+  explicit LoopAlarm(Loop& its_loop) : loop(its_loop) {}
+
+  TimePoint Now() const override { return loop.now; }
+  void Set(nanoseconds pause, std::function<void()> action) override {
+    Cancel();
+    due = loop.now + pause;
+    loop.events.insert({due, {this, action}});
+  }
+  void Cancel() override {
+    std::erase_if(loop.events, [this](const auto& event) { return event.second.first == this; });
+  }
+  nanoseconds remaining() const override { return due - loop.now; }
+  void Post(std::function<void()> action) override {
+    loop.events.insert({loop.now, {nullptr, action}});
+  }
+
+  Loop& loop;
+  TimePoint due;
+};
+
+struct Sentinels final : MasterLocator {
+  using MasterLocator::MasterLocator;
+
+  void AskSentinel(std::size_t, bool, TimePoint, Answered done) override {
+    questions.push_back(std::move(done));
+  }
+  void Answer(const absl::StatusOr<GroupView>& view) {
+    ASSERT_EQ(questions.size(), 3);
+    for (Answered& done : std::exchange(questions, {})) done(view);
+  }
+  void Name(const char* host) { Answer(GroupView{.master = {host, 1}, .servers = 3}); }
+
+  std::vector<Answered> questions;
+};
+
+class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listener {
+ protected:
+  void Start(std::string_view tag = "") {
+    loop_.events.clear();
+    links_.clear();
+    auto alarm = std::make_unique<LoopAlarm>(loop_);
+    alarm_ = alarm.get();
+    const auto make_link = [this](LinkBase::Owner& owner, std::vector<std::string> tried) {
+      tried_ = std::move(tried);
+      return links_.emplace_back(std::make_shared<FakeLink>(owner, 5s));
+    };
+    connection_ = std::make_shared<NodeConnection>(
+        0, tag, policy_, NodeConnection::Io{locator_, 5s, std::move(alarm), make_link}, *this);
+    connection_->Start();
+  }
+  void StartGroup(NodeAddressMap map = {}) {
+    locator_ = sentinels_ = std::make_shared<Sentinels>(Endpoint{.host = "g"}, std::move(map), 3,
+                                                        std::make_unique<LoopAlarm>(loop_));
+    config_ = {"min-replicas-to-write", "1", "min-replicas-max-lag", "2"};  // T is 4 s.
+    Start();
+  }
+  void Greet(const std::string& info = kMaster + "min_slaves_good_slaves:2\n") {
+    FakeLink& greeted = link();
+    greeted.Open();
+    for (const CommandWords& command : greeted.TakeCommands()) {
+      greeted.Receive(ServerFacts{info, config_}.ReplyTo(command));
+    }
+  }
+  void Connect(std::string_view tag = "") {
+    Start(tag);
+    Greet();
+    ASSERT_THAT(Heard(), ElementsAre("ready a:1"));
+  }
+  void ConnectGroup() {
+    StartGroup();
+    sentinels_->Name("a");
+    Greet();
+    ASSERT_THAT(Heard(), IsEmpty());
+    sentinels_->Name("a");
+    ASSERT_THAT(Heard(), ElementsAre("ready a:1"));
+  }
+
+  // The clock jumps, as it does for a process that was stopped.
+  void Pass(nanoseconds time) {
+    loop_.now += time;
+    while (!loop_.events.empty() && loop_.events.begin()->first <= loop_.now) {
+      loop_.events.extract(loop_.events.begin()).mapped().second();
+    }
+  }
+  bool Send(const std::vector<Tag>& tags, bool urgent = false) {
+    const bool taken =
+        connection_->Send(tags, ScriptCall(kInspectScript, false), urgent, loop_.now);
+    link().TakeCommands();
+    return taken;
+  }
+  void ProvokeError(const std::string& error) {
+    ASSERT_TRUE(Send({1}));
+    link().Receive("-" + error + "\r\n");
+    ASSERT_THAT(Heard(), Contains("reply 1"));
+  }
+  FakeLink& link() { return *links_.back(); }
+  std::vector<std::string> Heard() { return std::exchange(heard_, {}); }
+
+  void OnConnecting(int, NodeProblem missing) override { problem_ = std::move(missing); }
+  void OnReady(int, const Greeting& greeting) override {
+    overlap_ = greeting.overlap;
+    heard_.push_back("ready " + greeting.server);
+  }
+  void OnDown(int, NodeProblem problem) override {
+    heard_.push_back("down " + problem.reason);
+    problem_ = std::move(problem);
+    backoff_ = alarm_->remaining();
+  }
+  void OnReply(int, Tag tag, ReplyView) override {
+    heard_.push_back("reply " + std::to_string(tag));
+  }
+  void OnNoReply(int, Tag tag) override { heard_.push_back("no reply " + std::to_string(tag)); }
+  void OnEarlierRelease(int, bool found) override { heard_.emplace_back(found ? "found" : "none"); }
+  std::uint64_t Random() override { return 0; }
+
+  Loop loop_;
+  ConnectionPolicy policy_;
+  std::vector<std::string> config_;
+  std::shared_ptr<Locator> locator_ =
+      std::make_shared<FixedLocator>(Endpoint{.host = "a", .port = 1});
+  std::shared_ptr<Sentinels> sentinels_;
+  std::shared_ptr<NodeConnection> connection_;
+  const Alarm* alarm_ = nullptr;
+  std::vector<std::shared_ptr<FakeLink>> links_;
+  std::vector<std::string> tried_;
+  std::vector<std::string> heard_;
+  NodeProblem problem_;
+  nanoseconds backoff_{0};
+  milliseconds overlap_{0};
+};
+
+TEST_F(NodeConnectionTest, TakesCommandsUntilItIsClosed) {
+  Connect();
+  EXPECT_EQ(connection_->address(), link().address());
+  EXPECT_FALSE(connection_->EndIfStale());
+  connection_->SetAwaited(false);
+  Send({1, 2});
+  Send({3});
+  connection_->CheckForEarlierRelease(loop_.now);
+  link().Receive("*2\r\n:1\r\n:1\r\n");
+  connection_->Close({Vote::kDown, "closed"});
+  connection_->Close({Vote::kDown, "closed again"});
+  connection_->EndBackoff();
+  connection_->ShortenBackoff(kNever);
+  connection_->SetAwaited(true);
+  EXPECT_THAT(Heard(), ElementsAre("reply 1", "reply 2", "down closed", "no reply 3"));
+  EXPECT_FALSE(link().awaited);
+  EXPECT_FALSE(Send({4}, true));
+  EXPECT_EQ(connection_->address(), "");
+  EXPECT_TRUE(loop_.events.empty());
+}
+
+TEST_F(NodeConnectionTest, AnOverloadedNodeGetsOnlyUrgentCommands) {
+  Connect();
+  EXPECT_TRUE(Send(std::vector<Tag>(16 * 1024)));
+  EXPECT_FALSE(Send({1}));
+  EXPECT_TRUE(Send({1}, true));
+}
+
+TEST_F(NodeConnectionTest, TheBackoffGrowsUnlessACallerWaits) {
+  Connect();
+  Pass(1s);
+  for (const milliseconds expected : {0ms, 100ms, 200ms}) {
+    Pass(backoff_);
+    link().Fail({});
+    EXPECT_EQ(backoff_, expected);
+  }
+  connection_->ShortenBackoff(loop_.now + 1s);
+  Pass(10ms);
+  connection_->ShortenBackoff(loop_.now);
+  EXPECT_EQ(alarm_->remaining(), 40ms);
+  connection_->EndBackoff();
+  Pass(1s);
+  link().Fail({});
+  EXPECT_EQ(backoff_, 400ms);
+}
+
+TEST_F(NodeConnectionTest, AReplicaIsRefusedUnlessThereWasAMaster) {
+  Start();
+  Greet(kReplica);
+  EXPECT_EQ(problem_.vote, Vote::kRefused);
+  policy_.reads_replicas = true;
+  Start();
+  for (const std::string& info : {kReplica, kMaster}) {
+    Greet(info);
+    EXPECT_TRUE(link().ready);
+    link().Fail({Vote::kError, "broken"});
+    Pass(backoff_);
+  }
+  Greet(kReplica);
+  EXPECT_EQ(problem_.vote, Vote::kDown);
+}
+
+TEST_F(NodeConnectionTest, OtherAddressesAreTriedAfterReplicasAndSilence) {
+  policy_.reads_replicas = true;
+  Start();
+  link().more_addresses = true;
+  Greet(kReplica);
+  link().more_addresses = true;
+  link().Open();
+  link().Receive("-MASTERDOWN no master\r\n");
+  EXPECT_THAT(Heard(), IsEmpty());
+  for (const auto& [vote, tried] :
+       {std::pair(Vote::kDown, 3), {Vote::kNoAnswer, 4}, {Vote::kDenied, 0}}) {
+    link().more_addresses = true;
+    link().Fail({vote, "why"});
+    Pass(backoff_);
+    EXPECT_THAT(Heard(), ElementsAre("down why"));
+    EXPECT_EQ(tried_.size(), tried);
+  }
+}
+
+TEST_F(NodeConnectionTest, ADemotionEndsTheLinkAfterItsRepliesAndWithGrowingBackoff) {
+  Connect();
+  Send({1, 2});
+  link().Receive("-READONLY replica\r\n");
+  ProvokeError("LOADING data");
+  Pass(0s);
+  EXPECT_THAT(Heard(), ElementsAre("down READONLY replica"));
+  EXPECT_EQ(backoff_, 0s);
+  Greet();
+  ProvokeError("CROSSSLOT keys");
+  Pass(0s);
+  EXPECT_EQ(backoff_, 100ms);
+}
+
+TEST_F(NodeConnectionTest, ThePeriodicCheckEndsTheLinkToAChangedServer) {
+  const std::tuple<std::string, std::string, bool> cases[] = {
+      {kMaster, Bulk(kMaster), false},
+      {kMaster, "-BUSY\r\n", false},
+      {kMaster, "+OK\r\n", false},
+      {kReplica, Bulk(kReplica), false},
+      {kMaster + "second_repl_offset:5", Bulk(kMaster + "second_repl_offset:5"), false},
+      {kMaster, Bulk(kMaster + "second_repl_offset:5"), true},
+      {kMaster, Bulk(kReplica), true},
+      {kMaster, Bulk("run_id:" + std::string(40, 'b')), true}};
+  policy_.reads_replicas = true;
+  for (const auto& [before, reply, ends] : cases) {
+    Start();
+    Greet(before);
+    Pass(30s);
+    EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"INFO"}));
+    link().Receive(reply);
+    EXPECT_EQ(link().ended, ends) << reply;
+    EXPECT_EQ(alarm_->remaining(), ends ? 0s : 30s) << reply;
+  }
+}
+
+TEST_F(NodeConnectionTest, AMissingScriptStartsTheCheckAtOnce) {
+  Connect();
+  ProvokeError("NOREPLICAS too few");
+  ProvokeError("NOSCRIPT unknown");
+  EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"INFO"}));
+}
+
+TEST_F(NodeConnectionTest, TheCheckForEarlierReleasesIsRareAndErrsOnTheirSide) {
+  Connect("{t}");
+  const auto check = [this](nanoseconds after, std::string_view reply) {
+    connection_->CheckForEarlierRelease(loop_.now + after);
+    for (const CommandWords& command : link().TakeCommands()) {
+      for (const Script* current : {&kAcquireScript, &kAcquireAllScript, &kShareAcquireScript}) {
+        EXPECT_THAT(command, Not(Contains(current->sha1))) << current->name;
+      }
+      link().Receive(reply);
+    }
+    return Heard();
+  };
+  EXPECT_THAT(check(0s, "*2\r\n:0\r\n:0\r\n"), ElementsAre("none"));
+  EXPECT_THAT(check(999ms, ":0\r\n"), IsEmpty());
+  EXPECT_THAT(check(1s, "*3\r\n:0\r\n:1\r\n:0\r\n"), ElementsAre("found"));
+  EXPECT_THAT(check(2s, "-BUSY a script runs\r\n"), ElementsAre("found"));
+  EXPECT_THAT(check(3s, "-NOPERM no\r\n"), ElementsAre("found"));
+  EXPECT_THAT(check(1min, ":0\r\n"), IsEmpty());
+  EXPECT_THAT(check(2min, "*1\r\n:0\r\n"), ElementsAre("none"));
+}
+
+TEST_F(NodeConnectionTest, ASeatFollowsItsSlot) {
+  Connect("{t}");
+  EXPECT_EQ(connection_->address(), "");
+  for (const char* error : {"ASK 1 b:1", "TRYAGAIN later", "MOVED 1 b:1"}) ProvokeError(error);
+  EXPECT_FALSE(Send({2}, true));
+  Pass(0s);
+  EXPECT_EQ(backoff_, 0s);
+  Greet(kReplica);
+  EXPECT_THAT(Heard(), ElementsAre("down a:1: MOVED 1 b:1", "down a:1: it is a replica"));
+  EXPECT_EQ(backoff_, 100ms);
+}
+
+TEST_F(NodeConnectionTest, AnIdleSeatSendsHeartbeatsUntilItIsStale) {
+  config_ = {"cluster-node-timeout", "4000"};
+  Connect("{t}");
+  EXPECT_EQ(link().command_timeout(), 2s);
+  Pass(500ms);
+  ProvokeError("ERR any");
+  Pass(500ms);
+  EXPECT_THAT(link().TakeCommands(), IsEmpty());
+  Pass(500ms);
+  EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"EXISTS", "{t}holdfast:guard"}));
+  link().Receive(":1\r\n");
+  Pass(2001ms);
+  EXPECT_THAT(Heard(), ElementsAre(HasSubstr("down a:1: silent for")));
+}
+
+TEST_F(NodeConnectionTest, RepliesAfterASilenceThatTheOverlapDoesNotCoverAreDropped) {
+  ConnectGroup();
+  EXPECT_EQ(overlap_, 4s + 2s);
+  loop_.now += 2s;
+  EXPECT_TRUE(Send({1, 2}));
+  loop_.now += 1ms;
+  EXPECT_TRUE(Send({3}, true));
+  EXPECT_FALSE(Send({4}));
+  link().Receive("*2\r\n:1\r\n:1\r\n");
+  Pass(0s);
+  EXPECT_THAT(Heard(), ElementsAre("no reply 1", "no reply 2", HasSubstr("silent"), "no reply 3"));
+}
+
+TEST_F(NodeConnectionTest, AMasterMustBeConfirmedAndSafe) {
+  StartGroup();
+  EXPECT_THAT(problem_.reason, HasSubstr("too few Sentinels"));
+  const std::tuple<absl::StatusOr<GroupView>, Vote, std::string> cases[] = {
+      {GroupView{.master = {"b", 1}}, Vote::kDown, "the Sentinels name b:1"},
+      {absl::UnavailableError("silent"), Vote::kDown, "no Sentinel answers"},
+      {GroupView{.master = {"a", 1}}, Vote::kRefused, "min-replicas-to-write"}};
+  for (const auto& [second_answer, vote, reason] : cases) {
+    sentinels_->Name("a");
+    Greet(kMaster);
+    sentinels_->Answer(second_answer);
+    EXPECT_THAT(Heard(), ElementsAre(HasSubstr(reason)));
+    EXPECT_EQ(problem_.vote, vote);
+    links_.clear();
+    Pass(backoff_);
+  }
+}
+
+TEST_F(NodeConnectionTest, OnlyAMajorityOfSentinelsEndsTheLink) {
+  ConnectGroup();
+  Pass(2s);
+  EXPECT_THAT(link().TakeCommands(), ElementsAre(CommandWords{"TIME"}));
+  link().Receive(":0\r\n");
+  sentinels_->Answer(absl::UnavailableError("silent"));
+  Pass(2s);
+  link().Receive(":0\r\n");
+  sentinels_->Name("a");
+  ProvokeError("NOREPLICAS asks at once");
+  ProvokeError("NOREPLICAS but not twice");
+  sentinels_->Name("b");
+  EXPECT_THAT(Heard(), ElementsAre(HasSubstr("the Sentinels name b:1")));
+}
+
+TEST_F(NodeConnectionTest, ErrorsOfSentinelsAreFinalOnlyUntilAMasterWasFound) {
+  StartGroup([](const Endpoint& named) { return Endpoint{.host = named.host + ".mapped"}; });
+  const auto vote_after = [this](const absl::Status& error) {
+    sentinels_->Answer(error);
+    Pass(backoff_);
+    return problem_.vote;
+  };
+  EXPECT_EQ(vote_after(absl::PermissionDeniedError("denied")), Vote::kDenied);
+  EXPECT_EQ(vote_after(absl::NotFoundError("unknown")), Vote::kRefused);
+  sentinels_->Name("a");
+  EXPECT_EQ(link().endpoint().host, "a.mapped");
+  link().Fail({});
+  Pass(backoff_);
+  EXPECT_EQ(vote_after(absl::NotFoundError("unknown")), Vote::kDown);
+}
+
+TEST_F(NodeConnectionTest, NothingHappensAfterTheEnd) {
+  ConnectGroup();
+  ProvokeError("NOREPLICAS too few");
+  ProvokeError("READONLY replica");
+  connection_->Close({Vote::kDown, "closed"});
+  sentinels_->Name("b");
+  sentinels_->Recheck();
+  Pass(0s);
+  EXPECT_TRUE(loop_.events.empty() && sentinels_->questions.empty());
+  for (const bool destroyed : {false, true}) {
+    StartGroup();
+    destroyed ? connection_.reset() : connection_->Close({Vote::kDown, "closed early"});
+    sentinels_->Name("a");
+    EXPECT_THAT(links_, IsEmpty());
+  }
+  EXPECT_THAT(Heard(), ElementsAre("down closed", "down closed early"));
+}
+
+}  // namespace
+}  // namespace holdfast::core::node_connection_test

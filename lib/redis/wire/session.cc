@@ -1,11 +1,9 @@
 #include "redis/wire/session.h"
 
-#include <algorithm>
 #include <asio/post.hpp>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
-#include "base/backoff.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
 #include "redis/core/reply.h"
@@ -57,52 +55,24 @@ ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback wait
 
 Session::Session(const asio::any_io_executor& executor, SessionOptions options,
                  std::shared_ptr<core::Locator> locator, EventSink on_event)
-    : executor_(executor),
-      options_(std::move(options)),
-      locator_(std::move(locator)),
+    : ReconnectLoop(executor, std::move(options), std::move(locator)),
       on_event_(std::move(on_event)),
-      server_(locator_->name()),
-      last_error_(absl::UnavailableError(server_ + ": not connected yet")),
-      retry_timer_(executor),
-      deadline_timer_(executor),
-      ping_timer_(executor) {}
-
-Session::~Session() {
-  if (link_) link_->Detach();
+      ping_timer_(executor) {
+  last_error_ = absl::UnavailableError(server_ + ": not connected yet");
 }
 
-void Session::Start() { Connect(); }
-
-void Session::Connect() {
-  state_ = State::kConnecting;
+void Session::OnAttemptStarted() {
   replicas_.clear();
-  if (options_.connect_event_at_start) Tell(Kind::kConnect);
-  auto located = [self = shared_from_this()](absl::StatusOr<Endpoint> found) {
-    if (self->state() != State::kConnecting) return;
-    if (!found.ok()) return self->OnFailure(found.status());
-    self->endpoint_ = *std::move(found);
-    self->server_ = self->endpoint_.name();
-    self->Dial();
-  };
-  locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));
-}
-
-// If no master can be reached, a replica still serves reads.
-void Session::Dial() {
-  LinkOptions link = options_.link;
-  link.addresses.last = replicas_;
-  link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
-  locator_->Track(link_);
-  link_->Start(endpoint_, options_.login);
+  if (options_.connect_event_at_start) Notify(Kind::kConnect);
 }
 
 void Session::OnOpen() {
   state_ = State::kLoggingIn;
-  if (!options_.connect_event_at_start && replicas_.empty()) Tell(Kind::kConnect);
+  if (!options_.connect_event_at_start && replicas_.empty()) Notify(Kind::kConnect);
 }
 
 void Session::OnNotYet(const core::NodeProblem& problem) {
-  last_error_ = core::StatusOf(endpoint_, problem);
+  ReconnectLoop::OnNotYet(problem);
   away_from_ = core::kLongAgo;
 }
 
@@ -120,7 +90,7 @@ void Session::OnRole(core::ReplyView reply) {
   if (!link_->has_more_addresses()) return link_->Fail({Vote::kDown, "it is a replica"});
   replicas_.push_back(link_->address());
   link_->Detach();
-  Dial();
+  Dial(replicas_);  // If no master can be reached, a replica still serves reads.
 }
 
 void Session::SetReady() {
@@ -129,7 +99,7 @@ void Session::SetReady() {
   changing_server_ = false;
   retries_ = 0;
   last_reply_ = net::Now();
-  Tell(Kind::kReady);
+  Notify(Kind::kReady);
   SchedulePing();
   if (!queue_.empty()) link_->ScheduleFlush();
 }
@@ -137,11 +107,11 @@ void Session::SetReady() {
 void Session::Send(CommandBatch unit) {
   const absl::Status refusal = Refusal();
   if (!refusal.ok()) {
-    asio::post(executor_, [self = shared_from_this(), waiter = std::move(unit.waiter),
-                           refusal]() mutable { self->Answer(std::move(waiter), refusal); });
+    asio::post(executor_, [this, self = shared_from_this(), waiter = std::move(unit.waiter),
+                           refusal]() mutable { Answer(std::move(waiter), refusal); });
     return;
   }
-  Watch(unit.deadline);
+  WatchDeadline(unit.deadline);
   queue_.push_back(std::move(unit));
   if (state() == State::kReady) link_->ScheduleFlush();
 }
@@ -206,11 +176,11 @@ void Session::LeaveIfDrained() {
   const ReconnectDecision decision = *std::exchange(leaving_, std::nullopt);
   link_->Detach();
   link_ = nullptr;
-  ping_timer_.cancel();
+  ping_timer_.Cancel();
   changing_server_ = true;
   state_ = State::kWaiting;
-  Tell(Kind::kError, last_error_);
-  Decide(decision);
+  Notify(Kind::kError, last_error_);
+  ApplyDecision(decision);
 }
 
 void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
@@ -220,7 +190,7 @@ void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
 }
 
 void Session::ScheduleDelivery() {
-  asio::post(executor_, [self = shared_from_this()] { self->DeliverAnswers(); });
+  asio::post(executor_, [this, self = shared_from_this()] { DeliverAnswers(); });
 }
 
 void Session::DeliverAnswers() {
@@ -235,38 +205,25 @@ void Session::DeliverAnswers() {
   }
 }
 
-void Session::OnEnd(core::NodeProblem problem) { OnFailure(core::StatusOf(endpoint_, problem)); }
-
 void Session::OnFailure(absl::Status error) {
-  const auto self = shared_from_this();
-  link_ = nullptr;
   leaving_.reset();
   const bool waits = options_.offline_queue || !std::exchange(changing_server_, false);
-  retry_timer_.cancel();
-  ping_timer_.cancel();
+  ping_timer_.Cancel();
   last_error_ = std::move(error);
   const TimePoint away_from = is_ready() ? net::Now() + kReconnectTime : core::kLongAgo;
   away_from_ = absl::IsUnavailable(last_error_) ? away_from : core::kNever;
   state_ = State::kWaiting;  // Before any callback, which may send more.
-  Tell(Kind::kError, last_error_);
+  Notify(Kind::kError, last_error_);
   FailSent(last_error_);
   if (quitting_) return End(last_error_);
   // Waiting does not help a user whom the server refuses.
   const bool denied = absl::IsPermissionDenied(last_error_);
   if (denied || !options_.keep_queued || !waits) FailQueued(last_error_);
-  Decide(options_.reconnect(retries_, last_error_));
+  RetryOrGiveUp();
 }
 
-void Session::Decide(const ReconnectDecision& decision) {
-  if (state() == State::kEnded) return;  // The reconnect strategy may have disconnected the client.
-  if (!decision.pause()) return End(decision.error().ok() ? last_error_ : decision.error());
-  ++retries_;
-  const core::milliseconds pause = core::BoundedPause(*decision.pause());
-  Tell(Kind::kReconnecting, last_error_, pause);
-  retry_timer_.expires_after(pause);
-  retry_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error && self->state() == State::kWaiting) self->Connect();
-  });
+void Session::OnRetryScheduled(core::milliseconds pause) {
+  Notify(Kind::kReconnecting, last_error_, pause);
 }
 
 void Session::Quit() {
@@ -293,16 +250,12 @@ void Session::Disconnect() { End(absl::CancelledError("the client was disconnect
 void Session::End(absl::Status status) {
   if (state() == State::kEnded) return;
   const bool started = state() != State::kIdle;
-  state_ = State::kEnded;
+  StopLoop(State::kEnded);
   last_error_ = std::move(status);
-  if (link_) link_->Detach();
-  link_ = nullptr;
-  retry_timer_.cancel();
-  deadline_timer_.cancel();
-  ping_timer_.cancel();
+  ping_timer_.Cancel();
   FailSent(last_error_);
   FailQueued(last_error_);
-  if (started) Tell(Kind::kEnd, last_error_);
+  if (started) Notify(Kind::kEnd, last_error_);
 }
 
 void Session::FailSent(const absl::Status& status) {
@@ -317,29 +270,16 @@ void Session::FailQueued(const absl::Status& status) {
   for (CommandBatch& unit : std::exchange(queue_, {})) Answer(std::move(unit.waiter), error);
 }
 
-// The timer is set for the earliest deadline, and not changed when units end: most of them end in
-// time.
-void Session::Watch(TimePoint deadline) {
-  if (deadline >= watched_) return;
-  watched_ = deadline;
-  deadline_timer_.expires_after(std::max<core::nanoseconds>(deadline - net::Now(), {}));
-  deadline_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error) self->OnDeadline();
-  });
-}
-
 void Session::OnDeadline() {
-  const auto self = shared_from_this();
-  watched_ = core::kNever;
   const TimePoint now = net::Now();
   std::vector<ReplyCallback> unsent = TakeLate(queue_, now);
   std::erase_if(queue_, [](const CommandBatch& unit) { return !unit.waiter; });
   for (ReplyCallback& waiter : unsent) Answer(std::move(waiter), NotSentInTime());
   // Timed-out units stay in `sent_`, so that their late replies are not matched to other units.
   for (ReplyCallback& waiter : TakeLate(sent_, now)) Answer(std::move(waiter), NoAnswerInTime());
-  for (const CommandBatch& unit : queue_) Watch(unit.deadline);
+  for (const CommandBatch& unit : queue_) WatchDeadline(unit.deadline);
   for (const Sent& sent : sent_) {
-    if (sent.waiter) Watch(sent.deadline);
+    if (sent.waiter) WatchDeadline(sent.deadline);
   }
   EndIfDrained();
 }
@@ -359,9 +299,8 @@ void Session::SchedulePing() {
   core::nanoseconds pause = last_reply_ + options_.ping_interval - net::Now();
   // The time has passed if a command is under way, whose reply also shows that the server lives.
   if (pause.count() <= 0) pause = options_.ping_interval;
-  ping_timer_.expires_after(pause);
-  ping_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error && self->state() == State::kReady) self->OnPingTime();
+  ping_timer_.Set(pause, [this, self = shared_from_this()] {
+    if (state() == State::kReady) OnPingTime();
   });
 }
 
@@ -379,7 +318,7 @@ void Session::OnPingTime() {
   SchedulePing();
 }
 
-void Session::Tell(Kind kind, absl::Status error, core::milliseconds pause) {
+void Session::Notify(Kind kind, absl::Status error, core::milliseconds pause) {
   ConnectionEvent event;
   event.kind = kind;
   event.server = server_;

@@ -3,7 +3,6 @@
 #define HOLDFAST_REDIS_WIRE_SESSION_H_
 
 #include <asio/any_io_executor.hpp>
-#include <asio/steady_timer.hpp>
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -20,13 +19,10 @@
 #include "absl/status/statusor.h"
 #include "base/ring.h"
 #include "base/time.h"
-#include "holdfast/endpoint.h"
 #include "holdfast/redis_options.h"
 #include "holdfast/reply.h"
-#include "redis/core/auth.h"
 #include "redis/core/errors.h"
-#include "redis/core/locator.h"
-#include "redis/wire/link.h"
+#include "redis/wire/reconnect_loop.h"
 
 namespace holdfast::wire {
 
@@ -60,35 +56,18 @@ struct CommandBatch {
 // Is notified of connection events, on the strand. Must not call the session.
 using EventSink = std::function<void(ConnectionEvent)>;
 
-struct SessionOptions {
-  LinkOptions link = {};
-  core::LoginOptions login = {};
-  ReconnectStrategy reconnect = {};  // Must not be empty.
-  bool offline_queue = true;
-  // If false, units wait for the first connection only. When a connection fails, unsent units fail,
-  // too, and until the next connection no more are taken.
-  bool keep_queued = true;
-  std::size_t max_queued = 0;
-  core::milliseconds ping_interval{0};  // 0: never.
-  bool connect_event_at_start = false;  // As RedisOptions::connect_event_at_start.
-  // Connects anew when the server has become a replica, because its name may lead to the new master
-  // by then. Of the addresses of a host name, prefers one that is not a replica.
-  bool follows_master = false;
-};
-
 // Keeps a connection open, by the rules of RedisOptions. Units are sent in order. When the
 // connection breaks, units that were passed to the kernel, even in part, fail; the others wait for
 // the next connection. Nothing is sent twice. Lives on one strand, `executor`.
 //
 // Before the session leaves a server for the new master (`follows_master`), it waits for the last
 // replies. New units wait for the next connection.
-class Session final : public std::enable_shared_from_this<Session>, private Link::Owner {
+class Session final : public ReconnectLoop {
  public:
   Session(const asio::any_io_executor& executor, SessionOptions options,
           std::shared_ptr<core::Locator> locator, EventSink on_event);
-  ~Session();
 
-  void Start();
+  void Start() { Connect(); }
 
   void Send(CommandBatch unit);
 
@@ -109,19 +88,12 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   core::TimePoint away_from() const { return away_from_.load(std::memory_order_relaxed); }
 
  private:
-  enum class State { kIdle, kWaiting, kConnecting, kLoggingIn, kReady, kEnded };
-
-  State state() const { return state_.load(std::memory_order_relaxed); }
-  void Connect();
-  void Dial();
   void OnRole(core::ReplyView reply);
   void SetReady();
 
   absl::Status Refusal() const;
   absl::Status NotSentInTime() const;
   absl::Status NoAnswerInTime() const;
-  void OnFailure(absl::Status error);
-  void Decide(const ReconnectDecision& decision);
   void OnReplica(std::string_view error);
   void LeaveIfDrained();
   void End(absl::Status status);
@@ -133,20 +105,21 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
   void ScheduleDelivery();
   void DeliverAnswers();
 
-  void Watch(core::TimePoint deadline);
-  void OnDeadline();
   void SchedulePing();
   void OnPingTime();
-  void Tell(ConnectionEvent::Kind kind, absl::Status error = {}, core::milliseconds pause = {});
+  void Notify(ConnectionEvent::Kind kind, absl::Status error = {}, core::milliseconds pause = {});
 
-  // Link::Owner
+  // ReconnectLoop
+  void OnAttemptStarted() override;
+  void OnFailure(absl::Status error) override;
+  void OnRetryScheduled(core::milliseconds pause) override;
+  void OnGiveUp(const absl::Status& error) override { End(error); }
+  void OnDeadline() override;
   void OnOpen() override;
   void OnNotYet(const core::NodeProblem& problem) override;
   void OnLoggedIn() override;
   void BeforeWrite() override;
   void OnReply(core::Tag tag, core::ReplyView reply) override;
-  void OnEnd(core::NodeProblem problem) override;
-  void OnNoReply(core::Tag) override {}  // OnEnd() has answered the waiters.
 
   struct Sent {
     std::size_t commands = 1;
@@ -159,31 +132,19 @@ class Session final : public std::enable_shared_from_this<Session>, private Link
     absl::StatusOr<Reply> reply;
   };
 
-  const asio::any_io_executor executor_;
-  const SessionOptions options_;
-  const std::shared_ptr<core::Locator> locator_;
   const EventSink on_event_;
 
-  std::atomic<State> state_ = State::kIdle;
   std::atomic<core::TimePoint> away_from_ = core::kNever;
   bool quitting_ = false;
-  int retries_ = 0;
-  Endpoint endpoint_;   // The last answer of the locator.
-  std::string server_;  // The name for messages.
   core::SearchForMaster search_;
   std::vector<std::string> replicas_;  // The addresses at which this attempt has met replicas.
   std::optional<ReconnectDecision> leaving_;  // Set while the last replies are awaited.
   bool changing_server_ = false;  // From leaving the server to the end of the next attempt.
-  absl::Status last_error_;       // Why the session is not ready, or has ended.
-  std::shared_ptr<Link> link_;    // Null until the server is found, and after a failure.
   std::deque<CommandBatch> queue_;
   std::deque<Sent> sent_;
   core::Ring<Answered> answered_;  // DeliverAnswers() is scheduled while there are any.
   core::TimePoint last_reply_;
-  core::TimePoint watched_ = core::kNever;
-  asio::steady_timer retry_timer_;
-  asio::steady_timer deadline_timer_;
-  asio::steady_timer ping_timer_;
+  net::StrandAlarm ping_timer_;
 };
 
 }  // namespace holdfast::wire

@@ -1,11 +1,9 @@
 #include "redis/wire/subscriber.h"
 
 #include <algorithm>
-#include <asio/error_code.hpp>
 #include <asio/post.hpp>
 #include <string>
 
-#include "base/backoff.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
 
@@ -30,16 +28,7 @@ SessionOptions ForPushes(SessionOptions options) {
 
 Subscriber::Subscriber(const asio::any_io_executor& executor, const SessionOptions& options,
                        std::shared_ptr<core::Locator> locator, bool sharded)
-    : executor_(executor),
-      options_(ForPushes(options)),
-      locator_(std::move(locator)),
-      subscriptions_(sharded),
-      retry_timer_(executor),
-      watch_timer_(executor) {}
-
-Subscriber::~Subscriber() {
-  if (link_) link_->Detach();
-}
+    : ReconnectLoop(executor, ForPushes(options), std::move(locator)), subscriptions_(sharded) {}
 
 void Subscriber::Subscribe(std::shared_ptr<Listener> listener, const Channels& channels,
                            TimePoint deadline, Done done) {
@@ -48,19 +37,19 @@ void Subscriber::Subscribe(std::shared_ptr<Listener> listener, const Channels& c
   const Id id = ++last_id_;
   listener->id = id;
   entries_.emplace(id, Entry{std::move(listener), deadline, std::move(done)});
-  Watch(deadline);
+  WatchDeadline(deadline);
   if (subscriptions_.Add(id, channels.names(), channels.patterns())) return Confirm(id);
-  if (state_ == State::kReady) return link_->ScheduleFlush();
-  if (state_ != State::kIdle) return;
+  if (state() == State::kReady) return link_->ScheduleFlush();
+  if (state() != State::kIdle) return;
   last_error_ = absl::UnavailableError("not connected yet");
   retries_ = 0;
-  Locate();
+  Connect();
 }
 
 // Waiting does not help a user whom the server refuses.
 absl::Status Subscriber::Refusal() const {
   if (!end_.ok()) return NotSent(end_);
-  const bool fails = state_ == State::kWaiting || state_ == State::kConnecting;
+  const bool fails = state() == State::kWaiting || state() == State::kConnecting;
   if (!fails || !absl::IsPermissionDenied(last_error_)) return absl::OkStatus();
   return NotSent(last_error_);
 }
@@ -69,7 +58,7 @@ void Subscriber::Unsubscribe(const Listener& listener) {
   // The entry is destroyed last, because the destructor of the user's handler may call this object.
   const auto entry = entries_.extract(listener.id);
   subscriptions_.Remove(listener.id);
-  if (state_ == State::kReady) link_->ScheduleFlush();
+  if (state() == State::kReady) link_->ScheduleFlush();
   CloseIfUnused();
 }
 
@@ -94,7 +83,7 @@ void Subscriber::Reject(Id id, const absl::Status& error) {
   Entry entry = std::move(found.mapped());
   subscriptions_.Remove(id);
   if (entry.done) return entry.done(error);
-  Tell(std::move(entry.listener), error);
+  NotifyEnd(std::move(entry.listener), error);
 }
 
 void Subscriber::RejectAll(const absl::Status& error) {
@@ -112,33 +101,10 @@ void Subscriber::RejectWaiting(const absl::Status& error) {
 }
 
 // Posted, so that no code of the user runs inside a call of the library.
-void Subscriber::Tell(std::shared_ptr<Listener> listener, const absl::Status& end) {
+void Subscriber::NotifyEnd(std::shared_ptr<Listener> listener, const absl::Status& end) {
   asio::post(executor_, [listener = std::move(listener), end] {
     if (!listener->closed) listener->handler.OnEnd(end);
   });
-}
-
-void Subscriber::Locate() {
-  state_ = State::kLocating;
-  auto located = [self = shared_from_this(),
-                  attempt = ++attempt_](const absl::StatusOr<Endpoint>& endpoint) {
-    if (self->attempt_ != attempt) return;
-    if (!endpoint.ok()) return self->OnFailure(endpoint.status());
-    self->Connect(*endpoint);
-  };
-  locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));
-}
-
-void Subscriber::Connect(const Endpoint& endpoint) {
-  state_ = State::kConnecting;
-  endpoint_ = endpoint;
-  link_ = std::make_shared<Link>(executor_, options_.link, static_cast<Link::Owner&>(*this));
-  locator_->Track(link_);
-  link_->Start(endpoint_, options_.login);
-}
-
-void Subscriber::OnNotYet(const core::NodeProblem& problem) {
-  last_error_ = core::StatusOf(endpoint_, problem);
 }
 
 void Subscriber::OnLoggedIn() {
@@ -155,41 +121,24 @@ void Subscriber::OnLoggedIn() {
 void Subscriber::OnLoginOutdated() {
   replaced_ = std::exchange(link_, nullptr)->DetachSocket();
   subscriptions_.Disconnected();
-  Locate();
-}
-
-void Subscriber::OnEnd(core::NodeProblem problem) {
-  const auto self = shared_from_this();
-  link_ = nullptr;
-  subscriptions_.Disconnected();
-  OnFailure(core::StatusOf(endpoint_, problem));
+  Connect();
 }
 
 void Subscriber::OnFailure(absl::Status error) {
+  subscriptions_.Disconnected();
   replaced_.Reset();
   last_error_ = std::move(error);
   state_ = State::kWaiting;
-  ++attempt_;
   if (absl::IsPermissionDenied(last_error_)) {
     RejectWaiting(last_error_);
     if (entries_.empty()) return Close();
   }
-  const std::uint64_t attempt = attempt_;
-  const ReconnectDecision decision = options_.reconnect(retries_, last_error_);
-  // The strategy may have ended the client.
-  if (attempt_ == attempt && state_ == State::kWaiting) Decide(decision);
+  RetryOrGiveUp();
 }
 
-void Subscriber::Decide(const ReconnectDecision& decision) {
-  if (!decision.pause()) {
-    RejectAll(decision.error().ok() ? last_error_ : decision.error());
-    return Close();
-  }
-  ++retries_;
-  retry_timer_.expires_after(core::BoundedPause(*decision.pause()));
-  retry_timer_.async_wait([self = shared_from_this(), attempt = attempt_](asio::error_code error) {
-    if (!error && self->attempt_ == attempt) self->Locate();
-  });
+void Subscriber::OnGiveUp(const absl::Status& error) {
+  RejectAll(error);
+  Close();
 }
 
 void Subscriber::CloseIfUnused() {
@@ -197,21 +146,15 @@ void Subscriber::CloseIfUnused() {
 }
 
 void Subscriber::Close() {
-  state_ = State::kIdle;
-  ++attempt_;
-  if (link_) link_->Detach();
-  link_ = nullptr;
+  StopLoop(State::kIdle);
   replaced_.Reset();
   subscriptions_.Disconnected();
-  retry_timer_.cancel();
-  watch_timer_.cancel();
-  watched_ = core::kNever;
 }
 
 void Subscriber::BeforeWrite() {
-  if (state_ != State::kReady || subscriptions_.idle()) return;
+  if (state() != State::kReady || subscriptions_.idle()) return;
   link_->pipeline().Append(subscriptions_.TakeCommands(net::Now()), 0, 0, core::kNever);
-  Watch(subscriptions_.quiet_since() + options_.link.command_timeout);
+  WatchDeadline(subscriptions_.quiet_since() + options_.link.command_timeout);
 }
 
 void Subscriber::OnPush(core::ReplyView view) {
@@ -256,29 +199,18 @@ void Subscriber::Refuse(const Push& push) {
   const bool later = absl::IsUnavailable(error) || push.text.starts_with("MOVED ");
   if (later) return link_->Fail({Vote::kDown, core::Printable(push.text)});
   for (const Id id : push.ids) Reject(id, error);
-  if (state_ == State::kReady) link_->ScheduleFlush();
+  if (state() == State::kReady) link_->ScheduleFlush();
   CloseIfUnused();
 }
 
-// One timer watches the deadlines of new subscriptions, and the silence of the server.
-void Subscriber::Watch(TimePoint next) {
-  if (next >= watched_) return;
-  watched_ = next;
-  watch_timer_.expires_after(std::max<core::nanoseconds>(next - net::Now(), {}));
-  watch_timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error) self->OnWatch();
-  });
-}
-
-void Subscriber::OnWatch() {
-  const auto self = shared_from_this();
-  watched_ = core::kNever;
+// The deadlines are those of new subscriptions, and that of a silent server.
+void Subscriber::OnDeadline() {
   const TimePoint now = net::Now();
   RejectLate(now);
   if (entries_.empty()) return Close();
-  if (state_ == State::kReady) WatchServer(now);
+  if (state() == State::kReady) WatchServer(now);
   for (const auto& [id, entry] : entries_) {
-    if (entry.done) Watch(entry.deadline);
+    if (entry.done) WatchDeadline(entry.deadline);
   }
 }
 
@@ -287,12 +219,12 @@ void Subscriber::RejectLate(TimePoint now) {
   for (const auto& [id, entry] : entries_) {
     if (entry.done && entry.deadline <= now) late.push_back(id);
   }
-  const absl::Status error = state_ == State::kReady
+  const absl::Status error = state() == State::kReady
                                  ? MayBeExecuted(absl::StatusCode::kDeadlineExceeded,
                                                  endpoint_.name() + ": not confirmed in time")
                                  : NotSent(last_error_);
   for (const Id id : late) Reject(id, error);
-  if (!late.empty() && state_ == State::kReady) link_->ScheduleFlush();
+  if (!late.empty() && state() == State::kReady) link_->ScheduleFlush();
 }
 
 // If the server disappears without closing the connection, a subscriber would wait for ever. So a
@@ -301,7 +233,7 @@ void Subscriber::WatchServer(TimePoint now) {
   const TimePoint ping_time = subscriptions_.quiet_since() + IdleTime();
   if (subscriptions_.awaits_answer()) return WatchForAnswer(now);
   if (!subscriptions_.idle()) return;  // BeforeWrite() sets the timer.
-  if (now < ping_time) return Watch(ping_time);
+  if (now < ping_time) return WatchDeadline(ping_time);
   subscriptions_.Ping();
   link_->ScheduleFlush();
 }
@@ -316,7 +248,7 @@ void Subscriber::WatchForAnswer(TimePoint now) {
   // After a slow handler, or a stop of the process, replies may still be unread. They get one turn
   // of the loop.
   overdue_ = overdue;
-  Watch(overdue ? now + core::milliseconds(1) : due);
+  WatchDeadline(overdue ? now + core::milliseconds(1) : due);
 }
 
 core::milliseconds Subscriber::IdleTime() const {

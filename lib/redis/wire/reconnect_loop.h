@@ -1,0 +1,148 @@
+// The loop that keeps a Session or a Subscriber connected.
+#ifndef HOLDFAST_REDIS_WIRE_RECONNECT_LOOP_H_
+#define HOLDFAST_REDIS_WIRE_RECONNECT_LOOP_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/backoff.h"
+#include "holdfast/redis_options.h"
+#include "net/async.h"
+#include "redis/wire/link.h"
+
+namespace holdfast::wire {
+
+struct SessionOptions {
+  LinkOptions link = {};
+  core::LoginOptions login = {};
+  ReconnectStrategy reconnect = {};  // Must not be empty.
+  bool offline_queue = true;
+  // If false, units wait for the first connection only. When a connection fails, unsent units fail,
+  // too, and until the next connection no more are taken.
+  bool keep_queued = true;
+  std::size_t max_queued = 0;
+  core::milliseconds ping_interval{0};  // 0: never.
+  bool connect_event_at_start = false;  // As RedisOptions::connect_event_at_start.
+  // Connects anew when the server has become a replica, because its name may lead to the new master
+  // by then. Of the addresses of a host name, prefers one that is not a replica.
+  bool follows_master = false;
+};
+
+// Locates the server, connects and logs in. After a failure, the reconnect strategy decides whether
+// and when this is repeated. Must be created by std::make_shared.
+class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protected Link::Owner {
+ protected:
+  enum class State { kIdle, kLocating, kConnecting, kLoggingIn, kReady, kWaiting, kEnded };
+
+  ReconnectLoop(const asio::any_io_executor& executor, SessionOptions options,
+                std::shared_ptr<core::Locator> locator)
+      : executor_(executor), options_(std::move(options)), locator_(std::move(locator)) {}
+  ~ReconnectLoop() {
+    if (link_) link_->Detach();
+  }
+
+  virtual void OnAttemptStarted() {}
+  // The link or the attempt has failed. Must stop the loop, or set kWaiting and `last_error_`, and
+  // call RetryOrGiveUp().
+  virtual void OnFailure(absl::Status error) = 0;
+  virtual void OnRetryScheduled(core::milliseconds /*pause*/) {}
+  virtual void OnGiveUp(const absl::Status& error) = 0;
+  // Must call WatchDeadline() again for the deadlines that remain.
+  virtual void OnDeadline() = 0;
+
+  State state() const { return state_.load(std::memory_order_relaxed); }
+
+  void Connect() {
+    state_ = State::kLocating;
+    auto located = [self = shared_from_this(), epoch = ++epoch_](absl::StatusOr<Endpoint> found) {
+      if (self->epoch_ != epoch) return;
+      if (!found.ok()) return self->OnFailure(found.status());
+      self->state_ = State::kConnecting;
+      self->endpoint_ = *std::move(found);
+      self->server_ = self->endpoint_.name();
+      self->Dial({});
+    };
+    OnAttemptStarted();
+    locator_->Locate(net::Now() + options_.link.connect_timeout, std::move(located));
+  }
+
+  void Dial(std::vector<std::string> last_addresses) {
+    LinkOptions link = options_.link;
+    link.addresses.last = std::move(last_addresses);
+    link_ = std::make_shared<Link>(executor_, std::move(link), static_cast<Link::Owner&>(*this));
+    locator_->Track(link_);
+    link_->Start(endpoint_, options_.login);
+  }
+
+  void RetryOrGiveUp() {
+    const std::uint64_t epoch = epoch_;
+    const ReconnectDecision decision = options_.reconnect(retries_, last_error_);
+    if (epoch_ == epoch) ApplyDecision(decision);  // The strategy may have stopped the loop.
+  }
+
+  void ApplyDecision(const ReconnectDecision& decision) {
+    if (state() != State::kWaiting) return;
+    if (!decision.pause()) return OnGiveUp(decision.error().ok() ? last_error_ : decision.error());
+    ++retries_;
+    const core::milliseconds pause = core::BoundedPause(*decision.pause());
+    retry_timer_.Set(pause, [self = shared_from_this(), epoch = epoch_] {
+      if (self->epoch_ == epoch) self->Connect();
+    });
+    OnRetryScheduled(pause);
+  }
+
+  void StopLoop(State state) {
+    state_ = state;
+    ++epoch_;
+    if (link_) link_->Detach();
+    link_ = nullptr;
+    retry_timer_.Cancel();
+    deadline_timer_.Cancel();
+    watched_ = core::kNever;
+  }
+
+  // The timer stays at the earliest deadline even if that is met, because most deadlines are.
+  void WatchDeadline(core::TimePoint deadline) {
+    if (deadline >= watched_) return;
+    watched_ = deadline;
+    deadline_timer_.Set(deadline - net::Now(), [self = shared_from_this()] {
+      self->watched_ = core::kNever;
+      self->OnDeadline();
+    });
+  }
+
+  // Link::Owner
+  void OnNotYet(const core::NodeProblem& problem) override {
+    last_error_ = core::StatusOf(endpoint_, problem);
+  }
+  void OnEnd(core::NodeProblem problem) final {
+    const auto self = shared_from_this();
+    link_ = nullptr;
+    OnFailure(core::StatusOf(endpoint_, problem));
+  }
+  void OnNoReply(core::Tag) final {}  // OnFailure() has answered the callers.
+
+  const asio::any_io_executor executor_;
+  const SessionOptions options_;
+  const std::shared_ptr<core::Locator> locator_;
+  std::atomic<State> state_ = State::kIdle;
+  int retries_ = 0;
+  Endpoint endpoint_;                      // The last answer of the locator.
+  std::string server_ = locator_->name();  // The name for messages.
+  absl::Status last_error_;                // Why the connection is not ready, or has ended.
+  std::shared_ptr<Link> link_;             // Set from kConnecting to kReady.
+
+ private:
+  std::uint64_t epoch_ = 0;  // Each attempt and each stop makes earlier callbacks void.
+  core::TimePoint watched_ = core::kNever;
+  net::StrandAlarm retry_timer_{executor_};
+  net::StrandAlarm deadline_timer_{executor_};
+};
+
+}  // namespace holdfast::wire
+
+#endif  // HOLDFAST_REDIS_WIRE_RECONNECT_LOOP_H_

@@ -314,8 +314,7 @@ class Cache {
 
   template <class Result, class Token>
   auto Start(detail::CacheCall<Result> call, Token&& token) const {
-    return detail::Initiate<Result>(std::forward<Token>(token), get_executor(), std::move(call),
-                                    [] {});
+    return detail::Initiate<Result>(std::forward<Token>(token), get_executor(), std::move(call));
   }
 
   Call<std::optional<std::string>> MakeGet(std::string_view key) const;

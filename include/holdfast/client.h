@@ -323,8 +323,7 @@ class Client {
         std::forward<CompletionToken>(completion_token), get_executor(),
         [client = *this, start = std::move(start)](detail::AdminCalls::Done<Result> done) {
           start(client.state(), std::move(done));
-        },
-        [] {});
+        });
   }
 
   template <class CompletionToken>
@@ -378,8 +377,7 @@ auto Client::Resize(std::string_view name, int max_holders,
       [client = *this, name = std::string(name),
        max_holders](detail::Completion<absl::Status> done) mutable {
         client.StartResize(std::move(name), max_holders, std::move(done));
-      },
-      [] {});
+      });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeStatus>>)) CompletionToken>
@@ -387,8 +385,7 @@ auto Client::Nodes(CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<std::vector<NodeStatus>>;
   return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
-      [client = *this](detail::Completion<Result> done) { client.StartNodes(std::move(done)); },
-      [] {});
+      [client = *this](detail::Completion<Result> done) { client.StartNodes(std::move(done)); });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeVote>>)) CompletionToken>
@@ -396,8 +393,7 @@ auto Client::Probe(CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<std::vector<NodeVote>>;
   return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
-      [client = *this](detail::Completion<Result> done) { client.StartProbe(std::move(done)); },
-      [] {});
+      [client = *this](detail::Completion<Result> done) { client.StartProbe(std::move(done)); });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Stats>)) CompletionToken>
@@ -405,19 +401,16 @@ auto Client::GetStats(CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<Stats>;
   return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
-      [client = *this](detail::Completion<Result> done) { client.StartGetStats(std::move(done)); },
-      [] {});
+      [client = *this](detail::Completion<Result> done) { client.StartGetStats(std::move(done)); });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeStatus>>)) CompletionToken>
 auto Client::Reconfigure(CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<std::vector<NodeStatus>>;
-  return detail::Initiate<Result>(
-      std::forward<CompletionToken>(completion_token), get_executor(),
-      [client = *this](detail::Completion<Result> done) {
-        client.StartReconfigure(std::move(done));
-      },
-      [] {});
+  return detail::Initiate<Result>(std::forward<CompletionToken>(completion_token), get_executor(),
+                                  [client = *this](detail::Completion<Result> done) {
+                                    client.StartReconfigure(std::move(done));
+                                  });
 }
 
 }  // namespace holdfast

@@ -52,11 +52,9 @@ asio::awaitable<Result> AwaitForResult(asio::awaitable<R> running) {
 
 inline asio::awaitable<absl::Status> SyncJob(const Client& client, const std::string& job) {
   return Initiate<absl::Status>(
-      asio::use_awaitable, client.get_executor(),
-      [client, job](Completion<absl::Status> done) {
+      asio::use_awaitable, client.get_executor(), [client, job](Completion<absl::Status> done) {
         AdminCalls::SyncJob(client, job, std::nullopt, "", std::move(done));
-      },
-      [] {});
+      });
 }
 
 // The coroutine of a call. All its state is in parameters. It awaits only named variables and

@@ -216,8 +216,7 @@ auto Lock::Extend(std::chrono::milliseconds ttl, CompletionToken&& completion_to
       std::forward<CompletionToken>(completion_token), ExecutorOf(parts_),
       [lock = parts_, ttl](detail::Completion<absl::Status> done) mutable {
         StartExtend(std::move(lock), ttl, std::move(done));
-      },
-      [] {});
+      });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
@@ -226,8 +225,7 @@ auto Lock::Downgrade(CompletionToken&& completion_token) {
       std::forward<CompletionToken>(completion_token), ExecutorOf(parts_),
       [lock = parts_](detail::Completion<absl::Status> done) mutable {
         StartDowngrade(std::move(lock), std::move(done));
-      },
-      [] {});
+      });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>

@@ -30,12 +30,12 @@ constexpr core::milliseconds kKeepAlive{30'000};
 
 // Collects the answers of all groups, in their order.
 template <class Answer>
-class Gathering : public std::enable_shared_from_this<Gathering<Answer>> {
+class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
  public:
   using Answers = std::vector<Answer>;
   using Done = absl::AnyInvocable<void(Answers)>;
 
-  Gathering(int groups, Done done)
+  GroupAnswers(int groups, Done done)
       : parts_(static_cast<std::size_t>(groups)), missing_(groups), done_(std::move(done)) {}
 
   Done For(int group) {
@@ -309,31 +309,31 @@ void ClientState::WhenSettled(StatusesDone done) {
       engine.WhenSettled(std::move(done), now);
     });
   }
-  const auto gathering = std::make_shared<Gathering<NodeStatus>>(group_count(), std::move(done));
+  const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
   for (int group = 0; group < group_count(); ++group) {
-    Run(group, [gathering, group](core::Engine& engine, core::TimePoint now) {
-      engine.WhenSettled(gathering->For(group), now);
+    Run(group, [collected, group](core::Engine& engine, core::TimePoint now) {
+      engine.WhenSettled(collected->For(group), now);
     });
   }
 }
 
 // The witnesses come first, because the other seats need their answer.
 void ClientState::Reconfigure(StatusesDone done) {
-  const auto gathering = std::make_shared<Gathering<NodeStatus>>(group_count(), std::move(done));
-  auto rest = [self = shared_from_this(), gathering] {
+  const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
+  auto rest = [self = shared_from_this(), collected] {
     for (int group = 0; group < self->group_count(); ++group) {
       if (self->groups_[group].get() == self->witnesses_) continue;
-      self->polls_->Call([self, gathering, group] {
+      self->polls_->Call([self, collected, group] {
         self->groups_[group]->Enter([&](core::Engine& engine, core::TimePoint now) {
-          engine.Reconfigure(gathering->For(group), now);
+          engine.Reconfigure(collected->For(group), now);
         });
       });
     }
   };
   if (witnesses_ == nullptr) return rest();
-  polls_->Call([this, gathering, rest = std::move(rest)]() mutable {
-    auto taken = [this, gathering, rest = std::move(rest)](std::vector<NodeStatus> statuses) {
-      if (witnesses_ != no_locks_.get()) gathering->Take(0, std::move(statuses));
+  polls_->Call([this, collected, rest = std::move(rest)]() mutable {
+    auto taken = [this, collected, rest = std::move(rest)](std::vector<NodeStatus> statuses) {
+      if (witnesses_ != no_locks_.get()) collected->Take(0, std::move(statuses));
       rest();
     };
     witnesses_->Enter([&](core::Engine& engine, core::TimePoint now) {
@@ -343,10 +343,10 @@ void ClientState::Reconfigure(StatusesDone done) {
 }
 
 void ClientState::Probe(core::VotesDone done) {
-  const auto gathering = std::make_shared<Gathering<NodeVote>>(group_count(), std::move(done));
+  const auto collected = std::make_shared<GroupAnswers<NodeVote>>(group_count(), std::move(done));
   for (int group = 0; group < group_count(); ++group) {
-    Run(group, [gathering, group](core::Engine& engine, core::TimePoint now) {
-      engine.Probe(gathering->For(group), now);
+    Run(group, [collected, group](core::Engine& engine, core::TimePoint now) {
+      engine.Probe(collected->For(group), now);
     });
   }
 }

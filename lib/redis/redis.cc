@@ -15,7 +15,7 @@ namespace {
 using detail::RedisState;
 
 // Collects the replies of a pipeline.
-struct Gathering {
+struct PipelineReplies {
   std::vector<absl::StatusOr<Reply>> replies;
   std::size_t missing = 0;
   detail::Completion<std::vector<absl::StatusOr<Reply>>> done;
@@ -55,20 +55,20 @@ void Redis::StartExecute(Command command, detail::Completion<absl::StatusOr<Repl
 
 void Redis::StartPipeline(Batch batch,
                           detail::Completion<std::vector<absl::StatusOr<Reply>>> done) const {
-  const auto gathering = std::make_shared<Gathering>();
-  gathering->missing = batch.size();
-  gathering->replies.resize(batch.size(), absl::UnknownError("no reply yet"));
-  gathering->done = std::move(done);
-  if (batch.empty()) return gathering->done({});
+  const auto collected = std::make_shared<PipelineReplies>();
+  collected->missing = batch.size();
+  collected->replies.resize(batch.size(), absl::UnknownError("no reply yet"));
+  collected->done = std::move(done);
+  if (batch.empty()) return collected->done({});
   std::vector<Command> commands = std::move(batch).commands();
   // All commands are added in one turn of the strand, so that they are sent in one write.
-  handle_->state().Run([redis = *this, gathering,
+  handle_->state().Run([redis = *this, collected,
                         commands = std::move(commands)](wire::Router&) mutable {
     std::size_t i = 0;
     for (Command& command : commands) {
-      redis.StartExecute(std::move(command), [gathering, at = i++](absl::StatusOr<Reply> reply) {
-        gathering->replies[at] = std::move(reply);
-        if (--gathering->missing == 0) gathering->done(std::move(gathering->replies));
+      redis.StartExecute(std::move(command), [collected, at = i++](absl::StatusOr<Reply> reply) {
+        collected->replies[at] = std::move(reply);
+        if (--collected->missing == 0) collected->done(std::move(collected->replies));
       });
     }
   });

@@ -163,13 +163,19 @@ void OnCancel(const Handler& handler, MakeCancel make_cancel) {
   });
 }
 
+struct IgnoreCancellation {
+  void operator()() const {}
+};
+
 // Calls `start(Completion<Result>)` for `token`. The result is passed to the handler on its
 // associated executor, or on `fallback` if it has none. That executor is kept busy until then. The
 // handler's cancellation slot, if there is one, calls `cancel()`, which must be callable from any
 // thread, before and after the end of the operation. After the start, the slot is only used on the
 // handler's executor.
-template <class Result, Hop hop = Hop::kPost, class Token, class Start, class Cancel>
-auto Initiate(Token&& token, const asio::any_io_executor& fallback, Start start, Cancel cancel) {
+template <class Result, Hop hop = Hop::kPost, class Token, class Start,
+          class Cancel = IgnoreCancellation>
+auto Initiate(Token&& token, const asio::any_io_executor& fallback, Start start,
+              Cancel cancel = {}) {
   return asio::async_initiate<Token, void(Result)>(
       [fallback](auto handler, Start begin, Cancel stop) {
         OnCancel(handler, [&] { return std::move(stop); });

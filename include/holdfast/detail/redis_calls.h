@@ -10,20 +10,11 @@
 #include "holdfast/redis.h"
 
 namespace holdfast {
-namespace detail {
-
-// Starts an operation that cannot be cancelled.
-template <class Result, Hop hop = Hop::kPost, class Token, class Start>
-auto InitiateCall(Token&& token, const asio::any_io_executor& executor, Start start) {
-  return Initiate<Result, hop>(std::forward<Token>(token), executor, std::move(start), [] {});
-}
-
-}  // namespace detail
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
 auto Redis::Execute(Command command, CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<Reply>;
-  return detail::InitiateCall<Result, detail::Hop::kDispatch>(
+  return detail::Initiate<Result, detail::Hop::kDispatch>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this, command = std::move(command)](detail::Completion<Result> done) mutable {
         self.StartExecute(std::move(command), std::move(done));
@@ -33,7 +24,7 @@ auto Redis::Execute(Command command, CompletionToken&& completion_token) const {
 template <ASIO_COMPLETION_TOKEN_FOR(void(std::vector<absl::StatusOr<Reply>>)) CompletionToken>
 auto Redis::Pipeline(Batch batch, CompletionToken&& completion_token) const {
   using Result = std::vector<absl::StatusOr<Reply>>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this, batch = std::move(batch)](detail::Completion<Result> done) mutable {
         self.StartPipeline(std::move(batch), std::move(done));
@@ -43,7 +34,7 @@ auto Redis::Pipeline(Batch batch, CompletionToken&& completion_token) const {
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<Reply>>)) CompletionToken>
 auto Redis::Transaction(Batch batch, CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<std::vector<Reply>>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this, batch = std::move(batch)](detail::Completion<Result> done) mutable {
         self.StartTransaction(std::move(batch), std::move(done));
@@ -53,7 +44,7 @@ auto Redis::Transaction(Batch batch, CompletionToken&& completion_token) const {
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Watch>)) CompletionToken>
 auto Redis::WatchKeys(Arguments keys, CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<Watch>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this, keys = std::move(keys)](detail::Completion<Result> done) mutable {
         self.StartWatch(std::move(keys), std::move(done));
@@ -64,7 +55,7 @@ template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken
 auto Redis::Run(const Script& script, const Arguments& keys, const Arguments& arguments,
                 CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<Reply>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this, script, keys, arguments](detail::Completion<Result> done) mutable {
         self.StartRun(script, keys, arguments, std::move(done));
@@ -75,7 +66,7 @@ template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Subscription>)) Completi
 auto Redis::Subscribe(Channels channels, SubscriptionHandler handler,
                       CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<Subscription>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this, channels = std::move(channels),
        handler = std::move(handler)](detail::Completion<Result> done) mutable {
@@ -86,14 +77,14 @@ auto Redis::Subscribe(Channels channels, SubscriptionHandler handler,
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<RedisNode>>)) CompletionToken>
 auto Redis::Nodes(CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<std::vector<RedisNode>>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this](detail::Completion<Result> done) { self.StartNodes(std::move(done)); });
 }
 
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::Status)) CompletionToken>
 auto Redis::Quit(CompletionToken&& completion_token) const {
-  return detail::InitiateCall<absl::Status>(
+  return detail::Initiate<absl::Status>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [self = *this](detail::Completion<absl::Status> done) { self.StartQuit(std::move(done)); });
 }
@@ -101,7 +92,7 @@ auto Redis::Quit(CompletionToken&& completion_token) const {
 template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<Reply>)) CompletionToken>
 auto Watch::Execute(Command command, CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<Reply>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [handle = handle_, command = std::move(command)](detail::Completion<Result> done) mutable {
         Watch(handle).StartExecute(std::move(command), std::move(done));
@@ -112,7 +103,7 @@ template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::optional<std::vecto
               CompletionToken>
 auto Watch::Transaction(Batch batch, CompletionToken&& completion_token) const {
   using Result = absl::StatusOr<std::optional<std::vector<Reply>>>;
-  return detail::InitiateCall<Result>(
+  return detail::Initiate<Result>(
       std::forward<CompletionToken>(completion_token), get_executor(),
       [handle = handle_, batch = std::move(batch)](detail::Completion<Result> done) mutable {
         Watch(handle).StartTransaction(std::move(batch), std::move(done));

@@ -24,9 +24,9 @@ namespace holdfast::cluster {
 namespace {
 
 // Sends the parts of a command, and joins their results.
-class Gathering final : public std::enable_shared_from_this<Gathering> {
+class SplitExecution final : public std::enable_shared_from_this<SplitExecution> {
  public:
-  Gathering(std::shared_ptr<ClusterState> cluster, wire::Request request)
+  SplitExecution(std::shared_ptr<ClusterState> cluster, wire::Request request)
       : cluster_(std::move(cluster)), request_(std::move(request)) {}
 
   // False if the command cannot be split. Then call TakeBack().
@@ -105,9 +105,9 @@ class Gathering final : public std::enable_shared_from_this<Gathering> {
 // Executes the request, which is a single command, in parts. False if the command cannot be split:
 // then the request is unchanged.
 bool ExecuteSplit(const std::shared_ptr<ClusterState>& cluster, wire::Request& request) {
-  const auto gathering = std::make_shared<Gathering>(cluster, std::move(request));
-  if (gathering->Start()) return true;
-  request = gathering->TakeBack();
+  const auto execution = std::make_shared<SplitExecution>(cluster, std::move(request));
+  if (execution->Start()) return true;
+  request = execution->TakeBack();
   return false;
 }
 

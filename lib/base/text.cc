@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
-#include <cstdio>
+#include <vector>
 
 namespace holdfast::core {
 namespace {
@@ -44,19 +43,14 @@ std::string EscapeBytes(std::string_view text, std::string_view escape, bool als
 
 }  // namespace
 
-std::string Printable(std::string_view bytes, std::size_t limit) {
-  std::string text;
-  for (const char c : bytes.substr(0, limit)) {
-    if (c >= ' ' && c <= '~') {
-      text.push_back(c);
-      continue;
-    }
-    char escaped[8];
-    std::snprintf(escaped, sizeof escaped, "\\x%02x", static_cast<unsigned char>(c));
-    text.append(escaped);
+std::string Printable(std::string_view text, std::size_t limit) {
+  if (text.size() <= limit) return Visible(text);
+  std::size_t end = 0;  // Between two characters.
+  for (std::size_t next = 0; next <= limit;) {
+    end = next;
+    next += std::max<std::size_t>(FirstCharacter(text.substr(next)).bytes, 1);
   }
-  if (bytes.size() > limit) text.append("...");
-  return text;
+  return Visible(text.substr(0, end)) + "...";
 }
 
 std::string Joined(std::span<const std::string> texts) {
@@ -65,18 +59,22 @@ std::string Joined(std::span<const std::string> texts) {
   return joined;
 }
 
-std::string HumanDuration(nanoseconds duration) {
-  const double ms = std::chrono::duration<double, std::milli>(duration).count();
-  char text[32];
-  if (ms < 1000) {
-    std::snprintf(text, sizeof text, "%.0f ms", ms);
-  } else if (ms < 120'000) {
-    // "%g" omits a zero after the decimal point.
-    std::snprintf(text, sizeof text, "%g s", std::round(ms / 100) / 10);
-  } else {
-    std::snprintf(text, sizeof text, "%.0f min", ms / 60'000);
+std::size_t EditDistance(std::string_view typed, std::string_view meant) {
+  std::vector<std::vector<std::size_t>> typos(typed.size() + 1);
+  for (std::size_t i = 0; i <= typed.size(); ++i) {
+    typos[i].resize(meant.size() + 1, i);
+    for (std::size_t j = 0; j <= meant.size(); ++j) {
+      if (i == 0) typos[i][j] = j;
+      if (i == 0 || j == 0) continue;
+      const bool same = typed[i - 1] == meant[j - 1];
+      typos[i][j] = std::min(
+          {typos[i - 1][j] + 1, typos[i][j - 1] + 1, typos[i - 1][j - 1] + (same ? 0 : 1)});
+      const bool swapped =
+          i > 1 && j > 1 && typed[i - 1] == meant[j - 2] && typed[i - 2] == meant[j - 1];
+      if (swapped) typos[i][j] = std::min(typos[i][j], typos[i - 2][j - 2] + 1);
+    }
   }
-  return text;
+  return typos.back().back();
 }
 
 Utf8Character FirstCharacter(std::string_view text) {

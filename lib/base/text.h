@@ -50,15 +50,11 @@ class Digits {
   const char* end_;
 };
 
-// Returns `bytes` for messages: at most `limit` of them, with \xNN for those that are not printable
-// ASCII.
-std::string Printable(std::string_view bytes, std::size_t limit = 120);
-
 // The texts with ", " between them.
 std::string Joined(std::span<const std::string> texts);
 
-// "850 ms", "8.2 s", "3 min".
-std::string HumanDuration(nanoseconds duration);
+// Returns how many letters must be added, removed, replaced or swapped with the next one.
+std::size_t EditDistance(std::string_view typed, std::string_view meant);
 
 // Makes text from outside safe to show, and keeps the letters of all languages.
 struct Utf8Character {
@@ -73,6 +69,9 @@ bool IsInvisible(char32_t code);
 
 // Returns `text` with \xNN for each byte of invisible characters and of invalid UTF-8.
 std::string Visible(std::string_view text);
+
+// As Visible(), but "..." replaces what follows the first `limit` bytes.
+std::string Printable(std::string_view text, std::size_t limit = 120);
 
 // Returns `text` with `escape` and two hexadecimal digits for each byte of invalid UTF-8.
 std::string ValidUtf8(std::string_view text, std::string_view escape);

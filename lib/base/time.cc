@@ -63,9 +63,4 @@ std::string FormatDuration(milliseconds duration) {
   return absl::StrCat(minutes / 60, " h ", minutes % 60, " min");
 }
 
-std::string FormatExactly(milliseconds duration) {
-  const std::int64_t ms = duration.count();
-  return absl::StrCat(ms / 1'000, ".", absl::Dec(ms % 1'000, absl::kZeroPad3), " s");
-}
-
 }  // namespace holdfast::core

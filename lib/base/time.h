@@ -42,9 +42,10 @@ absl::StatusOr<milliseconds> ParseDuration(std::string_view text, milliseconds y
 // Returns "350 ms", "8.2 s", "2 min 5 s" or "1 h 3 min". The duration is rounded down, so that a
 // lease never ends before the time that its holder was told.
 std::string FormatDuration(milliseconds duration);
-
-// Returns "9.898 s", for example.
-std::string FormatExactly(milliseconds duration);
+template <class Duration>
+std::string FormatDuration(Duration duration) {
+  return FormatDuration(std::chrono::floor<milliseconds>(duration));
+}
 
 }  // namespace holdfast::core
 

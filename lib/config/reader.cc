@@ -89,30 +89,18 @@ struct Setter {
   std::string operator()(const auto& /*other*/) const { return ""; }
 };
 
-// Returns the share of letters that two words have in common, in the same order.
-double Likeness(std::string_view a, std::string_view b) {
-  std::vector<std::vector<int>> common(a.size() + 1, std::vector<int>(b.size() + 1));
-  for (std::size_t i = 0; i < a.size(); ++i) {
-    for (std::size_t j = 0; j < b.size(); ++j) {
-      common[i + 1][j + 1] = absl::ascii_tolower(a[i]) == absl::ascii_tolower(b[j])
-                                 ? common[i][j] + 1
-                                 : std::max(common[i][j + 1], common[i + 1][j]);
-    }
-  }
-  return 2.0 * common[a.size()][b.size()] / static_cast<double>(a.size() + b.size());
-}
-
 // Returns the key that was probably meant by `unknown`, or "". It begins with the same letter, so
 // it does not say the opposite, as `enableX` and `disableX` do.
 std::string NearestKey(const std::string& unknown, const Table& table) {
   std::string nearest;
-  double most = 0.74;
+  std::size_t fewest = std::string::npos;
   if (unknown.size() > 40) return "";  // Comparing takes time by the product of the sizes.
   for (const Row& row : table) {
     if ((unknown[0] | ' ') != (row.key[0] | ' ')) continue;
-    const double likeness = Likeness(unknown, row.key);
-    if (likeness <= most) continue;
-    most = likeness;
+    const std::string key = absl::AsciiStrToLower(core::ToAbsl(row.key));
+    const std::size_t typos = core::EditDistance(absl::AsciiStrToLower(unknown), key);
+    if (typos >= fewest || 3 * typos > std::max(key.size(), unknown.size())) continue;
+    fewest = typos;
     nearest = row.key;
   }
   return nearest;

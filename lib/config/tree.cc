@@ -394,20 +394,16 @@ absl::Status CheckCharacters(std::string_view text, const std::string& name, int
   if (line == 1 && (has_mark || text.substr(0, 2).find('\0') != text.npos)) {
     return ConfigError(name, "this file is UTF-16; save it as UTF-8", 1);
   }
-  int missing = 0;  // How many bytes the last character still needs.
-  for (const char& c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool continues = (byte & 0xC0) == 0x80;
-    if (continues != (missing > 0) || byte == 0xC0 || byte == 0xC1 || byte > 0xF4) {
-      return ConfigError(name, "a character that is not UTF-8", line);
+  while (!text.empty()) {
+    const auto [code, bytes] = core::FirstCharacter(text);
+    if (bytes == 0) return ConfigError(name, "a character that is not UTF-8", line);
+    if (code < ' ' && code != '\n' && code != '\r' && code != '\t') {
+      return ConfigError(name, "control character " + core::Visible(text.substr(0, 1)), line);
     }
-    missing = continues ? missing - 1 : byte < 0xC0 ? 0 : byte < 0xE0 ? 1 : byte < 0xF0 ? 2 : 3;
-    if (absl::ascii_iscntrl(byte) && c != '\n' && c != '\r' && c != '\t' && c != '\x7f') {
-      return ConfigError(name, "control character " + core::Printable({&c, 1}), line);
-    }
-    line += c == '\n' ? 1 : 0;
+    line += code == '\n' ? 1 : 0;
+    text.remove_prefix(bytes);
   }
-  return missing == 0 ? absl::OkStatus() : ConfigError(name, "a character that is not UTF-8", line);
+  return absl::OkStatus();
 }
 
 std::string ShownKey(std::string_view key) {

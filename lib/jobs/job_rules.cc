@@ -24,7 +24,7 @@ constexpr milliseconds kOldestCaughtUp = kOldestJobTime - std::chrono::minutes(1
 JobVerdict WaitFor(std::string why) { return {.kind = VerdictKind::kWait, .why = std::move(why)}; }
 
 std::string StillRunning(const JobRecord::Run& run) {
-  return absl::StrCat("the previous run is still in progress, by ", Printable(run.owner), " since ",
+  return absl::StrCat("the previous run is still in progress, by ", Visible(run.owner), " since ",
                       JobTimeText(run.began));
 }
 
@@ -154,7 +154,7 @@ JobVerdict JobRules::Compete(bool is_backlog) const {
   for (const JobNode& node : nodes.all()) {
     if (!node.locked) continue;
     return WaitFor("its lock is held by " +
-                   (node.lock_nonce.empty() ? "another program" : Printable(node.lock_owner)));
+                   (node.lock_nonce.empty() ? "another program" : Visible(node.lock_owner)));
   }
   return WaitFor("");
 }

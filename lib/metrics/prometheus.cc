@@ -3,8 +3,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <initializer_list>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -14,55 +12,8 @@
 namespace holdfast {
 namespace {
 
+using core::MetricWriter;
 using std::chrono::nanoseconds;
-
-class MetricWriter {
- public:
-  explicit MetricWriter(std::string_view labels) : labels_(core::ValidUtf8(labels, R"(\\x)")) {}
-
-  // Starts a metric, whose samples must follow.
-  void Metric(std::string_view name, std::string_view type, std::string_view help) {
-    name_ = "holdfast_";
-    name_ += name;
-    Append({"# HELP ", name_, " ", help, "\n# TYPE ", name_, " ", type, "\n"});
-  }
-
-  // Writes a sample of the metric, with its name and `suffix`.
-  void Sample(std::string_view suffix, std::string_view label, std::string_view value) {
-    Append({name_, suffix});
-    if (!labels_.empty() || !label.empty()) {
-      Append({"{", labels_, labels_.empty() || label.empty() ? "" : ",", label, "}"});
-    }
-    Append({" ", value, "\n"});
-  }
-
-  void Sample(std::string_view suffix, std::string_view label, std::uint64_t value) {
-    Sample(suffix, label, std::to_string(value));
-  }
-
-  void Counter(std::string_view name, std::string_view help, std::uint64_t value) {
-    Metric(name, "counter", help);
-    Sample("", "", value);
-  }
-
-  void Gauge(std::string_view name, std::string_view help, std::uint64_t value) {
-    Metric(name, "gauge", help);
-    Sample("", "", value);
-  }
-
-  void Summary(std::string_view name, std::string_view help, const LatencySummary& latency);
-
-  std::string Take() { return std::move(text_); }
-
- private:
-  void Append(std::initializer_list<std::string_view> pieces) {
-    for (const std::string_view piece : pieces) text_ += piece;
-  }
-
-  std::string labels_;
-  std::string name_;
-  std::string text_;
-};
 
 // printf() is not used, because it would write the decimal point of the program's locale.
 std::string Seconds(nanoseconds duration) {
@@ -73,20 +24,20 @@ std::string Seconds(nanoseconds duration) {
   return {digits, end};
 }
 
-void MetricWriter::Summary(std::string_view name, std::string_view help,
-                           const LatencySummary& latency) {
-  Metric(name, "summary", help);
+void WriteSummary(MetricWriter& writer, std::string_view name, std::string_view help,
+                  const LatencySummary& latency) {
+  writer.Metric(name, "summary", help);
   // Without any durations the quantiles are NaN, as in Prometheus' own libraries.
   const auto quantile = [&](std::string_view label, nanoseconds value) {
-    Sample("", label, latency.count == 0 ? "NaN" : Seconds(value));
+    writer.Sample("", label, latency.count == 0 ? "NaN" : Seconds(value));
   };
   quantile("quantile=\"0.5\"", latency.p50);
   quantile("quantile=\"0.9\"", latency.p90);
   quantile("quantile=\"0.99\"", latency.p99);
   quantile("quantile=\"0.999\"", latency.p999);
   quantile("quantile=\"1\"", latency.max);
-  Sample("_sum", "", Seconds(latency.sum));
-  Sample("_count", "", latency.count);
+  writer.Sample("_sum", "", Seconds(latency.sum));
+  writer.Sample("_count", "", latency.count);
 }
 
 void WriteAcquisitions(MetricWriter& writer, const Stats& stats) {
@@ -135,8 +86,8 @@ void WriteQueues(MetricWriter& writer, const Stats& stats) {
   writer.Gauge("queue_position", "The largest position of such a call.", stats.queue_position);
   writer.Gauge("queue_length", "Waiters in the longest queue with such a call.",
                stats.queue_length);
-  writer.Summary("queue_wait_seconds", "From the call to the lock, for calls that queued.",
-                 stats.queue_wait);
+  WriteSummary(writer, "queue_wait_seconds", "From the call to the lock, for calls that queued.",
+               stats.queue_wait);
 }
 
 void WriteRepairs(MetricWriter& writer, const Stats& stats) {
@@ -204,9 +155,10 @@ std::string PrometheusText(const Stats& stats, std::string_view labels) {
   WriteNodes(writer, stats);
   writer.Gauge("held", "Locks held now.", stats.held);
   writer.Gauge("waiting", "Calls that are about to get a lock.", stats.waiting);
-  writer.Summary("acquire_seconds", "From the call to the lock, waiting included.", stats.acquire);
-  writer.Summary("extend_seconds", "From the call to the extension.", stats.extend);
-  writer.Summary("release_seconds", "From the call to the release.", stats.release);
+  WriteSummary(writer, "acquire_seconds", "From the call to the lock, waiting included.",
+               stats.acquire);
+  WriteSummary(writer, "extend_seconds", "From the call to the extension.", stats.extend);
+  WriteSummary(writer, "release_seconds", "From the call to the release.", stats.release);
   WriteQueues(writer, stats);
   WriteRepairs(writer, stats);
   WriteQuorum(writer, stats);

@@ -221,7 +221,7 @@ void Dialer::OnWatch() {
 }
 
 std::string Dialer::TimeoutReason() const {
-  const std::string time = core::HumanDuration(timeout_);
+  const std::string time = core::FormatDuration(timeout_);
   if (addresses_.empty()) return "its name could not be resolved within " + time;
   return "no connection within " + time;
 }

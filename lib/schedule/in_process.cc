@@ -294,7 +294,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
 
   void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override {
     const Failure failure = {.kind = Failure::Kind::kAlreadyRun,
-                             .summary = "already run by " + core::Printable(run.owner),
+                             .summary = "already run by " + core::Visible(run.owner),
                              .holder = run.owner};
     jobs().Report(jobs().Find(job).get(),
                   EventWithoutRun(job, run.planned, JobEvent::Kind::kElsewhere, failure));

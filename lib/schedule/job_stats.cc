@@ -29,23 +29,19 @@ constexpr std::array<JobCounter, 6> kJobCounters = {
 std::string PlainJobLabel(std::string_view name) { return core::MetricLabel("job", name); }
 
 // Returns the metrics whose names begin with `prefix`. `label` names a job.
-std::string JobCountersText(const std::vector<JobStats>& stats, const std::string& before,
+std::string JobCountersText(const std::vector<JobStats>& stats, std::string_view labels,
                             const std::string& prefix, std::string (*label)(std::string_view)) {
-  std::string runs, late;
+  core::MetricWriter runs(labels), late(labels);
+  runs.Metric(prefix + "_runs_total", "counter", "Scheduled runs of jobs, by their outcome here.");
+  late.Metric(prefix + "_late_total", "counter", "Runs that caught up on a missed time.");
   for (const JobStats& job : stats) {
-    const std::string labels = before + label(job.job);
     for (const JobCounter& counter : kJobCounters) {
-      absl::StrAppend(&runs, prefix, "_runs_total{", labels, ",result=\"",
-                      JobEventName(counter.kind), "\"} ", job.*counter.count, "\n");
+      const std::string result = core::MetricLabel("result", JobEventName(counter.kind));
+      runs.Sample("", label(job.job) + "," + result, job.*counter.count);
     }
-    absl::StrAppend(&late, prefix, "_late_total{", labels, "} ", job.late, "\n");
+    late.Sample("", label(job.job), job.late);
   }
-  const auto header = [&prefix](const char* name, const char* help) {
-    return absl::StrCat("# HELP ", prefix, name, " ", help, "\n# TYPE ", prefix, name,
-                        " counter\n");
-  };
-  return absl::StrCat(header("_runs_total", "Scheduled runs of jobs, by their outcome here."), runs,
-                      header("_late_total", "Runs that caught up on a missed time."), late);
+  return runs.Take() + late.Take();
 }
 
 enum class JobGauge : std::uint8_t {
@@ -66,20 +62,20 @@ enum class JobGauge : std::uint8_t {
 
 // The names and help texts, in the order of JobGauge.
 constexpr std::array<std::pair<const char*, const char*>, 13> kJobGauges = {{
-    {"holdfast_jobs_read_timestamp_seconds", "When these metrics were read from the servers."},
-    {"holdfast_jobs_watched",
+    {"jobs_read_timestamp_seconds", "When these metrics were read from the servers."},
+    {"jobs_watched",
      "How many of the requested jobs the servers know, without retired and disabled ones."},
-    {"holdfast_job_healthy", "1 if holdfast jobs --check finds no problem with the job."},
-    {"holdfast_job_overdue", "1 if no host has started a run that is due."},
-    {"holdfast_job_blocked", "1 if the job counts as run up to a time in the future."},
-    {"holdfast_job_paused", "1 if the job is paused."},
-    {"holdfast_job_running", "1 if the latest run holds the lock of the job."},
-    {"holdfast_job_last_outcome", "1 for the last outcome, without skips and runs in progress."},
-    {"holdfast_job_last_success_timestamp_seconds", "When the last successful run ended."},
-    {"holdfast_job_last_missed_timestamp_seconds", "The last scheduled time that was missed."},
-    {"holdfast_job_last_start_timestamp_seconds", "When the latest run started."},
-    {"holdfast_job_last_duration_seconds", "The duration of the last run that has ended."},
-    {"holdfast_job_next_run_timestamp_seconds", "When the next run starts."},
+    {"job_healthy", "1 if holdfast jobs --check finds no problem with the job."},
+    {"job_overdue", "1 if no host has started a run that is due."},
+    {"job_blocked", "1 if the job counts as run up to a time in the future."},
+    {"job_paused", "1 if the job is paused."},
+    {"job_running", "1 if the latest run holds the lock of the job."},
+    {"job_last_outcome", "1 for the last outcome, without skips and runs in progress."},
+    {"job_last_success_timestamp_seconds", "When the last successful run ended."},
+    {"job_last_missed_timestamp_seconds", "The last scheduled time that was missed."},
+    {"job_last_start_timestamp_seconds", "When the latest run started."},
+    {"job_last_duration_seconds", "The duration of the last run that has ended."},
+    {"job_next_run_timestamp_seconds", "When the next run starts."},
 }};
 
 constexpr std::array<std::pair<JobOutcome::Kind, const char*>, 4> kOutcomeLabels = {{
@@ -92,10 +88,14 @@ constexpr std::array<std::pair<JobOutcome::Kind, const char*>, 4> kOutcomeLabels
 // The format wants the samples of a gauge in one block.
 class JobSamples {
  public:
+  explicit JobSamples(std::string_view labels) {
+    for (const auto& [name, help] : kJobGauges) {
+      gauges_.emplace_back(labels).Metric(name, "gauge", help);
+    }
+  }
+
   void AddNumber(JobGauge gauge, const std::string& labels, const absl::AlphaNum& value) {
-    const auto index = static_cast<std::size_t>(gauge);
-    absl::StrAppend(&lines_[index], kJobGauges[index].first,
-                    labels.empty() ? "" : "{" + labels + "}", " ", value, "\n");
+    gauges_[static_cast<std::size_t>(gauge)].Sample("", labels, core::ToStd(value.Piece()));
   }
   void AddFlag(JobGauge gauge, const std::string& labels, bool value) {
     AddNumber(gauge, labels, value ? 1 : 0);
@@ -108,17 +108,14 @@ class JobSamples {
     AddDuration(gauge, labels, value.time_since_epoch());
   }
 
-  std::string Text() const {
+  std::string Take() {
     std::string text;
-    for (std::size_t i = 0; i < lines_.size(); ++i) {
-      const auto& [name, help] = kJobGauges[i];
-      absl::StrAppend(&text, "# HELP ", name, " ", help, "\n# TYPE ", name, " gauge\n", lines_[i]);
-    }
+    for (core::MetricWriter& gauge : gauges_) text += gauge.Take();
     return text;
   }
 
  private:
-  std::array<std::string, kJobGauges.size()> lines_;
+  std::vector<core::MetricWriter> gauges_;
 };
 
 void AddJobStates(const JobRecord& job, const std::vector<JobProblem>& problems,
@@ -200,20 +197,18 @@ const char* JobEventName(JobEvent::Kind kind) {
 }
 
 std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view labels) {
-  const std::string before = labels.empty() ? "" : std::string(labels) + ",";
   // The released series stay as they are: with one more label, they would be other series.
-  std::string text = JobCountersText(stats, before, "holdfast_job", PlainJobLabel);
+  std::string text = JobCountersText(stats, labels, "job", PlainJobLabel);
   // A repeated label would make Prometheus refuse the whole page.
-  if (("," + before).find(",job_name=") == std::string::npos) {
-    text += JobCountersText(stats, before, "holdfast_scheduler", detail::JobNameLabel);
+  if (("," + std::string(labels)).find(",job_name=") == std::string::npos) {
+    text += JobCountersText(stats, labels, "scheduler", detail::JobNameLabel);
   }
-  return core::ValidUtf8(text, R"(\\x)");
+  return text;
 }
 
 std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
                            std::string_view labels) {
-  const std::string common = core::ValidUtf8(labels, R"(\\x)");
-  JobSamples samples;
+  JobSamples samples(labels);
   std::size_t watched = 0;
   JobRecord::Time read_at{};
   detail::ForEachCheckedJob(jobs, options, [&](const JobRecord& job) {
@@ -222,17 +217,16 @@ std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOpt
     const bool is_watched = IsKnownJob(job) && !IsRetiredJob(job);
     if (!is_watched && problems.empty()) return;
     watched += is_watched ? 1 : 0;
-    const std::string own =
-        absl::StrCat(common, common.empty() ? "" : ",", detail::JobNameLabel(job.name));
+    const std::string own = detail::JobNameLabel(job.name);
     AddJobStates(job, problems, own, samples);
     AddJobTimes(job, own, samples);
   });
   if (read_at == JobRecord::Time()) {
     read_at = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   }
-  samples.AddTime(JobGauge::kReadAt, common, read_at);
-  samples.AddNumber(JobGauge::kWatched, common, watched);
-  return samples.Text();
+  samples.AddTime(JobGauge::kReadAt, "", read_at);
+  samples.AddNumber(JobGauge::kWatched, "", watched);
+  return samples.Take();
 }
 
 }  // namespace holdfast

@@ -3,6 +3,7 @@
 #define HOLDFAST_TESTS_FUZZ_CHECK_H_
 
 #include "absl/status/status.h"
+#include "base/text.h"
 #include "support/standard.h"
 
 namespace holdfast::fuzz {
@@ -37,9 +38,7 @@ inline std::string_view TakeUntil(std::string_view& text, char end) {
   return part;
 }
 
-inline bool IsPrintable(std::string_view text) {
-  return std::all_of(text.begin(), text.end(), [](char c) { return c >= ' ' && c <= '~'; });
-}
+inline bool IsPrintable(std::string_view text) { return core::Visible(text) == text; }
 
 inline std::string_view MessageOf(const absl::Status& status) {
   return {status.message().data(), status.message().size()};

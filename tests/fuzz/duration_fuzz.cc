@@ -93,22 +93,12 @@ double Sum(std::string_view text, double& step) {
 // The program shows what is left of a lease: it may be cut, but never says that there is more.
 void CheckFormat(milliseconds duration) {
   const std::string text = core::FormatDuration(duration);
-  const std::string exact = core::FormatExactly(duration);
   Check(IsPrintable(text) && text.size() < 40, "a short text", text);
-  Check(exact.ends_with(" s") && exact.size() < 40, "seconds", exact);
   if (duration.count() < 0 || duration > kWaitForever) return;
   const auto ms = static_cast<double>(duration.count());
   double step = 0;
   const double shown = Sum(text, step);
   Check(shown < ms + 0.001 && ms < shown + step + 0.001, "cut at its last unit", text);
-  std::string_view digits = exact;
-  Check(std::abs(Number(digits) * 1'000 - ms) < 0.001, "exact to the millisecond", exact);
-}
-
-void CheckHuman(core::nanoseconds duration) {
-  const std::string text = core::HumanDuration(duration);
-  Check(IsPrintable(text) && text.size() < 32 && text.find(' ') != std::string::npos,
-        "a number and a unit", text);
 }
 
 }  // namespace
@@ -124,7 +114,6 @@ void Run(std::string_view input) {
   const std::int64_t small = number % (2 * kWaitForever.count());
   for (const std::int64_t ms : {number, small, small % 100'000}) {
     CheckFormat(milliseconds(ms));
-    CheckHuman(core::nanoseconds(ms));
   }
   if (small < 0) return;
   for (const char* const unit : {"ms", "s", "m", "h", "d", "w"}) {

@@ -80,8 +80,8 @@ void ModelUser::Acquire() {
   if (random_.Chance(15)) CancelLater(ticket);
   if (stage_.trace.on()) {
     Say("wants " + Joined(names_) + " as " + Role::Of(options_).Text() + " for " +
-        HumanDuration(options_.ttl) +
-        (waits ? ", and waits for " + HumanDuration(options_.wait) : ""));
+        FormatDuration(options_.ttl) +
+        (waits ? ", and waits for " + FormatDuration(options_.wait) : ""));
   }
   engine().Acquire(
       ticket, names_, options_,

@@ -57,11 +57,11 @@ class Events final : public Observer {
 
   void OnAttemptFailed(const LockEvent&, const absl::Status& why) override { refusal_ = why; }
   void OnAcquired(const LockEvent& lock, std::chrono::nanoseconds took, int attempts) override {
-    PrintEvent(lock.name, absl::StrCat("got it after ", InWords(took), " and ", attempts,
-                                       attempts == 1 ? " attempt" : " attempts"));
+    PrintEvent(lock.name, absl::StrCat("got it after ", core::FormatDuration(took), " and ",
+                                       attempts, attempts == 1 ? " attempt" : " attempts"));
   }
   void OnExtended(const LockEvent& lock, std::chrono::nanoseconds valid_for, bool) override {
-    PrintEvent(lock.name, "extended, valid for " + InWords(valid_for));
+    PrintEvent(lock.name, "extended, valid for " + core::FormatDuration(valid_for));
     if (on_extension_) on_extension_(absl::OkStatus());
   }
   void OnExtendFailed(const LockEvent& lock, const absl::Status& why, bool) override {
@@ -100,12 +100,10 @@ class Events final : public Observer {
   }
 
  private:
-  static std::string InWords(std::chrono::nanoseconds time) {
-    return core::FormatDuration(std::chrono::floor<std::chrono::milliseconds>(time));
-  }
   void PrintEvent(std::string_view subject, const std::string& what) const {
-    if (says_all_)
+    if (says_all_) {
       PrintStderr(absl::StrCat(Printable(std::string(subject)), ": ", Printable(what)));
+    }
   }
   void Note(std::string_view node, Standing standing) { standings_[std::string(node)] = standing; }
 

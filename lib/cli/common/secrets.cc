@@ -35,7 +35,7 @@ std::vector<Secret>& KnownSecrets() {
 
 // Notes `text` in each spelling that a message may have.
 void RecordSpellings(const std::string& text, const std::string& masked, Secrecy from) {
-  for (std::string spelling : {text, core::Visible(text), core::Printable(text, text.size())}) {
+  for (std::string spelling : {text, core::Visible(text)}) {
     KnownSecrets().push_back({std::move(spelling), masked, from});
   }
 }

@@ -12,6 +12,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/text.h"
 #include "cli/common/app.h"
 #include "cli/common/report.h"
 
@@ -60,25 +61,6 @@ Arguments MissingIn(const CLI::App& app) {
   if (app.get_require_subcommand_min() == 0) return names;
   for (const CLI::App* const sub : app.get_subcommands({})) names.push_back(sub->get_name());
   return names;
-}
-
-// Returns how many letters must be added, removed, replaced or swapped with the next one.
-std::size_t Typos(const std::string& typed, const std::string& meant) {
-  std::vector<std::vector<std::size_t>> typos(typed.size() + 1);
-  for (std::size_t i = 0; i <= typed.size(); ++i) {
-    typos[i].resize(meant.size() + 1, i);
-    for (std::size_t j = 0; j <= meant.size(); ++j) {
-      if (i == 0) typos[i][j] = j;
-      if (i == 0 || j == 0) continue;
-      const bool same = typed[i - 1] == meant[j - 1];
-      typos[i][j] = std::min(
-          {typos[i - 1][j] + 1, typos[i][j - 1] + 1, typos[i - 1][j - 1] + (same ? 0 : 1)});
-      const bool swapped =
-          i > 1 && j > 1 && typed[i - 1] == meant[j - 2] && typed[i - 2] == meant[j - 1];
-      if (swapped) typos[i][j] = std::min(typos[i][j], typos[i - 2][j - 2] + 1);
-    }
-  }
-  return typos.back().back();
 }
 
 // Hides the value of an option by which other programs accept a password.
@@ -152,10 +134,11 @@ Arguments UnexpectedIn(const CLI::App& app) {
 std::string WithSuggestion(const std::string& text, const std::string& typed,
                            const Arguments& words) {
   if (words.empty()) return text;
-  const auto closest = std::min_element(
-      words.begin(), words.end(),
-      [&](const auto& one, const auto& other) { return Typos(typed, one) < Typos(typed, other); });
-  const bool close = Typos(typed, *closest) <= (closest->size() > 4 ? 2 : 1);
+  const auto closest =
+      std::min_element(words.begin(), words.end(), [&](const auto& one, const auto& other) {
+        return core::EditDistance(typed, one) < core::EditDistance(typed, other);
+      });
+  const bool close = core::EditDistance(typed, *closest) <= (closest->size() > 4 ? 2 : 1);
   return close ? absl::StrCat(text, " (did you mean ", *closest, "?)") : text;
 }
 

@@ -87,7 +87,7 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command) {
   PrintStderr(absl::StrCat("acquired ", Printable(lock.name()),
                            RoleText(lock, command.acquire.max_holders), ", ", FencesText(lock),
                            command.keep == 0
-                               ? ", valid for " + core::FormatExactly(valid)
+                               ? ", valid for " + core::FormatDuration(valid)
                                : absl::StrCat(", kept until process ", command.keep, " ends")));
   return true;
 }

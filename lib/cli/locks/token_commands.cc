@@ -45,7 +45,7 @@ int PrintExtended(const BlockingLock& lock, const TokenCommand& command) {
   }
   // "At least", because an extension never shortens the lease.
   PrintStderr(absl::StrCat("extended ", Printable(lock.name()), ", valid for at least ",
-                           core::FormatExactly(valid)));
+                           core::FormatDuration(valid)));
   return kExitOk;
 }
 

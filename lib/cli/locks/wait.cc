@@ -126,8 +126,9 @@ class FreeWait {
   }
 
   void ReportWaitOnce() {
-    if (!told_)
+    if (!told_) {
       PrintStderr(absl::StrCat("waiting for ", Printable(command_.name), ": ", summary()));
+    }
     told_ = true;
   }
 

@@ -96,8 +96,9 @@ absl::Status SettingsWatch::Apply(bool always) {
   if (!changed && !always) return absl::OkStatus();
   absl::Status opened = context_.Open(common_, *std::move(settings), /*is_first_start=*/false);
   if (!opened.ok()) return opened;
-  if (changed)
+  if (changed) {
     PrintStderr("the configuration of the servers has changed, so the scheduler reconnects");
+  }
   driver_.UseClient(context_.client());
   return absl::OkStatus();
 }

@@ -192,7 +192,7 @@ bool IsAlreadyRun(const absl::Status& status) { return IsKind(status, Failure::K
 
 absl::Status HeldByOtherError(std::string_view name, std::string_view holder) {
   return MakeError(name, {.kind = Failure::Kind::kHeld,
-                          .summary = "held by " + core::Printable(holder),
+                          .summary = "held by " + core::Visible(holder),
                           .holder = std::string(holder)});
 }
 
@@ -214,7 +214,7 @@ absl::Status MisconfiguredError(std::string_view name) {
 
 absl::Status AlreadyRunError(std::string_view name, std::string_view holder) {
   return MakeError(name, {.kind = Failure::Kind::kAlreadyRun,
-                          .summary = "already run by " + core::Printable(holder),
+                          .summary = "already run by " + core::Visible(holder),
                           .holder = std::string(holder)});
 }
 

@@ -162,8 +162,9 @@ bool ClusterRouter::is_ready() const {
 }
 
 wire::Outage ClusterRouter::outage() const {
-  if (!cluster_->map->known())
+  if (!cluster_->map->known()) {
     return cluster_->map->unreachable() ? wire::Outage::kTotal : wire::Outage::kNone;
+  }
   const core::TimePoint now = net::Now();
   if (now >= cluster_->nodes->all_away_from()) return wire::Outage::kTotal;
   return now >= cluster_->nodes->any_away_from() ? wire::Outage::kPartial : wire::Outage::kNone;

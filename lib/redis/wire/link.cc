@@ -271,8 +271,9 @@ void Link::Receive(std::string_view bytes) {
 
 // Replies that were received together with the bytes that ended the connection are dropped.
 void Link::OnReply(core::Tag tag, core::ReplyView reply) {
-  if (phase_ == Phase::kAuthenticating)
+  if (phase_ == Phase::kAuthenticating) {
     return Authenticate(link_login_->OnReply(reply, net::Now()));
+  }
   if (phase_ == Phase::kReady && tag == core::kLinkTag) {
     if (link_login_->OnRenewed(reply, net::Now())) return;
     return Fail({Vote::kDown, "the new login is in doubt: " + core::Printable(reply.text())});
@@ -329,7 +330,7 @@ void Link::OnReadyWatch(TimePoint now) {
 }
 
 std::string Link::TimeoutReason() const {
-  const std::string connect = core::HumanDuration(options_.connect_timeout);
+  const std::string connect = core::FormatDuration(options_.connect_timeout);
   if (phase_ == Phase::kSecuring) return "no TLS within " + connect + ": " + TlsReason();
   if (IsFetchingLogin()) {
     const absl::Status last = options_.logins->error();
@@ -337,7 +338,7 @@ std::string Link::TimeoutReason() const {
            (last.ok() ? "" : " (before that: " + std::string(last.message()) + ")");
   }
   if (phase_ != Phase::kReady) return "connected, but silent for " + connect;
-  return "silent for " + core::HumanDuration(command_timeout_);
+  return "silent for " + core::FormatDuration(command_timeout_);
 }
 
 std::string Link::TlsReason() const {

@@ -243,7 +243,7 @@ void Subscriber::WatchForAnswer(TimePoint now) {
   const TimePoint due = subscriptions_.quiet_since() + timeout;
   const bool overdue = due <= now;
   if (overdue && overdue_) {
-    return link_->Fail({Vote::kNoAnswer, "silent for " + core::HumanDuration(timeout)});
+    return link_->Fail({Vote::kNoAnswer, "silent for " + core::FormatDuration(timeout)});
   }
   // After a slow handler, or a stop of the process, replies may still be unread. They get one turn
   // of the loop.

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -75,7 +76,10 @@ absl::Status CheckCronCharacters(std::string_view text) {
     for (const CronLookalike& kind : kCronLookalikes) {
       const std::string_view here = text.substr(0, kind.first.size());
       if (here >= kind.first && here <= kind.last) {
-        return core::InvalidArgument(absl::StrCat(core::Printable(here), " is ", kind.what));
+        // A lookalike would hide its difference.
+        const std::string shown =
+            here.size() > 1 ? absl::CHexEscape(core::ToAbsl(here)) : core::Visible(here);
+        return core::InvalidArgument(absl::StrCat(shown, " is ", kind.what));
       }
     }
     if (text[0] != '\t' && !absl::ascii_isprint(static_cast<unsigned char>(text[0]))) {

@@ -65,7 +65,7 @@ TEST(DurationTest, IsShownRoundedDown) {
   EXPECT_EQ(FormatDuration(10s), "10 s");
   EXPECT_EQ(FormatDuration(125s), "2 min 5 s");
   EXPECT_EQ(FormatDuration(63min + 59s), "1 h 3 min");
-  EXPECT_EQ(FormatExactly(9'098ms), "9.098 s");
+  EXPECT_EQ(FormatDuration(1'999us), "1 ms");
 }
 
 }  // namespace

@@ -43,28 +43,25 @@ TEST(DigitsTest, WritesNumbersOfSixteenDigits) {
   }
 }
 
-TEST(PrintableTest, EscapesAllButPrintableAscii) {
+TEST(PrintableTest, EscapesControlCharactersAndKeepsLetters) {
   EXPECT_EQ(Printable("a b~"), "a b~");
-  EXPECT_EQ(Printable(std::string_view("\0\n\x1b\x7f\xc3\xbc", 6)),
-            "\\x00\\x0a\\x1b\\x7f\\xc3\\xbc");
+  EXPECT_EQ(Printable(std::string_view("\0\n\x1b\x7f\xc3\xbc", 6)), "\\x00\\x0a\\x1b\\x7fü");
   EXPECT_EQ(Printable(""), "");
+}
+
+TEST(EditDistanceTest, CountsEachKindOfTypoOnce) {
+  for (const char* typed : {"lck", "locks", "lack", "lcok"}) {
+    EXPECT_EQ(EditDistance(typed, "lock"), 1U) << typed;
+  }
+  EXPECT_EQ(EditDistance("", "lock"), 4U);
 }
 
 TEST(PrintableTest, CutsAtItsLimit) {
   EXPECT_EQ(Printable("abc", 3), "abc");
   EXPECT_EQ(Printable("abcd", 3), "abc...");
+  EXPECT_EQ(Printable("abüd", 3), "ab...");
   const std::string most(120, 'x');
   EXPECT_EQ(Printable(most + "x"), most + "...");
-}
-
-TEST(HumanDurationTest, ChoosesItsUnit) {
-  EXPECT_EQ(HumanDuration(0ms), "0 ms");
-  EXPECT_EQ(HumanDuration(850ms), "850 ms");
-  EXPECT_EQ(HumanDuration(1s), "1 s");
-  EXPECT_EQ(HumanDuration(8200ms), "8.2 s");
-  EXPECT_EQ(HumanDuration(119s), "119 s");
-  EXPECT_EQ(HumanDuration(3min), "3 min");
-  EXPECT_EQ(HumanDuration(24h), "1440 min");
 }
 
 TEST(AbslViewTest, ConvertsBothWays) {

@@ -112,7 +112,7 @@ Failure JobMarks::RefusalOf(const Round& round) const {
   const NodeView& witness = BestWitness(round.votes, running ? round.job.running : done);
   failure.holder = witness.holder;
   const std::string& how = witness.reason;
-  const std::string who = Printable(failure.holder);
+  const std::string who = Visible(failure.holder);
   failure.summary =
       running ? "the previous run is still in progress, by " + who + " " + how : WhyNot(how, who);
   return failure;

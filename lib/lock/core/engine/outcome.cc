@@ -29,9 +29,9 @@ int Silent(const Tally& tally) {
 int Barred(const Tally& tally) { return tally.count(Vote::kRefused) + tally.count(Vote::kDenied); }
 
 std::string HeldText(const NodeView& view) {
-  std::string text = Printable(view.reason);  // The name that is held, if there are several.
-  if (!view.holder.empty()) text += (text.empty() ? "" : " by ") + Printable(view.holder);
-  if (view.ttl) text += (text.empty() ? "" : ", ") + HumanDuration(*view.ttl) + " left";
+  std::string text = Visible(view.reason);  // The name that is held, if there are several.
+  if (!view.holder.empty()) text += (text.empty() ? "" : " by ") + Visible(view.holder);
+  if (view.ttl) text += (text.empty() ? "" : ", ") + FormatDuration(*view.ttl) + " left";
   return text;
 }
 
@@ -140,8 +140,8 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   failure.remaining = FreeIn(votes);
   failure.queue_position = votes.queue_position;
   failure.queue_length = votes.queue_length;
-  failure.summary = "held by " + (failure.holder.empty() ? "a key of another program"
-                                                         : Printable(failure.holder));
+  failure.summary =
+      "held by " + (failure.holder.empty() ? "a key of another program" : Visible(failure.holder));
   return failure;
 }
 

@@ -130,7 +130,7 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
     return {Vote::kQuarantined, std::move(wait)};
   }
   return {Vote::kQuarantined,
-          WhyShut(index, now) + ", votes in " + HumanDuration(*left) + WayOut(index)};
+          WhyShut(index, now) + ", votes in " + FormatDuration(*left) + WayOut(index)};
 }
 
 // Whether this may be the node's first use, which only the user can confirm.
@@ -190,7 +190,7 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
     if (is_empty) return "it is new, or lost its data";
     return "it was restarted, and may have lost its locks";
   }
-  return "started " + (up.count() == 0 ? "less than 1 s" : HumanDuration(up)) +
+  return "started " + (up.count() == 0 ? "less than 1 s" : FormatDuration(up)) +
          " ago without durable locks";
 }
 

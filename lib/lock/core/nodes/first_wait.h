@@ -18,7 +18,7 @@ inline constexpr char kFirstWaitAdvice[] =
 inline std::string FirstWaitText(int nodes, nanoseconds left) {
   const std::string who =
       nodes == 1 ? "the server looks new, and" : "the servers look new, and a quorum";
-  return who + " votes in " + HumanDuration(left) + kFirstWaitAdvice;
+  return who + " votes in " + FormatDuration(left) + kFirstWaitAdvice;
 }
 
 // Whether `text` contains that message.

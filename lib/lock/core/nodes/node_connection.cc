@@ -313,7 +313,7 @@ bool NodeConnection::EndIfStale() {
   if (!heartbeat_) return false;
   const TimePoint now = Now();
   if (!heartbeat_->IsStale(now)) return false;
-  EndSoon({Vote::kDown, "silent for " + HumanDuration(heartbeat_->SilenceAt(now))}, false);
+  EndSoon({Vote::kDown, "silent for " + FormatDuration(heartbeat_->SilenceAt(now))}, false);
   return true;
 }
 

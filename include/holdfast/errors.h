@@ -59,12 +59,32 @@ enum class Vote : std::uint8_t {
 // "granted", "held", "absent", …
 const char* VoteName(Vote vote);
 
+// Why a node does not vote, for the cases that have a usual remedy. Later versions may add values.
+enum class NodeCause : std::uint8_t {
+  kOther,
+  kFirstWait,      // All servers look new, and wait once.
+  kNotSetUp,       // The server is empty, and a `read_only` client does not set it up.
+  kOtherMembers,   // It is set up for another list of servers.
+  kOtherSettings,  // It is set up for another `max_ttl` or quorum.
+  kReplica,
+  kNotRedis,
+  kNeedsPassword,
+  kOnlyUserName,      // It refuses a login that has a user name but no password.
+  kSentinelLogin,     // Its Sentinels refuse the login.
+  kLacksPermission,   // The user lacks an ACL permission.
+  kUnknownAuthority,  // The client does not know the CA of the server's certificate.
+  kNeedsClientCertificate,
+  kOutOfMemory,
+  kTooFewReplicas,  // It refuses writes because of `min-replicas-to-write`.
+};
+
 struct NodeVote {
   std::string node = {};  // As NodeStatus::node: host:port, or a seat's hash tag.
   Vote vote = Vote::kPending;
   std::string reason = {};  // For people; may be empty. Never contains a password.
   // The time from sending the request to the answer; nullopt without an answer.
   std::optional<std::chrono::nanoseconds> round_trip = {};
+  NodeCause cause = NodeCause::kOther;
 };
 
 // The payload of an error.
@@ -106,6 +126,11 @@ struct Failure {
   int holders = 0;
   // kHeld, kMisconfigured: the number of permits that the nodes know for the name, or 0.
   int max_holders = 0;
+
+  // kAlreadyRun: whether the job is paused.
+  bool paused = false;
+  // Set if too many nodes may have forgotten whether a job has run. They refuse runs up to then.
+  std::optional<std::chrono::sys_time<std::chrono::milliseconds>> refused_up_to = {};
 };
 
 // Returns the payload of `status`, or nullopt if there is none. A status has a payload whenever a

@@ -36,6 +36,8 @@ struct NodeStatus {
   // The key prefixes besides this client's that were used on the node in the last 25 hours, at most
   // 8. One of more than 64 bytes is shortened, and ends with "..." and a hash.
   std::vector<std::string> other_key_prefixes = {};
+  // `reason` as a value.
+  NodeCause cause = NodeCause::kOther;
 };
 
 // One node's view of a lock.
@@ -68,6 +70,9 @@ struct NodeView {
   int holders = 0;
   int max_holders = 0;             // The number of permits, also of a free name; 0 for readers.
   std::vector<Lease> leases = {};  // At most 100 of the holders, by slot and owner.
+
+  // `admission`, or else `reason`, as a value.
+  NodeCause cause = NodeCause::kOther;
 };
 
 // The views of all nodes at about the same time. Use the views only for diagnosis, because the lock

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/text.h"
 #include "holdfast/options.h"
 
@@ -61,6 +62,12 @@ std::string FormatDuration(milliseconds duration) {
   if (minutes < 1) return absl::StrCat(static_cast<double>(tenths) / 10, " s");
   if (minutes < 60) return absl::StrCat(minutes, " min ", seconds % 60, " s");
   return absl::StrCat(minutes / 60, " h ", minutes % 60, " min");
+}
+
+std::string FormatUtc(std::chrono::sys_time<milliseconds> time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC",
+                          absl::FromUnixMillis(time.time_since_epoch().count()),
+                          absl::UTCTimeZone());
 }
 
 }  // namespace holdfast::core

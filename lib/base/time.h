@@ -47,6 +47,9 @@ std::string FormatDuration(Duration duration) {
   return FormatDuration(std::chrono::floor<milliseconds>(duration));
 }
 
+// Returns "2027-03-26 14:02:10 UTC".
+std::string FormatUtc(std::chrono::sys_time<milliseconds> time);
+
 }  // namespace holdfast::core
 
 #endif  // HOLDFAST_BASE_TIME_H_

@@ -6,7 +6,6 @@
 #include "absl/strings/str_split.h"
 #include "base/text.h"
 #include "lock/core/key_set.h"
-#include "lock/core/nodes/first_wait.h"
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::core {
@@ -60,7 +59,8 @@ void JobNode::Update(const QueryAnswer& answer) {
   answered = reply.size() == 8 && status.vote != Vote::kRefused;
   const std::string& failure = answered ? "quarantined" : answer.reason;
   trouble = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
-  if (IsFirstWait(status.reason)) trouble = status.reason;
+  looks_new = status.cause == NodeCause::kFirstWait;
+  if (looks_new) trouble = status.reason;
   marks_text = answered ? reply[2].text() : "";
   state_text = answered ? reply[3].text() : "";
   marks = MarkList::Parse(marks_text);
@@ -156,7 +156,10 @@ std::optional<StartedRun> JobNodes::Running(const JobState& state) const {
   return std::nullopt;
 }
 
-std::string JobNodes::FirstWait() const { return FirstWaitIn(nodes_, &JobNode::trouble); }
+std::string JobNodes::FirstWait() const {
+  const auto node = std::ranges::find_if(nodes_, &JobNode::looks_new);
+  return node == nodes_.end() ? "" : node->trouble;
+}
 
 std::string JobNodes::Troubles() const {
   // The board explains this wait once, for all jobs.

@@ -35,6 +35,7 @@ struct JobNode {
 
   bool answered = false;
   std::string trouble = {};  // The node's name, and why it does not answer or vote.
+  bool looks_new = false;
   JobTime now{};
   std::string life = {};  // Changes when the node restarts, loses its data, or is opened.
   bool open = false;

@@ -128,7 +128,7 @@ std::optional<JobVerdict> JobRules::CloseIfLate(const JobSpec& spec, JobTime now
 
 JobVerdict JobRules::Compete(bool is_backlog) const {
   const JobNodes& nodes = at_.nodes;
-  if (!nodes.Quorum(&JobNode::open)) return WaitFor(nodes.Troubles());
+  if (!nodes.Quorum(&JobNode::open)) return {.why = nodes.Troubles(), .lacks_servers = true};
   const auto may_vote = [&](const JobNode& node) {
     return node.open && node.RefusesUpTo() < at_.time;
   };

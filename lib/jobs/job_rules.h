@@ -41,6 +41,7 @@ struct JobVerdict {
   std::string why = {};               // For people. Empty for a wait that is routine.
   JobTime start_by = JobTime::max();  // kAttempt: the run must not start later.
   bool is_contested = false;          // kAttempt: some node refuses the time.
+  bool lacks_servers = false;         // kWait: too few nodes vote.
 };
 
 // One decision about the open time `time`, from the answers of a quorum.

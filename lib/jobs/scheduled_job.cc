@@ -131,11 +131,13 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
 }
 
 ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
-  if (verdict.kind == JobVerdict::Kind::kWait) return Wait(verdict.why);
+  if (verdict.kind == JobVerdict::Kind::kWait) {
+    return Wait(verdict.why, verdict.lacks_servers ? "servers" : nullptr);
+  }
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
     work_.start_by = verdict.start_by;
     work_.is_contested = verdict.is_contested;
-    return host_.Now() < work_.retry_at ? Wait(work_.detail) : Turn{.wants_attempt = true};
+    return host_.Now() < work_.retry_at ? Wait(work_.detail, "retry") : Turn{.wants_attempt = true};
   }
   JobGap& gap = verdict.gap;
   if (!verdict.why.empty()) work_.detail = verdict.why;
@@ -162,17 +164,19 @@ ScheduledJob::Turn ScheduledJob::AwaitServers(const JobNodes& nodes) {
                            : spec_.after(start_ - spec_.delay - seconds(1));
   if (time + spec_.delay > host_.Now()) return {time + spec_.delay};
   WorkOn(time);
-  return Wait(nodes.Troubles());
+  return Wait(nodes.Troubles(), "servers");
 }
 
-ScheduledJob::Turn ScheduledJob::Wait(const std::string& why) {
+// Waits of one `kind` count as the same wait, although the details in `why` keep changing.
+ScheduledJob::Turn ScheduledJob::Wait(const std::string& why, const char* kind) {
   const JobTime now = host_.Now();
   const milliseconds waited = now - work_.since;
   if (!why.empty()) work_.detail = why;
   // On a lossy network, the reason changes with each sync.
   const bool has_noticed = noticed_at_ >= work_.since + kQuietWait;
   if (!why.empty() && waited >= kQuietWait && (!has_noticed || now >= noticed_at_ + kNoticePause)) {
-    Notify(absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ", why), true);
+    const std::string lead = absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ");
+    Notify(lead + why, true, kind == nullptr ? "" : lead + kind);
   }
   // The next time may supersede this one, and must not be late for it.
   return {std::min(now + std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll), NextDue(now))};
@@ -253,12 +257,11 @@ void ScheduledJob::ReportOutcomes() {
   }
 }
 
-// A notice that `repeats` comes again for later scheduled times, ever more rarely, and ignores
-// changes of detail.
-void ScheduledJob::Notify(const std::string& text, bool repeats) {
+// A notice that `repeats` comes again for later scheduled times, ever more rarely. With a `topic`,
+// changes of the text do not make it a new notice.
+void ScheduledJob::Notify(const std::string& text, bool repeats, const std::string& topic) {
   const JobTime now = host_.Now();
-  const std::size_t hash =
-      std::hash<std::string>()(repeats ? text.substr(0, text.find(" (")) : text);
+  const std::size_t hash = std::hash<std::string>()(topic.empty() ? text : topic);
   const bool is_same = std::exchange(notice_, hash) == hash;
   if (is_same && (!repeats || now < NextNotice())) return;
   notice_pause_ = is_same ? std::min(2 * notice_pause_, kLongestNoticePause) : kNoticePause;

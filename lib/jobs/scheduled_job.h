@@ -64,10 +64,10 @@ class ScheduledJob {
   Turn Register(const JobNodes& nodes);
   Turn Follow(JobVerdict verdict);
   Turn AwaitServers(const JobNodes& nodes);
-  Turn Wait(const std::string& why);
+  Turn Wait(const std::string& why, const char* kind = nullptr);
   void WorkOn(JobTime time);
   void ReportOutcomes();
-  void Notify(const std::string& text, bool repeats);
+  void Notify(const std::string& text, bool repeats, const std::string& topic = "");
   JobTime NextNotice() const;
   JobTime NextDue(JobTime time) const;
 

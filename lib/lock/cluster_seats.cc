@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/status.h"
 #include "redis/core/slots.h"
 
 namespace holdfast::detail {
@@ -38,9 +39,11 @@ class ClusterSeats::SeatLocator final : public core::Locator,
  private:
   absl::StatusOr<Endpoint> Master(const absl::Status& read) {
     // Not kPermissionDenied: a Subscriber would stop trying, and the seat's notices would be lost.
-    if (absl::IsPermissionDenied(read)) return absl::UnauthenticatedError(read.message());
+    if (absl::IsPermissionDenied(read)) {
+      return core::WithCode(read, absl::StatusCode::kUnauthenticated);
+    }
     if (absl::IsFailedPrecondition(read)) return read;  // The servers are no cluster.
-    if (!read.ok()) return absl::UnavailableError(read.message());
+    if (!read.ok()) return core::WithCode(read, absl::StatusCode::kUnavailable);
     const core::Topology& topology = seats_->reader_->topology();
     const int owner = topology.OwnerOf(slot_);
     if (owner == core::Topology::kNobody) return absl::UnavailableError("nobody owns its slot");

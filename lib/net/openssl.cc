@@ -72,22 +72,28 @@ std::string TlsReason(unsigned long error) {
   return reason == nullptr ? "error " + std::to_string(error) : reason;
 }
 
+bool IsOfUnknownAuthority(x509_store_ctx_st* verification) {
+  const int error = X509_STORE_CTX_get_error(verification);
+  return error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT ||
+         error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+         error == X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE ||
+         error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+         error == X509_V_ERR_CERT_SIGNATURE_FAILURE;
+}
+
 std::string DescribeVerification(x509_store_ctx_st* verification, const std::string& name) {
   const std::string whose = X509_STORE_CTX_get_error_depth(verification) == 0
                                 ? "its certificate"
                                 : "the certificate of its authority";
   const int error = X509_STORE_CTX_get_error(verification);
+  if (IsOfUnknownAuthority(verification)) {
+    return "its certificate is signed by an unknown authority";
+  }
   switch (error) {
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
       return "its certificate is for " + NamesOf(X509_STORE_CTX_get0_cert(verification)) +
              ", not for " + Printable(name);
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-      return "its certificate is signed by an unknown authority";
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
       return "its certificate is signed by itself, not by a known authority";
     case X509_V_ERR_CERT_HAS_EXPIRED:

@@ -29,6 +29,8 @@ class OpenSslCall {
   const ForkGuard guard_;
 };
 
+bool IsOfUnknownAuthority(x509_store_ctx_st* verification);
+
 // Describes a failed verification. The certificate should have been for `name`.
 std::string DescribeVerification(x509_store_ctx_st* verification, const std::string& name);
 

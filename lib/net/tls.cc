@@ -73,6 +73,7 @@ int TlsSession::OnVerified(int ok, x509_store_ctx_st* verification) {
       X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx()));
   auto* session = static_cast<TlsSession*>(SSL_get_app_data(ssl));
   if (ok == 0) session->verification_ = DescribeVerification(verification, session->name_);
+  if (ok == 0) session->unknown_authority_ = IsOfUnknownAuthority(verification);
   return ok;
 }
 
@@ -151,6 +152,10 @@ void TlsSession::Judge(int result) {
 #endif
   const bool refused =
       !verification_.empty() && ERR_GET_REASON(cause) == SSL_R_CERTIFICATE_VERIFY_FAILED;
+  if (refused && unknown_authority_) cause_ = NodeCause::kUnknownAuthority;
+  if (ERR_GET_REASON(cause) == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED) {
+    cause_ = NodeCause::kNeedsClientCertificate;
+  }
   End(State::kFailed, refused ? verification_ : DescribeTlsError(cause));
 }
 

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "holdfast/errors.h"
 #include "holdfast/tls.h"
 
 struct ssl_ctx_st;
@@ -114,6 +115,7 @@ class TlsSession {
   // kFailed or kClosed, or what a session that is still kHandshaking waits for. Empty while the
   // session is kReady. Until the server has sent data, it also names unusable certificate files.
   std::string error() const;
+  NodeCause cause() const { return cause_; }
 
  private:
   static int OnVerified(int ok, x509_store_ctx_st* verification);
@@ -131,7 +133,9 @@ class TlsSession {
   const std::string name_;    // The certificate must be for this name.
   std::string unsent_;        // Plaintext that cannot be sent yet.
   std::string verification_;  // The problem with the certificate.
+  bool unknown_authority_ = false;
   std::string error_;
+  NodeCause cause_ = NodeCause::kOther;
   std::string files_problem_;  // Why the session has older certificates than the files.
   State state_ = State::kHandshaking;
   bool heard_ = false;

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
@@ -67,8 +68,8 @@ absl::StatusOr<std::optional<std::vector<Reply>>> ReadTransaction(const wire::Re
   for (const Reply& reply : replies) {
     if (!reply.is_error()) continue;
     const absl::Status error = reply.status();
-    return Reworded(error, absl::StatusCode::kAborted,
-                    "transaction: nothing was executed: " + std::string(error.message()));
+    return core::Reworded(error, absl::StatusCode::kAborted,
+                          "transaction: nothing was executed: " + std::string(error.message()));
   }
   if (replies.back().is_nil()) return std::nullopt;
   return std::vector<Reply>(replies.back().begin(), replies.back().end());

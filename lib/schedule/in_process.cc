@@ -309,6 +309,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
     if (gap.reason == core::GapReason::kPaused) {
       kind = Kind::kElsewhere;
       failure.kind = Failure::Kind::kAlreadyRun;
+      failure.paused = true;
     } else if (gap.reason == core::GapReason::kOverlap) {
       kind = Kind::kSkipped;
       failure.kind = Failure::Kind::kHeld;

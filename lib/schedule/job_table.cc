@@ -1,7 +1,7 @@
 #include "schedule/job_table.h"
 
 #include "absl/strings/str_cat.h"
-#include "base/checks.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/checks.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "lock/core/nodes/quorum.h"
 #include "lock/lease_term.h"

@@ -13,6 +13,7 @@
 #include "config/config.h"
 #include "holdfast/c.h"
 #include "holdfast/errors.h"
+#include "lock/core/nodes/server_info.h"
 
 // NOLINTBEGIN(readability-identifier-naming)
 struct holdfast_error {
@@ -67,7 +68,7 @@ holdfast_error* Call(Function function) noexcept try {
   const Failure failure = GetFailure(status).value_or(Failure());
   // Here the option has only the name that configuration files give it.
   std::string message = absl::StrReplaceAll(
-      status.message(), {{"--new-installation (`new_installation`)", "`newInstallation: true`"}});
+      status.message(), {{core::kNewInstallationName, "`newInstallation: true`"}});
   return new holdfast_error{CodeOf(status), std::move(message), failure.holder,
                             failure.remaining ? failure.remaining->count() : -1};
 } catch (...) {

@@ -67,7 +67,7 @@ std::string PrefixNote(const std::string& own, const std::vector<std::string>& o
 void WarnAboutMissing(const std::vector<NodeVote>& missing) {
   std::set<std::string> hints;
   for (const std::string& line : MissingLines(missing, true)) PrintStderr(line);
-  for (const NodeVote& node : missing) hints.insert(HintFor(node.reason));
+  for (const NodeVote& node : missing) hints.insert(HintFor(node.cause));
   hints.erase("");
   for (const std::string& hint : hints) PrintStderr(hint);
 }

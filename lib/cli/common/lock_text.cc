@@ -12,7 +12,6 @@
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
-#include "lock/core/nodes/first_wait.h"
 
 namespace holdfast::cli {
 namespace {
@@ -103,8 +102,8 @@ std::string SummaryOf(const Inspection& inspection) {
   if (QuorumVotes(inspection)) return StateSummary(lock, inspection.quorum);
   const std::string state =
       ExitCodeOf(inspection) == kExitOk ? StateSummary(lock, inspection.quorum) + "; " : "";
-  const std::string wait = core::FirstWaitIn(inspection.nodes, &NodeView::admission);
-  if (!wait.empty()) return state + Printable(wait);
+  const auto waits = std::ranges::find(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause);
+  if (waits != inspection.nodes.end()) return state + Printable(waits->admission);
   return absl::StrCat(state, "only ", OfNodes(VotingNodesIn(inspection), lock), " can vote, and ",
                       inspection.quorum, inspection.quorum == 1 ? " is needed" : " are needed");
 }
@@ -139,7 +138,7 @@ std::string NoteOf(const NodeView& view) {
   if (view.admission.empty()) return Printable(view.reason);
   // SummaryOf() explains the first wait.
   return absl::StrCat("cannot vote: ",
-                      core::IsFirstWait(view.admission) ? kLooksNew : Printable(view.admission));
+                      view.cause == NodeCause::kFirstWait ? kLooksNew : Printable(view.admission));
 }
 
 const char* StateName(LockVerdict::State state) {

@@ -21,6 +21,7 @@
 #include "asio/cancellation_signal.hpp"
 #include "asio/error_code.hpp"
 #include "asio/steady_timer.hpp"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
@@ -33,7 +34,6 @@
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
 #include "lock/core/failure.h"
-#include "lock/core/nodes/first_wait.h"
 
 namespace holdfast::cli {
 namespace {
@@ -43,10 +43,14 @@ constexpr std::chrono::seconds kLookAgain{5};
 
 std::string Joined(const Names& names) { return absl::StrJoin(names.list(), ", "); }
 
+bool LooksNew(const Inspection& inspection) {
+  return std::ranges::count(inspection.nodes, NodeCause::kFirstWait, &NodeView::cause) > 0;
+}
+
 // Lists the nodes that do not vote.
 std::string MissingText(const Inspection& inspection, const std::string& way_out) {
   std::string text = SummaryOf(inspection);
-  if (core::IsFirstWait(text)) return text;
+  if (LooksNew(inspection)) return text;
   text += way_out;
   for (const NodeView& view : inspection.nodes) {
     if (view.state != NodeView::State::kUnreachable && view.admission.empty()) continue;
@@ -58,7 +62,7 @@ std::string MissingText(const Inspection& inspection, const std::string& way_out
 // Lists the answers of the nodes that did not grant the lock.
 std::string WaitingText(const Failure& refusal, const std::string& way_out) {
   std::string text = Printable(refusal.summary);
-  if (core::IsFirstWait(text)) return text;
+  if (!core::FirstWaitIn(refusal.votes).empty()) return text;
   text += way_out;
   for (const NodeVote& vote : refusal.votes) {
     if (vote.vote == Vote::kGranted || vote.vote == Vote::kPending) continue;
@@ -124,11 +128,12 @@ absl::Status AboutRefusal(const std::string& name, const absl::Status& status, i
   const bool plain = !name.starts_with('-') && std::all_of(name.begin(), name.end(), [](char c) {
     return absl::ascii_isalnum(c) || absl::StrContains("-_.:/", c);
   });
-  return Reworded(status, status.code(),
-                  absl::StrCat(Printable(name), " has ", known, known == 1 ? " permit" : " permits",
-                               ", not ", asked, ": use --max-holders ", known, ". Only if ", known,
-                               " is wrong for all callers: holdfast resize ", plain ? name : "NAME",
-                               " ", asked));
+  return core::Reworded(
+      status, status.code(),
+      absl::StrCat(Printable(name), " has ", known, known == 1 ? " permit" : " permits", ", not ",
+                   asked, ": use --max-holders ", known, ". Only if ", known,
+                   " is wrong for all callers: holdfast resize ", plain ? name : "NAME", " ",
+                   asked));
 }
 
 // One wait for a lock. Its handlers share it, because some of them may run after its end.
@@ -206,7 +211,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     }
     const std::string text = WaitingText(inspection, attempt, way_out_);
     PrintStderr(absl::StrCat("waiting for ", Printable(name(i)), ": ", text,
-                             core::IsFirstWait(text) ? OncePerNote(half_period_) : "",
+                             LooksNew(inspection) ? OncePerNote(half_period_) : "",
                              WaitingNotes(name(i), verdict, is_reader_)));
     // If the first attempt has not ended yet, the nodes tell whether it can succeed.
     told_refused_ = attempt.ok() ? !QuorumVotes(inspection) : IsRefused(attempt);

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "cli/common/exit_codes.h"
@@ -23,7 +24,6 @@
 #include "cli/common/secrets.h"
 #include "holdfast/errors.h"
 #include "lock/core/failure.h"
-#include "lock/core/nodes/first_wait.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -92,12 +92,14 @@ Json ErrorAsJson(const absl::Status& status, const std::string& message, int exi
 }
 
 // Returns the rows, whose last column has the reasons of nodes, and then each hint once.
-std::string WithHints(Rows rows, const std::string& indent) {
+std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std::string& indent) {
   std::set<std::string> hints;
   std::string first_wait;
-  for (std::vector<std::string>& row : rows) {
-    if (core::IsFirstWait(row.back())) first_wait = std::exchange(row.back(), kLooksNew);
-    hints.insert(HintFor(row.back()));
+  auto row = rows.end() - std::ssize(causes);  // Behind the heading, if there is one.
+  for (const NodeCause cause : causes) {
+    if (cause == NodeCause::kFirstWait) first_wait = std::exchange(row->back(), kLooksNew);
+    hints.insert(HintFor(cause));
+    ++row;
   }
   hints.insert(first_wait);
   std::string text = Table(rows, indent);
@@ -107,14 +109,16 @@ std::string WithHints(Rows rows, const std::string& indent) {
   return text;
 }
 
-// Leaves out the nodes whose first wait the `message` explains.
-std::string VotesAsText(const Failure& failure, const std::string& message) {
+// Leaves out the nodes whose first wait the summary explains.
+std::string VotesAsText(const Failure& failure) {
   Rows rows;
+  std::vector<NodeCause> causes;
   for (const NodeVote& vote : failure.votes) {
-    if (core::IsFirstWait(vote.reason) && core::IsFirstWait(message)) continue;
+    if (vote.cause == NodeCause::kFirstWait && vote.reason == failure.summary) continue;
+    causes.push_back(vote.cause);
     rows.push_back({vote.node, VoteName(vote.vote), vote.reason});
   }
-  return WithHints(rows, "    ");
+  return WithHints(rows, causes, "    ");
 }
 
 std::string VisibleLines(const std::string& text) {
@@ -134,50 +138,37 @@ std::string JsonEscape(char32_t code) {
   return JsonEscape(0xD800 + ((code - 0x10000) >> 10U)) + JsonEscape(0xDC00 + (code & 0x3FFU));
 }
 
-struct Hint {
-  std::string_view words;  // Part of the reason, in the words of the library or of the server.
-  std::string_view text;
-};
-
-constexpr std::string_view kPermissions =
-    "the Redis user lacks ACL permissions: see docs/operations.md, ACL permissions";
-
-// The first match counts.
-constexpr Hint kHints[] = {
-    {"only masters can hold locks",
-     "leave the replica out of the list of nodes, and name its master"},
-    {"is not set up yet",
+constexpr std::pair<NodeCause, const char*> kHints[] = {
+    {NodeCause::kReplica, "leave the replica out of the list of nodes, and name its master"},
+    {NodeCause::kNotSetUp,
      "commands that only read set no server up: run holdfast doctor with the complete list of "
      "servers. Add --new-installation only if no client has ever used any of them"},
-    {"NOREPLICAS ",
+    {NodeCause::kTooFewReplicas,
      "the master refuses writes because fewer replicas follow it than min-replicas-to-write "
      "demands: bring the replicas back, or connect to the new master if there was a fail-over"},
-    {"no password is available", ""},
-    {"which have their own login",
+    {NodeCause::kSentinelLogin,
      "the login of a Sentinel belongs in its URL, as in redis://:PASSWORD@HOST:26379, or in "
      "`sentinelPassword`"},
-    {"NOAUTH ",
+    {NodeCause::kNeedsPassword,
      "the servers want a password: write it into the URLs, as in redis://:PASSWORD@HOST, or into "
      "the file of --config, or use --password-file. The data servers of a Sentinel group have "
      "their own login (docs/sentinel.md)"},
-    {"a user name but no password",
+    {NodeCause::kOnlyUserName,
      "if the text before the @ is the password, write redis://:PASSWORD@HOST"},
-    {"signed by an unknown authority",
+    {NodeCause::kUnknownAuthority,
      "name the certificate of the server's CA: add ?ssl_ca_certs=FILE to the URLs, or set "
      "tls.caFile in the file of --config"},
-    {"it demands a client certificate", "set tls.certFile and tls.keyFile in the file of --config"},
-    {"OOM command not allowed",
+    {NodeCause::kNeedsClientCertificate,
+     "set tls.certFile and tls.keyFile in the file of --config"},
+    {NodeCause::kOutOfMemory,
      "the server has reached its maxmemory: free some memory or raise the limit, but keep "
      "maxmemory-policy noeviction"},
-    {"NOPERM ", kPermissions},
-    {"The user executing the script can't ", kPermissions},
-    {"ACL failure in script: ", kPermissions},
-    // The locks are in other places then, and no node takes the other configuration.
-    {"; to change that, stop all clients", ""},
-    {"for other members (",
+    {NodeCause::kLacksPermission,
+     "the Redis user lacks ACL permissions: see docs/operations.md, ACL permissions"},
+    {NodeCause::kOtherMembers,
      "use the same list of servers in all clients. To change the list, or to replace it with a "
      "--membership name, see holdfast reconfigure --help"},
-    {"it is configured ",
+    {NodeCause::kOtherSettings,
      "where settings of the clients were changed on purpose: holdfast reconfigure --help"},
 };
 
@@ -255,22 +246,22 @@ std::string Table(Rows rows, const std::string& indent) {
   return GrowingTable(std::string::npos).Add(rows, indent);
 }
 
-std::string NodeTable(Rows rows) {
+std::string NodeTable(Rows rows, const std::vector<NodeCause>& causes) {
   const bool seats = std::any_of(rows.begin(), rows.end(),
                                  [](const auto& row) { return row[0].starts_with('{'); });
   for (std::vector<std::string>& row : rows) {
     if (!seats) row.erase(row.begin() + 1);
     if (seats && row[1].empty()) row[1] = "-";
   }
-  return WithHints(rows, "  ");
+  return WithHints(rows, causes, "  ");
 }
 
 std::vector<std::string> MissingLines(const std::vector<NodeVote>& missing, bool tells_silent) {
   std::vector<std::string> lines;
-  const std::string wait = core::FirstWaitIn(missing, &NodeVote::reason);
+  const std::string wait = core::FirstWaitIn(missing);
   if (!wait.empty()) lines.push_back(Printable(wait));
   for (const NodeVote& node : missing) {
-    if (core::IsFirstWait(node.reason)) continue;
+    if (node.cause == NodeCause::kFirstWait) continue;
     const bool answers = node.vote == Vote::kQuarantined || node.vote == Vote::kRefused;
     lines.push_back(absl::StrCat(
         node.node,
@@ -289,17 +280,9 @@ std::string Brief(const absl::Status& status) {
   return summary + core::QueueText(*failure);
 }
 
-absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
-                      const std::string& message) {
-  absl::Status reworded(code, message);
-  status.ForEachPayload(
-      [&](auto url, const absl::Cord& payload) { reworded.SetPayload(url, payload); });
-  return reworded;
-}
-
 absl::Status About(const std::string& name, const absl::Status& status) {
   if (!GetFailure(status)) return status;  // The message names the thing that is wrong.
-  return Reworded(status, status.code(), absl::StrCat(Printable(name), ": ", Brief(status)));
+  return core::Reworded(status, status.code(), absl::StrCat(Printable(name), ": ", Brief(status)));
 }
 
 int ReportError(const absl::Status& status, int exit_code, bool json) {
@@ -314,7 +297,7 @@ int ReportError(const absl::Status& status, int exit_code, bool json) {
   }
   PrintStderr(Printable(message));
   if (const auto failure = GetFailure(status)) {
-    std::fputs(VotesAsText(*failure, message).c_str(), stderr);
+    std::fputs(VotesAsText(*failure).c_str(), stderr);
   }
   return exit_code;
 }
@@ -323,9 +306,9 @@ int ReportError(const absl::Status& status, bool json) {
   return ReportError(status, ExitCodeOf(status), json);
 }
 
-std::string HintFor(std::string_view reason) {
-  for (const Hint& hint : kHints) {
-    if (reason.find(hint.words) != reason.npos) return std::string(hint.text);
+std::string HintFor(NodeCause cause) {
+  for (const auto& [known, text] : kHints) {
+    if (known == cause) return text;
   }
   return "";
 }

@@ -54,10 +54,11 @@ std::string Table(Rows rows, const std::string& indent);
 
 // Returns a table of nodes, and what to do about those that do not vote. The first row is the
 // heading. The second column has the servers, and is only shown if a node is a seat of a cluster,
-// which may move from one server to another. The last column has the reasons.
-std::string NodeTable(Rows rows);
+// which may move from one server to another. The last column has the reasons, whose `causes`
+// follow.
+std::string NodeTable(Rows rows, const std::vector<NodeCause>& causes);
 
-// The note of a node in a table, if another line explains the first wait (first_wait.h).
+// The note of a node in a table, if another line explains the first wait.
 inline constexpr char kLooksNew[] = "it looks new";
 
 // Returns a line for each node that does not vote, but only one for all that look new. If
@@ -68,10 +69,6 @@ std::vector<std::string> MissingLines(const std::vector<NodeVote>& missing,
 // Returns why an operation failed in a few words, without the name of the lock and the votes.
 std::string Brief(const absl::Status& status);
 
-// Returns `status` with another code and message. Its payload stays the same.
-absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
-                      const std::string& message);
-
 // Returns an error such as "order:42: held by host:12, 8.2 s left" for the lock `name`.
 absl::Status About(const std::string& name, const absl::Status& status);
 
@@ -80,9 +77,8 @@ absl::Status About(const std::string& name, const absl::Status& status);
 int ReportError(const absl::Status& status, int exit_code, bool json);
 int ReportError(const absl::Status& status, bool json);
 
-// Returns advice for a node with this reason. The result is empty if the reason already has advice,
-// or if no remedy is known.
-std::string HintFor(std::string_view reason);
+// Returns advice for a node, or an empty text if there is none beyond its reason.
+std::string HintFor(NodeCause cause);
 
 }  // namespace holdfast::cli
 

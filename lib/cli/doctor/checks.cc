@@ -27,6 +27,7 @@
 #include "lock/core/limits.h"
 #include "lock/core/nodes/server_info.h"
 #include "net/dialer.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::cli {
 namespace {
@@ -140,10 +141,10 @@ std::vector<ReplicaFields> ListReplicas(const ClientOptions& options, const Sent
     if (listed.ok()) {
       replicas = *std::move(listed);
     } else {
-      const absl::string_view why = listed.status().message();
-      const std::string name = sentinel.name() + ": ";
-      problems.push_back(absl::StrCat(absl::StartsWith(why, name) ? "" : name,
-                                      why.substr(0, why.rfind("; the command "))));
+      const absl::Status& error = listed.status();
+      const bool names_server = WasNotSent(error) || MayHaveBeenExecuted(error);
+      problems.push_back(absl::StrCat(names_server ? "" : sentinel.name() + ": ",
+                                      detail::WithoutDelivery(error).message()));
     }
   }
   std::erase_if(replicas,

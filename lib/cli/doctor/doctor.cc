@@ -70,6 +70,7 @@ bool WasTried(Vote vote) {
 void Merge(NodeVote vote, NodeStatus& node) {
   node.ready = vote.vote == Vote::kGranted;
   node.vote = vote.vote;
+  node.cause = vote.cause;
   node.reason = std::move(vote.reason);
 }
 
@@ -161,16 +162,18 @@ std::string PrefixText(const Finding& finding) {
 
 std::string FindingAsText(const Finding& finding) {
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
+  std::vector<NodeCause> causes;
   std::string warnings;
   for (const NodeStatus& node : finding.nodes) {
     rows.push_back({node.node, node.server, node.ready ? "yes" : "no", Printable(node.reason)});
+    causes.push_back(node.cause);
     if (node.warning.empty()) continue;
     absl::StrAppend(&warnings, "warning: ", node.node, ": ", Printable(node.warning), "\n");
   }
-  return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n", NodeTable(rows),
-                      warnings, UncomparedAddresses(finding), MissingQueues(finding),
-                      MissingSharing(finding), PrefixText(finding), Untried(finding),
-                      RestartText(finding.restart, false), "\n");
+  return absl::StrCat(FindingSummary(finding), " (quorum: ", finding.quorum, ")\n",
+                      NodeTable(rows, causes), warnings, UncomparedAddresses(finding),
+                      MissingQueues(finding), MissingSharing(finding), PrefixText(finding),
+                      Untried(finding), RestartText(finding.restart, false), "\n");
 }
 
 Json NodeAsJson(const Finding& finding, std::size_t i) {

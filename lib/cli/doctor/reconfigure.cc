@@ -63,11 +63,13 @@ std::string OutcomesSummary(const std::vector<Outcome>& outcomes) {
 
 std::string OutcomesAsText(const std::vector<Outcome>& outcomes) {
   Rows rows = {{"NODE", "SERVER", "STATE", "NOTE"}};
+  std::vector<NodeCause> causes;
   for (const Outcome& outcome : outcomes) {
     const NodeStatus& status = outcome.status;
     rows.push_back({status.node, status.server, outcome.standing.name, Printable(status.reason)});
+    causes.push_back(status.cause);
   }
-  return absl::StrCat(OutcomesSummary(outcomes), "\n", NodeTable(rows));
+  return absl::StrCat(OutcomesSummary(outcomes), "\n", NodeTable(rows, causes));
 }
 
 Json OutcomeAsJson(const Outcome& outcome) {

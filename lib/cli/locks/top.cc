@@ -163,7 +163,7 @@ std::vector<std::string> HeadLines(const AdminClient& admin, const OldestLocks& 
   int seen = 0;
   for (const NodeStatus& node : nodes) {
     if (node.ready) voters.push_back(node.node);
-    if (!node.ready) missing.push_back({node.node, node.vote, node.reason});
+    if (!node.ready) missing.push_back({node.node, node.vote, node.reason, {}, node.cause});
     if (++seen % admin.group_size() != 0) continue;
     lines.push_back(absl::StrCat(voters.size(), " of ", admin.group_size(),
                                  " nodes vote (quorum: ", admin.quorum(),

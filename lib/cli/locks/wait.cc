@@ -12,7 +12,6 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
 #include "asio/steady_timer.hpp"
@@ -115,10 +114,10 @@ class FreeWait {
     Failure failure = {.kind = Failure::Kind::kMisconfigured,
                        .summary = "misconfigured: too few nodes can ever answer"};
     for (const NodeStatus& node : found->value_or(std::vector<NodeStatus>())) {
-      const bool may_pass = patient && absl::StrContains(node.reason, "it is a replica");
+      const bool may_pass = patient && node.cause == NodeCause::kReplica;
       const bool barred = node.vote == Vote::kDenied || (node.vote == Vote::kRefused && !may_pass);
       if (barred && std::ranges::count(seen_->nodes, node.node, &NodeView::node) > 0) {
-        failure.votes.push_back({node.node, node.vote, node.reason});
+        failure.votes.push_back({node.node, node.vote, node.reason, {}, node.cause});
       }
     }
     const bool hopeless = std::ssize(seen_->nodes) - std::ssize(failure.votes) < seen_->quorum;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/report.h"
 #include "holdfast/errors.h"
@@ -67,7 +68,7 @@ std::string LossReport::Loss() const {
 absl::Status LossReport::AsStatus(const std::string& outcome) const {
   const std::string message = absl::StrCat(Loss(), "; ", outcome);
   if (pause_.count() > 0) return absl::FailedPreconditionError(message);
-  return Reworded(last_extension_, absl::StatusCode::kFailedPrecondition, message);
+  return core::Reworded(last_extension_, absl::StatusCode::kFailedPrecondition, message);
 }
 
 }  // namespace holdfast::cli

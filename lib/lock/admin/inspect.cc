@@ -36,6 +36,7 @@ NodeView ViewOf(const core::QueryAnswer& answer, const LockKey& key) {
   view.server = answer.status.server;
   view.denied = answer.vote == Vote::kDenied;
   if (answer.connected) view.admission = answer.status.reason;
+  view.cause = view.admission.empty() ? answer.cause : answer.status.cause;
   if (key.kind == LockKey::Kind::kSilent) {
     view.reason = answer.vote == Vote::kGranted ? core::kUnknownAnswer : answer.reason;
     return view;

@@ -34,6 +34,7 @@ void Operation::Record(int index, const core::QueryResult& result) {
     const NodeStatus& status = answer.status;
     NodeVote& vote = group.votes[node];
     vote = {status.node, answer.vote, status.ready ? answer.reason : status.reason};
+    vote.cause = status.ready ? answer.cause : status.cause;
     if (answer.vote != Vote::kGranted && answer.vote != Vote::kPending) {
       group.failed.set(node);
     } else if (status.ready || status.vote == Vote::kRefused || !answer.connected) {

@@ -1,11 +1,11 @@
 #include "lock/core/failure.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 
 #include "absl/strings/cord.h"
 #include "base/text.h"
-#include "lock/core/nodes/first_wait.h"
 
 namespace holdfast {
 namespace {
@@ -75,9 +75,12 @@ std::string Encode(const Failure& failure) {
   writer.Add(failure.queue_length);
   writer.Add(failure.holders);
   writer.Add(failure.max_holders);
+  writer.Add(failure.paused ? 1 : 0);
+  writer.Add(failure.refused_up_to ? failure.refused_up_to->time_since_epoch().count() : -1);
   for (const NodeVote& vote : failure.votes) {
     writer.Add(vote.node);
     writer.Add(static_cast<int>(vote.vote));
+    writer.Add(static_cast<int>(vote.cause));
     writer.Add(vote.reason);
     writer.Add(vote.round_trip ? vote.round_trip->count() : -1);
   }
@@ -96,10 +99,14 @@ std::optional<Failure> Decode(std::string_view bytes) {
   failure.queue_length = static_cast<int>(reader.Number());
   failure.holders = static_cast<int>(reader.Number());
   failure.max_holders = static_cast<int>(reader.Number());
+  failure.paused = reader.Number() != 0;
+  const std::chrono::milliseconds refused_up_to(reader.Number());
+  if (refused_up_to.count() >= 0) failure.refused_up_to.emplace(refused_up_to);
   while (reader.ok() && !reader.done()) {
     NodeVote& vote = failure.votes.emplace_back();
     vote.node = reader.Bytes();
     vote.vote = reader.Value(Vote::kRefused);
+    vote.cause = reader.Value(NodeCause::kTooFewReplicas);
     vote.reason = reader.Bytes();
     const std::int64_t round_trip = reader.Number();
     if (round_trip >= 0) vote.round_trip = std::chrono::nanoseconds(round_trip);
@@ -135,10 +142,10 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
 }
 
 std::string VotesText(const Failure& failure) {
-  const std::string wait = core::FirstWaitIn(failure.votes, &NodeVote::reason);
-  std::string text = wait.empty() || core::IsFirstWait(failure.summary) ? "" : " (" + wait;
+  const std::string wait = core::FirstWaitIn(failure.votes);
+  std::string text = wait.empty() || wait == failure.summary ? "" : " (" + wait;
   for (const NodeVote& vote : failure.votes) {
-    if (vote.vote == Vote::kPending || core::IsFirstWait(vote.reason)) continue;
+    if (vote.vote == Vote::kPending || vote.cause == NodeCause::kFirstWait) continue;
     text += (text.empty() ? " (" : "; ") + vote.node + " " + VoteName(vote.vote);
     if (!vote.reason.empty()) text += ": " + vote.reason;
   }
@@ -223,6 +230,11 @@ absl::Status MakeError(std::string_view name, const Failure& failure) {
 }
 
 namespace core {
+
+std::string FirstWaitIn(const std::vector<NodeVote>& votes) {
+  const auto vote = std::ranges::find(votes, NodeCause::kFirstWait, &NodeVote::cause);
+  return vote == votes.end() ? "" : vote->reason;
+}
 
 std::string QueueText(const Failure& failure) {
   if (failure.queue_position == 0) return "";

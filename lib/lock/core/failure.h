@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "holdfast/errors.h"
@@ -18,6 +19,10 @@ std::string QueueText(const Failure& failure);
 // "<name>: <summary><place> (<node> <vote>: <reason>; …)" without the votes still pending, and with
 // nothing unprintable in it.
 absl::Status MakeFailure(std::string_view name, const Failure& failure);
+
+// Returns the reason that the votes share during the servers' first wait, or else an empty text.
+// Messages show it only once.
+std::string FirstWaitIn(const std::vector<NodeVote>& votes);
 
 }  // namespace holdfast::core
 

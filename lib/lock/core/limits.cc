@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "base/checks.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "lock/core/nodes/quorum.h"
 #include "lock/core/nodes/seats.h"

@@ -35,6 +35,7 @@ struct QueryAnswer {
   // The state of the node when the query ended, also if the node was not chosen.
   NodeStatus status = {};
   bool connected = false;
+  NodeCause cause = NodeCause::kOther;  // `reason` as a value.
 };
 
 struct QueryResult {

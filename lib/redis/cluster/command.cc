@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
 #include "redis/core/redirect.h"
@@ -16,13 +17,9 @@ namespace {
 using core::NodeAddress;
 using Step = core::RouteAction::Step;
 
-constexpr std::string_view kNotSent = "; the command was not sent";
-
 // The message without the remark that the command was not sent, since a later remark replaces it.
 std::string Cause(const absl::Status& status) {
-  std::string message(status.message());
-  if (message.ends_with(kNotSent)) message.resize(message.size() - kNotSent.size());
-  return message;
+  return std::string(detail::WithoutDelivery(status).message());
 }
 
 bool IsError(const Reply& reply) { return reply.is_error(); }
@@ -228,7 +225,7 @@ void ClusterCommand::GiveUp(const absl::Status& why) {
 absl::Status ClusterCommand::NotExecuted(const absl::Status& why) const {
   const absl::Status not_sent = detail::NotSent(why.code(), Cause(why));
   if (address_.port == 0) return not_sent;
-  return detail::Reworded(not_sent, why.code(), Cause(why) + "; the command was not executed");
+  return core::Reworded(not_sent, why.code(), Cause(why) + "; the command was not executed");
 }
 
 void ClusterCommand::FinishLater(absl::Status status) {

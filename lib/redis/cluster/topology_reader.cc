@@ -10,6 +10,7 @@
 #include "holdfast/command.h"
 #include "net/clock.h"
 #include "redis/core/cluster/topology.h"
+#include "redis/core/errors.h"
 #include "redis/core/resp.h"
 
 namespace holdfast::cluster {
@@ -128,7 +129,9 @@ void ClusterDiscovery::OnProblem(std::size_t index, const absl::Status& why) {
 absl::Status ClusterDiscovery::problem() const {
   std::vector<absl::Status> all;
   for (const Asked& asked : asked_) all.push_back(asked.problem);
-  return {CommonCode(all), "no node of the cluster can be reached: " + problems()};
+  return detail::WithCause(
+      {CommonCode(all), "no node of the cluster can be reached: " + problems()},
+      detail::CauseOf(all));
 }
 
 std::string ClusterDiscovery::problems() const {
@@ -286,7 +289,8 @@ void TopologyReader::OnDeadline() {
   std::string why = "the nodes of the cluster were not reached in time";
   if (discovery_) why += ": " + discovery_->problems();
   const core::TimePoint now = net::Now();
-  Answer(absl::DeadlineExceededError(why),
+  const NodeCause cause = discovery_ ? detail::CauseOf(discovery_->problem()) : NodeCause::kOther;
+  Answer(detail::WithCause(absl::DeadlineExceededError(why), cause),
          [now](const Question& question) { return question.deadline <= now; });
   WatchDeadlines();
   // If nobody waits for this reading any more, the next one begins.

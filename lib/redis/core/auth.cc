@@ -24,14 +24,15 @@ bool IsTransient(std::string_view error) {
 }  // namespace
 
 absl::Status StatusOf(const Endpoint& server, const NodeProblem& problem) {
-  const std::string message = server.name() + ": " + problem.reason;
-  if (problem.vote == Vote::kDenied) return absl::PermissionDeniedError(message);
-  if (problem.vote == Vote::kError) return absl::InternalError(message);
-  return absl::UnavailableError(message);
+  absl::StatusCode code = absl::StatusCode::kUnavailable;
+  if (problem.vote == Vote::kDenied) code = absl::StatusCode::kPermissionDenied;
+  if (problem.vote == Vote::kError) code = absl::StatusCode::kInternal;
+  return detail::WithCause({code, server.name() + ": " + problem.reason}, problem.cause);
 }
 
 NodeProblem ProblemOf(std::string_view error_reply) {
-  if (IsDenial(error_reply)) return {Vote::kDenied, Printable(error_reply)};
+  const NodeCause cause = CauseOfReply(error_reply);
+  if (IsDenial(error_reply)) return {Vote::kDenied, Printable(error_reply), cause};
   if (IsTurnedAway(error_reply)) return {Vote::kDown, Printable(error_reply)};
   switch (ReadRedirect(error_reply).kind) {
     case Redirect::Kind::kMoved:
@@ -42,24 +43,26 @@ NodeProblem ProblemOf(std::string_view error_reply) {
     case Redirect::Kind::kClusterDown:
       return {Vote::kError, "its cluster is down, or does not serve its slot"};
     default:
-      return {Vote::kError, Printable(error_reply)};
+      return {Vote::kError, Printable(error_reply), cause};
   }
 }
 
 NodeProblem AuthProblemOf(std::string_view error_reply, bool only_user) {
   if (IsTurnedAway(error_reply)) return ProblemOf(error_reply);
+  const NodeCause cause = only_user ? NodeCause::kOnlyUserName : NodeCause::kOther;
   const std::string hint = only_user ? "; the login has a user name but no password: in a URL, a "
                                        "password needs a colon before it"
                                      : "";
   if (IsDenial(error_reply)) {
-    return {Vote::kDenied, "it refuses the user name or the password (" +
-                               Printable(error_reply.substr(0, error_reply.find(' '))) + ")" +
-                               hint};
+    return {Vote::kDenied,
+            "it refuses the user name or the password (" +
+                Printable(error_reply.substr(0, error_reply.find(' '))) + ")" + hint,
+            cause};
   }
   if (error_reply.starts_with("ERR AUTH <password> called without")) {
     return {Vote::kError, "a password was given, but the server has none configured"};
   }
-  return {Vote::kError, "it does not understand AUTH" + hint};
+  return {Vote::kError, "it does not understand AUTH" + hint, cause};
 }
 
 void PushCommand(Pipeline& pipeline, Tag tag, TimePoint deadline,
@@ -119,7 +122,8 @@ Login::State Login::OnPing(std::string_view answer) {
   if (refused_for_now_) return State::kNotYet;
   if (answer == "PONG") return State::kDone;
   problem_ = {Vote::kError,
-              "not a Redis server: it answers PING with \"" + Printable(answer) + "\""};
+              "not a Redis server: it answers PING with \"" + Printable(answer) + "\"",
+              NodeCause::kNotRedis};
   return State::kFailed;
 }
 

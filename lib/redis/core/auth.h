@@ -19,7 +19,7 @@ namespace holdfast::core {
 struct NodeProblem {
   Vote vote = Vote::kDown;
   std::string reason;
-  bool may_pass = false;  // After kRefused: the next try may reach another server.
+  NodeCause cause = NodeCause::kOther;
 };
 
 // The problem as a status: kPermissionDenied for kDenied, kInternal for kError (the server violated

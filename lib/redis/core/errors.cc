@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/cord.h"
+#include "base/status.h"
 #include "base/text.h"
 
 namespace holdfast::core {
@@ -92,6 +93,15 @@ bool LacksReplicas(std::string_view error_reply) {
   return CodeOf(error_reply) == "NOREPLICAS" || IsQuoted(error_reply, "NOREPLICAS ");
 }
 
+NodeCause CauseOfReply(std::string_view error_reply) {
+  const std::string_view code = CodeOf(error_reply);
+  if (code == "NOAUTH") return NodeCause::kNeedsPassword;
+  if (code == "OOM" || IsQuoted(error_reply, "OOM ")) return NodeCause::kOutOfMemory;
+  if (LacksReplicas(error_reply)) return NodeCause::kTooFewReplicas;
+  const bool is_about_login = code == "WRONGPASS" || code == "DENIED";
+  return IsDenial(error_reply) && !is_about_login ? NodeCause::kLacksPermission : NodeCause::kOther;
+}
+
 bool SearchForMaster::IsDue(TimePoint now) {
   if (now < next_) return false;
   const bool calm = next_ == kLongAgo || now >= next_ + kCalm;
@@ -112,6 +122,9 @@ constexpr char kErrorUrl[] = "holdfast/redis_error";
 constexpr char kDeliveryUrl[] = "holdfast/redis_delivery";
 constexpr char kNotSent[] = "; the command was not sent";
 constexpr char kMayBeExecuted[] = "; the command may have been executed";
+
+// The payload is a NodeCause, in decimal.
+constexpr char kCauseUrl[] = "holdfast/node_cause";
 
 // The most bytes of an error reply that a message repeats.
 constexpr std::size_t kLongest = 500;
@@ -234,7 +247,7 @@ absl::Status NotSent(absl::StatusCode code, const std::string& why) {
 }
 
 absl::Status NotSent(const absl::Status& why) {
-  return NotSent(why.code(), std::string(why.message()));
+  return WithCause(NotSent(why.code(), std::string(why.message())), CauseOf(why));
 }
 
 absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why) {
@@ -243,19 +256,31 @@ absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why) {
 
 absl::Status WithoutDelivery(const absl::Status& status) {
   const std::size_t remark = status.GetPayload(kDeliveryUrl).value_or(absl::Cord()).size();
-  return absl::Status(status.code(), status.message().substr(0, status.message().size() - remark));
+  const absl::string_view why = status.message().substr(0, status.message().size() - remark);
+  return WithCause({status.code(), why}, CauseOf(status));
 }
 
-absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
-                      const std::string& message) {
-  absl::Status reworded(code, message);
-  status.ForEachPayload(
-      [&](absl::string_view url, const absl::Cord& payload) { reworded.SetPayload(url, payload); });
-  return reworded;
+absl::Status WithCause(absl::Status status, NodeCause cause) {
+  if (cause == NodeCause::kOther) return status;
+  status.SetPayload(kCauseUrl, absl::Cord(std::to_string(static_cast<int>(cause))));
+  return status;
+}
+
+NodeCause CauseOf(const absl::Status& status) {
+  const auto cause = status.GetPayload(kCauseUrl);
+  if (cause) return NodeCause{core::ParseNumber<std::uint8_t>(std::string(*cause)).value_or(0)};
+  return core::CauseOfReply(std::string(status.GetPayload(kErrorUrl).value_or(absl::Cord())));
+}
+
+NodeCause CauseOf(std::span<const absl::Status> errors) {
+  for (const absl::Status& error : errors) {
+    if (const NodeCause cause = CauseOf(error); cause != NodeCause::kOther) return cause;
+  }
+  return NodeCause::kOther;
 }
 
 absl::Status WithContext(const std::string& where, const absl::Status& status) {
-  return Reworded(status, status.code(), where + ": " + std::string(status.message()));
+  return core::Reworded(status, status.code(), where + ": " + std::string(status.message()));
 }
 
 }  // namespace detail

@@ -3,11 +3,13 @@
 #ifndef HOLDFAST_REDIS_CORE_ERRORS_H_
 #define HOLDFAST_REDIS_CORE_ERRORS_H_
 
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
 #include "base/time.h"
+#include "holdfast/errors.h"
 #include "holdfast/redis_errors.h"
 
 namespace holdfast::core {
@@ -36,6 +38,8 @@ bool ShowsReplica(std::string_view error_reply);
 
 // The server refuses writes, because too few replicas follow it. They may have a new master.
 bool LacksReplicas(std::string_view error_reply);
+
+NodeCause CauseOfReply(std::string_view error_reply);
 
 // Decides when a client connects anew to find the master: at once, and then less and less often,
 // because the address may be that of a replica on purpose.
@@ -68,10 +72,12 @@ absl::Status MayBeExecuted(absl::StatusCode code, const std::string& why);
 // Undoes NotSent() or MayBeExecuted().
 absl::Status WithoutDelivery(const absl::Status& status);
 
-// An error with this code and message, and with the payloads of `status`, which GetRedisError() and
-// similar functions read.
-absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
-                      const std::string& message);
+// Attaches the cause of a connection's failure, for CauseOf().
+absl::Status WithCause(absl::Status status, NodeCause cause);
+
+// Returns the attached cause, or that of an error reply. Of several errors, the first cause counts.
+NodeCause CauseOf(const absl::Status& status);
+NodeCause CauseOf(std::span<const absl::Status> errors);
 
 // The same error with "<where>: " in front of its message.
 absl::Status WithContext(const std::string& where, const absl::Status& status);

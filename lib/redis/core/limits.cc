@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "base/checks.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/endpoint.h"
 #include "redis/core/sentinel.h"

@@ -70,6 +70,7 @@ class Pipeline {
   // error: the connection must be closed.
   bool Receive(std::string_view bytes, Receiver& receiver);
   const std::string& error() const { return error_.empty() ? reader_.error() : error_; }
+  bool is_other_protocol() const { return error_.empty() && reader_.is_other_protocol(); }
 
   // Forgets the oldest unanswered command, which must have one tag and will get no reply.
   void SkipCommand() {

@@ -371,14 +371,17 @@ ReplyReader::Result ReplyReader::Fail(std::string error) {
   return Result::kError;
 }
 
+bool ReplyReader::is_other_protocol() const {
+  return !start_.empty() && std::string_view("+-:$*").find(start_[0]) == std::string_view::npos &&
+         (start_.starts_with("HTTP/") || builder_->problem.empty());
+}
+
 std::string ReplyReader::Explain() const {
   if (start_.starts_with("HTTP/")) {
     return "not a Redis server: it speaks HTTP (\"" + FirstLine(start_) + "\")";
   }
+  if (is_other_protocol()) return "not a Redis server: it sent \"" + FirstLine(start_) + "\"";
   if (!builder_->problem.empty()) return "protocol error: " + builder_->problem;
-  if (!start_.empty() && std::string_view("+-:$*").find(start_[0]) == std::string_view::npos) {
-    return "not a Redis server: it sent \"" + FirstLine(start_) + "\"";
-  }
   return "protocol error: " + FirstLine(reader_->errstr);
 }
 

@@ -106,6 +106,8 @@ class ReplyReader {
 
   // Returns the error message after kError.
   const std::string& error() const;
+  // After an error: whether the peer does not speak RESP at all.
+  bool is_other_protocol() const;
 
  private:
   struct Builder;

@@ -5,7 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "base/text.h"
+#include "redis/core/errors.h"
 
 namespace holdfast::core {
 namespace {
@@ -108,14 +110,18 @@ absl::Status MasterVote::Failure() const {
                                          ": SENTINEL MASTERS lists the names");
   }
   if (sentinels_ - denied < majority()) {
-    return absl::PermissionDeniedError(
-        "cannot log in to the Sentinels, which have their own login" + details);
+    return detail::WithCause(
+        absl::PermissionDeniedError("cannot log in to the Sentinels, which have their own login" +
+                                    details),
+        NodeCause::kSentinelLogin);
   }
-  if (views_.empty() && unfit == 0) return absl::UnavailableError("no Sentinel answers" + details);
-  const std::string text =
-      absl::StrCat(majority(), " of ", sentinels_, " Sentinels must name the same master", details);
-  if (sentinels_ - unfit < majority()) return absl::FailedPreconditionError(text);
-  return absl::UnavailableError(text);
+  std::string text =
+      absl::StrCat(majority(), " of ", sentinels_, " Sentinels must name the same master");
+  if (views_.empty() && unfit == 0) text = "no Sentinel answers";
+  const bool is_final = sentinels_ - unfit < majority();
+  const auto code =
+      is_final ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable;
+  return detail::WithCause({code, text + details}, detail::CauseOf(errors_));
 }
 
 MasterLocator::MasterLocator(Endpoint data, NodeAddressMap node_address, std::size_t sentinels,
@@ -154,7 +160,7 @@ void MasterLocator::AskAllSentinels(bool counts, TimePoint deadline, Located don
 absl::StatusOr<Endpoint> MasterLocator::ApplyVote(const absl::StatusOr<GroupView>& result) {
   if (!result.ok()) {
     // The options were right before, so the Sentinels are probably being set up again.
-    return view_ ? absl::UnavailableError(result.status().message()) : result.status();
+    return view_ ? WithCode(result.status(), absl::StatusCode::kUnavailable) : result.status();
   }
   // The user's map gets no password, and cannot turn TLS off.
   Endpoint address = {.host = result->master.host, .port = result->master.port};

@@ -254,7 +254,9 @@ void Link::OnSecuredBytes(std::string_view bytes) {
   } while (size > 0);
   Flush();  // TLS alerts are sent before the connection ends.
   if (phase_ == Phase::kEnded) return;
-  if (tls_->state() == net::TlsSession::State::kFailed) Fail({Vote::kError, TlsReason()});
+  if (tls_->state() == net::TlsSession::State::kFailed) {
+    Fail({Vote::kError, TlsReason(), tls_->cause()});
+  }
   if (tls_->state() == net::TlsSession::State::kClosed) Fail({Vote::kDown, tls_->error()});
 }
 
@@ -266,7 +268,9 @@ void Link::Receive(std::string_view bytes) {
     return Fail(core::ProblemOf(bytes.substr(1, bytes.find('\r') - 1)));
   }
   const bool ok = pipeline_.Receive(bytes, *this);
-  if (!ok && phase_ != Phase::kEnded) Fail({Vote::kError, pipeline_.error()});
+  if (ok || phase_ == Phase::kEnded) return;
+  const NodeCause cause = pipeline_.is_other_protocol() ? NodeCause::kNotRedis : NodeCause::kOther;
+  Fail({Vote::kError, pipeline_.error(), cause});
 }
 
 // Replies that were received together with the bytes that ended the connection are dropped.

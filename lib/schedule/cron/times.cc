@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/civil_time.h"
 #include "absl/time/time.h"
-#include "base/checks.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/cron.h"
 #include "schedule/cron/rule.h"

@@ -283,7 +283,10 @@ TEST(AttemptsTest, CancelEndsTheCallThatItNames) {
 TEST(AttemptsTest, RefusalThatMayPassIsWaitedForAWhile) {
   for (const bool may_pass : {true, false}) {
     EngineHarness h(1);
-    h.engine()->OnNodeDown(0, {Vote::kRefused, "it cannot hold locks", may_pass}, h.now());
+    h.engine()->OnNodeDown(0,
+                           {Vote::kRefused, "it cannot hold locks",
+                            may_pass ? NodeCause::kReplica : NodeCause::kOther},
+                           h.now());
     h.Acquire({.wait = 1h});
     h.Advance(29s);
     EXPECT_EQ(h.done(), !may_pass);

@@ -25,6 +25,9 @@ Failure Example() {
   failure.queue_length = 5;
   failure.holders = 6;
   failure.max_holders = 7;
+  failure.votes[2].cause = NodeCause::kTooFewReplicas;
+  failure.paused = true;
+  failure.refused_up_to.emplace(std::chrono::seconds(8));
   return failure;
 }
 
@@ -37,11 +40,14 @@ void ExpectSame(const Failure& a, const Failure& b) {
   EXPECT_EQ(a.queue_length, b.queue_length);
   EXPECT_EQ(a.holders, b.holders);
   EXPECT_EQ(a.max_holders, b.max_holders);
+  EXPECT_EQ(a.paused, b.paused);
+  EXPECT_EQ(a.refused_up_to, b.refused_up_to);
   ASSERT_EQ(a.votes.size(), b.votes.size());
   for (std::size_t i = 0; i < a.votes.size(); ++i) {
     EXPECT_EQ(a.votes[i].node, b.votes[i].node);
     EXPECT_EQ(a.votes[i].vote, b.votes[i].vote);
     EXPECT_EQ(a.votes[i].reason, b.votes[i].reason);
+    EXPECT_EQ(a.votes[i].cause, b.votes[i].cause);
     EXPECT_EQ(a.votes[i].round_trip, b.votes[i].round_trip);
   }
 }
@@ -147,10 +153,10 @@ TEST(FailureTest, CutPayloadIsNoneOrEndsBetweenTwoVotes) {
 }
 
 TEST(FailureTest, NumbersThatAreNoKindAndNoVoteAreNone) {
-  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:n1:10:2:-1"));
-  EXPECT_EQ(Decoded("1:80:0:2:-11:01:01:01:0"), std::nullopt) << "kind 8";
-  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:0"), std::nullopt) << "kind -1";
-  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:n2:110:2:-1"), std::nullopt) << "vote 11";
+  EXPECT_TRUE(Decoded("1:10:0:2:-11:01:01:01:01:02:-11:n1:11:00:2:-1"));
+  EXPECT_EQ(Decoded("1:80:0:2:-11:01:01:01:01:02:-1"), std::nullopt) << "kind 8";
+  EXPECT_EQ(Decoded("2:-10:0:2:-11:01:01:01:01:02:-1"), std::nullopt) << "kind -1";
+  EXPECT_EQ(Decoded("1:10:0:2:-11:01:01:01:01:02:-11:n2:111:00:2:-1"), std::nullopt) << "vote 11";
 }
 
 TEST(FailureTest, RandomlyDamagedPayloadsDoNoHarm) {

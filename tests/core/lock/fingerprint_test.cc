@@ -116,5 +116,15 @@ TEST(FingerprintDifferenceTest, OursThatIsNotUnderstoodIsNotTakenApart) {
   EXPECT_THAT(FingerprintDifference(kOurs, "another"), HasSubstr("not understood here (schema=1 "));
 }
 
+TEST(MismatchCauseTest, TellsMembersFromOtherSettings) {
+  const auto cause = [](int seats, int quorum, const char* members) {
+    return MismatchCause(MakeClusterFingerprint(seats, 1, quorum, milliseconds(1), members),
+                         MakeClusterFingerprint(3, 1, 2, milliseconds(1), "a"));
+  };
+  EXPECT_EQ(cause(3, 3, "a"), NodeCause::kOtherSettings);
+  EXPECT_EQ(cause(3, 2, "b"), NodeCause::kOtherMembers);
+  EXPECT_EQ(cause(5, 3, "b"), NodeCause::kOther);
+}
+
 }  // namespace
 }  // namespace holdfast::core::fingerprint_test

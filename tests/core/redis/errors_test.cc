@@ -134,5 +134,20 @@ TEST(DeliveryRemark, CanBeRemoved) {
   EXPECT_EQ(detail::WithoutDelivery(detail::MayBeExecuted(why.code(), "silent")), why);
 }
 
+TEST(CauseTest, FollowsFromAnErrorReplyAndSurvivesRewording) {
+  const std::pair<const char*, NodeCause> cases[] = {
+      {"NOAUTH Authentication required.", NodeCause::kNeedsPassword},
+      {"NOPERM no permissions", NodeCause::kLacksPermission},
+      {"ERR Error running script (f_1): -OOM command not allowed", NodeCause::kOutOfMemory},
+      {"OOM command not allowed", NodeCause::kOutOfMemory},
+      {"NOREPLICAS Not enough good replicas to write.", NodeCause::kTooFewReplicas},
+      {"WRONGPASS invalid username-password pair", NodeCause::kOther}};
+  for (const auto& [reply, cause] : cases) {
+    const absl::Status unsent = detail::NotSent(detail::ErrorReplyStatus(reply));
+    const absl::Status errors[] = {absl::UnavailableError(reply), detail::WithoutDelivery(unsent)};
+    EXPECT_EQ(detail::CauseOf(errors), cause) << reply;
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::errors_test

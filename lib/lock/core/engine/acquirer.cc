@@ -297,20 +297,21 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
   Undo(call, now);
   // If the end of the wait cut this attempt short, the result of the previous attempt says more.
   const bool cut_short = now >= call.deadline;
-  if (!cut_short || waited || call.attempts == 1) KeepResult(call, round, failure);
+  if (!cut_short || waited || failure.final || call.attempts == 1) KeepResult(call, round, failure);
   if (cut_short || failure.final || !ScheduleRetry(call, now)) {
-    return Refuse(call, call.failed_as, LastFailureOf(call));
+    return Refuse(call, call.failed_as, LastFailureOf(call, failure.final));
   }
   if (missed_queue) context_.SetTimer(Timer::kAcquisition, call.number, now);
   if (report_.observed()) report_.AttemptFailed(call.names, LastFailureOf(call));
 }
 
-absl::Status Acquirer::LastFailureOf(const Acquisition& call) const {
+absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool is_forgotten) const {
   const std::vector<std::string>& nodes = context_.options.admission.nodes;
   if (call.summary == nullptr) return MakeFailure(Joined(call.names), FailureOf(call.votes, nodes));
-  return MakeFailure(
-      Joined(call.names),
-      {.kind = call.failed_as, .summary = call.summary, .votes = InWords(call.votes, nodes)});
+  Failure failure = {
+      .kind = call.failed_as, .summary = call.summary, .votes = InWords(call.votes, nodes)};
+  if (is_forgotten) failure.refused_up_to = call.votes.refused_up_to;
+  return MakeFailure(Joined(call.names), failure);
 }
 
 bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {

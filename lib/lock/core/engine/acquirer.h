@@ -59,7 +59,7 @@ class Acquirer {
   void Win(Acquisition& call, TimePoint now);
   void Undo(Acquisition& call, TimePoint now);
   void FailAttempt(Acquisition& call, const Next& failure, TimePoint now);
-  absl::Status LastFailureOf(const Acquisition& call) const;
+  absl::Status LastFailureOf(const Acquisition& call, bool is_forgotten = false) const;
   bool IsHopeless(const Acquisition& call, TimePoint now) const;
   bool ScheduleRetry(Acquisition& call, TimePoint now);
   void Abort(Acquisition& call, const Failure& failure, TimePoint now);

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
-#include "absl/time/time.h"
 #include "base/text.h"
 
 namespace holdfast::core {
@@ -105,15 +104,14 @@ Answer ParseRun(const Round&, ReplyView reply) {
   if (word == "SHUT") return answer::Shut{};
   if (word == "EARLY") return answer::Ballot{Vote::kLate, "by its clock, the job is not due yet"};
   const auto time = [&reply](std::size_t i) {
-    return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", absl::FromUnixMillis(reply.at(i).integer()),
-                            absl::UTCTimeZone());
+    return Firing::Time(milliseconds(reply.at(i).integer()));
   };
-  if (word == "FORGOT") return answer::EarlierRun{State::kForgotten, {}, time(1)};
+  if (word == "FORGOT") return answer::EarlierRun{State::kForgotten, {}, {}, time(1)};
   if (word == "DONE") {
     return answer::EarlierRun{State::kDone, reply.at(1).text(), std::string(reply.at(2).text())};
   }
   if (word != "RUNS") return kUnknown;
-  return answer::EarlierRun{State::kRunning, reply.at(1).text(), "since " + time(2)};
+  return answer::EarlierRun{State::kRunning, reply.at(1).text(), "since " + FormatUtc(time(2))};
 }
 
 Answer ParseResize(const Round&, ReplyView reply) {

@@ -57,8 +57,9 @@ struct Released {
 struct EarlierRun {
   enum class State { kDone, kRunning, kForgotten } state;
   std::string_view owner = {};
-  // How the run ended, since when it is running, or up to when the node refuses.
+  // How the run ended, or since when it is running.
   std::string detail = {};
+  Firing::Time refused_up_to = {};  // For kForgotten.
 };
 
 }  // namespace answer

@@ -112,6 +112,7 @@ Failure JobMarks::RefusalOf(const Round& round) const {
   const NodeView& witness = BestWitness(round.votes, running ? round.job.running : done);
   failure.holder = witness.holder;
   const std::string& how = witness.reason;
+  failure.paused = how == "paused";
   const std::string who = Visible(failure.holder);
   failure.summary =
       running ? "the previous run is still in progress, by " + who + " " + how : WhyNot(how, who);
@@ -129,9 +130,12 @@ void JobMarks::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) {
 
 void JobMarks::Count(Round& round, int node, const answer::EarlierRun& run) {
   if (run.state == answer::EarlierRun::State::kForgotten) {
+    Firing::Time& latest = round.votes.refused_up_to;
+    if (round.job.forgot.none() || run.refused_up_to > latest) latest = run.refused_up_to;
     round.job.forgot.set(node);
-    return round.votes.Cast(node, Vote::kQuarantined,
-                            "it may have forgotten a run, so it refuses runs up to " + run.detail);
+    return round.votes.Cast(
+        node, Vote::kQuarantined,
+        "it may have forgotten a run, so it refuses runs up to " + FormatUtc(run.refused_up_to));
   }
   const bool running = run.state == answer::EarlierRun::State::kRunning;
   if (running && round.lease().job->firing.overlap != Overlap::kSkip) {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/text.h"
-#include "lock/core/nodes/first_wait.h"
+#include "lock/core/failure.h"
 
 namespace holdfast::core {
 namespace {
@@ -114,6 +114,7 @@ std::vector<NodeVote> InWords(const Votes& votes, std::span<const std::string> n
     if (vote == Vote::kHeld) reason = HeldText(votes.views[node]);
     if (vote == Vote::kPending) reason = "no answer yet when the others had decided";
     NodeVote& cast = words.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
+    cast.cause = votes.cause(node);
     if (votes.took[node].count() >= 0) cast.round_trip = votes.took[node];
   }
   return words;
@@ -131,7 +132,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
     return failure;
   }
   if (failure.kind != Failure::Kind::kHeld) {
-    failure.summary = FirstWaitIn(failure.votes, &NodeVote::reason);
+    failure.summary = FirstWaitIn(failure.votes);
     if (failure.summary.empty()) failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }

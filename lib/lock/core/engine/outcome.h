@@ -32,6 +32,8 @@ struct Votes : Tally {
   // The nodes that refuse the caller's number of permits, and that number.
   NodeSet other_limit;
   int asked_holders = 0;
+  // The latest run of a job that a node refuses, because it may have forgotten the run.
+  std::chrono::sys_time<milliseconds> refused_up_to = {};
 
   bool RefusesLimit() const { return Blocks(other_limit.count()); }
   NodeView& ViewOf(int node) {

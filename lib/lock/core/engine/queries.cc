@@ -65,6 +65,7 @@ void Queries::FinishQuery(Round& round, TimePoint now) {
     QueryAnswer& answer = result.nodes[node];
     answer.vote = round.votes.vote(node);
     answer.reason = round.votes.reason(node);
+    answer.cause = round.votes.cause(node);
     answer.status = std::move(statuses[node]);
     answer.connected = nodes_.connected().test(node);
   }

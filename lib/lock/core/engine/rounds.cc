@@ -242,7 +242,8 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   if (AwaitsReturn(round, node)) {
     AwaitReturn(round, now);
   } else {
-    round.votes.Cast(node, nodes_.last_problem(node).vote, nodes_.last_problem(node).reason);
+    const NodeProblem& problem = nodes_.last_problem(node);
+    round.votes.Cast(node, problem.vote, problem.reason, problem.cause);
   }
   return round;
 }
@@ -332,7 +333,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   if (row.keys == KindRow::kDeletes) OnReleaseRefused(round, node, now);
   // The node will be connected again, perhaps to the server that has the lock.
   if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
-  round.votes.Cast(node, problem.vote, std::move(problem.reason));
+  round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
 // A request that was not executed is sent again only while its answer matters: an acquire that came
@@ -381,7 +382,7 @@ void Rounds::CountRelease(Round& round, int node, answer::Released released, Tim
 
 void Rounds::CastProblem(Round& round, int node, TimePoint now) {
   NodeProblem problem = nodes_.ProblemOf(node, now);
-  round.votes.Cast(node, problem.vote, std::move(problem.reason));
+  round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
 void Rounds::CastUnanswered(Round& round, TimePoint now) {

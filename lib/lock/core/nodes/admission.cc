@@ -146,7 +146,9 @@ void Admission::CountWitnesses() {
   const auto differs = [](const Node& node) { return !node.differed.empty(); };
   WitnessState state;
   if (enough(differs)) {
-    state.refusal = std::find_if(nodes_.begin(), nodes_.end(), differs)->differed;
+    const Node& witness = *std::find_if(nodes_.begin(), nodes_.end(), differs);
+    state.refusal = witness.differed;
+    state.cause = MismatchCause(witness.installed, options_.fingerprint);
   } else {
     state.agreed = witnesses_.agreed || enough([](const Node& node) { return node.agreed; });
   }
@@ -315,7 +317,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   } else if (kind == "STATE" && answer.size() >= 9 && IsCounter(answer.at(3).integer())) {
     Read(node, answer, now);
   } else if (kind == "EMPTY") {
-    return OnNoAnswer(index, {Vote::kQuarantined, NotSetUp(index)}, now);
+    return OnNoAnswer(index, NotSetUp(index), now);
   } else {
     return OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
   }

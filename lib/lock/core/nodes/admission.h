@@ -20,9 +20,10 @@ namespace holdfast::core {
 
 // The answer of most witnesses.
 struct WitnessState {
-  bool tried = false;        // Their first admission has ended.
-  bool agreed = false;       // Our configuration is the one in use.
-  std::string refusal = {};  // How the configuration in use differs from ours.
+  bool tried = false;                   // Their first admission has ended.
+  bool agreed = false;                  // Our configuration is the one in use.
+  std::string refusal = {};             // How the configuration in use differs from ours.
+  NodeCause cause = NodeCause::kOther;  // Of the refusal.
 
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
@@ -143,6 +144,7 @@ class Admission {
   bool MayExtend(int node, TimePoint now) const;
   std::string BarOf(int node) const;
   std::string RefusalOf(int node) const;
+  NodeCause RefusalCause(int node) const;
   std::string MismatchOf(int node, std::string_view stored) const;
   bool GetsNoRequest(int node) const;
   bool HasRivals() const;
@@ -156,7 +158,7 @@ class Admission {
   void WriteAdmit(int node, bool install, std::int64_t unix_ms, TimePoint now,
                   ScriptCall& call) const;
   void WriteHistory(int node, ScriptCall& call) const;
-  std::string NotSetUp(int node) const;
+  NodeProblem NotSetUp(int node) const;
   std::string WhyShut(int node, TimePoint now) const;
   bool MayBeNew(int node) const;
   std::string FirstWait(TimePoint now) const;

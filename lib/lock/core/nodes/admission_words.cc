@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/fingerprint.h"
-#include "lock/core/nodes/first_wait.h"
 #include "lock/core/nodes/prefixes.h"
 #include "lock/core/nodes/seats.h"
 #include "lock/core/nodes/server_info.h"
@@ -101,6 +100,13 @@ std::string Admission::RefusalOf(int index) const {
   return nodes_[index].other_setup;
 }
 
+NodeCause Admission::RefusalCause(int index) const {
+  const Node& node = nodes_[index];
+  if (node.barred) return node.greeting.info.replica ? NodeCause::kReplica : NodeCause::kOther;
+  if (WaitsForWitnesses() && !witnesses_.refusal.empty()) return witnesses_.cause;
+  return MismatchCause(node.installed, options_.fingerprint);
+}
+
 std::string Admission::MismatchOf(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, options_.fingerprint);
   if (!AreOfOtherSeats(stored, options_.fingerprint)) return difference;
@@ -112,7 +118,7 @@ std::string Admission::MismatchOf(int index, std::string_view stored) const {
 
 NodeProblem Admission::Problem(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!node.refusal.empty()) return {Vote::kRefused, node.refusal};
+  if (!node.refusal.empty()) return {Vote::kRefused, node.refusal, RefusalCause(index)};
   if (WaitsForWitnesses()) {
     return {Vote::kQuarantined,
             "it waits for two of {54h}, {fjl} and {1x3} to "
@@ -127,7 +133,7 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
   if (!left && opening(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
   if (!left) return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   if (std::string wait = FirstWait(now); !wait.empty()) {
-    return {Vote::kQuarantined, std::move(wait)};
+    return {Vote::kQuarantined, std::move(wait), NodeCause::kFirstWait};
   }
   return {Vote::kQuarantined,
           WhyShut(index, now) + ", votes in " + FormatDuration(*left) + WayOut(index)};
@@ -140,10 +146,14 @@ bool Admission::MayBeNew(int index) const {
          !options_.new_installation && !used_;
 }
 
-std::string Admission::NotSetUp(int index) const {
+NodeProblem Admission::NotSetUp(int index) const {
   const std::string how = HowEmptied("empty", nodes_[index].greeting.info);
-  if (how.empty()) return "it is new, or lost its data, and is not set up yet";
-  return how + "; its quarantine begins when a client that takes locks connects";
+  if (how.empty()) {
+    return {Vote::kQuarantined, "it is new, or lost its data, and is not set up yet",
+            NodeCause::kNotSetUp};
+  }
+  return {Vote::kQuarantined,
+          how + "; its quarantine begins when a client that takes locks connects"};
 }
 
 // Returns an empty text unless all nodes answer, and look new.
@@ -154,7 +164,12 @@ std::string Admission::FirstWait(TimePoint now) const {
     waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
   }
   std::ranges::sort(waits);
-  return FirstWaitText(count(), waits[static_cast<std::size_t>(options_.quorum - 1)]);
+  const std::string who =
+      count() == 1 ? "the server looks new, and" : "the servers look new, and a quorum";
+  // Servers that all restarted without their data look the same, so the advice has a condition.
+  return who + " votes in " + FormatDuration(waits[options_.quorum - 1]) +
+         ". On new servers this is a one-time safety wait; skip it with " + kNewInstallationName +
+         " only if no lock was ever taken on them, never after a restart";
 }
 
 // Returns a hint on how to skip the quarantine at the nodes' first use.

@@ -123,6 +123,16 @@ bool AreOfOtherSeats(std::string_view stored, std::string_view ours) {
   return theirs[kSeats] != wanted[kSeats] || theirs[kGroups] != wanted[kGroups];
 }
 
+NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
+  if (AreOfOtherSeats(stored, ours)) return NodeCause::kOther;
+  const auto members = [](std::string_view text) {
+    return text.substr(text.find(kMembership.key));
+  };
+  const bool differ =
+      IsUnderstood(stored) && IsUnderstood(ours) && members(stored) != members(ours);
+  return differ ? NodeCause::kOtherMembers : NodeCause::kOtherSettings;
+}
+
 std::string FingerprintDifference(std::string_view stored, std::string_view ours) {
   if (stored == ours) return "";
   if (!IsUnderstood(stored) || !IsUnderstood(ours)) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "holdfast/errors.h"
 
 namespace holdfast::core {
 
@@ -35,6 +36,9 @@ bool AreOfOtherSeats(std::string_view stored, std::string_view ours);
 // not 3; for other members (a:1,b:2), not (a:1,c:3)". The result is empty if they are equal.
 // `stored` may be any text.
 std::string FingerprintDifference(std::string_view stored, std::string_view ours);
+
+// Classifies that difference. Other seats are kOther, because no reconfiguration changes them.
+NodeCause MismatchCause(std::string_view stored, std::string_view ours);
 
 }  // namespace holdfast::core
 

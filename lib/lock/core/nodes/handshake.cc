@@ -169,7 +169,8 @@ void Handshake::Read(Tag tag, ReplyView reply) {
     greeting_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag >= HandshakeStep::kLoad &&
              reply.text() != kHandshakeScripts[tag - HandshakeStep::kLoad]->sha1) {
-    Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1"});
+    Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1",
+          NodeCause::kNotRedis});
   }
 }
 
@@ -204,7 +205,8 @@ void Handshake::ReadNodeTimeout(ReplyView reply) {
 
 void Handshake::ReadInfo(ReplyView reply) {
   if (!ParseInfo(reply.text(), greeting_.info)) {
-    return Fail({Vote::kError, "not a Redis server: its answer to INFO is none"});
+    return Fail(
+        {Vote::kError, "not a Redis server: its answer to INFO is none", NodeCause::kNotRedis});
   }
   if (!greeting_.info.run_id.empty()) return;
   Fail({Vote::kRefused,
@@ -228,7 +230,8 @@ void Handshake::ReadTime(ReplyView reply) {
   const auto seconds = ParseNumber<std::int64_t>(reply.at(0).text());
   const auto micros = ParseNumber<std::int64_t>(reply.at(1).text());
   if (!seconds || !micros || *seconds < 0 || *seconds > kMaxUnixSeconds) {
-    return Fail({Vote::kError, "not a Redis server: its answer to TIME is no time"});
+    return Fail(
+        {Vote::kError, "not a Redis server: its answer to TIME is no time", NodeCause::kNotRedis});
   }
   // The node read its clock after `sent_`, so the offset is too large by at most the time that the
   // request took.

@@ -132,7 +132,8 @@ void NodeConnection::Locate() {
     const auto self = weak.lock();
     if (!self || self->state_ != State::kLocating) return;
     if (found.ok()) return self->Connect(*std::move(found));
-    self->OnFailure({VoteForLocatorError(found.status()), std::string(found.status().message())});
+    self->OnFailure({VoteForLocatorError(found.status()), std::string(found.status().message()),
+                     detail::CauseOf(found.status())});
   };
   io_.locator->Locate(Now() + io_.locate_timeout, std::move(located));
 }
@@ -179,7 +180,7 @@ void NodeConnection::OnHandshakeReply(Tag tag, ReplyView reply) {
   // If there was a master before, this is a failover, which will end. Otherwise it looks like a
   // mistake in the configuration. In both cases the next attempt may find a master.
   link_->Fail({had_master_ ? Vote::kDown : Vote::kRefused,
-               "it is a replica, and only masters can hold locks", true});
+               "it is a replica, and only masters can hold locks", NodeCause::kReplica});
 }
 
 // F6: the master may have been frozen, and replaced, before it answered the handshake.
@@ -189,7 +190,10 @@ void NodeConnection::ConfirmMaster(const Greeting& greeting) {
     const auto self = weak.lock();
     // If the Sentinels name another master, the locator has ended the link.
     if (!self || self->link_ != link) return;
-    if (!found.ok()) return link->Fail({Vote::kDown, std::string(found.status().message())});
+    if (!found.ok()) {
+      return link->Fail(
+          {Vote::kDown, std::string(found.status().message()), detail::CauseOf(found.status())});
+    }
     // Each attempt reads the settings again, so a running client recovers when they are corrected.
     std::string refusal = GroupRefusal(greeting);
     if (!refusal.empty()) return link->Fail({Vote::kRefused, std::move(refusal)});

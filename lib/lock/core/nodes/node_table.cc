@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/container/inlined_vector.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
 #include "lock/core/scripts/scripts.h"
@@ -74,7 +73,7 @@ void NodeTable::OnReady(int node, const Greeting& greeting, TimePoint now) {
 void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   connected_.reset(node);
   // If the address has led to a Redis server before, it may soon do so again.
-  if (!returning_.test(node) && absl::StrContains(problem.reason, "not a Redis server: ")) {
+  if (!returning_.test(node) && problem.cause == NodeCause::kNotRedis) {
     problem.vote = Vote::kRefused;
   }
   nodes_[node].problem = std::move(problem);
@@ -267,6 +266,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     if (!status.ready) {
       NodeProblem problem = ProblemOf(node, now);
       status.vote = problem.vote;
+      status.cause = problem.cause;
       status.reason = std::move(problem.reason);
     }
     status.votes_in = admission_.VotesIn(node, now);
@@ -297,7 +297,8 @@ int NodeTable::CountRefusing(bool patient) const {
   int refusing = 0;
   for (int node = 0; node < context_.nodes(); ++node) {
     const NodeProblem& problem = nodes_[node].problem;
-    const bool refused = problem.vote == Vote::kRefused && !(patient && problem.may_pass);
+    const bool may_pass = patient && problem.cause == NodeCause::kReplica;
+    const bool refused = problem.vote == Vote::kRefused && !may_pass;
     const bool refuses = connected_.test(node) ? admission_.standing(node) == Standing::kRefused ||
                                                      lacking_.test(node)
                                                : refused || problem.vote == Vote::kDenied;

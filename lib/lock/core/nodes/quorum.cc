@@ -13,15 +13,15 @@ void Tally::Reset(int nodes, int quorum) {
   reasons_.clear();
 }
 
-void Tally::Cast(int node, Vote vote, std::string reason) {
+void Tally::Cast(int node, Vote vote, std::string reason, NodeCause cause) {
   if (!Count(node, vote)) return;
   reasons_.resize(nodes_);
-  reasons_[node] = std::move(reason);
+  reasons_[node] = {std::move(reason), cause};
 }
 
 const std::string& Tally::reason(int node) const {
   static const std::string none;
-  return reasons_.empty() ? none : reasons_[node];
+  return reasons_.empty() ? none : reasons_[node].first;
 }
 
 Verdict Tally::verdict() const {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <limits>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "holdfast/errors.h"
@@ -90,7 +91,7 @@ class Tally {
 
   // The first vote of a node counts; a later one is ignored.
   void Cast(int node, Vote vote) { Count(node, vote); }
-  void Cast(int node, Vote vote, std::string reason);
+  void Cast(int node, Vote vote, std::string reason, NodeCause cause = NodeCause::kOther);
 
   // Replaces the vote of a node.
   void Recast(int node, Vote vote) {
@@ -106,6 +107,9 @@ class Tally {
   int count(Vote vote) const { return counts_[static_cast<std::size_t>(vote)]; }
   Vote vote(int node) const { return votes_[node]; }
   const std::string& reason(int node) const;
+  NodeCause cause(int node) const {
+    return reasons_.empty() ? NodeCause::kOther : reasons_[node].second;
+  }
   NodeSet nodes_with(Vote vote) const {
     NodeSet found;
     for (int node = 0; node < nodes_; ++node) {
@@ -125,7 +129,8 @@ class Tally {
     return true;
   }
 
-  std::vector<std::string> reasons_;  // For each node; empty if there are none.
+  std::vector<std::pair<std::string, NodeCause>>
+      reasons_;  // For each node; empty if there are none.
   std::uint8_t quorum_ = 0;
   std::uint8_t nodes_ = 0;
   std::array<Vote, kMaxNodes> votes_ = {};

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "base/checks.h"
+#include "base/status.h"
 #include "base/text.h"
 
 namespace holdfast::core {

@@ -12,7 +12,7 @@ using Step = RouteAction::Step;
 
 constexpr milliseconds kFirstPause{10};
 constexpr milliseconds kLongestPause{500};
-constexpr int kMostDoublings = 10;
+constexpr int kMostRedirectDoublings = 10;
 
 RouteAction GiveUp(absl::Status status) {
   return {.step = Step::kGiveUp, .status = std::move(status)};
@@ -116,7 +116,7 @@ RouteAction ClusterRoute::Refresh(AfterRefresh after, const NodeAddress& first) 
 
 RouteAction ClusterRoute::Wait(TimePoint now, bool refresh_behind) {
   const auto pause =
-      std::min(kFirstPause * (1 << std::min(waits_++, kMostDoublings)), kLongestPause);
+      std::min(kFirstPause * (1 << std::min(waits_++, kMostRedirectDoublings)), kLongestPause);
   if (deadline_ - now < pause) return OutOfTime();
   return {.step = Step::kWait, .refresh_behind = refresh_behind, .until = now + pause};
 }

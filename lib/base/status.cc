@@ -1,4 +1,4 @@
-#include "base/checks.h"
+#include "base/status.h"
 
 namespace holdfast::core {
 namespace {
@@ -6,6 +6,14 @@ namespace {
 std::string Ms(milliseconds duration) { return std::to_string(duration.count()) + " ms"; }
 
 }  // namespace
+
+absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
+                      const std::string& message) {
+  absl::Status reworded(code, message);
+  status.ForEachPayload(
+      [&](absl::string_view url, const absl::Cord& payload) { reworded.SetPayload(url, payload); });
+  return reworded;
+}
 
 absl::Status CheckRange(std::string_view what, milliseconds value, milliseconds low,
                         milliseconds high) {

@@ -1,6 +1,6 @@
-// Range checks of options. Each error names the option and its bounds.
-#ifndef HOLDFAST_BASE_CHECKS_H_
-#define HOLDFAST_BASE_CHECKS_H_
+// Makes, changes and passes on statuses.
+#ifndef HOLDFAST_BASE_STATUS_H_
+#define HOLDFAST_BASE_STATUS_H_
 
 #include <string>
 #include <string_view>
@@ -11,6 +11,14 @@
 
 namespace holdfast::core {
 
+// Return `status` with another code, and another message. Its payloads stay.
+absl::Status Reworded(const absl::Status& status, absl::StatusCode code,
+                      const std::string& message);
+inline absl::Status WithCode(const absl::Status& status, absl::StatusCode code) {
+  return Reworded(status, code, std::string(status.message()));
+}
+
+// Range checks of options. Each error names the option and its bounds.
 absl::Status CheckRange(std::string_view what, milliseconds value, milliseconds low,
                         milliseconds high);
 
@@ -23,4 +31,4 @@ absl::Status CheckNumber(std::string_view what, Number value, Number low, Number
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_BASE_CHECKS_H_
+#endif  // HOLDFAST_BASE_STATUS_H_

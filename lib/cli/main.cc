@@ -62,6 +62,12 @@ std::optional<int> ShowTopic(const CLI::App& app, const std::string& word) {
                      false);
 }
 
+bool WantsJson(const CLI::App& command) {
+  const CLI::Option* const flag = command.get_option_no_throw("--json");
+  if (flag != nullptr && flag->count() > 0) return flag->as<bool>();
+  return command.get_parent() != nullptr && WantsJson(*command.get_parent());
+}
+
 ExitStatus Main(Arguments arguments) {
   CLI::App app("Distributed locks on Redis or Valkey, for commands and shell scripts", "holdfast");
   app.set_version_flag("-V,--version", "holdfast " HOLDFAST_VERSION, "Show the version and exit");
@@ -88,7 +94,9 @@ ExitStatus Main(Arguments arguments) {
     return ReportUsage(error, app, arguments);
   }
   for (const Command& candidate : commands) {
-    if (candidate.app->parsed()) return candidate.run();
+    if (!candidate.app->parsed()) continue;
+    const CommandResult result = candidate.run();
+    return result.ok() ? *result : ReportError(result.status(), WantsJson(*candidate.app));
   }
   return kExitUsage;
 }

@@ -77,9 +77,9 @@ absl::Status WithoutNodes(const absl::Status& status) {
   return failure ? absl::Status(status.code(), failure->summary) : status;
 }
 
-int ReportMissing(const absl::Status& status, bool json) {
+absl::Status ReportMissing(const absl::Status& status) {
   WarnAboutMissing(GetFailure(status).value_or(Failure()).votes);
-  return ReportError(WithoutNodes(status), json);
+  return WithoutNodes(status);
 }
 
 RedisOptions RedisOptionsOf(const ClientOptions& options, std::size_t index) {

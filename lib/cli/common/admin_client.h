@@ -48,8 +48,8 @@ void WarnAboutMissing(const std::vector<NodeVote>& missing);
 // Returns the error of an administrative call without its subject and its nodes.
 absl::Status WithoutNodes(const absl::Status& status);
 
-// Reports such an error after its missing nodes. Returns the exit code.
-int ReportMissing(const absl::Status& status, bool json);
+// The same, after a warning about the missing nodes.
+absl::Status ReportMissing(const absl::Status& status);
 
 // Returns the options for the `index`-th voter of Client::Nodes(). A seat is its whole cluster.
 RedisOptions RedisOptionsOf(const ClientOptions& options, std::size_t index);

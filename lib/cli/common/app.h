@@ -37,7 +37,7 @@ struct Sharing {
 
 struct Command {
   CLI::App* app;
-  std::function<ExitStatus()> run;  // Called by main() if `app` was parsed.
+  std::function<CommandResult()> run;  // Called by main() if `app` was parsed.
 };
 
 // Each function adds a command to the parser. `behind_mark` has the words after `--`. For `run` and

@@ -40,8 +40,8 @@ class Events final : public Observer {
     on_extension_ = std::move(callback);
   }
 
-  void SayAll() { says_all_ = true; }
-  // Omits the warnings about servers, unless SayAll() is called, too.
+  void PrintAll() { prints_all_ = true; }
+  // Omits the warnings about servers, unless PrintAll() is called, too.
   void HideWarnings() { warns_ = false; }
 
   // Closing the client disconnects all nodes, which must not read like an outage.
@@ -79,35 +79,37 @@ class Events final : public Observer {
   }
   void OnNodeUp(std::string_view node) override {
     PrintEvent(node, "votes");
-    Note(node, {"voting", true});
+    RecordStanding(node, {"voting", true});
   }
   void OnNodeDown(std::string_view node, std::string_view why) override {
     if (!is_closing_) PrintEvent(node, "down: " + std::string(why));
-    Note(node, {});
+    RecordStanding(node, {});
   }
   void OnNodeQuarantined(std::string_view node, std::string_view why,
                          std::chrono::milliseconds) override {
     PrintEvent(node, "does not vote yet: " + std::string(why));
-    Note(node, {"quarantined", true});
+    RecordStanding(node, {"quarantined", true});
   }
   void OnNodeRefused(std::string_view node, std::string_view why) override {
     PrintEvent(node, "must not vote: " + std::string(why));
-    Note(node, {"refused", false});
+    RecordStanding(node, {"refused", false});
   }
   void OnNodeWarning(std::string_view node, std::string_view what) override {
-    if (!warns_ && !says_all_) return;
+    if (!warns_ && !prints_all_) return;
     PrintStderr("warning: " + std::string(node) + ": " + Printable(std::string(what)));
   }
 
  private:
   void PrintEvent(std::string_view subject, const std::string& what) const {
-    if (says_all_) {
+    if (prints_all_) {
       PrintStderr(absl::StrCat(Printable(std::string(subject)), ": ", Printable(what)));
     }
   }
-  void Note(std::string_view node, Standing standing) { standings_[std::string(node)] = standing; }
+  void RecordStanding(std::string_view node, Standing standing) {
+    standings_[std::string(node)] = standing;
+  }
 
-  bool says_all_ = false;
+  bool prints_all_ = false;
   bool warns_ = true;
   bool is_closing_ = false;
   absl::Status refusal_;
@@ -115,7 +117,7 @@ class Events final : public Observer {
   std::map<std::string, Standing> standings_;
 };
 
-// The session must outlive its locks. The destructor gives the client a moment to send releases.
+// The context must outlive its locks. The destructor gives the client a moment to send releases.
 class CommandContext {
  public:
   CommandContext() : signals_(io_), events_(std::make_shared<Events>()) {}
@@ -143,6 +145,15 @@ class CommandContext {
 
   // Runs the loop until `done()` returns true.
   void RunUntil(const std::function<bool()>& done);
+
+  // Calls `start` with a completion handler, and runs the loop until the handler has its result.
+  template <class Result = absl::Status, class Start>
+  Result Await(Start start) {
+    const auto result = std::make_shared<std::optional<Result>>();
+    start([result](Result value) { *result = std::move(value); });
+    RunUntil([&] { return result->has_value(); });
+    return std::move(*result).value();
+  }
 
  private:
   asio::io_context io_;

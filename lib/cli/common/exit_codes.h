@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "holdfast/nodes.h"
 
 namespace holdfast::cli {
@@ -36,6 +37,9 @@ struct ExitStatus {
   int exit_code;
   int signal;  // 0 if there is none. Otherwise `exit_code` is 128+n, as in a shell.
 };
+
+// main() reports the error of a command.
+using CommandResult = absl::StatusOr<ExitStatus>;
 
 // Returns `status` with an exit code that is different from that of its status code.
 absl::Status WithExitCode(absl::Status status, int code);

@@ -23,11 +23,11 @@ std::string InUtc(JobRecord::Time time) {
 }
 
 JobLog::JobLog(bool json) : json_(json), writer_([this] { Drain(); }) {
-  RedirectSay([this](const std::string& text) { Write("notice", "", text); });
+  RedirectStderr([this](const std::string& text) { Write("notice", "", text); });
 }
 
 JobLog::~JobLog() {
-  RedirectSay(nullptr);
+  RedirectStderr(nullptr);
   {
     const std::lock_guard lock(mutex_);
     closed_ = true;

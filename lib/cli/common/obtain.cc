@@ -39,7 +39,7 @@ namespace holdfast::cli {
 namespace {
 
 constexpr std::chrono::seconds kPatience{1};
-constexpr std::chrono::seconds kLookAgain{5};
+constexpr std::chrono::seconds kExplainAgain{5};
 
 std::string Joined(const Names& names) { return absl::StrJoin(names.list(), ", "); }
 
@@ -155,7 +155,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
                          cancel_.slot(), [self = shared_from_this()](absl::StatusOr<Lock> lock) {
                            self->Finish(std::move(lock));
                          }));
-    if (verbosity != Verbosity::kNothing) LookIn(kPatience);
+    if (verbosity != Verbosity::kNothing) ExplainAfter(kPatience);
   }
 
   void Interrupt(int signal) {
@@ -169,18 +169,18 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   absl::StatusOr<Lock> TakeResult() { return *std::move(result_); }
 
  private:
-  void LookIn(std::chrono::seconds pause) {
+  void ExplainAfter(std::chrono::seconds pause) {
     patience_.expires_after(pause);
     patience_.async_wait([self = shared_from_this()](const asio::error_code& error) {
-      if (!error && !self->done()) self->Look();
+      if (!error && !self->done()) self->ExplainWait();
     });
   }
 
   // Prints why the lock is not granted, and prints again when that changes between "held" and
   // "refused".
-  void Look() {
-    if (told_refused_ != IsRefused(events_.refusal())) LookWhoHoldsIt(0);
-    LookIn(kLookAgain);
+  void ExplainWait() {
+    if (told_refused_ != IsRefused(events_.refusal())) FindHolder(0);
+    ExplainAfter(kExplainAgain);
   }
 
   void Finish(absl::StatusOr<Lock> lock) {
@@ -190,7 +190,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   }
 
   // Inspects one name after another until one of them is held.
-  void LookWhoHoldsIt(std::size_t i) {
+  void FindHolder(std::size_t i) {
     client_->Inspect(name(i),
                      [self = shared_from_this(), i](absl::StatusOr<Inspection> inspection) {
                        if (self->done() || self->signal_ != 0 || !inspection.ok()) return;
@@ -201,7 +201,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   void ReportHolder(std::size_t i, const Inspection& inspection) {
     const LockVerdict& verdict = inspection.verdict;
     const bool last = i + 1 == names_.list().size();
-    if (verdict.state == LockVerdict::State::kFree && !last) return LookWhoHoldsIt(i + 1);
+    if (verdict.state == LockVerdict::State::kFree && !last) return FindHolder(i + 1);
     const absl::Status& attempt = events_.refusal();
     if (verbosity_ == Verbosity::kMissingServers && QuorumVotes(inspection) &&
         !IsNoQuorum(attempt)) {
@@ -219,7 +219,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 
   const std::string& name(std::size_t i) const { return names_.list()[i]; }
 
-  std::optional<Client> client_;  // Reset at the end, because the session waits for the last copy.
+  std::optional<Client> client_;  // Reset at the end, because the context waits for the last copy.
   const Events& events_;
   const Names names_;
   asio::steady_timer patience_;
@@ -232,13 +232,6 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   int signal_ = 0;
   bool is_reader_ = false;
 };
-
-void GiveBack(CommandContext& context, Lock lock) {
-  lock.NotRun();
-  auto done = std::make_shared<bool>(false);
-  lock.Release([done](const absl::Status&) { *done = true; });
-  context.RunUntil([&] { return *done; });
-}
 
 }  // namespace
 
@@ -253,7 +246,8 @@ Obtained AcquireInteractive(CommandContext& context, const Names& names,
   Obtained obtained{attempt->TakeResult(), attempt->signal()};
   if (obtained.signal == 0 || !obtained.lock.ok()) return obtained;
   // The lock was granted just when the signal arrived.
-  GiveBack(context, *std::move(obtained.lock));
+  obtained.lock->NotRun();
+  context.Await([&](auto done) { obtained.lock->Release(done); }).IgnoreError();
   obtained.lock = absl::CancelledError("interrupted");
   return obtained;
 }

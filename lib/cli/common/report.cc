@@ -31,14 +31,14 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-struct SaySink {
+struct StderrSink {
   std::mutex mutex;
   std::function<void(const std::string&)> write;
 };
 
 // Credentials providers print from their own threads, also after main().
-SaySink& TheSaySink() {
-  static auto* const sink = new SaySink;
+StderrSink& TheStderrSink() {
+  static auto* const sink = new StderrSink;
   return *sink;
 }
 
@@ -180,7 +180,7 @@ std::string Printable(const std::string& text) {
 
 void PrintStderr(const std::string& text) {
   const std::string safe = VisibleLines(HideSecrets(text, Secrecy::kMessage));
-  SaySink& sink = TheSaySink();
+  StderrSink& sink = TheStderrSink();
   if (const std::lock_guard lock(sink.mutex); sink.write) {
     for (const absl::string_view line : absl::StrSplit(safe, '\n')) sink.write(std::string(line));
     return;
@@ -188,9 +188,9 @@ void PrintStderr(const std::string& text) {
   std::fputs(absl::StrCat("holdfast: ", safe, "\n").c_str(), stderr);
 }
 
-void RedirectSay(std::function<void(const std::string&)> sink) {
-  const std::lock_guard lock(TheSaySink().mutex);
-  TheSaySink().write = std::move(sink);
+void RedirectStderr(std::function<void(const std::string&)> sink) {
+  const std::lock_guard lock(TheStderrSink().mutex);
+  TheStderrSink().write = std::move(sink);
 }
 
 bool PrintVerbatim(const std::string& text) {

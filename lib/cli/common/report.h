@@ -22,7 +22,7 @@ std::string Printable(const std::string& text);
 void PrintStderr(const std::string& text);
 
 // Makes PrintStderr() pass each line to `sink` instead, or no longer if that is null.
-void RedirectSay(std::function<void(const std::string&)> sink);
+void RedirectStderr(std::function<void(const std::string&)> sink);
 
 // Returns one line. Invalid UTF-8 is replaced, and invisible characters are written as \uNNNN.
 std::string JsonLine(nlohmann::ordered_json json);

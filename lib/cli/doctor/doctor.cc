@@ -254,9 +254,9 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   return finding;
 }
 
-int Doctor(const CommonOptions& options) {
+CommandResult Doctor(const CommonOptions& options) {
   const auto finding = Look(options);
-  if (!finding.ok()) return ReportError(finding.status(), options.json);
+  if (!finding.ok()) return finding.status();
   const bool printed =
       options.json ? PrintJson(FindingAsJson(*finding)) : Print(FindingAsText(*finding));
   return printed ? finding->exit_code : kExitSystem;

@@ -28,13 +28,11 @@ struct Outcome {
 };
 
 absl::StatusOr<std::vector<Outcome>> Install(CommandContext& context) {
-  std::optional<absl::StatusOr<std::vector<NodeStatus>>> result;
-  context.client().Reconfigure(
-      [&result](absl::StatusOr<std::vector<NodeStatus>> nodes) { result = std::move(nodes); });
-  context.RunUntil([&] { return result.has_value(); });
-  if (!result->ok()) return result->status();
+  auto nodes = context.Await<absl::StatusOr<std::vector<NodeStatus>>>(
+      [&](auto done) { context.client().Reconfigure(done); });
+  if (!nodes.ok()) return nodes.status();
   std::vector<Outcome> outcomes;
-  for (NodeStatus& status : **result) {
+  for (NodeStatus& status : *nodes) {
     const auto standing = context.events().StandingOf(status.node);
     outcomes.push_back({std::move(status), standing});
   }
@@ -95,12 +93,12 @@ int ExitCodeOfAll(const std::vector<Outcome>& outcomes) {
   return missing.empty() ? kExitOk : ExitCodeOf(missing, 1);
 }
 
-int Reconfigure(const CommonOptions& options) {
+CommandResult Reconfigure(const CommonOptions& options) {
   CommandContext context;
   const absl::Status opened = context.Open(options);
-  if (!opened.ok()) return ReportError(opened, options.json);
+  if (!opened.ok()) return opened;
   const auto outcomes = Install(context);
-  if (!outcomes.ok()) return ReportError(outcomes.status(), options.json);
+  if (!outcomes.ok()) return outcomes.status();
   const bool printed =
       options.json ? PrintJson(OutcomesAsJson(*outcomes)) : Print(OutcomesAsText(*outcomes));
   return printed ? ExitCodeOfAll(*outcomes) : kExitSystem;

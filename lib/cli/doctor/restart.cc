@@ -163,19 +163,19 @@ nlohmann::ordered_json RestartAsJson(const RestartCheck& check) {
           {"locks", std::move(locks)}};
 }
 
-int AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait) {
+CommandResult AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait) {
   using std::chrono::milliseconds;
   const auto start = std::chrono::steady_clock::now();
   auto made = MakeClientOptions(common);
-  if (!made.ok()) return ReportError(made.status(), common.json);
+  if (!made.ok()) return made.status();
   made->new_installation = false;  // It would admit a restarted server without its quarantine.
   const auto client = OpenBlockingClient(common, *std::move(made));
-  if (!client.ok()) return ReportError(client.status(), common.json);
+  if (!client.ok()) return client.status();
   RestartCheckOptions options;
   std::optional<RestartState> told;
   while (true) {
     auto check = client->CheckRestart(options);
-    if (!check.ok()) return ReportError(check.status(), common.json);
+    if (!check.ok()) return check.status();
     if (check->state == RestartState::kSafe) SyncJobsBeforeRestart(*client, *check);
     const int code = RestartExitCode(*check);
     const milliseconds left =

@@ -19,7 +19,7 @@ nlohmann::ordered_json RestartAsJson(const RestartCheck& check);
 
 // `doctor --can-restart`: checks until a restart is safe or `wait` is over. Before it reports
 // safety, it copies the records of jobs to all nodes. Returns the exit code.
-int AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait);
+CommandResult AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait);
 
 }  // namespace holdfast::cli
 

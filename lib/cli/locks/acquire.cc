@@ -112,7 +112,7 @@ absl::Status OpenToKeep(CommandContext& context, const CommonOptions& common) {
 // `keeper` is null without --keep.
 ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
   CommandContext context;
-  if (command.wait.verbose) context.events().SayAll();
+  if (command.wait.verbose) context.events().PrintAll();
   if (command.wait.is_silent()) {
     context.events().HideWarnings();
     command.common.has_warned |= !command.wait.verbose;

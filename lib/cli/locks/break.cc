@@ -92,14 +92,13 @@ absl::Status CheckBreak(const BreakCommand& command) {
       "holdfast inspect, and then use --yes");
 }
 
-int Break(const BreakCommand& command) {
-  const bool json = command.common.json;
+CommandResult Break(const BreakCommand& command) {
   const absl::Status status = CheckBreak(command);
-  if (!status.ok()) return ReportError(status, json);
+  if (!status.ok()) return status;
   const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
-  if (!admin.ok()) return ReportError(admin.status(), json);
+  if (!admin.ok()) return admin.status();
   const auto plan = admin->client.PrepareBreak(command.name);
-  if (!plan.ok()) return ReportMissing(plan.status(), json);
+  if (!plan.ok()) return ReportMissing(plan.status());
   WarnAboutMissing(plan->missing);
   const LockVerdict& lock = plan->lock;
   if (lock.claims.empty()) {
@@ -114,7 +113,7 @@ int Break(const BreakCommand& command) {
     PrintStderr(Printable(command.name) + ": waiting to see which keys belong to running clients");
   }
   const auto result = admin->client.Break(*plan);
-  if (!result.ok()) return ReportError(About(command.name, result.status()), json);
+  if (!result.ok()) return About(command.name, result.status());
   return ReportRemoved(command, *result);
 }
 

@@ -118,12 +118,12 @@ std::string InspectionAsText(const Inspection& inspection) {
           : "");
 }
 
-int Inspect(const InspectCommand& command) {
+CommandResult Inspect(const InspectCommand& command) {
   const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return ReportError(admin.status(), command.common.json);
+  if (!admin.ok()) return admin.status();
   const auto inspection = admin->client.Inspect(command.name);
   if (!inspection.ok()) {
-    return ReportError(About(command.name, inspection.status()), command.common.json);
+    return About(command.name, inspection.status());
   }
   if (command.quiet) {
     const int code = ExitCodeOf(*inspection);

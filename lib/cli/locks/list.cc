@@ -88,16 +88,16 @@ std::string NoneText(const std::string& pattern) {
   return pattern == "*" ? "no locks" : "no lock has a name like " + Printable(pattern);
 }
 
-int List(const ListCommand& command) {
+CommandResult List(const ListCommand& command) {
   const bool json = command.common.json;
   const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return ReportError(admin.status(), json);
+  if (!admin.ok()) return admin.status();
   ListPrinter printer(command);
   const auto last =
       SurveyLocks(admin->client, command.pattern,
                   [&](std::vector<LockVerdict> locks) { return printer.Add(std::move(locks)); });
   if ((last.ok() && !last->done) || !printer.Finish()) return kExitSystem;
-  if (!last.ok()) return ReportMissing(last.status(), json);
+  if (!last.ok()) return ReportMissing(last.status());
   WarnAboutMissing(last->missing);
   if (printer.any()) return kExitOk;
   if (!json && !command.only_names) PrintStderr(NoneText(command.pattern));

@@ -27,11 +27,11 @@ LockVerdict PermitsOf(const BlockingClient& client, const std::string& name) {
                                                                 : LockVerdict();
 }
 
-int Resize(const ResizeCommand& command) {
+CommandResult Resize(const ResizeCommand& command) {
   const bool json = command.common.json;
   const int permits = command.max_holders;
   const auto client = OpenBlockingClient(command.common);
-  if (!client.ok()) return ReportError(client.status(), json);
+  if (!client.ok()) return client.status();
   const int before = PermitsOf(*client, command.name).max_holders;
   const absl::Status status = client->Resize(command.name, permits);
   if (!status.ok()) {

@@ -67,25 +67,25 @@ absl::StatusOr<BlockingLock> Attach(const TokenCommand& command) {
   return client->Attach(NamesOf(command), command.names_and_token.back());
 }
 
-int Extend(const TokenCommand& command) {
+CommandResult Extend(const TokenCommand& command) {
   auto lock = Attach(command);
-  if (!lock.ok()) return ReportError(lock.status(), command.common.json);
+  if (!lock.ok()) return lock.status();
   const absl::Status extended = lock->Extend(command.ttl);
   if (!extended.ok()) {
     lock->Detach();
-    return ReportError(About(lock->name(), extended), command.common.json);
+    return About(lock->name(), extended);
   }
   const int code = PrintExtended(*lock, command);
   lock->Detach();
   return code;
 }
 
-int Release(const TokenCommand& command) {
+CommandResult Release(const TokenCommand& command) {
   auto lock = Attach(command);
-  if (!lock.ok()) return ReportError(lock.status(), command.common.json);
+  if (!lock.ok()) return lock.status();
   DismissKeeper(lock->token());
   const absl::Status released = lock->Release();
-  if (!released.ok()) return ReportError(About(lock->name(), released), command.common.json);
+  if (!released.ok()) return About(lock->name(), released);
   return PrintReleased(*lock, command.common.json);
 }
 

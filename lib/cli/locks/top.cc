@@ -341,7 +341,7 @@ int TopOnce(const AdminClient& admin, const TopCommand& command) {
   return last.ok() ? kExitOk : ReportError(WithoutNodes(last.status()), false);
 }
 
-int Top(const TopCommand& command) {
+CommandResult Top(const TopCommand& command) {
   const bool once = command.once || command.common.json;
   if (!once && isatty(STDOUT_FILENO) == 0) {
     return ReportError(
@@ -349,7 +349,7 @@ int Top(const TopCommand& command) {
         false);
   }
   const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return ReportError(admin.status(), command.common.json);
+  if (!admin.ok()) return admin.status();
   return once ? TopOnce(*admin, command) : TopScreen(*admin, command.pattern).Run();
 }
 

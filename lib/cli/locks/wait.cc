@@ -58,7 +58,7 @@ class FreeWait {
   absl::Status Run() {
     const auto start = std::chrono::steady_clock::now();
     while (true) {
-      const absl::Status status = Look();
+      const absl::Status status = Poll();
       if (!status.ok() || signal_ != 0 || *over_ || is_free() || code_ == kExitDenied) {
         return status;
       }
@@ -90,7 +90,7 @@ class FreeWait {
   }
 
   // When the time is over, the last verdict stays, if there is one.
-  absl::Status Look() {
+  absl::Status Poll() {
     const auto seen = std::make_shared<std::optional<absl::StatusOr<Inspection>>>();
     context_.client().Inspect(command_.name, [seen](absl::StatusOr<Inspection> inspection) {
       *seen = std::move(inspection);
@@ -147,27 +147,25 @@ class FreeWait {
   bool told_ = false;
 };
 
-// Reports a wait that ended before the lock was free.
-int ReportNotFree(const FreeWait& wait, const WaitCommand& command) {
-  const bool json = command.common.json;
+// Returns the error of a wait that ended before the lock was free.
+absl::Status NotFreeError(const FreeWait& wait, const WaitCommand& command) {
   if (wait.signal() != 0) {
-    return ReportError(absl::CancelledError("interrupted while waiting for " + command.name),
-                       kExitSignal + wait.signal(), json);
+    return WithExitCode(absl::CancelledError("interrupted while waiting for " + command.name),
+                        kExitSignal + wait.signal());
   }
   const absl::Status status =
       absl::DeadlineExceededError(absl::StrCat(command.name, ": ", wait.summary()));
-  return ReportError(status, wait.exit_code() == kExitOk ? command.held_code : wait.exit_code(),
-                     json);
+  return WithExitCode(status, wait.exit_code() == kExitOk ? command.held_code : wait.exit_code());
 }
 
-int Wait(const WaitCommand& command) {
+CommandResult Wait(const WaitCommand& command) {
   CommandContext context;
   absl::Status status = context.Open(command.common);
-  if (!status.ok()) return ReportError(status, command.common.json);
+  if (!status.ok()) return status;
   FreeWait wait(context, command);
   status = wait.Run();
-  if (!status.ok()) return ReportError(About(command.name, status), command.common.json);
-  if (wait.signal() != 0 || !wait.is_free()) return ReportNotFree(wait, command);
+  if (!status.ok()) return About(command.name, status);
+  if (wait.signal() != 0 || !wait.is_free()) return NotFreeError(wait, command);
   if (!command.common.json) return kExitOk;
   return PrintJson({{"name", command.name}, {"state", "free"}}) ? kExitOk : kExitSystem;
 }

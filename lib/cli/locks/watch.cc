@@ -49,7 +49,7 @@ class LockWatch {
 
   // Returns the exit code, if too few nodes answer at the start or the output cannot be written.
   // Otherwise a signal ends the program.
-  int Run() {
+  CommandResult Run() {
     for (bool first = true;; first = false) {
       const auto start = std::chrono::steady_clock::now();
       Locks taken;
@@ -58,7 +58,7 @@ class LockWatch {
         return true;
       });
       const absl::Status quorum = WithoutNodes(last.status());
-      if (first && !quorum.ok()) return ReportError(quorum, json_);
+      if (first && !quorum.ok()) return quorum;
       if (quorum.ok() == blind_) {
         blind_ = !quorum.ok();
         PrintStderr(blind_ ? std::string(quorum.message()) : "enough nodes answer again");
@@ -126,9 +126,9 @@ class LockWatch {
   GrowingTable table_;
 };
 
-int WatchLocks(const WatchCommand& command) {
+CommandResult WatchLocks(const WatchCommand& command) {
   const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return ReportError(admin.status(), command.common.json);
+  if (!admin.ok()) return admin.status();
   return LockWatch(admin->client, command).Run();
 }
 

@@ -101,18 +101,18 @@ absl::Status CheckCount(const LocalNodes& nodes, int count) {
                                                  "; end them with holdfast nodes down first"));
 }
 
-int Up(const NodesCommand& command) {
+CommandResult Up(const NodesCommand& command) {
   auto nodes = LocalNodes::Open(command.folder, true);
-  if (!nodes.ok()) return ReportError(nodes.status(), command.json);
+  if (!nodes.ok()) return nodes.status();
   const absl::Status counted = CheckCount(*nodes, command.count);
-  if (!counted.ok()) return ReportError(counted, command.json);
+  if (!counted.ok()) return counted;
   auto states = StatesOf(nodes->servers());
   const bool already = !states.empty() && AllRun(states);
   if (!already) {
     const int fresh = command.count == 0 ? kDefaultCount : command.count;
     const absl::Status started =
         nodes->Start(states.empty() ? fresh : static_cast<int>(states.size()));
-    if (!started.ok()) return ReportError(started, command.json);
+    if (!started.ok()) return started;
     states = StatesOf(nodes->servers());
   }
   if (!PrintUp(*nodes, already, states, command.json)) return kExitSystem;
@@ -126,21 +126,21 @@ int PrintDown(const std::string& folder, std::size_t count, bool json) {
   return kExitOk;
 }
 
-int Down(const NodesCommand& command) {
+CommandResult Down(const NodesCommand& command) {
   auto nodes = LocalNodes::Open(command.folder, false);
   if (absl::IsNotFound(nodes.status())) return PrintDown(command.folder, 0, command.json);
-  if (!nodes.ok()) return ReportError(nodes.status(), command.json);
+  if (!nodes.ok()) return nodes.status();
   const absl::Status stopped = nodes->Stop();
-  if (!stopped.ok()) return ReportError(stopped, command.json);
+  if (!stopped.ok()) return stopped;
   return PrintDown(nodes->folder(), nodes->servers().size(), command.json);
 }
 
-int Status(const NodesCommand& command) {
+CommandResult Status(const NodesCommand& command) {
   auto nodes = LocalNodes::Open(command.folder, false);
   if (absl::IsNotFound(nodes.status())) {
-    return ReportError(nodes.status(), kExitNoQuorum, command.json);
+    return WithExitCode(nodes.status(), kExitNoQuorum);
   }
-  if (!nodes.ok()) return ReportError(nodes.status(), command.json);
+  if (!nodes.ok()) return nodes.status();
   const auto states = StatesOf(nodes->servers());
   const bool printed = command.json ? PrintJson({{"dir", nodes->folder()},
                                                  {"nodes", ServersAsJson(nodes->servers(), states)},
@@ -152,7 +152,7 @@ int Status(const NodesCommand& command) {
 
 Command AddNodesCommand(CLI::App& nodes, const std::string& name, const std::string& text,
                         const std::shared_ptr<NodesCommand>& command,
-                        int (*run)(const NodesCommand&)) {
+                        CommandResult (*run)(const NodesCommand&)) {
   CLI::App* const sub = nodes.add_subcommand(name, text);
   sub->add_option("--dir", command->folder, "Directory of the test servers")
       ->type_name("DIR")

@@ -56,13 +56,11 @@ void HeldRun::Release(RunResult& result) {
   context_.signals().OnSignal([&result](int signal) {
     if (IsExitSignal(signal)) result.is_final = result.interrupted = true;
   });
-  auto released = std::make_shared<std::optional<absl::Status>>();
-  lock_.Release([released](const absl::Status& status) { *released = status; });
-  context_.RunUntil([&] { return released->has_value(); });
+  const absl::Status released = context_.Await([&](auto done) { lock_.Release(done); });
   context_.signals().OnSignal(nullptr);
   // A loss was already printed. This failure does not change the exit status of the command.
-  if (lost || (*released)->ok()) return;
-  PrintStderr(absl::StrCat("warning: could not release ", name, ": ", Brief(**released)));
+  if (lost || released.ok()) return;
+  PrintStderr(absl::StrCat("warning: could not release ", name, ": ", Brief(released)));
 }
 
 }  // namespace holdfast::cli

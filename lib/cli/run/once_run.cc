@@ -296,10 +296,10 @@ void OnceRun::Record() {
 // A failure is ignored: the acquire or the release reports the same cause.
 void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
   if (run_.names.size() > 1) return;  // The acquire refuses that.
-  const auto done = std::make_shared<bool>(false);
-  detail::AdminCalls::SyncJob(context_.client(), name(), ended, started_.nonce,
-                              [done](const absl::Status&) { *done = true; });
-  context_.RunUntil([&] { return *done; });
+  const auto sync = [&](auto done) {
+    detail::AdminCalls::SyncJob(context_.client(), name(), ended, started_.nonce, done);
+  };
+  context_.Await(sync).IgnoreError();
 }
 
 absl::Status OnceRun::PrefixOutput(ChildPlan& plan) {

@@ -147,7 +147,7 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
     log.emplace(run.order->json);
   }
   CommandContext context;
-  if (run.wait.verbose) context.events().SayAll();
+  if (run.wait.verbose) context.events().PrintAll();
   const Orphans orphans(context.io());
   if (run.is_once()) {
     run.common.process = getpid();

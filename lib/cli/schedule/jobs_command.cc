@@ -65,19 +65,19 @@ std::optional<std::string> UnknownJobText(const JobsCommand& command, const Admi
                         command.name, KnownJobNames(admin, file));
 }
 
-int EditJob(const JobsCommand& command, const JobEdit& edit) {
+CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
   const bool json = command.common.json;
   const absl::Status status = core::CheckName(command.name);
-  if (!status.ok()) return ReportError(status, json);
+  if (!status.ok()) return status;
   const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
-  if (!admin.ok()) return ReportError(admin.status(), json);
+  if (!admin.ok()) return admin.status();
   // Before the change, because retiring makes a job known.
   const auto unknown = UnknownJobText(command, *admin, edit.accepts_unknown);
   if (unknown && !edit.accepts_unknown) {
-    return ReportError(absl::NotFoundError(*unknown), kExitConfig, json);
+    return WithExitCode(absl::NotFoundError(*unknown), kExitConfig);
   }
   const absl::StatusOr<bool> changed = edit.apply(admin->client, command);
-  if (!changed.ok()) return ReportError(WithoutNodes(changed.status()), json);
+  if (!changed.ok()) return WithoutNodes(changed.status());
   if (unknown) PrintStderr("warning: " + Printable(*unknown));
   if (json) {
     const bool printed =
@@ -153,30 +153,29 @@ int PrintJobMetrics(const JobsCommand&, const JobsReading& reading) {
 }
 
 // The job takes the place of this process.
-int RunNow(const JobsCommand& command) {
-  const bool json = command.common.json;
+CommandResult RunNow(const JobsCommand& command) {
   if (LacksUsualJobsFile(command)) {
     const std::string text = command.file + " does not exist: name your jobs file with --file";
-    return ReportError(absl::NotFoundError(text), kExitConfig, json);
+    return WithExitCode(absl::NotFoundError(text), kExitConfig);
   }
   auto jobs = ReadJobs(command.file, command.format, std::chrono::hours(24));
-  if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
+  if (!jobs.ok()) return WithExitCode(jobs.status(), kExitConfig);
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
   Arguments names;
   for (const Job& job : jobs->jobs) {
     names.push_back(job.name);
     if (job.name != command.name) continue;
-    return ReportError(ExecJobNow(job, command.common), json);
+    return ExecJobNow(job, command.common);
   }
   const std::string text = absl::StrCat(command.file, " has no job ", command.name);
-  return ReportError(absl::NotFoundError(Printable(WithSuggestion(text, command.name, names))),
-                     kExitConfig, json);
+  return WithExitCode(absl::NotFoundError(Printable(WithSuggestion(text, command.name, names))),
+                      kExitConfig);
 }
 
 struct JobsSubcommand {
   const char* name;
   const char* text;
-  int (*run)(const JobsCommand&);
+  CommandResult (*run)(const JobsCommand&);
   bool reads_file;
 };
 
@@ -210,28 +209,24 @@ void AddJobsMonitoring(CLI::App& jobs, JobsCommand& command) {
       "A job is overdue if no host has started it within this time after it was due (default: 1m)");
 }
 
-int RunJobsCommand(const JobsCommand& command) {
-  const auto refuse = [&](const std::string& text) {
-    return ReportError(absl::InvalidArgumentError(text), command.common.json);
-  };
+CommandResult RunJobsCommand(const JobsCommand& command) {
   if (command.check) return ShowJobProblems(command);
   if (command.prometheus) {
-    return command.common.json ? refuse("--prometheus excludes --json") : ShowJobMetrics(command);
+    return command.common.json ? absl::InvalidArgumentError("--prometheus excludes --json")
+                               : ShowJobMetrics(command);
   }
   if (command.names.empty()) return ShowJobs(command);
   Arguments known;
   for (const JobsSubcommand& sub : kJobsSubcommands) known.emplace_back(sub.name);
-  return refuse(NoCommandText(command.names, known));
+  return absl::InvalidArgumentError(NoCommandText(command.names, known));
 }
 
-int RunJobsSubcommand(const JobsCommand& command, const JobsSubcommand& sub) {
+CommandResult RunJobsSubcommand(const JobsCommand& command, const JobsSubcommand& sub) {
   // `jobs --check pause backup` may mean two jobs, and must not pause one.
   if (!command.check && !command.prometheus && command.names.empty()) return sub.run(command);
-  return ReportError(
-      absl::InvalidArgumentError(absl::StrCat(
-          "'", sub.name, "' is a command, which takes no --check, no --prometheus and no name ",
-          "before it. To check a job of that name, put -- before the names")),
-      command.common.json);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "'", sub.name, "' is a command, which takes no --check, no --prometheus and no name ",
+      "before it. To check a job of that name, put -- before the names"));
 }
 
 }  // namespace
@@ -251,17 +246,16 @@ absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
   return jobs;
 }
 
-int WithJobs(const JobsCommand& command, const std::vector<std::string>& names,
-             int (*use)(const JobsCommand&, const JobsReading&)) {
-  const bool json = command.common.json;
+CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string>& names,
+                       int (*use)(const JobsCommand&, const JobsReading&)) {
   auto file = ReadOptionalJobs(command);
-  if (!file.ok()) return ReportError(file.status(), kExitConfig, json);
+  if (!file.ok()) return WithExitCode(file.status(), kExitConfig);
   auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return ReportError(admin.status(), json);
+  if (!admin.ok()) return admin.status();
   JobCheckOptions options = {.overdue_after = command.overdue_after,
                              .known = {names.begin(), names.end()}};
   auto list = ReadJobRecords(admin->client, options.known);
-  if (!list.ok()) return ReportMissing(list.status(), json);
+  if (!list.ok()) return ReportMissing(list.status());
   WarnAboutMissing(list->missing);
   for (const auto& [name, job] : *file) {
     const bool is_wanted = names.empty() || options.known.contains(name);
@@ -282,7 +276,7 @@ std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByNam
   return names;
 }
 
-int PauseNamedJob(const JobsCommand& command) {
+CommandResult PauseNamedJob(const JobsCommand& command) {
   const auto pause = [](const BlockingClient& client, const JobsCommand& job) {
     return client.PauseJob(job.name, WhoAsks(job.common));
   };
@@ -290,7 +284,7 @@ int PauseNamedJob(const JobsCommand& command) {
                            "paused", true, /*accepts_unknown=*/true});
 }
 
-int ResumeNamedJob(const JobsCommand& command) {
+CommandResult ResumeNamedJob(const JobsCommand& command) {
   const auto resume = [](const BlockingClient& client, const JobsCommand& job) {
     return client.ResumeJob(job.name, WhoAsks(job.common));
   };
@@ -298,7 +292,7 @@ int ResumeNamedJob(const JobsCommand& command) {
                            /*accepts_unknown=*/true});
 }
 
-int ResetNamedJob(const JobsCommand& command) {
+CommandResult ResetNamedJob(const JobsCommand& command) {
   const auto reset = [](const BlockingClient& client, const JobsCommand& job) {
     return client.ResetJob(job.name);
   };
@@ -306,7 +300,7 @@ int ResetNamedJob(const JobsCommand& command) {
                            "was not blocked, so nothing has changed", "blocked", false});
 }
 
-int RetireNamedJob(const JobsCommand& command) {
+CommandResult RetireNamedJob(const JobsCommand& command) {
   const auto retire = [](const BlockingClient& client, const JobsCommand& job) {
     return client.RetireJob(job.name);
   };
@@ -322,11 +316,11 @@ std::string ProblemLine(const JobProblem& problem) {
                       Printable(problem.text));
 }
 
-int ShowJobProblems(const JobsCommand& command) {
+CommandResult ShowJobProblems(const JobsCommand& command) {
   return WithJobs(command, command.names, PrintJobProblems);
 }
 
-int ShowJobMetrics(const JobsCommand& command) {
+CommandResult ShowJobMetrics(const JobsCommand& command) {
   return WithJobs(command, command.names, PrintJobMetrics);
 }
 

@@ -44,8 +44,8 @@ struct JobsReading {
 
 // Reads the jobs in `names`, or all jobs if it is empty, and passes them to `use`. Reports errors
 // and missing nodes. Returns the exit code.
-int WithJobs(const JobsCommand& command, const std::vector<std::string>& names,
-             int (*use)(const JobsCommand&, const JobsReading&));
+CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string>& names,
+                       int (*use)(const JobsCommand&, const JobsReading&));
 
 // Returns the names that a misspelt name may stand for.
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file);
@@ -54,14 +54,14 @@ std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByNam
 std::string ProblemLine(const JobProblem& problem);
 
 // The commands. Each returns the exit code.
-int ShowJobs(const JobsCommand& command);
-int ShowJobHistory(const JobsCommand& command);
-int ShowJobProblems(const JobsCommand& command);
-int ShowJobMetrics(const JobsCommand& command);
-int PauseNamedJob(const JobsCommand& command);
-int ResumeNamedJob(const JobsCommand& command);
-int ResetNamedJob(const JobsCommand& command);
-int RetireNamedJob(const JobsCommand& command);
+CommandResult ShowJobs(const JobsCommand& command);
+CommandResult ShowJobHistory(const JobsCommand& command);
+CommandResult ShowJobProblems(const JobsCommand& command);
+CommandResult ShowJobMetrics(const JobsCommand& command);
+CommandResult PauseNamedJob(const JobsCommand& command);
+CommandResult ResumeNamedJob(const JobsCommand& command);
+CommandResult ResetNamedJob(const JobsCommand& command);
+CommandResult RetireNamedJob(const JobsCommand& command);
 
 }  // namespace holdfast::cli
 

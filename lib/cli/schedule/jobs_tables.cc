@@ -284,9 +284,9 @@ int PrintJobHistory(const JobsCommand& command, const JobsReading& reading) {
 
 }  // namespace
 
-int ShowJobs(const JobsCommand& command) { return WithJobs(command, {}, PrintJobTable); }
+CommandResult ShowJobs(const JobsCommand& command) { return WithJobs(command, {}, PrintJobTable); }
 
-int ShowJobHistory(const JobsCommand& command) {
+CommandResult ShowJobHistory(const JobsCommand& command) {
   return WithJobs(command, {command.name}, PrintJobHistory);
 }
 

@@ -4,10 +4,30 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "base/text.h"
 #include "base/time.h"
+
+// Returns its argument, an absl::Status, from the calling function unless it is OK.
+#define RETURN_IF_ERROR(...)                                                                \
+  do {                                                                                      \
+    if (absl::Status error_status = (__VA_ARGS__); !error_status.ok()) return error_status; \
+  } while (false)
+
+// ASSIGN_OR_RETURN(const int port, ParsePort(text)) takes the value of an absl::StatusOr, or
+// returns its error from the calling function.
+#define ASSIGN_OR_RETURN(variable, ...) \
+  HOLDFAST_ASSIGN(HOLDFAST_NUMBERED(status_or_, __LINE__), variable, __VA_ARGS__)
+#define HOLDFAST_NUMBERED(name, line) HOLDFAST_PASTE(name, line)
+#define HOLDFAST_PASTE(name, line) name##line
+// NOLINTBEGIN(bugprone-macro-parentheses): the arguments are declarations.
+#define HOLDFAST_ASSIGN(result, variable, ...) \
+  auto result = (__VA_ARGS__);                 \
+  if (!result.ok()) return result.status();    \
+  variable = *std::move(result)
+// NOLINTEND(bugprone-macro-parentheses)
 
 namespace holdfast::core {
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/status.h"
 #include "holdfast/blocking_cache.h"
 #include "net/io_loop.h"
 
@@ -46,25 +47,22 @@ ComputeResult Computed(BlockingCache::Compute& compute, std::exception_ptr& thro
 
 absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingRedis& redis,
                                                     CacheOptions options) {
-  auto cache = Cache::Create(redis.redis_, std::move(options));
-  if (!cache.ok()) return cache.status();
-  return BlockingCache(nullptr, redis.thread_, *std::move(cache));
+  ASSIGN_OR_RETURN(auto cache, Cache::Create(redis.redis_, std::move(options)));
+  return BlockingCache(nullptr, redis.thread_, std::move(cache));
 }
 
 absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingClient& locks,
                                                     CacheOptions options) {
-  auto cache = Cache::Create(*locks.client_, std::move(options));
-  if (!cache.ok()) return cache.status();
-  return BlockingCache(nullptr, locks.thread_, *std::move(cache));
+  ASSIGN_OR_RETURN(auto cache, Cache::Create(*locks.client_, std::move(options)));
+  return BlockingCache(nullptr, locks.thread_, std::move(cache));
 }
 
 absl::StatusOr<BlockingCache> BlockingCache::Create(const BlockingClient& locks,
                                                     const BlockingRedis& redis,
                                                     CacheOptions options) {
-  auto cache = Cache::Create(*locks.client_, redis.redis_, std::move(options));
-  if (!cache.ok()) return cache.status();
+  ASSIGN_OR_RETURN(auto cache, Cache::Create(*locks.client_, redis.redis_, std::move(options)));
   locks.thread_->Stay();  // The other client's loop uses the lock client.
-  return BlockingCache(locks.thread_, redis.thread_, *std::move(cache));
+  return BlockingCache(locks.thread_, redis.thread_, std::move(cache));
 }
 
 absl::StatusOr<std::optional<std::string>> BlockingCache::Get(std::string_view key) const {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
@@ -32,8 +33,7 @@ namespace {
 absl::StatusOr<std::shared_ptr<const detail::CacheState>> MakeState(Redis redis,
                                                                     std::optional<Client> locks,
                                                                     CacheOptions options) {
-  absl::Status status = detail::CheckCacheOptions(options);
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(detail::CheckCacheOptions(options));
   return std::make_shared<const detail::CacheState>(
       detail::CacheState{std::move(redis), std::move(locks), std::move(options)});
 }
@@ -41,21 +41,18 @@ absl::StatusOr<std::shared_ptr<const detail::CacheState>> MakeState(Redis redis,
 }  // namespace
 
 absl::StatusOr<Cache> Cache::Create(Redis redis, CacheOptions options) {
-  auto state = MakeState(std::move(redis), std::nullopt, std::move(options));
-  if (!state.ok()) return state.status();
-  return Cache(*std::move(state));
+  ASSIGN_OR_RETURN(auto state, MakeState(std::move(redis), std::nullopt, std::move(options)));
+  return Cache(std::move(state));
 }
 
 absl::StatusOr<Cache> Cache::Create(Client locks, CacheOptions options) {
-  absl::StatusOr<Redis> redis = locks.redis();
-  if (!redis.ok()) return redis.status();
-  return Create(std::move(locks), *std::move(redis), std::move(options));
+  ASSIGN_OR_RETURN(Redis redis, locks.redis());
+  return Create(std::move(locks), std::move(redis), std::move(options));
 }
 
 absl::StatusOr<Cache> Cache::Create(Client locks, Redis redis, CacheOptions options) {
-  auto state = MakeState(std::move(redis), std::move(locks), std::move(options));
-  if (!state.ok()) return state.status();
-  return Cache(*std::move(state));
+  ASSIGN_OR_RETURN(auto state, MakeState(std::move(redis), std::move(locks), std::move(options)));
+  return Cache(std::move(state));
 }
 
 Cache::StatusCall Cache::MakePing() const {

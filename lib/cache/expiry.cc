@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/options.h"
 
@@ -68,10 +69,9 @@ absl::StatusOr<CacheExpiry> ExpiryOf(const SetOptions& options, milliseconds fal
   if (!status.ok()) return status;
   if (options.keep_ttl) return CacheExpiry{Kind::kKeep};
   if (!options.expires_at) return ExpiryOf(options.ttl, fallback);
-  const auto at = UnixMs("expires_at", *options.expires_at, now);
-  if (!at.ok()) return at.status();
+  ASSIGN_OR_RETURN(const auto at, UnixMs("expires_at", *options.expires_at, now));
   if (*options.expires_at <= now) return CacheExpiry{Kind::kPast};
-  return CacheExpiry{Kind::kAt, *at};
+  return CacheExpiry{Kind::kAt, at};
 }
 
 absl::StatusOr<std::int64_t> UnixMs(const char* name, system_clock::time_point when,

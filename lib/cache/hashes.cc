@@ -1,6 +1,7 @@
 // The members of Cache for hashes.
 #include <utility>
 
+#include "base/status.h"
 #include "cache/claim.h"
 #include "cache/expiry.h"
 #include "cache/state.h"
@@ -41,10 +42,9 @@ std::string FieldOf(std::string_view key, std::string_view field) {
 
 absl::StatusOr<Fields> DecodeFields(const CacheState& cache, std::string_view key,
                                     const Reply& reply) {
-  auto stored = reply.As<std::map<std::string, Reply>>();
-  if (!stored.ok()) return stored.status();
+  ASSIGN_OR_RETURN(auto stored, reply.As<std::map<std::string, Reply>>());
   Fields fields;
-  for (const auto& [field, element] : *stored) {
+  for (const auto& [field, element] : stored) {
     auto value = cache.Decode(FieldOf(key, field), element);
     if (!value.ok()) return value.status();
     fields.emplace(field, std::move(*value).value_or(""));

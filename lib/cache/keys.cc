@@ -1,6 +1,7 @@
 // The members of Cache for keys with values of any type.
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "cache/claim.h"
 #include "cache/expiry.h"
@@ -15,18 +16,16 @@ using std::chrono::system_clock;
 
 // PTTL returns -2 if there is no such key, and -1 if it does not expire.
 absl::StatusOr<std::optional<milliseconds>> ReadTtl(const Reply& reply) {
-  const auto ttl = reply.As<std::int64_t>();
-  if (!ttl.ok()) return ttl.status();
-  if (*ttl == -2) return std::optional<milliseconds>();
-  return std::optional(*ttl == -1 ? kNoExpiry : milliseconds(*ttl));
+  ASSIGN_OR_RETURN(const auto ttl, reply.As<std::int64_t>());
+  if (ttl == -2) return std::optional<milliseconds>();
+  return std::optional(ttl == -1 ? kNoExpiry : milliseconds(ttl));
 }
 
 absl::StatusOr<std::vector<bool>> ReadEach(const std::vector<absl::StatusOr<Reply>>& replies) {
   std::vector<bool> there;
   for (const auto& reply : replies) {
-    const auto exists = reply.ok() ? reply->As<bool>() : reply.status();
-    if (!exists.ok()) return exists.status();
-    there.push_back(*exists);
+    ASSIGN_OR_RETURN(const auto exists, reply.ok() ? reply->As<bool>() : reply.status());
+    there.push_back(exists);
   }
   return there;
 }

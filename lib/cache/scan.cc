@@ -12,6 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "cache/claim.h"
 #include "cache/state.h"
@@ -78,10 +79,9 @@ class ScanWalk : public std::enable_shared_from_this<ScanWalk> {
 
   absl::Status OnReply(const absl::StatusOr<Reply>& reply) {
     if (!reply.ok()) return reply.status();
-    auto page = reply->As<std::tuple<std::string, std::vector<std::string>>>();
-    if (!page.ok()) return page.status();
+    ASSIGN_OR_RETURN(auto page, reply->As<std::tuple<std::string, std::vector<std::string>>>());
     if (++pages_ > kMostPages) return absl::ResourceExhaustedError("SCAN does not come to an end");
-    auto& [cursor, keys] = *page;
+    auto& [cursor, keys] = page;
     std::erase_if(keys, [this](const std::string& key) {
       return detail::IsClaim(key) != (of_ == Of::kClaims);
     });

@@ -2,6 +2,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "cache/claim.h"
 #include "cache/expiry.h"
@@ -24,9 +25,8 @@ absl::StatusOr<Values> DecodeAll(const CacheState& cache, const Keys& keys, cons
   }
   Values values;
   for (const std::string& key : keys.list()) {
-    auto value = cache.Decode(key, reply[values.size()]);
-    if (!value.ok()) return value.status();
-    values.push_back(*std::move(value));
+    ASSIGN_OR_RETURN(auto value, cache.Decode(key, reply[values.size()]));
+    values.push_back(std::move(value));
   }
   return values;
 }

@@ -14,6 +14,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
@@ -207,21 +208,19 @@ absl::StatusOr<const ConfigValue*> FindOptions(const ConfigValue& file, const st
 absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& name,
                                      const std::string& choice, ConfigFormat format,
                                      const Overrides& overrides, const FileOrigin& origin) {
-  const auto file = ParseConfigTree(text, name);
-  if (!file.ok()) return file.status();
-  if (file->kind != ConfigValue::kMap) {
-    return ConfigError(name, "must be a map of keys and values", file->line);
+  ASSIGN_OR_RETURN(const auto file, ParseConfigTree(text, name));
+  if (file.kind != ConfigValue::kMap) {
+    return ConfigError(name, "must be a map of keys and values", file.line);
   }
-  const auto options = FindOptions(*file, name, choice, format);
-  if (!options.ok()) return options.status();
+  ASSIGN_OR_RETURN(const auto options, FindOptions(file, name, choice, format));
   const bool guessed = format == ConfigFormat::kAuto;
-  const ConfigFormat used = guessed ? GuessFormat(**options) : format;
+  const ConfigFormat used = guessed ? GuessFormat(*options) : format;
   const bool of_tool = used != ConfigFormat::kHoldfast;
   ConfigReader reader(name, of_tool, origin, overrides);
   Config config;
-  ReaderOf(used)(**options, reader, config);
-  if (guessed) CheckGuess(**options, overrides, reader);
-  if (guessed) NoticeBareAddress(**options, overrides.in_code, reader);
+  ReaderOf(used)(*options, reader, config);
+  if (guessed) CheckGuess(*options, overrides, reader);
+  if (guessed) NoticeBareAddress(*options, overrides.in_code, reader);
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
   const bool by_default = of_tool && !config.locks.nodes.empty() && !reader.has_read_address();

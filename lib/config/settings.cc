@@ -4,6 +4,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/status.h"
 #include "base/time.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
@@ -190,7 +191,7 @@ absl::Status ParseSetting(const Setting& setting, const char* source, const std:
   if (setting.parser == nullptr) return absl::OkStatus();
   const Row row = setting.parser(options);
   if (std::holds_alternative<std::chrono::milliseconds*>(row.to)) {
-    if (absl::Status status = CheckTimeText(source, text, row); !status.ok()) return status;
+    RETURN_IF_ERROR(CheckTimeText(source, text, row));
   }
   ConfigReader reader(source, false);
   reader.Put({.kind = ConfigValue::kText, .text = text}, row);

@@ -6,6 +6,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "config/passwords.h"
 #include "config/sentinels.h"
 #include "config/servers.h"
@@ -183,7 +184,7 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources) {
                            sources.Has(setting::kSentinel.variable),
       .key_prefix = sources.Has(setting::kKeyPrefix.flag)};
   ClientOptions given;
-  if (absl::Status status = ApplySettings(sources, given); !status.ok()) return status;
+  RETURN_IF_ERROR(ApplySettings(sources, given));
   if (!sources.Text(setting::kMaxTtl).empty()) overrides.max_ttl = given.max_ttl;
   return LoadConfigFile(path, *format, overrides);
 }
@@ -244,12 +245,11 @@ const char* Sources::VariableOfServers() const {
 }
 
 absl::StatusOr<MergedConfig> MergeSources(const Sources& sources, bool uses_cache) {
-  const absl::StatusOr<FileConfig> file = ReadNamedFile(sources);
-  if (!file.ok()) return file.status();
+  ASSIGN_OR_RETURN(const FileConfig file, ReadNamedFile(sources));
   NamedServers named;
   absl::Status status = ReadNamedServers(sources, named);
   if (!status.ok()) return status;
-  MergedConfig merged = {file->config, *file};
+  MergedConfig merged = {file.config, file};
   Config& config = merged.config;
   if (named.groups.empty() && !sources.FlagsNameServers() &&
       sources.Has(setting::kSentinelMaster.variable)) {
@@ -283,7 +283,6 @@ bool IsFlagError(const absl::Status& status) {
 absl::StatusOr<holdfast::Config> holdfast::ConfigFromEnvironment() {
   detail::Sources sources;
   sources.AddProcessVariables();
-  auto merged = detail::MergeSources(sources);
-  if (!merged.ok()) return merged.status();
-  return std::move(merged->config);
+  ASSIGN_OR_RETURN(auto merged, detail::MergeSources(sources));
+  return std::move(merged.config);
 }

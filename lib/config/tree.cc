@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "yaml-cpp/eventhandler.h"
 #include "yaml-cpp/exceptions.h"
@@ -354,8 +355,7 @@ absl::StatusOr<ConfigValue> ParseConfigTree(std::string_view text, const std::st
   if (text.size() > most_mib << 20) {
     return ConfigError(name, absl::StrCat("larger than ", most_mib, " MiB"));
   }
-  const absl::Status readable = CheckCharacters(text, name);
-  if (!readable.ok()) return readable;
+  RETURN_IF_ERROR(CheckCharacters(text, name));
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   const bool json = IsJson(text);
   std::string lines(text);

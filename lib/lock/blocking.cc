@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/status.h"
 #include "lock/client_state.h"
 #include "lock/connector.h"
 #include "net/io_loop.h"
@@ -65,15 +66,13 @@ absl::Status BlockingLock::Release() {
 }
 
 absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
-  auto thread = detail::IoThread::Start();
-  if (!thread.ok()) return thread.status();
-  auto client = Client::Create((*thread)->io().get_executor(), std::move(options));
-  if (!client.ok()) return client.status();
-  detail::ClientState& state = detail::AdminCalls::StateOf(*client);
+  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
+  ASSIGN_OR_RETURN(auto client, Client::Create((thread)->io().get_executor(), std::move(options)));
+  detail::ClientState& state = detail::AdminCalls::StateOf(client);
   if (const auto& connector = state.options().connector) {
     connector->OnClient(state.handle(), /*has_thread=*/true);
   }
-  return BlockingClient(*std::move(thread), std::make_shared<const Client>(*std::move(client)));
+  return BlockingClient(std::move(thread), std::make_shared<const Client>(std::move(client)));
 }
 
 absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, AcquireOptions options,
@@ -100,10 +99,9 @@ absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, Acquire
 
 absl::StatusOr<BlockingLock> BlockingClient::Attach(const Names& names,
                                                     std::string_view token) const {
-  auto lock = client_->Attach(names, token);
-  if (!lock.ok()) return lock.status();
+  ASSIGN_OR_RETURN(auto lock, client_->Attach(names, token));
   thread_->Nudge();
-  return BlockingLock(thread_, *std::move(lock));
+  return BlockingLock(thread_, std::move(lock));
 }
 
 absl::Status BlockingClient::Resize(std::string_view name, int max_holders) const {
@@ -132,9 +130,8 @@ absl::StatusOr<std::vector<NodeVote>> BlockingClient::Probe() const {
 }
 
 absl::StatusOr<BlockingRedis> BlockingClient::redis() const {
-  auto redis = client_->redis();
-  if (!redis.ok()) return redis.status();
-  return BlockingRedis(thread_->NewHandle(), *std::move(redis));
+  ASSIGN_OR_RETURN(auto redis, client_->redis());
+  return BlockingRedis(thread_->NewHandle(), std::move(redis));
 }
 
 void BlockingClient::Close() const {

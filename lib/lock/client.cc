@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/detail/recycled.h"
 #include "lock/client_state.h"
@@ -35,25 +36,21 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
   } else {
     return nullptr;
   }
-  auto state = detail::RedisState::Make(executor, std::move(made), std::move(logins));
-  if (!state.ok()) return state.status();
-  return std::make_shared<detail::RedisHandle>(*std::move(state));
+  ASSIGN_OR_RETURN(auto state,
+                   detail::RedisState::Make(executor, std::move(made), std::move(logins)));
+  return std::make_shared<detail::RedisHandle>(std::move(state));
 }
 
 }  // namespace
 
 absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOptions options) {
-  if (absl::Status taken = core::TakeUrlSettings(options); !taken.ok()) return taken;
-  const auto voters = detail::ReadVoters(options);
-  if (!voters.ok()) return voters.status();
-  auto tls = net::TlsContext::CreateIfNeeded(voters->use_tls(), options.tls);
-  if (!tls.ok()) return tls.status();
-  auto redis = MakeRedis(executor, options, *voters);
-  if (!redis.ok()) return redis.status();
-  auto state = std::make_shared<detail::ClientState>(executor, std::move(options), *voters,
-                                                     *std::move(tls), *std::move(redis));
-  const absl::Status status = state->Start();
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(core::TakeUrlSettings(options));
+  ASSIGN_OR_RETURN(const auto voters, detail::ReadVoters(options));
+  ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(voters.use_tls(), options.tls));
+  ASSIGN_OR_RETURN(auto redis, MakeRedis(executor, options, voters));
+  auto state = std::make_shared<detail::ClientState>(executor, std::move(options), voters,
+                                                     std::move(tls), std::move(redis));
+  RETURN_IF_ERROR(state->Start());
   auto handle = std::make_shared<detail::ClientHandle>(std::move(state));
   handle->state().SetHandle(handle);
   if (const auto& connector = handle->state().options().connector) {
@@ -67,10 +64,9 @@ absl::StatusOr<Lock> Client::Attach(Names names, std::string_view token) const {
   if (status.ok()) status = core::CheckToken(token);
   if (status.ok()) status = handle_->state().CheckWritable();
   if (!status.ok()) return status;
-  const auto group = handle_->state().GroupOf(names.list());
-  if (!group.ok()) return group.status();
+  ASSIGN_OR_RETURN(const auto group, handle_->state().GroupOf(names.list()));
   auto lock =
-      std::make_shared<detail::LockState>(handle_->state(), *group, std::move(names), nullptr);
+      std::make_shared<detail::LockState>(handle_->state(), group, std::move(names), nullptr);
   lock->SetToken(token, *core::ShareOfToken(token));
   lock->RunInEngine([client = handle_, lock](core::Engine& engine, core::TimePoint now) {
     detail::LockState::Open(lock, engine, engine.Attach(lock->names(), lock->token(), now));

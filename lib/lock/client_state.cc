@@ -7,6 +7,7 @@
 #include <functional>
 #include <iterator>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "lock/connector.h"
 #include "lock/core/nodes/seats.h"
@@ -187,9 +188,8 @@ std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
 ClientState::~ClientState() = default;
 
 absl::Status ClientState::Start() {
-  absl::StatusOr<net::LossWatch*> watch = net::LossWatch::Get();
-  if (!watch.ok()) return watch.status();
-  watch_ = *watch;
+  ASSIGN_OR_RETURN(net::LossWatch * watch, net::LossWatch::Get());
+  watch_ = watch;
   absl::Status status = timer_.Open(weak_from_this(), [this] {
     EnterAll([](core::Engine& engine, core::TimePoint now) { engine.OnTimer(now); });
   });

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/blocking.h"
 #include "holdfast/errors.h"
@@ -112,8 +113,7 @@ absl::Status Mutex::Queue(std::unique_lock<detail::LocalMutex>& turn, nanosecond
   if (turn.owns_lock()) return absl::OkStatus();
   // GetStats() fails in a callback of the client and in a forked child, where the Mutex might never
   // be unlocked.
-  absl::Status may_wait = client_.GetStats().status();
-  if (!may_wait.ok()) return may_wait;
+  RETURN_IF_ERROR(client_.GetStats().status());
   return turn.try_lock_for(wait) ? absl::OkStatus() : HeldByAThread(names_);
 }
 
@@ -128,12 +128,12 @@ nanoseconds Mutex::Moment() const {
 }
 
 absl::Status Mutex::Acquire(milliseconds wait) {
-  absl::StatusOr<BlockingLock> lock = client_.Acquire(
-      names_,
-      {.ttl = options_.ttl, .wait = wait, .auto_extend = true, .max_hold = options_.max_hold});
-  if (!lock.ok()) return lock.status();
+  ASSIGN_OR_RETURN(BlockingLock lock, client_.Acquire(names_, {.ttl = options_.ttl,
+                                                               .wait = wait,
+                                                               .auto_extend = true,
+                                                               .max_hold = options_.max_hold}));
   const std::lock_guard guard(guard_);
-  lock_.emplace(*std::move(lock));
+  lock_.emplace(std::move(lock));
   return absl::OkStatus();
 }
 
@@ -203,7 +203,7 @@ void SharedMutex::lock_shared() {
 
 // If the threads shared one lease, they could pass it on for ever while a writer waits.
 absl::Status SharedMutex::ReadWithin(std::chrono::milliseconds wait) {
-  if (absl::Status status = CheckNotHeld(); !status.ok()) return status;
+  RETURN_IF_ERROR(CheckNotHeld());
   auto lock = writer_.client_.Acquire(writer_.names_, {.ttl = writer_.options_.ttl,
                                                        .wait = wait,
                                                        .auto_extend = true,

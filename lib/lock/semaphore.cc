@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/status.h"
 #include "lock/core/limits.h"
 
 namespace holdfast {
@@ -23,7 +24,7 @@ absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
                             .max_hold = options_.max_hold,
                             .max_holders = max_holders_};
   // The client would take 0 for an exclusive lock.
-  if (absl::Status status = core::CheckPermits(options.max_holders); !status.ok()) return status;
+  RETURN_IF_ERROR(core::CheckPermits(options.max_holders));
   bool is_last = false;
   while (true) {
     absl::StatusOr<BlockingLock> permit = client_.Acquire(name_, options, cancel);
@@ -42,7 +43,7 @@ absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
 absl::Status Semaphore::Resize(int max_holders) {
   // GetStats() fails in a callback of the client, and so keeps a callback from waiting for another
   // Resize().
-  if (absl::Status status = client_.GetStats().status(); !status.ok()) return status;
+  RETURN_IF_ERROR(client_.GetStats().status());
   const std::lock_guard guard(resizing_);
   resizing_to_ = max_holders;
   absl::Status status = client_.Resize(name_, max_holders);

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/fingerprint.h"
@@ -50,11 +51,9 @@ absl::Status ReadClusters(const ClientOptions& options, Known& known, Voters& vo
     const std::string place = "clusters[" + std::to_string(voters.clusters.size()) + "]";
     std::vector<Endpoint>& roots = voters.clusters.emplace_back();
     for (const std::string& url : urls) {
-      absl::StatusOr<Endpoint> root = ReadRoot(url, place);
-      if (!root.ok()) return root.status();
-      absl::Status status = known.Add(*root, place);
-      if (!status.ok()) return status;
-      roots.push_back(*std::move(root));
+      ASSIGN_OR_RETURN(Endpoint root, ReadRoot(url, place));
+      RETURN_IF_ERROR(known.Add(root, place));
+      roots.push_back(std::move(root));
     }
   }
   return absl::OkStatus();
@@ -71,13 +70,12 @@ std::string NameOfGroup(const wire::SentinelSetup& group, const Voters& voters) 
 absl::Status ReadSentinelGroups(const ClientOptions& options, Voters& voters) {
   std::set<std::pair<std::string, std::string>> watched;  // Names of groups and Sentinels.
   for (const SentinelGroup& group : options.sentinel_groups) {
-    absl::StatusOr<wire::SentinelSetup> setup = wire::SentinelSetup::Of(group, options.tls);
-    if (!setup.ok()) return setup.status();
-    for (const Endpoint& sentinel : setup->sentinels) {
+    ASSIGN_OR_RETURN(wire::SentinelSetup setup, wire::SentinelSetup::Of(group, options.tls));
+    for (const Endpoint& sentinel : setup.sentinels) {
       if (watched.emplace(group.name, sentinel.name()).second) continue;
       return core::InvalidArgument("Sentinel group " + group.name + " is given twice");
     }
-    voters.sentinel_groups.push_back(*std::move(setup));
+    voters.sentinel_groups.push_back(std::move(setup));
   }
   return absl::OkStatus();
 }
@@ -109,16 +107,14 @@ absl::Status ReadNodeUrls(ClientOptions& options, Known& known, Voters& voters) 
   std::vector<std::string> used;
   std::string left_out;
   for (const std::string& url : options.nodes) {
-    absl::StatusOr<Endpoint> node = ParseUrl(url);
-    if (!node.ok()) return node.status();
-    absl::Status status = known.Add(*node, "nodes");
-    if (!status.ok()) return status;
-    if (options.node_filter && !options.node_filter(InfoOf(*node, options))) {
-      left_out += (left_out.empty() ? "" : ", ") + node->name();
+    ASSIGN_OR_RETURN(Endpoint node, ParseUrl(url));
+    RETURN_IF_ERROR(known.Add(node, "nodes"));
+    if (options.node_filter && !options.node_filter(InfoOf(node, options))) {
+      left_out += (left_out.empty() ? "" : ", ") + node.name();
       continue;
     }
     used.push_back(url);
-    voters.nodes.push_back(*std::move(node));
+    voters.nodes.push_back(std::move(node));
   }
   // Otherwise a single cluster would vote by its seats instead of having one vote.
   if (used.empty() && !left_out.empty()) {

@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/status.h"
 #include "net/system.h"
 
 namespace holdfast::net {
@@ -41,13 +42,11 @@ absl::StatusOr<LossWatch*> LossWatch::Get() {
   static std::atomic<LossWatch*> current = nullptr;
   LossWatch* watch = current.load();
   if (watch == nullptr || watch->stale()) {
-    absl::StatusOr<std::unique_ptr<LossWatch>> made = Make();
-    if (!made.ok()) return made.status();
+    ASSIGN_OR_RETURN(std::unique_ptr<LossWatch> made, Make());
     // If another thread was first, this sets `watch` to the watch of that thread.
-    if (current.compare_exchange_strong(watch, made->get())) watch = made->release();
+    if (current.compare_exchange_strong(watch, made.get())) watch = made.release();
   }
-  absl::Status status = watch->Start();
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(watch->Start());
   return watch;
 }
 

@@ -25,6 +25,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/backoff.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
 #include "holdfast/credentials.h"
@@ -161,13 +162,12 @@ absl::StatusOr<std::string> RunPasswordCommand(const std::string& command,
   if (!output.Open() || !lifeline.Open()) {
     return absl::ErrnoToStatus(errno, "the password command cannot be started");
   }
-  const absl::StatusOr<pid_t> pid =
-      SpawnPasswordCommand(command, directory, lifeline.reader.get(), output.writer.get());
-  if (!pid.ok()) return pid.status();
+  ASSIGN_OR_RETURN(const pid_t pid, SpawnPasswordCommand(command, directory, lifeline.reader.get(),
+                                                         output.writer.get()));
   output.writer.Reset();
   absl::StatusOr<std::string> text = ReadPasswordOutput(output.reader.get(), timeout);
   const std::optional<int> status = text.ok() ? TakeExitStatus(*text) : std::nullopt;
-  ReapPasswordShell(*pid, !status);
+  ReapPasswordShell(pid, !status);
   if (!text.ok() || status == 0) return text;
   if (status) {
     return absl::Status(

@@ -1,3 +1,4 @@
+#include "base/status.h"
 #include "holdfast/blocking_redis.h"
 #include "net/io_loop.h"
 
@@ -14,11 +15,9 @@ absl::StatusOr<std::optional<std::vector<Reply>>> BlockingWatch::Transaction(Bat
 }
 
 absl::StatusOr<BlockingRedis> BlockingRedis::Create(RedisOptions options) {
-  auto thread = detail::IoThread::Start();
-  if (!thread.ok()) return thread.status();
-  auto redis = Redis::Create((*thread)->io().get_executor(), std::move(options));
-  if (!redis.ok()) return redis.status();
-  return BlockingRedis(*std::move(thread), *std::move(redis));
+  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
+  ASSIGN_OR_RETURN(auto redis, Redis::Create((thread)->io().get_executor(), std::move(options)));
+  return BlockingRedis(std::move(thread), std::move(redis));
 }
 
 absl::StatusOr<Reply> BlockingRedis::Execute(Command command) const {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string_view>
 
+#include "base/status.h"
 #include "redis/call.h"
 #include "redis/core/cluster/command_table.h"
 #include "redis/core/errors.h"
@@ -35,10 +36,9 @@ wire::Request MakeRequest(Command command, const std::string& node, core::TimePo
 
 absl::StatusOr<Redis> Redis::Create(asio::any_io_executor executor, RedisOptions options) {
   if (!executor) return absl::InvalidArgumentError("the executor is empty");
-  auto state = RedisState::Make(executor, std::move(options));
-  if (!state.ok()) return state.status();
-  (*state)->EnsureStarted();
-  return Redis(std::make_shared<detail::RedisHandle>(*std::move(state)));
+  ASSIGN_OR_RETURN(auto state, RedisState::Make(executor, std::move(options)));
+  (state)->EnsureStarted();
+  return Redis(std::make_shared<detail::RedisHandle>(std::move(state)));
 }
 
 asio::any_io_executor Redis::get_executor() const { return handle_->state().executor(); }

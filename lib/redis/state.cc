@@ -4,6 +4,7 @@
 #include <asio/post.hpp>
 #include <string>
 
+#include "base/status.h"
 #include "net/async.h"
 #include "net/tls.h"
 #include "redis/cluster/endpoints.h"
@@ -58,18 +59,15 @@ wire::SessionOptions OnStrand(wire::SessionOptions session, const asio::any_io_e
 absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
     const asio::any_io_executor& executor, RedisOptions options,
     std::shared_ptr<wire::LoginSource> logins) {
-  absl::Status status = core::CheckRedisOptions(options);
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(core::CheckRedisOptions(options));
   wire::SessionOptions session = MakeSessionOptions(options);
-  auto tls = net::TlsContext::CreateIfNeeded(UsesTls(options), options.tls);
-  if (!tls.ok()) return tls.status();
-  session.link.tls = *std::move(tls);
+  ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(UsesTls(options), options.tls));
+  session.link.tls = std::move(tls);
   session.link.logins = logins ? std::move(logins) : LoginsOf(options);
   std::optional<wire::SentinelSetup> sentinel;
   if (options.sentinel) {
-    auto setup = wire::SentinelSetup::Of(*options.sentinel, options.tls);
-    if (!setup.ok()) return setup.status();
-    sentinel = *std::move(setup);
+    ASSIGN_OR_RETURN(auto setup, wire::SentinelSetup::Of(*options.sentinel, options.tls));
+    sentinel = std::move(setup);
   }
   return std::make_shared<RedisState>(executor, std::move(options), std::move(session),
                                       std::move(sentinel));

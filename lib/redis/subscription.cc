@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "holdfast/redis.h"
 #include "redis/core/errors.h"
@@ -48,8 +49,7 @@ absl::Status CheckChannels(const RedisState& state, const Channels& channels,
                            const SubscriptionHandler& handler) {
   // The size of a confirmation, without the name in it.
   constexpr std::size_t kAroundName = 32;
-  const absl::Status status = state.CheckProcess();
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(state.CheckProcess());
   if (channels.names().empty()) return absl::InvalidArgumentError("no channels");
   if (handler.empty()) return absl::InvalidArgumentError("the handler is empty");
   for (const std::string& name : channels.names()) {

@@ -28,7 +28,7 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
 
 absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
                            const JobOptions& options) {
-  if (absl::Status status = CheckJobToAdd(job, options); !status.ok()) return status;
+  RETURN_IF_ERROR(CheckJobToAdd(job, options));
   const std::lock_guard lock(mutex_);
   const auto entry = std::make_shared<Entry>(
       Entry{std::move(times), std::move(call), options, UnixNow(), ++added_, {.job = job}});

@@ -35,25 +35,21 @@ absl::StatusOr<BlockingLock> InMemoryNodes::Hold(const Names& names, std::string
   ClientOptions other = options_;
   other.owner = std::move(owner);
   other.observer = nullptr;
-  const auto client = BlockingClient::Create(std::move(other));
-  if (!client.ok()) return client.status();
+  ASSIGN_OR_RETURN(const auto client, BlockingClient::Create(std::move(other)));
   how.auto_extend = true;
   how.ttl = std::min(how.ttl, options_.max_ttl);
-  return client->Acquire(names, how);
+  return client.Acquire(names, how);
 }
 
 absl::Status InMemoryNodes::TakeAway(std::string_view name) const {
   ClientOptions other = options_;
   other.observer = nullptr;
-  const auto client = BlockingClient::Create(std::move(other));
-  if (!client.ok()) return client.status();
-  const absl::StatusOr<BreakPlan> plan = client->PrepareBreak(name);
-  if (!plan.ok()) return plan.status();
+  ASSIGN_OR_RETURN(const auto client, BlockingClient::Create(std::move(other)));
+  ASSIGN_OR_RETURN(const BreakPlan plan, client.PrepareBreak(name));
   // Before the break, after which the next waiter gets the lock.
   const auto terms = connector_->TermsOf(options_.key_prefix + std::string(name));
-  const absl::StatusOr<BreakResult> result = client->Break(*plan);
-  if (!result.ok()) return result.status();
-  if (!result->removed) return absl::NotFoundError(core::Printable(name) + ": nobody holds it");
+  ASSIGN_OR_RETURN(const BreakResult result, client.Break(plan));
+  if (!result.removed) return absl::NotFoundError(core::Printable(name) + ": nobody holds it");
   for (const auto& term : terms) term->End();
   return absl::OkStatus();
 }

@@ -35,7 +35,7 @@ set(folders
   "cli/run: base net jobs cli/common"
   "cli/jobs_file: base lock/core config cli/common"
   "cli/schedule: base net lock/core jobs schedule config cli/common cli/jobs_file"
-  "cli/nodes: net lock/core cli/common"
+  "cli/nodes: base net lock/core cli/common"
   "cli/bench: base metrics net lock/core cli/common cli/nodes"
   "cli: base cli/common")
 set(most_floors 10)

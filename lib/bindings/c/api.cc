@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "base/status.h"
 #include "bindings/c/locks.h"
 #include "bindings/c/options.h"
 #include "bindings/c/queue.h"
@@ -250,8 +251,7 @@ holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* cons
 holdfast_error* holdfast_start_extend(holdfast_client* client, holdfast_lock lock, int64_t ttl_ms,
                                       holdfast_queue* queue, uint64_t tag) {
   return c::CallClient(client, [&](c::Locks& locks) {
-    const absl::Status status = c::CheckNumber("ttl_ms", ttl_ms);
-    if (!status.ok()) return status;
+    RETURN_IF_ERROR(c::CheckNumber("ttl_ms", ttl_ms));
     return locks.Extend(lock, std::chrono::milliseconds(ttl_ms), {queue->events, tag});
   });
 }

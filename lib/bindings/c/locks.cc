@@ -4,6 +4,7 @@
 #include <asio/post.hpp>
 #include <utility>
 
+#include "base/status.h"
 #include "bindings/c/options.h"
 #include "holdfast/detail/admin_calls.h"
 #include "holdfast/errors.h"
@@ -34,17 +35,16 @@ auto TellDone(Caller caller, absl::Status loss) {
 }  // namespace
 
 absl::Status Locks::Open(Config config) {
-  auto thread = detail::IoThread::Start();
-  if (!thread.ok()) return thread.status();
+  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
   configured_ = config.lock;
   notices_.assign(config.notices.begin(), config.notices.end());
   config.locks.prefix_check.setting = "`keyPrefix` in a configuration of Holdfast's own format";
   // The pointer owns nothing: Close() waits until the observer is no longer called.
   config.locks.observer = {std::shared_ptr<void>(), static_cast<Log*>(this)};
-  auto client = Client::Create((*thread)->io().get_executor(), std::move(config.locks));
-  if (!client.ok()) return client.status();
-  client_ = *std::move(client);
-  thread_ = *std::move(thread);
+  ASSIGN_OR_RETURN(auto client,
+                   Client::Create((thread)->io().get_executor(), std::move(config.locks)));
+  client_ = std::move(client);
+  thread_ = std::move(thread);
   thread_->Stay();
   return absl::OkStatus();
 }
@@ -67,8 +67,7 @@ void Locks::Close() {
 
 absl::StatusOr<holdfast_lock> Locks::Acquire(Names names, const holdfast_options* given,
                                              Caller caller) {
-  const absl::StatusOr<AcquireOptions> options = ToAcquireOptions(given, configured_);
-  if (!options.ok()) return options.status();
+  ASSIGN_OR_RETURN(const AcquireOptions options, ToAcquireOptions(given, configured_));
   const auto call = std::make_shared<Call>();
   call->caller = std::move(caller);
   const std::lock_guard guard(mutex_);
@@ -76,7 +75,7 @@ absl::StatusOr<holdfast_lock> Locks::Acquire(Names names, const holdfast_options
   call->number = ++last_number_;
   DeliverNotices(*call);
   calls_.emplace(call->number, call);
-  asio::post(thread_->io(), [this, call, names = std::move(names), how = *options]() mutable {
+  asio::post(thread_->io(), [this, call, names = std::move(names), how = options]() mutable {
     Begin(call, std::move(names), how);
   });
   return call->number;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "holdfast/sync/run_once.h"
 
 namespace holdfast::c {
@@ -82,9 +83,8 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
   if (!fields.status.ok()) return fields.status;
   AcquireOptions options = configured;
   if (given->once_at_ms != HOLDFAST_DEFAULT || given->once_per_ms != HOLDFAST_DEFAULT) {
-    const absl::StatusOr<Firing> firing = FiringOf(*given);
-    if (!firing.ok()) return firing.status();
-    options.firing = *firing;
+    ASSIGN_OR_RETURN(const Firing firing, FiringOf(*given));
+    options.firing = firing;
     options.wait = RunOnceOptions{}.wait;
   } else if (given->overlap != HOLDFAST_DEFAULT) {
     return absl::InvalidArgumentError("overlap is for jobs: set once_at_ms or once_per_ms, too");

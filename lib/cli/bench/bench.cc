@@ -24,6 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/bench/benchmark.h"
 #include "cli/bench/load.h"
@@ -159,9 +160,10 @@ class PrivateServers {
   }
 
   absl::Status Start(CommonOptions& options) {
-    auto nodes = LocalNodes::Open(absl::StrCat(DefaultNodesFolder(), "-bench-", getpid()), true);
-    if (!nodes.ok()) return nodes.status();
-    nodes_.emplace(*std::move(nodes));
+    ASSIGN_OR_RETURN(
+        auto nodes,
+        LocalNodes::Open(absl::StrCat(DefaultNodesFolder(), "-bench-", getpid()), true));
+    nodes_.emplace(std::move(nodes));
     absl::Status status = nodes_->Start(kPrivateServers);
     options.flags.Set(setting::kNodes.flag, {JoinUrls(nodes_->servers())});
     options.private_servers = true;

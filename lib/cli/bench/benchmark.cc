@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/bench/load.h"
 #include "cli/bench/result.h"
@@ -97,15 +98,14 @@ void Stopwatch::Wait(std::chrono::steady_clock::time_point until) {
 }
 
 absl::Status Benchmark::Run() {
-  const auto admin = AdminClient::Open(options_, AdminClient::Access::kWrite);
-  if (!admin.ok()) return admin.status();
-  ClientOptions made = admin->options;
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(options_, AdminClient::Access::kWrite));
+  ClientOptions made = admin.options;
   made.key_prefix += absl::StrCat("bench-", absl::Hex(std::random_device()()), ":");
   std::vector<BenchRun> runs = RunsOf(plan_);
-  absl::Status status = CheckResources(runs.back().plan, admin->Nodes().size());
+  absl::Status status = CheckResources(runs.back().plan, admin.Nodes().size());
   if (!status.ok()) return status;
-  result_.nodes = AskFacts(*admin);
-  result_.quorum = admin->quorum();
+  result_.nodes = AskFacts(admin);
+  result_.quorum = admin.quorum();
   result_.cores = std::thread::hardware_concurrency();
   result_.started = std::chrono::system_clock::now();
   const auto start = std::chrono::steady_clock::now();
@@ -116,7 +116,7 @@ absl::Status Benchmark::Run() {
     } catch (...) {  // The keys must be removed all the same.
       status = StatusOfException();
     }
-    detail::AdminCalls::Purge(admin->client, made.key_prefix, run.plan.names);
+    detail::AdminCalls::Purge(admin.client, made.key_prefix, run.plan.names);
     if (run.result.acquired > 0) result_.runs.push_back(std::move(run));
   }
   result_.took = std::chrono::steady_clock::now() - start;

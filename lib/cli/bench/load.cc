@@ -20,6 +20,7 @@
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
 #include "asio/use_future.hpp"
+#include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
@@ -141,7 +142,7 @@ template <class Result>
 Result Load::Await(std::future<Result> result) const {
   for (;;) {
     const bool ready = result.wait_for(std::chrono::seconds(1)) == std::future_status::ready;
-    if (absl::Status failure = status(); !failure.ok()) return failure;
+    RETURN_IF_ERROR(status());
     if (ready) return result.get();
   }
 }
@@ -320,15 +321,12 @@ Load::~Load() { End(); }
 absl::StatusOr<std::unique_ptr<Load>> Load::Connect(const LoadPlan& plan,
                                                     const MakeClient& make_client) {
   auto load = std::make_unique<Load>(plan);
-  const absl::Status started = load->StartThreads();
-  if (!started.ok()) return started;
+  RETURN_IF_ERROR(load->StartThreads());
   for (std::size_t i = 0; i < static_cast<std::size_t>(plan.clients); ++i) {
     asio::io_context& io = load->threads_[i % load->threads_.size()]->io();
-    auto client = make_client(io.get_executor());
-    if (!client.ok()) return client.status();
-    load->workers_.push_back(std::make_unique<Worker>(*load, io, *std::move(client), i));
-    const absl::Status connected = load->workers_.back()->Connect();
-    if (!connected.ok()) return connected;
+    ASSIGN_OR_RETURN(auto client, make_client(io.get_executor()));
+    load->workers_.push_back(std::make_unique<Worker>(*load, io, std::move(client), i));
+    RETURN_IF_ERROR(load->workers_.back()->Connect());
   }
   return load;
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/status.h"
 #include "cli/common/connect.h"
 #include "cli/common/report.h"
 #include "lock/core/limits.h"
@@ -25,13 +26,11 @@ RedisOptions SideOptionsOf(ClientOptions options) {
 }  // namespace
 
 absl::StatusOr<AdminClient> AdminClient::Open(const CommonOptions& common, Access access) {
-  auto made = MakeClientOptions(common);
-  if (!made.ok()) return made.status();
-  made->read_only = access == Access::kRead;
-  auto opened = OpenBlockingClient(common, *made);
-  if (!opened.ok()) return opened.status();
-  opened->Nodes().IgnoreError();
-  return AdminClient{*std::move(opened), *std::move(made)};
+  ASSIGN_OR_RETURN(auto made, MakeClientOptions(common));
+  made.read_only = access == Access::kRead;
+  ASSIGN_OR_RETURN(auto opened, OpenBlockingClient(common, made));
+  opened.Nodes().IgnoreError();
+  return AdminClient{std::move(opened), std::move(made)};
 }
 
 int AdminClient::group_size() const {

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/logins.h"
 #include "cli/common/report.h"
@@ -185,9 +186,8 @@ std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options) {
 }
 
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options) {
-  auto settings = ReadSettings(options);
-  if (!settings.ok()) return settings.status();
-  return std::move(settings->client);
+  ASSIGN_OR_RETURN(auto settings, ReadSettings(options));
+  return std::move(settings.client);
 }
 
 absl::StatusOr<Client> OpenClient(asio::any_io_executor executor, const CommonOptions& options,
@@ -198,9 +198,8 @@ absl::StatusOr<Client> OpenClient(asio::any_io_executor executor, const CommonOp
 }
 
 absl::StatusOr<BlockingClient> OpenBlockingClient(const CommonOptions& options) {
-  auto made = MakeClientOptions(options);
-  if (!made.ok()) return made.status();
-  return OpenBlockingClient(options, *std::move(made));
+  ASSIGN_OR_RETURN(auto made, MakeClientOptions(options));
+  return OpenBlockingClient(options, std::move(made));
 }
 
 absl::StatusOr<BlockingClient> OpenBlockingClient(const CommonOptions& options,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "base/status.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
 
@@ -18,9 +19,8 @@ constexpr std::chrono::milliseconds kCloseBound{1'500};
 }  // namespace
 
 absl::Status CommandContext::Open(const CommonOptions& options, bool is_first_start) {
-  auto settings = ReadSettings(options);
-  if (!settings.ok()) return settings.status();
-  return Open(options, *std::move(settings), is_first_start);
+  ASSIGN_OR_RETURN(auto settings, ReadSettings(options));
+  return Open(options, std::move(settings), is_first_start);
 }
 
 absl::Status CommandContext::Open(const CommonOptions& options, Settings settings,
@@ -28,9 +28,8 @@ absl::Status CommandContext::Open(const CommonOptions& options, Settings setting
   lock_ = settings.lock;
   if (!is_first_start) settings.client.new_installation = false;
   settings.client.observer = events_;
-  auto client = OpenClient(io_.get_executor(), options, settings.client);
-  if (!client.ok()) return client.status();
-  client_ = *std::move(client);
+  ASSIGN_OR_RETURN(auto client, OpenClient(io_.get_executor(), options, settings.client));
+  client_ = std::move(client);
   options_ = std::move(settings.client);
   return absl::OkStatus();
 }

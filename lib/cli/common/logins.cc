@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/report.h"
 #include "config/passwords.h"
 #include "config/sentinels.h"
@@ -138,12 +139,12 @@ class LoginFollower {
     const std::optional<LoginFile> file = file_;
     lock.unlock();  // A file system that hangs must not block later calls.
     if (!file || !detail::HasChanged(file->origin)) return absl::OkStatus();
-    auto fresh = detail::LoadConfigFile(file->path, file->format, detail::Overrides::All());
-    if (!fresh.ok()) return fresh.status();
-    if (file->fallback) detail::UseDefaultPassword(*file->fallback, fresh->config.locks);
+    ASSIGN_OR_RETURN(auto fresh,
+                     detail::LoadConfigFile(file->path, file->format, detail::Overrides::All()));
+    if (file->fallback) detail::UseDefaultPassword(*file->fallback, fresh.config.locks);
     lock.lock();
-    file_->origin = fresh->origin;
-    in_file_ = LoginsIn(fresh->config.locks);
+    file_->origin = fresh.origin;
+    in_file_ = LoginsIn(fresh.config.locks);
     return absl::OkStatus();
   }
 

@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "asio/io_context.hpp"
+#include "base/status.h"
 #include "base/text.h"
 #include "cli/common/admin_client.h"
 #include "config/sentinels.h"
@@ -155,16 +156,14 @@ std::vector<ReplicaFields> ListReplicas(const ClientOptions& options, const Sent
 // Returns whether the replica has the settings that a master of the group needs.
 absl::StatusOr<bool> IsFitForMaster(RedisOptions made, int needed) {
   const auto redis = BlockingRedis::Create(std::move(made));
-  const auto reply = redis.ok() ? redis->Execute({"INFO"}) : redis.status();
-  if (!reply.ok()) return reply.status();
+  ASSIGN_OR_RETURN(const auto reply, redis.ok() ? redis->Execute({"INFO"}) : redis.status());
   core::ServerInfo info;
-  core::ParseInfo(reply->text(), info);
+  core::ParseInfo(reply.text(), info);
   // INFO shows that both settings are above 0, but not their values.
   if (!info.needs_replicas || needed == 1) return info.needs_replicas;
   const auto config = redis->Execute({"CONFIG", "GET", "min-replicas-to-write"});
-  auto settings = config.ok() ? config->As<ReplicaFields>() : config.status();
-  if (!settings.ok()) return settings.status();
-  return core::ParseNumber<int>((*settings)["min-replicas-to-write"]) >= needed;
+  ASSIGN_OR_RETURN(auto settings, config.ok() ? config->As<ReplicaFields>() : config.status());
+  return core::ParseNumber<int>(settings["min-replicas-to-write"]) >= needed;
 }
 
 RedisOptions OptionsForReplica(const ClientOptions& options, const SentinelGroup& group,
@@ -189,8 +188,7 @@ absl::Status Refusal(const absl::Status& status) {
 
 absl::Status FirstRefusal(const BlockingRedis& redis, Batch batch) {
   for (const auto& reply : redis.Pipeline(std::move(batch))) {
-    absl::Status refusal = Refusal(reply.status());
-    if (!refusal.ok()) return refusal;
+    RETURN_IF_ERROR(Refusal(reply.status()));
   }
   return absl::OkStatus();
 }

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
@@ -218,48 +219,42 @@ std::vector<AddressFinding> CheckOtherServers(const ClientOptions& options,
 }
 
 absl::StatusOr<Finding> Look(const CommonOptions& common) {
-  const auto options = MakeClientOptions(common);
-  if (!options.ok()) return options.status();
-  auto client = OpenBlockingClient(common, *options);
-  if (!client.ok()) return client.status();
-  auto nodes = client->Nodes();
-  if (!nodes.ok()) return nodes.status();
-  auto votes = client->Probe();
-  if (!votes.ok()) return votes.status();
-  std::vector<std::optional<bool>> took_lock(nodes->size());
-  for (std::size_t i = 0; i < nodes->size(); ++i) {
-    NodeVote& vote = (*votes)[i];
+  ASSIGN_OR_RETURN(const auto options, MakeClientOptions(common));
+  ASSIGN_OR_RETURN(auto client, OpenBlockingClient(common, options));
+  ASSIGN_OR_RETURN(auto nodes, client.Nodes());
+  ASSIGN_OR_RETURN(auto votes, client.Probe());
+  std::vector<std::optional<bool>> took_lock(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    NodeVote& vote = votes[i];
     if (WasTried(vote.vote)) took_lock[i] = vote.vote == Vote::kGranted;
-    Merge(std::move(vote), (*nodes)[i]);
+    Merge(std::move(vote), nodes[i]);
   }
-  std::vector<AddressFinding> addresses = CheckOtherServers(*options, *nodes);
+  std::vector<AddressFinding> addresses = CheckOtherServers(options, nodes);
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     if (addresses[i].warning.empty()) continue;
-    std::string& warning = (*nodes)[i].warning;
+    std::string& warning = nodes[i].warning;
     absl::StrAppend(&warning, warning.empty() ? "" : "; ", addresses[i].warning);
   }
-  Finding finding = Examine(*std::move(nodes), *options);
-  auto restart = client->CheckRestart({.scan_limit = kDoctorScanLimit});
-  if (!restart.ok()) return restart.status();
-  finding.restart = *std::move(restart);
+  Finding finding = Examine(std::move(nodes), options);
+  ASSIGN_OR_RETURN(auto restart, client.CheckRestart({.scan_limit = kDoctorScanLimit}));
+  finding.restart = std::move(restart);
   finding.addresses = std::move(addresses);
   finding.took_lock = std::move(took_lock);
-  finding.key_prefix = options->key_prefix;
-  finding.other_prefixes = OtherKeyPrefixes(*client);
-  if (!options->clusters.empty() && !core::IsOneCluster(*options)) return finding;
+  finding.key_prefix = options.key_prefix;
+  finding.other_prefixes = OtherKeyPrefixes(client);
+  if (!options.clusters.empty() && !core::IsOneCluster(options)) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {
     const NodeStatus& node = finding.nodes[i];
-    finding.rights.push_back(node.ready ? TryRights(*options, i, node.node) : OptionalRights());
+    finding.rights.push_back(node.ready ? TryRights(options, i, node.node) : OptionalRights());
   }
   return finding;
 }
 
 CommandResult Doctor(const CommonOptions& options) {
-  const auto finding = Look(options);
-  if (!finding.ok()) return finding.status();
+  ASSIGN_OR_RETURN(const auto finding, Look(options));
   const bool printed =
-      options.json ? PrintJson(FindingAsJson(*finding)) : Print(FindingAsText(*finding));
-  return printed ? finding->exit_code : kExitSystem;
+      options.json ? PrintJson(FindingAsJson(finding)) : Print(FindingAsText(finding));
+  return printed ? finding.exit_code : kExitSystem;
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/app.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
@@ -95,13 +96,11 @@ int ExitCodeOfAll(const std::vector<Outcome>& outcomes) {
 
 CommandResult Reconfigure(const CommonOptions& options) {
   CommandContext context;
-  const absl::Status opened = context.Open(options);
-  if (!opened.ok()) return opened;
-  const auto outcomes = Install(context);
-  if (!outcomes.ok()) return outcomes.status();
+  RETURN_IF_ERROR(context.Open(options));
+  ASSIGN_OR_RETURN(const auto outcomes, Install(context));
   const bool printed =
-      options.json ? PrintJson(OutcomesAsJson(*outcomes)) : Print(OutcomesAsText(*outcomes));
-  return printed ? ExitCodeOfAll(*outcomes) : kExitSystem;
+      options.json ? PrintJson(OutcomesAsJson(outcomes)) : Print(OutcomesAsText(outcomes));
+  return printed ? ExitCodeOfAll(outcomes) : kExitSystem;
 }
 
 }  // namespace

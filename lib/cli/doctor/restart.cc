@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/lock_text.h"
@@ -166,28 +167,25 @@ nlohmann::ordered_json RestartAsJson(const RestartCheck& check) {
 CommandResult AwaitRestart(const CommonOptions& common, std::chrono::milliseconds wait) {
   using std::chrono::milliseconds;
   const auto start = std::chrono::steady_clock::now();
-  auto made = MakeClientOptions(common);
-  if (!made.ok()) return made.status();
-  made->new_installation = false;  // It would admit a restarted server without its quarantine.
-  const auto client = OpenBlockingClient(common, *std::move(made));
-  if (!client.ok()) return client.status();
+  ASSIGN_OR_RETURN(auto made, MakeClientOptions(common));
+  made.new_installation = false;  // It would admit a restarted server without its quarantine.
+  ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(common, std::move(made)));
   RestartCheckOptions options;
   std::optional<RestartState> told;
   while (true) {
-    auto check = client->CheckRestart(options);
-    if (!check.ok()) return check.status();
-    if (check->state == RestartState::kSafe) SyncJobsBeforeRestart(*client, *check);
-    const int code = RestartExitCode(*check);
+    ASSIGN_OR_RETURN(auto check, client.CheckRestart(options));
+    if (check.state == RestartState::kSafe) SyncJobsBeforeRestart(client, check);
+    const int code = RestartExitCode(check);
     const milliseconds left =
         wait - std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
     if (code != kExitNotObtained || left.count() <= 0) {
-      const bool printed = common.json ? PrintJson({{"restart", RestartAsJson(*check)}})
-                                       : Print(RestartText(*check) + "\n");
+      const bool printed = common.json ? PrintJson({{"restart", RestartAsJson(check)}})
+                                       : Print(RestartText(check) + "\n");
       return printed ? code : kExitSystem;
     }
-    if (std::exchange(told, check->state) != check->state) PrintStderr(RestartText(*check));
+    if (std::exchange(told, check.state) != check.state) PrintStderr(RestartText(check));
     // The first check of the locks is short, so that the user learns soon what the wait is for.
-    if (check->state == RestartState::kLocks) options.patience = left;
+    if (check.state == RestartState::kLocks) options.patience = left;
     std::this_thread::sleep_for(std::min(left, milliseconds(250)));
   }
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "cli/jobs_file/crontab.h"
 #include "cli/jobs_file/crontab_line.h"
@@ -166,19 +167,17 @@ void AddJobsFormat(CLI::App& app, JobsFormat& format) {
 
 absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
                                   milliseconds max_ttl) {
-  const absl::StatusOr<std::string> text = ReadJobsText(path);
-  if (!text.ok()) return text.status();
+  ASSIGN_OR_RETURN(const std::string text, ReadJobsText(path));
   if (format == JobsFormat::kAuto) {
-    format = IsCrontab(*text) ? CrontabFormatAt(path) : JobsFormat::kYaml;
+    format = IsCrontab(text) ? CrontabFormatAt(path) : JobsFormat::kYaml;
   }
   ConfigReader reader(path, false);
   JobsFile file;
   if (format == JobsFormat::kYaml) {
-    const auto tree = detail::ParseConfigTree(*text, path, kMostJobsFileMib);
-    if (!tree.ok()) return tree.status();
-    file = ReadYamlJobs(*tree, max_ttl, reader);
+    ASSIGN_OR_RETURN(const auto tree, detail::ParseConfigTree(text, path, kMostJobsFileMib));
+    file = ReadYamlJobs(tree, max_ttl, reader);
   } else {
-    file = ReadCrontab(*text, format, max_ttl, reader);
+    file = ReadCrontab(text, format, max_ttl, reader);
   }
   if (!reader.status().ok()) return reader.status();
   file.warnings = FirstWarnings(reader.notices(), path);

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
@@ -103,10 +104,9 @@ void HoldSignalsBack() {
 
 // A server that is empty while the lock is kept has lost its data, and must not count as new.
 absl::Status OpenToKeep(CommandContext& context, const CommonOptions& common) {
-  auto settings = ReadSettings(common);
-  if (!settings.ok()) return settings.status();
-  if (settings->client.new_installation) DeclareNewInstallation(common, settings->client);
-  return context.Open(common, *std::move(settings), /*is_first_start=*/false);
+  ASSIGN_OR_RETURN(auto settings, ReadSettings(common));
+  if (settings.client.new_installation) DeclareNewInstallation(common, settings.client);
+  return context.Open(common, std::move(settings), /*is_first_start=*/false);
 }
 
 // `keeper` is null without --keep.

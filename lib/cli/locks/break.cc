@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
@@ -93,11 +94,10 @@ absl::Status CheckBreak(const BreakCommand& command) {
 }
 
 CommandResult Break(const BreakCommand& command) {
-  const absl::Status status = CheckBreak(command);
-  if (!status.ok()) return status;
-  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
-  if (!admin.ok()) return admin.status();
-  const auto plan = admin->client.PrepareBreak(command.name);
+  RETURN_IF_ERROR(CheckBreak(command));
+  ASSIGN_OR_RETURN(const auto admin,
+                   AdminClient::Open(command.common, AdminClient::Access::kWrite));
+  const auto plan = admin.client.PrepareBreak(command.name);
   if (!plan.ok()) return ReportMissing(plan.status());
   WarnAboutMissing(plan->missing);
   const LockVerdict& lock = plan->lock;
@@ -112,7 +112,7 @@ CommandResult Break(const BreakCommand& command) {
   if (lock.state != LockVerdict::State::kHeld && lock.state != LockVerdict::State::kForeign) {
     PrintStderr(Printable(command.name) + ": waiting to see which keys belong to running clients");
   }
-  const auto result = admin->client.Break(*plan);
+  const auto result = admin.client.Break(*plan);
   if (!result.ok()) return About(command.name, result.status());
   return ReportRemoved(command, *result);
 }

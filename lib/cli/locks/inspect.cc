@@ -6,6 +6,7 @@
 
 #include "CLI/App.hpp"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
@@ -119,9 +120,8 @@ std::string InspectionAsText(const Inspection& inspection) {
 }
 
 CommandResult Inspect(const InspectCommand& command) {
-  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return admin.status();
-  const auto inspection = admin->client.Inspect(command.name);
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
+  const auto inspection = admin.client.Inspect(command.name);
   if (!inspection.ok()) {
     return About(command.name, inspection.status());
   }
@@ -130,10 +130,10 @@ CommandResult Inspect(const InspectCommand& command) {
     return code == kExitOk && inspection->verdict.state != LockVerdict::State::kFree ? kExitFlaws
                                                                                      : code;
   }
-  const std::vector<std::string> others = OtherKeyPrefixes(admin->client);
+  const std::vector<std::string> others = OtherKeyPrefixes(admin.client);
   std::string text = InspectionAsText(*inspection);
   if (!others.empty() && !IsTaken(inspection->verdict)) {
-    text += PrefixNote(admin->options.key_prefix, others) + "\n";
+    text += PrefixNote(admin.options.key_prefix, others) + "\n";
   }
   const bool printed =
       command.common.json ? PrintJson(InspectionAsJson(*inspection, others)) : Print(text);

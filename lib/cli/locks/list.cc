@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
@@ -90,19 +91,18 @@ std::string NoneText(const std::string& pattern) {
 
 CommandResult List(const ListCommand& command) {
   const bool json = command.common.json;
-  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return admin.status();
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
   ListPrinter printer(command);
-  const auto last =
-      SurveyLocks(admin->client, command.pattern,
-                  [&](std::vector<LockVerdict> locks) { return printer.Add(std::move(locks)); });
+  const auto last = SurveyLocks(admin.client, command.pattern, [&](std::vector<LockVerdict> locks) {
+    return printer.Add(std::move(locks));
+  });
   if ((last.ok() && !last->done) || !printer.Finish()) return kExitSystem;
   if (!last.ok()) return ReportMissing(last.status());
   WarnAboutMissing(last->missing);
   if (printer.any()) return kExitOk;
   if (!json && !command.only_names) PrintStderr(NoneText(command.pattern));
-  const std::vector<std::string> others = OtherKeyPrefixes(admin->client);
-  if (!others.empty()) PrintStderr(PrefixNote(admin->options.key_prefix, others));
+  const std::vector<std::string> others = OtherKeyPrefixes(admin.client);
+  if (!others.empty()) PrintStderr(PrefixNote(admin.options.key_prefix, others));
   return kExitOk;
 }
 

@@ -5,6 +5,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
@@ -30,10 +31,9 @@ LockVerdict PermitsOf(const BlockingClient& client, const std::string& name) {
 CommandResult Resize(const ResizeCommand& command) {
   const bool json = command.common.json;
   const int permits = command.max_holders;
-  const auto client = OpenBlockingClient(command.common);
-  if (!client.ok()) return client.status();
-  const int before = PermitsOf(*client, command.name).max_holders;
-  const absl::Status status = client->Resize(command.name, permits);
+  ASSIGN_OR_RETURN(const auto client, OpenBlockingClient(command.common));
+  const int before = PermitsOf(client, command.name).max_holders;
+  const absl::Status status = client.Resize(command.name, permits);
   if (!status.ok()) {
     const int code = ReportError(About(command.name, status), json);
     if (!json && (IsNoQuorum(status) || IsUndecided(status))) {
@@ -41,7 +41,7 @@ CommandResult Resize(const ResizeCommand& command) {
     }
     return code;
   }
-  const int in_use = PermitsOf(*client, command.name).holders;
+  const int in_use = PermitsOf(client, command.name).holders;
   if (json) {
     return PrintJson({{"name", command.name}, {"max_holders", permits}, {"holders", in_use}})
                ? kExitOk

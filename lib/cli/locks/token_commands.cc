@@ -7,6 +7,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
@@ -62,31 +63,28 @@ absl::StatusOr<BlockingLock> Attach(const TokenCommand& command) {
     return absl::InvalidArgumentError(
         "the token is missing: give all names of the lock, and then its token");
   }
-  auto client = OpenBlockingClient(command.common);
-  if (!client.ok()) return client.status();
-  return client->Attach(NamesOf(command), command.names_and_token.back());
+  ASSIGN_OR_RETURN(auto client, OpenBlockingClient(command.common));
+  return client.Attach(NamesOf(command), command.names_and_token.back());
 }
 
 CommandResult Extend(const TokenCommand& command) {
-  auto lock = Attach(command);
-  if (!lock.ok()) return lock.status();
-  const absl::Status extended = lock->Extend(command.ttl);
+  ASSIGN_OR_RETURN(auto lock, Attach(command));
+  const absl::Status extended = lock.Extend(command.ttl);
   if (!extended.ok()) {
-    lock->Detach();
-    return About(lock->name(), extended);
+    lock.Detach();
+    return About(lock.name(), extended);
   }
-  const int code = PrintExtended(*lock, command);
-  lock->Detach();
+  const int code = PrintExtended(lock, command);
+  lock.Detach();
   return code;
 }
 
 CommandResult Release(const TokenCommand& command) {
-  auto lock = Attach(command);
-  if (!lock.ok()) return lock.status();
-  DismissKeeper(lock->token());
-  const absl::Status released = lock->Release();
-  if (!released.ok()) return About(lock->name(), released);
-  return PrintReleased(*lock, command.common.json);
+  ASSIGN_OR_RETURN(auto lock, Attach(command));
+  DismissKeeper(lock.token());
+  const absl::Status released = lock.Release();
+  if (!released.ok()) return About(lock.name(), released);
+  return PrintReleased(lock, command.common.json);
 }
 
 CLI::App* AddTokenCommand(CLI::App& app, TokenCommand& command, const std::string& name,

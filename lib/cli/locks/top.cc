@@ -25,6 +25,7 @@
 #include "asio/io_context.hpp"
 #include "asio/posix/descriptor_base.hpp"
 #include "asio/posix/stream_descriptor.hpp"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
@@ -348,9 +349,8 @@ CommandResult Top(const TopCommand& command) {
         absl::InvalidArgumentError("there is no terminal to draw on: use --once, or holdfast list"),
         false);
   }
-  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return admin.status();
-  return once ? TopOnce(*admin, command) : TopScreen(*admin, command.pattern).Run();
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
+  return once ? TopOnce(admin, command) : TopScreen(admin, command.pattern).Run();
 }
 
 }  // namespace

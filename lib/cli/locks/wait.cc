@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "asio/error_code.hpp"
 #include "asio/steady_timer.hpp"
+#include "base/status.h"
 #include "cli/common/app.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
@@ -65,8 +66,7 @@ class FreeWait {
       const auto waited =
           std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
       if (code_ == kExitNoQuorum) {
-        absl::Status refusal = Refusal(waited < kFailOverPatience);
-        if (!refusal.ok()) return refusal;
+        RETURN_IF_ERROR(Refusal(waited < kFailOverPatience));
       }
       if (waited >= std::chrono::seconds(1)) ReportWaitOnce();
       // After a long wait, a longer pause costs little.

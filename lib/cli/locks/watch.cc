@@ -10,6 +10,7 @@
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
+#include "base/status.h"
 #include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
@@ -127,9 +128,8 @@ class LockWatch {
 };
 
 CommandResult WatchLocks(const WatchCommand& command) {
-  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return admin.status();
-  return LockWatch(admin->client, command).Run();
+  ASSIGN_OR_RETURN(const auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
+  return LockWatch(admin.client, command).Run();
 }
 
 }  // namespace

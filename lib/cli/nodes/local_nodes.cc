@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "cli/common/signals.h"
@@ -59,8 +60,7 @@ absl::StatusOr<net::UniqueFd> LockFolder(const std::string& folder, bool create)
     if (!fd) return OpenError(folder);
     struct stat about {};
     fstat(fd.get(), &about);
-    const absl::Status ours = CheckOwnership(about, folder);
-    if (!ours.ok()) return ours;
+    RETURN_IF_ERROR(CheckOwnership(about, folder));
     if (flock(fd.get(), LOCK_EX) != 0) return SystemError(absl::StrCat("cannot lock ", folder));
     fstat(fd.get(), &about);
     if (about.st_nlink != 0) return fd;  // Otherwise it was removed meanwhile.
@@ -93,14 +93,12 @@ std::string JoinUrls(const std::vector<LocalServer>& servers) {
 }
 
 absl::StatusOr<LocalNodes> LocalNodes::Open(const std::string& folder, bool create) {
-  auto lock = LockFolder(folder, create);
-  if (!lock.ok()) return lock.status();
+  ASSIGN_OR_RETURN(auto lock, LockFolder(folder, create));
   std::error_code error;
   // Without links, because the folders of servers are compared with those that the kernel reports.
-  LocalNodes nodes(std::filesystem::canonical(folder, error).string(), *std::move(lock));
+  LocalNodes nodes(std::filesystem::canonical(folder, error).string(), std::move(lock));
   if (error) return SystemError(absl::StrCat("cannot resolve ", folder), error.value());
-  const absl::Status loaded = nodes.Load();
-  if (!loaded.ok()) return loaded;
+  RETURN_IF_ERROR(nodes.Load());
   return nodes;
 }
 
@@ -143,10 +141,10 @@ std::string LocalNodes::ServerFolder(std::size_t index) const {
 
 absl::Status LocalNodes::StartOne(std::size_t index) {
   const bool is_new = index == servers_.size();
-  auto server = StartServer(ServerFolder(index), is_new ? 0 : servers_[index].port);
-  if (!server.ok()) return server.status();
+  ASSIGN_OR_RETURN(auto server,
+                   StartServer(ServerFolder(index), is_new ? 0 : servers_[index].port));
   if (is_new) servers_.emplace_back();
-  servers_[index] = *std::move(server);
+  servers_[index] = std::move(server);
   return Save();
 }
 

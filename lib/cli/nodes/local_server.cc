@@ -21,6 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "asio/io_context.hpp"
 #include "asio/ip/tcp.hpp"
+#include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "holdfast/blocking_redis.h"
@@ -180,17 +181,14 @@ absl::Status TryStart(LocalServer& server) {
 // may have lost its data. The mark is the run_id of the server, so it ends with the next start;
 // then it is renewed, unless a client has used the server, which removes the mark.
 absl::Status MarkIfNew(const LocalServer& server, bool made) {
-  const auto redis = BlockingRedis::Create({.url = server.url()});
-  if (!redis.ok()) return redis.status();
-  const auto guard = redis->Execute({"HMGET", core::kGuardKey, "new", "run_id"});
-  if (!guard.ok()) return guard.status();
-  const bool was_marked = !(*guard)[0].text().empty() && (*guard)[1].is_nil();
+  ASSIGN_OR_RETURN(const auto redis, BlockingRedis::Create({.url = server.url()}));
+  ASSIGN_OR_RETURN(const auto guard, redis.Execute({"HMGET", core::kGuardKey, "new", "run_id"}));
+  const bool was_marked = !guard[0].text().empty() && guard[1].is_nil();
   if (!made && !was_marked) return absl::OkStatus();
-  const auto answer = redis->Execute({"INFO", "server"});
-  if (!answer.ok()) return answer.status();
+  ASSIGN_OR_RETURN(const auto answer, redis.Execute({"INFO", "server"}));
   core::ServerInfo info;
-  core::ParseInfo(answer->text(), info);
-  return redis->Execute({"HSET", core::kGuardKey, "new", info.run_id}).status();
+  core::ParseInfo(answer.text(), info);
+  return redis.Execute({"HSET", core::kGuardKey, "new", info.run_id}).status();
 }
 
 absl::StatusOr<LocalServer> Marked(const LocalServer& server, bool made) {

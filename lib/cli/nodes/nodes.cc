@@ -9,6 +9,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
@@ -102,20 +103,16 @@ absl::Status CheckCount(const LocalNodes& nodes, int count) {
 }
 
 CommandResult Up(const NodesCommand& command) {
-  auto nodes = LocalNodes::Open(command.folder, true);
-  if (!nodes.ok()) return nodes.status();
-  const absl::Status counted = CheckCount(*nodes, command.count);
-  if (!counted.ok()) return counted;
-  auto states = StatesOf(nodes->servers());
+  ASSIGN_OR_RETURN(auto nodes, LocalNodes::Open(command.folder, true));
+  RETURN_IF_ERROR(CheckCount(nodes, command.count));
+  auto states = StatesOf(nodes.servers());
   const bool already = !states.empty() && AllRun(states);
   if (!already) {
     const int fresh = command.count == 0 ? kDefaultCount : command.count;
-    const absl::Status started =
-        nodes->Start(states.empty() ? fresh : static_cast<int>(states.size()));
-    if (!started.ok()) return started;
-    states = StatesOf(nodes->servers());
+    RETURN_IF_ERROR(nodes.Start(states.empty() ? fresh : static_cast<int>(states.size())));
+    states = StatesOf(nodes.servers());
   }
-  if (!PrintUp(*nodes, already, states, command.json)) return kExitSystem;
+  if (!PrintUp(nodes, already, states, command.json)) return kExitSystem;
   return AllRun(states) ? kExitOk : kExitNoQuorum;
 }
 
@@ -130,8 +127,7 @@ CommandResult Down(const NodesCommand& command) {
   auto nodes = LocalNodes::Open(command.folder, false);
   if (absl::IsNotFound(nodes.status())) return PrintDown(command.folder, 0, command.json);
   if (!nodes.ok()) return nodes.status();
-  const absl::Status stopped = nodes->Stop();
-  if (!stopped.ok()) return stopped;
+  RETURN_IF_ERROR(nodes->Stop());
   return PrintDown(nodes->folder(), nodes->servers().size(), command.json);
 }
 

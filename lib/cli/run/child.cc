@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
@@ -230,7 +231,7 @@ absl::Status Child::Execute() {
   if (failed.error != ENOENT || FilesOfProgram(plan_, program).empty()) {
     return CannotExecute(program, failed.error);
   }
-  if (absl::Status status = CheckProgram(plan_, program); !status.ok()) return status;
+  RETURN_IF_ERROR(CheckProgram(plan_, program));
   return CannotExecute(
       program, ENOENT,
       "the file exists, but its loader or interpreter does not; is it built for this system?");

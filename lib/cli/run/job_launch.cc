@@ -14,6 +14,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
 
@@ -87,7 +88,7 @@ std::string ProgramOfLine(const ChildPlan& plan) {
 absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSettings& settings) {
   ChildPlan plan = {.command = std::move(command), .dir = settings.dir, .input = settings.input};
   if (!settings.user.empty()) {
-    if (absl::Status status = TakeUser(settings.user, plan); !status.ok()) return status;
+    RETURN_IF_ERROR(TakeUser(settings.user, plan));
   }
   plan.environment.insert(plan.environment.end(), settings.env.begin(), settings.env.end());
   if (plan.dir == "~" || plan.dir.starts_with("~/")) plan.dir.replace(0, 1, HomeOf(plan));

@@ -101,12 +101,10 @@ absl::Status AwaitHook(CommandContext& context, Watchdog& watchdog) {
 // Blocks until the command has ended. After a minute, or when a signal asks the program to exit,
 // the command and its descendants are stopped. An error says how the command has failed.
 absl::Status RunFailureHook(CommandContext& context, const ChildPlan& plan) {
-  auto child = Child::Prepare(plan);
-  if (!child.ok()) return child.status();
-  auto watchdog = Watchdog::Start(*child, HookDeadlines(kHookLimit));
-  if (!watchdog.ok()) return watchdog.status();
-  const absl::Status executed = child->Execute();
-  return executed.ok() ? AwaitHook(context, *watchdog) : executed;
+  ASSIGN_OR_RETURN(auto child, Child::Prepare(plan));
+  ASSIGN_OR_RETURN(auto watchdog, Watchdog::Start(child, HookDeadlines(kHookLimit)));
+  const absl::Status executed = child.Execute();
+  return executed.ok() ? AwaitHook(context, watchdog) : executed;
 }
 
 // A scheduler that is suspended must not keep the job from other hosts.
@@ -305,9 +303,8 @@ void OnceRun::Sync(const std::optional<JobRecord::Run>& ended) {
 absl::Status OnceRun::PrefixOutput(ChildPlan& plan) {
   if (!order_.prefix_output) return absl::OkStatus();
   if (!relay_) {
-    absl::StatusOr<PrefixRelay> relay = PrefixRelay::Start(Printable(name()) + " | ");
-    if (!relay.ok()) return relay.status();
-    relay_.emplace(*std::move(relay));
+    ASSIGN_OR_RETURN(PrefixRelay relay, PrefixRelay::Start(Printable(name()) + " | "));
+    relay_.emplace(std::move(relay));
   }
   relay_->Attach(plan);
   return absl::OkStatus();

@@ -17,6 +17,7 @@
 #include "asio/error_code.hpp"
 #include "asio/post.hpp"
 #include "asio/steady_timer.hpp"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
@@ -63,16 +64,13 @@ RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
 }
 
 absl::Status Supervisor::Start(const ChildPlan& plan, const RunLimits& limits) {
-  auto child = Child::Prepare(plan);
-  if (!child.ok()) return child.status();
+  ASSIGN_OR_RETURN(auto child, Child::Prepare(plan));
   deadlines_ = LeaseDeadlines();
-  auto watchdog = Watchdog::Start(*child, deadlines_);
-  if (!watchdog.ok()) return watchdog.status();
-  watchdog_.emplace(*std::move(watchdog));
+  ASSIGN_OR_RETURN(auto watchdog, Watchdog::Start(child, deadlines_));
+  watchdog_.emplace(std::move(watchdog));
   watchdog_events_.assign(watchdog_->fd());
   if (terminal_.IsOursAlone()) terminal_.GiveTo(watchdog_->group());
-  absl::Status executed = child->Execute();
-  if (!executed.ok()) return executed;
+  RETURN_IF_ERROR(child.Execute());
   if (limits.timeout.count() > 0) {
     own_deadlines_ = {net::Now() + limits.timeout, net::Now() + limits.timeout + policy_.grace};
     Watch(deadlines_);

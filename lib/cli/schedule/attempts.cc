@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "asio/post.hpp"
+#include "base/status.h"
 #include "cli/common/process.h"
 #include "cli/schedule/run_words.h"
 #include "net/system.h"
@@ -53,10 +54,9 @@ absl::Status JobAttempts::Spawn(const Job& job, const core::JobAttempt& attempt)
                           .prefix_output = prefix_output_,
                           .late = attempt.late,
                           .failed_before = FailedBefore(attempt)};
-  const absl::StatusOr<pid_t> pid = SpawnJob(job, attempt, order, common_);
-  if (!pid.ok()) return pid.status();
-  processes_.emplace(*pid, JobProcess{attempt, std::move(ours)});
-  Listen(*pid);
+  ASSIGN_OR_RETURN(const pid_t pid, SpawnJob(job, attempt, order, common_));
+  processes_.emplace(pid, JobProcess{attempt, std::move(ours)});
+  Listen(pid);
   return absl::OkStatus();
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "cli/common/connect.h"
 #include "cli/common/report.h"
@@ -90,12 +91,10 @@ void SettingsWatch::Check(bool always) {
 }
 
 absl::Status SettingsWatch::Apply(bool always) {
-  absl::StatusOr<Settings> settings = ReadSettings(common_);
-  if (!settings.ok()) return settings.status();
-  const bool changed = AccessOf(settings->client) != AccessOf(context_.options());
+  ASSIGN_OR_RETURN(Settings settings, ReadSettings(common_));
+  const bool changed = AccessOf(settings.client) != AccessOf(context_.options());
   if (!changed && !always) return absl::OkStatus();
-  absl::Status opened = context_.Open(common_, *std::move(settings), /*is_first_start=*/false);
-  if (!opened.ok()) return opened;
+  RETURN_IF_ERROR(context_.Open(common_, std::move(settings), /*is_first_start=*/false));
   if (changed) {
     PrintStderr("the configuration of the servers has changed, so the scheduler reconnects");
   }

@@ -16,6 +16,7 @@
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "cli/common/connect.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
@@ -33,10 +34,9 @@ absl::StatusOr<JobList> ReadJobRecords(const BlockingClient& client,
   if (names.empty()) return client.ListJobs();
   JobList list;
   for (const std::string& name : names) {
-    absl::StatusOr<JobInspection> found = client.InspectJob(name);
-    if (!found.ok()) return found.status();
-    list.jobs.push_back(std::move(found->job));
-    if (found->missing.size() > list.missing.size()) list.missing = std::move(found->missing);
+    ASSIGN_OR_RETURN(JobInspection found, client.InspectJob(name));
+    list.jobs.push_back(std::move(found.job));
+    if (found.missing.size() > list.missing.size()) list.missing = std::move(found.missing);
   }
   return list;
 }
@@ -67,16 +67,15 @@ std::optional<std::string> UnknownJobText(const JobsCommand& command, const Admi
 
 CommandResult EditJob(const JobsCommand& command, const JobEdit& edit) {
   const bool json = command.common.json;
-  const absl::Status status = core::CheckName(command.name);
-  if (!status.ok()) return status;
-  const auto admin = AdminClient::Open(command.common, AdminClient::Access::kWrite);
-  if (!admin.ok()) return admin.status();
+  RETURN_IF_ERROR(core::CheckName(command.name));
+  ASSIGN_OR_RETURN(const auto admin,
+                   AdminClient::Open(command.common, AdminClient::Access::kWrite));
   // Before the change, because retiring makes a job known.
-  const auto unknown = UnknownJobText(command, *admin, edit.accepts_unknown);
+  const auto unknown = UnknownJobText(command, admin, edit.accepts_unknown);
   if (unknown && !edit.accepts_unknown) {
     return WithExitCode(absl::NotFoundError(*unknown), kExitConfig);
   }
-  const absl::StatusOr<bool> changed = edit.apply(admin->client, command);
+  const absl::StatusOr<bool> changed = edit.apply(admin.client, command);
   if (!changed.ok()) return WithoutNodes(changed.status());
   if (unknown) PrintStderr("warning: " + Printable(*unknown));
   if (json) {
@@ -239,10 +238,9 @@ bool LacksUsualJobsFile(const JobsCommand& command) {
 absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
   JobsByName jobs;
   if (LacksUsualJobsFile(command)) return jobs;
-  auto read = ReadJobs(command.file, command.format, std::chrono::hours(24));
-  if (!read.ok()) return read.status();
-  for (const std::string& warning : read->warnings) PrintStderr("warning: " + warning);
-  for (Job& job : read->jobs) jobs.emplace(job.name, std::move(job));
+  ASSIGN_OR_RETURN(auto read, ReadJobs(command.file, command.format, std::chrono::hours(24)));
+  for (const std::string& warning : read.warnings) PrintStderr("warning: " + warning);
+  for (Job& job : read.jobs) jobs.emplace(job.name, std::move(job));
   return jobs;
 }
 
@@ -250,11 +248,10 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
                        int (*use)(const JobsCommand&, const JobsReading&)) {
   auto file = ReadOptionalJobs(command);
   if (!file.ok()) return WithExitCode(file.status(), kExitConfig);
-  auto admin = AdminClient::Open(command.common, AdminClient::Access::kRead);
-  if (!admin.ok()) return admin.status();
+  ASSIGN_OR_RETURN(auto admin, AdminClient::Open(command.common, AdminClient::Access::kRead));
   JobCheckOptions options = {.overdue_after = command.overdue_after,
                              .known = {names.begin(), names.end()}};
-  auto list = ReadJobRecords(admin->client, options.known);
+  auto list = ReadJobRecords(admin.client, options.known);
   if (!list.ok()) return ReportMissing(list.status());
   WarnAboutMissing(list->missing);
   for (const auto& [name, job] : *file) {
@@ -262,7 +259,7 @@ CommandResult WithJobs(const JobsCommand& command, const std::vector<std::string
     if (is_wanted && job.enabled) options.scheduled.insert(name);
   }
   return use(command,
-             {*std::move(admin), *std::move(file), std::move(list->jobs), std::move(options)});
+             {std::move(admin), *std::move(file), std::move(list->jobs), std::move(options)});
 }
 
 std::vector<std::string> KnownJobNames(const AdminClient& admin, const JobsByName& file) {

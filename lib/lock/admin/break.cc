@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "base/status.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/judge.h"
 #include "lock/admin/operation.h"
@@ -176,7 +177,7 @@ class Breaker final : public Operation {
   }
 
   absl::StatusOr<LockVerdict> Finish() {
-    if (absl::Status status = CheckAnswers(found_.name); !status.ok()) return status;
+    RETURN_IF_ERROR(CheckAnswers(found_.name));
     for (int node = 0; node < std::ssize(keys_); ++node) {
       LockKey& key = keys_[node];
       if (key.count > 0 && key.holders.empty()) {

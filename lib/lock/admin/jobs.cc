@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "holdfast/client.h"
 #include "holdfast/detail/admin_calls.h"
 #include "jobs/job_sync.h"
@@ -87,7 +88,7 @@ class JobReader final : public JobOperation {
 
 absl::Status Unconfirmed(const std::string& name, const JobOperation& operation,
                          const core::JobNodes& nodes) {
-  if (absl::Status status = operation.CheckAnswers(name); !status.ok()) return status;
+  RETURN_IF_ERROR(operation.CheckAnswers(name));
   return core::MakeFailure(
       name, {.kind = Failure::Kind::kNoQuorum,
              .summary = absl::StrCat("fewer than ", nodes.quorum(), " of ", nodes.all().size(),

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/hash/hash.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "holdfast/detail/admin_calls.h"
 #include "lock/admin/judge.h"
@@ -74,7 +75,7 @@ class Lister final : public Operation {
 
   absl::StatusOr<LockPage> TakePage() {
     if (!locks_.empty()) return LockPage{.locks = std::exchange(locks_, {})};
-    if (absl::Status status = CheckAnswers(pattern_); !status.ok()) return status;
+    RETURN_IF_ERROR(CheckAnswers(pattern_));
     return LockPage{.done = true, .missing = Missing()};
   }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/status.h"
 #include "lock/core/failure.h"
 #include "lock/core/scripts/scripts.h"
 
@@ -60,7 +61,7 @@ absl::Status Operation::CheckAnswers(std::string_view subject) const {
     const int nodes = static_cast<int>(group.votes.size());
     const int answered = (core::NodeSet::First(nodes) - group.failed).count();
     if (answered >= group.quorum) continue;
-    if (absl::Status closed = client_.CheckOpen(); !closed.ok()) return closed;
+    RETURN_IF_ERROR(client_.CheckOpen());
     const auto denied = std::count_if(group.votes.begin(), group.votes.end(),
                                       [](const auto& vote) { return vote.vote == Vote::kDenied; });
     const bool for_rights = denied > 0 && nodes - denied < group.quorum;

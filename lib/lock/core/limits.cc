@@ -79,8 +79,7 @@ absl::Status CheckClusters(const ClientOptions& options) {
                            std::to_string(roots) + " URLs of its nodes; there must be 1 to " +
                            std::to_string(kMaxClusterRoots));
   }
-  absl::Status status = CheckSeats(options);
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(CheckSeats(options));
   return CheckRange("cluster_node_timeout", options.cluster_node_timeout, milliseconds(0),
                     std::chrono::minutes(10));
 }
@@ -147,7 +146,7 @@ absl::Status CheckNames(std::span<const std::string> names) {
                            std::to_string(kMaxNames) + " are allowed");
   }
   for (const std::string& name : names) {
-    if (absl::Status status = CheckName(name); !status.ok()) return status;
+    RETURN_IF_ERROR(CheckName(name));
   }
   return absl::OkStatus();
 }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "redis/cluster/command.h"
 #include "redis/cluster/state.h"
@@ -195,11 +196,10 @@ absl::StatusOr<ClusterTarget> ClusterRouter::TargetOf(const wire::Request& reque
   if (!target.node.empty()) return target;
   for (const Command& command : request.commands) {
     const std::vector<std::string_view> words = command.words();
-    const auto slot = core::SlotOfCommand(words);
-    if (!slot.ok()) return slot.status();
-    if (!*slot) continue;
-    if (target.slot && *target.slot != **slot) return CrossSlot(words[0], **slot, *target.slot);
-    target.slot = *slot;
+    ASSIGN_OR_RETURN(const auto slot, core::SlotOfCommand(words));
+    if (!slot) continue;
+    if (target.slot && *target.slot != *slot) return CrossSlot(words[0], *slot, *target.slot);
+    target.slot = slot;
     target.or_replica = cluster_->options.read_from_replicas && request.commands.size() == 1 &&
                         core::IsReadOnly(words);
   }
@@ -217,13 +217,12 @@ void ClusterRouter::LocateKeys(const std::vector<std::string>& keys, core::TimeP
 absl::StatusOr<Endpoint> ClusterRouter::OwnerOf(const std::vector<std::string>& keys) const {
   std::vector<std::string_view> words = {"WATCH"};
   words.insert(words.end(), keys.begin(), keys.end());
-  const auto slot = core::SlotOfCommand(words);
-  if (!slot.ok()) return slot.status();
-  const auto node = *slot ? cluster_->NodeFor(**slot, false) : cluster_->AnyMaster();
+  ASSIGN_OR_RETURN(const auto slot, core::SlotOfCommand(words));
+  const auto node = slot ? cluster_->NodeFor(*slot, false) : cluster_->AnyMaster();
   if (node) return cluster_->endpoints->Reach(*node);
   return detail::NotSent(
       absl::StatusCode::kUnavailable,
-      *slot ? "slot " + std::to_string(**slot) + " has no owner" : "the cluster has no master");
+      slot ? "slot " + std::to_string(*slot) + " has no owner" : "the cluster has no master");
 }
 
 // Reads the topology anew, because no error shows that a node has joined. If that fails, lists the

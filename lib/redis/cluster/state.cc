@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "base/status.h"
 #include "redis/core/cluster/topology.h"
 
 namespace holdfast::cluster {
@@ -55,8 +56,7 @@ void ClusterMap::RefreshBehind() {
 }
 
 absl::Status ClusterMap::problem() const {
-  const absl::Status problem = reader_->problem();
-  if (!problem.ok()) return problem;
+  RETURN_IF_ERROR(reader_->problem());
   return absl::UnavailableError(known() ? "the topology of the cluster was not read anew in time"
                                         : "the nodes of the cluster are not known yet");
 }

@@ -71,9 +71,8 @@ absl::Status CheckCluster(const RedisOptions& options) {
                            " root nodes");
   }
   for (const std::string& url : options.cluster) {
-    const auto root = ParseUrl(url);
-    if (!root.ok()) return root.status();
-    if (root->database != 0 || !root->unix_socket.empty()) {
+    ASSIGN_OR_RETURN(const auto root, ParseUrl(url));
+    if (root.database != 0 || !root.unix_socket.empty()) {
       return InvalidArgument("cluster: " + MaskUrl(url) +
                              ": a cluster's node has a host, and no database but 0");
     }

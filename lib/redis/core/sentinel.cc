@@ -34,7 +34,7 @@ absl::Status CheckGroupName(const std::string& name) {
 }  // namespace
 
 absl::StatusOr<std::vector<Endpoint>> CheckSentinelGroup(const SentinelGroup& group) {
-  if (absl::Status status = CheckGroupName(group.name); !status.ok()) return status;
+  RETURN_IF_ERROR(CheckGroupName(group.name));
   const auto refuse = [&group](const std::string& why) {
     return InvalidArgument("Sentinel group " + group.name + ": " + why);
   };

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/status.h"
 #include "base/text.h"
 #include "net/async.h"
 #include "redis/core/errors.h"
@@ -115,18 +116,17 @@ class SentinelLocator final : public core::MasterLocator {
 }  // namespace
 
 absl::StatusOr<SentinelSetup> SentinelSetup::Of(const SentinelGroup& group, const TlsOptions& tls) {
-  auto sentinels = core::CheckSentinelGroup(group);
-  if (!sentinels.ok()) return sentinels.status();
-  const bool uses_tls = std::ranges::any_of(*sentinels, &Endpoint::tls);
+  ASSIGN_OR_RETURN(auto sentinels, core::CheckSentinelGroup(group));
+  const bool uses_tls = std::ranges::any_of(sentinels, &Endpoint::tls);
   auto context = net::TlsContext::CreateIfNeeded(
       uses_tls, group.sentinel_tls.value_or(uses_tls ? tls : TlsOptions()));
   if (!context.ok()) return detail::WithContext("Sentinel group " + group.name, context.status());
   return SentinelSetup{
       .data = core::DataEndpointOf(group),
       .node_address = group.node_address,
-      .sentinels = *sentinels,
+      .sentinels = sentinels,
       .sentinel_tls = *std::move(context),
-      .sentinel_logins = LoginSource::For(group.sentinel_credentials, sentinels->front())};
+      .sentinel_logins = LoginSource::For(group.sentinel_credentials, sentinels.front())};
 }
 
 std::shared_ptr<core::Locator> MakeSentinelLocator(const asio::any_io_executor& executor,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
 #include "redis/core/reply.h"
@@ -25,8 +26,7 @@ constexpr core::milliseconds kReconnectTime{250};
 
 // Turns the only reply into the result for the user: an error reply becomes a status.
 absl::StatusOr<Reply> OneOf(absl::StatusOr<Replies> replies) {
-  const absl::Status status = replies.ok() ? replies->front().status() : replies.status();
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(replies.ok() ? replies->front().status() : replies.status());
   return std::move(replies->front());
 }
 

@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "base/status.h"
 #include "base/text.h"
 #include "schedule/cron/rule.h"
 
@@ -88,12 +89,10 @@ absl::StatusOr<CronRange> ParseCronRange(const CronField& field, std::string_vie
   if (text.starts_with('-') || text.ends_with('-') || dash != text.rfind('-')) {
     return CronItemError(text, "is not a range: write one value on each side of one -, as in 1-5");
   }
-  const auto first = ParseCronValue(field, text.substr(0, dash));
-  if (!first.ok()) return first.status();
-  if (dash == text.npos) return CronRange{*first, *first};
-  const auto last = ParseCronValue(field, text.substr(dash + 1));
-  if (!last.ok()) return last.status();
-  return CronRange{*first, *last >= *first ? *last : *last + field.count};
+  ASSIGN_OR_RETURN(const auto first, ParseCronValue(field, text.substr(0, dash)));
+  if (dash == text.npos) return CronRange{first, first};
+  ASSIGN_OR_RETURN(const auto last, ParseCronValue(field, text.substr(dash + 1)));
+  return CronRange{first, last >= first ? last : last + field.count};
 }
 
 // Parses what follows the `/` of `item`.
@@ -114,23 +113,21 @@ absl::Status AddCronRange(CronFieldIndex index, std::string_view item, CronRule&
   const CronField& field = kCronFields[index];
   const std::string_view base = item.substr(0, item.find('/'));
   if (base.empty()) return CronItemError(item, "needs * or a value before the step, as in */5");
-  auto range = ParseCronRange(field, base);
-  if (!range.ok()) return range.status();
-  const auto step = ParseCronStep(field, item);
-  if (!step.ok()) return step.status();
+  ASSIGN_OR_RETURN(auto range, ParseCronRange(field, base));
+  ASSIGN_OR_RETURN(const auto step, ParseCronStep(field, item));
   if (base != item && base != "*" && base.find('-') == base.npos) {
-    range->last = field.last;
-    if (index == kCronWeekday && range->first > 0 && (7 - range->first) % *step == 0) {
+    range.last = field.last;
+    if (index == kCronWeekday && range.first > 0 && (7 - range.first) % step == 0) {
       return CronItemError(item, "can be read in two ways, because Sunday is both 0 and 7: write ",
-                           range->first % 7, "-6/", *step, " or ", range->first, "-7/", *step);
+                           range.first % 7, "-6/", step, " or ", range.first, "-7/", step);
     }
   }
-  if (index == kCronDay && range->last > field.last && *step > 1) {
+  if (index == kCronDay && range.last > field.last && step > 1) {
     return CronItemError(item,
                          "can be read in two ways: the step could count on from the month's last "
                          "day, or from day 31; list the days instead");
   }
-  for (int i = range->first; i <= range->last; i += *step) {
+  for (int i = range.first; i <= range.last; i += step) {
     rule.*field.bits |= CronBit(field.first + (i - field.first) % field.count);
   }
   return absl::OkStatus();
@@ -167,9 +164,8 @@ absl::Status AddCronWeekdayForm(std::string_view item, std::string_view form, Cr
                          "must be one day followed by L or by #1 to #5, such as 5L (the last "
                          "Friday) or 5#2 (the second Friday), without a range or a step");
   }
-  const auto day = ParseCronValue(kCronFields[kCronWeekday], item.substr(0, mark));
-  if (!day.ok()) return day.status();
-  (nth ? rule.nth_weekdays : rule.last_weekdays) |= CronBit(*day % 7 + 7 * (nth.value_or(1) - 1));
+  ASSIGN_OR_RETURN(const auto day, ParseCronValue(kCronFields[kCronWeekday], item.substr(0, mark)));
+  (nth ? rule.nth_weekdays : rule.last_weekdays) |= CronBit(day % 7 + 7 * (nth.value_or(1) - 1));
   return absl::OkStatus();
 }
 

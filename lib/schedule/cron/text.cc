@@ -19,6 +19,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "base/status.h"
 #include "base/time.h"
 #include "schedule/cron/rule.h"
 
@@ -147,8 +148,7 @@ absl::StatusOr<CronRule> ParseCronFields(CronWords words) {
   if (count != kCronFieldCount) return CronCountError(words, count);
   CronRule rule;
   for (const CronFieldIndex index : {kCronMinute, kCronHour, kCronDay, kCronMonth, kCronWeekday}) {
-    const absl::Status status = ParseCronField(index, core::ToStd(words[index]), rule);
-    if (!status.ok()) return status;
+    RETURN_IF_ERROR(ParseCronField(index, core::ToStd(words[index]), rule));
   }
   if (words.size() > count) return CronSurplusError(words.subspan(count));
   const auto is_open = [&](CronFieldIndex i) { return words[i][0] == '*' || words[i] == "?"; };

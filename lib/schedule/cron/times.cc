@@ -153,10 +153,9 @@ absl::StatusOr<CronTimes> CronTimes::Parse(std::string_view fields, std::string_
   };
   auto rule = detail::ParseCronRule(fields);
   if (!rule.ok()) return refuse(rule.status().message());
-  const auto loaded = detail::LoadCronZone(zone);
-  if (!loaded.ok()) return loaded.status();
+  ASSIGN_OR_RETURN(const auto loaded, detail::LoadCronZone(zone));
   if (rule->period.count() > 0) return Every(rule->period);
-  rule->zone = *loaded;
+  rule->zone = loaded;
   rule->zone_name = zone;
   if (!HasCronDate(*rule)) {
     // With all days of the week, only the length of the months is left as a cause.
@@ -175,9 +174,8 @@ absl::StatusOr<CronTimes> CronTimes::Parse(std::string_view fields, std::string_
 }
 
 absl::StatusOr<CronTimes> CronTimes::Every(std::chrono::seconds period) {
-  const absl::Status status = core::CheckNumber<std::int64_t>(
-      "the period of a job in seconds", period.count(), 1, detail::kLongestCronPeriod.count());
-  if (!status.ok()) return status;
+  RETURN_IF_ERROR(core::CheckNumber<std::int64_t>("the period of a job in seconds", period.count(),
+                                                  1, detail::kLongestCronPeriod.count()));
   CronRule rule;
   rule.period = period;
   rule.text = absl::StrCat("@every ", period.count(), "s");

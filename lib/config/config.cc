@@ -21,7 +21,7 @@
 #include "net/system.h"
 
 namespace holdfast {
-namespace detail {
+namespace config {
 namespace {
 
 // Returns, for messages, the path of a file that cannot be opened. Users also pass a URL or the
@@ -305,14 +305,14 @@ absl::StatusOr<Config> ParseConfigInCode(std::string_view text) {
   return Validated(name, ParseText(text, name, "", ConfigFormat::kAuto, {.in_code = true}, {}));
 }
 
-}  // namespace detail
+}  // namespace config
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name,
                                    ConfigFormat format) {
   const std::size_t end = std::min(name.rfind('#'), name.size());
   const std::string choice = name.substr(std::min(end + 1, name.size()));
   const std::string file = name.substr(0, end);
-  return detail::Validated(file, detail::ParseText(text, file, choice, format, {}, {}));
+  return config::Validated(file, config::ParseText(text, file, choice, format, {}, {}));
 }
 
 absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& name) {
@@ -320,7 +320,7 @@ absl::StatusOr<Config> ParseConfig(std::string_view text, const std::string& nam
 }
 
 absl::StatusOr<Config> ReadConfigFile(const std::string& path, ConfigFormat format) {
-  return detail::Validated(path, detail::LoadConfigFile(path, format, {}));
+  return config::Validated(path, config::LoadConfigFile(path, format, {}));
 }
 
 absl::StatusOr<Config> ReadConfigFile(const std::string& path) {

@@ -10,7 +10,7 @@
 #include "holdfast/config.h"
 #include "lock/core/limits.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 struct FileConfig {
   Config config = {};
@@ -35,6 +35,6 @@ bool HasChanged(const FileOrigin& origin);
 // ParseConfig for holdfast_open(), with a notice about a bare {host, port}.
 absl::StatusOr<Config> ParseConfigInCode(std::string_view text);
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_CONFIG_H_

@@ -9,7 +9,7 @@
 #include "lock/core/limits.h"
 #include "lock/core/nodes/quorum.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 void CheckVoters(const ConfigValue& list, ConfigReader& reader, const char* what) {
@@ -277,4 +277,4 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
   UseDefaultPassword(PasswordKeys().Read(file, reader, false), config.locks);
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

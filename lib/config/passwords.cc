@@ -10,7 +10,7 @@
 #include "net/fork.h"
 #include "net/system.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 // Equal commands share their runs, also if a file is read again.
@@ -115,4 +115,4 @@ void UseDefaultPassword(const PasswordSource& source, ClientOptions& locks) {
   }
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

@@ -9,7 +9,7 @@
 #include "config/reader.h"
 #include "holdfast/options.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 // At most one of `file` and `command` is set. Neither depends on the working directory.
 struct PasswordSource {
@@ -56,6 +56,6 @@ Endpoint LoginRootOf(const std::vector<std::string>& roots);
 // Makes `source` the fallback of the locks and of the data. Call it when the servers are final.
 void UseDefaultPassword(const PasswordSource& source, ClientOptions& locks);
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_PASSWORDS_H_

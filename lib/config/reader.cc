@@ -10,7 +10,7 @@
 #include "base/time.h"
 #include "redis/core/limits.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 using std::chrono::milliseconds;
@@ -222,4 +222,4 @@ void ConfigReader::Report(const ConfigValue& value, const std::string& why) {
   status_ = ConfigError(name_, key + why, line_);
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

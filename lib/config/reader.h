@@ -12,7 +12,7 @@
 
 #include "config/tree.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 class ConfigReader;
 struct Row;
@@ -116,6 +116,6 @@ class ConfigReader {
   std::vector<std::string> notices_;
 };
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_READER_H_

@@ -10,7 +10,7 @@
 #include "config/servers.h"
 #include "redis/core/sentinel.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 constexpr std::uint16_t kUsualSentinelPort = 26379;
@@ -140,4 +140,4 @@ absl::Status ReadSentinelMaster(const char* source, std::string_view text, Senti
   return reader.status();
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

@@ -8,7 +8,7 @@
 #include "config/reader.h"
 #include "holdfast/sentinel.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 // Reads a list of Sentinels, each a URL or a map. A Sentinel without a login or TLS gets those of
 // `common`, which must be read before. `more` has further keys of the maps.
@@ -32,6 +32,6 @@ SentinelGroup ReadOwnGroup(const ConfigValue& map, ConfigReader& reader, const T
 absl::Status ReadSentinelUrls(const char* source, std::string_view list, SentinelGroup& group);
 absl::Status ReadSentinelMaster(const char* source, std::string_view text, SentinelGroup& group);
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_SENTINELS_H_

@@ -11,7 +11,7 @@
 #include "lock/core/limits.h"
 #include "redis/core/limits.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 bool IsUrl(const ConfigValue& item) { return item.text.find("://") != item.text.npos; }
@@ -319,4 +319,4 @@ Reading ToChannel(AtomizeOptions& atomize) {
   };
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

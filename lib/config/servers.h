@@ -5,7 +5,7 @@
 #include "config/reader.h"
 #include "holdfast/config.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 // Reads a file, or a part of one, of a certain kind. After an error `config` must not be used.
 using ReadFile = void(const ConfigValue& file, ConfigReader& reader, Config& config);
@@ -68,6 +68,6 @@ Reading ToReconnect(ReconnectStrategy& reconnect);  // false, or a pause.
 Reading ToAddressMap(NodeAddressMap& map);          // {"10.0.0.1:30001": {host: a, port: 6379}}
 Reading ToChannel(AtomizeOptions& atomize);
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_SERVERS_H_

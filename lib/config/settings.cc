@@ -11,7 +11,7 @@
 #include "lock/core/nodes/seats.h"
 #include "lock/core/nodes/server_info.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 // The parser for a member that needs no other check than its bounds.
@@ -198,4 +198,4 @@ absl::Status ParseSetting(const Setting& setting, const char* source, const std:
   return reader.status();
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

@@ -10,7 +10,7 @@
 #include "config/reader.h"
 #include "holdfast/options.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 // The names of a setting. A source that cannot give the setting has an empty name.
 struct SettingNames {
@@ -67,6 +67,6 @@ Table SettingRows(ClientOptions& options);
 absl::Status ParseSetting(const Setting& setting, const char* source, const std::string& text,
                           ClientOptions& options);
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_SETTINGS_H_

@@ -12,7 +12,7 @@
 #include "config/servers.h"
 #include "lock/core/limits.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 constexpr char kFlagErrorPayload[] = "holdfast.config/flag-error";
@@ -278,11 +278,11 @@ bool IsFlagError(const absl::Status& status) {
   return status.GetPayload(kFlagErrorPayload).has_value();
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 absl::StatusOr<holdfast::Config> holdfast::ConfigFromEnvironment() {
-  detail::Sources sources;
+  config::Sources sources;
   sources.AddProcessVariables();
-  ASSIGN_OR_RETURN(auto merged, detail::MergeSources(sources));
+  ASSIGN_OR_RETURN(auto merged, config::MergeSources(sources));
   return std::move(merged.config);
 }

@@ -11,7 +11,7 @@
 #include "config/config.h"
 #include "config/settings.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 // Reads a variable of this process. Strips line ends, as $(cat FILE) does in a shell: files with
 // secrets often end with one.
@@ -57,6 +57,6 @@ absl::Status BlameSources(const absl::Status& status, const Sources& sources);
 // Whether an error of these functions is caused by a flag.
 bool IsFlagError(const absl::Status& status);
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_SOURCES_H_

@@ -12,7 +12,7 @@
 #include "config/servers.h"
 #include "lock/core/limits.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 // Rows for keys whose values are functions or objects of JavaScript.
@@ -468,4 +468,4 @@ ReadFile* ReaderOf(ConfigFormat format) {
   }
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

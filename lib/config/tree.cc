@@ -14,7 +14,7 @@
 #include "yaml-cpp/exceptions.h"
 #include "yaml-cpp/parser.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 namespace {
 
 // Stands for the backslashes of a surrogate pair. A file cannot have this character.
@@ -425,4 +425,4 @@ absl::Status ConfigError(const std::string& name, const std::string& message, in
   return core::InvalidArgument(name + place + ": " + message);
 }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 
-namespace holdfast::detail {
+namespace holdfast::config {
 
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 inline constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
@@ -76,6 +76,6 @@ absl::Status ConfigError(const std::string& name, const std::string& message, in
 
 inline std::string MessageOf(const absl::Status& status) { return std::string(status.message()); }
 
-}  // namespace holdfast::detail
+}  // namespace holdfast::config
 
 #endif  // HOLDFAST_CONFIG_TREE_H_

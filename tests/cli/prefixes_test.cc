@@ -14,7 +14,7 @@ TEST(PrefixesTest, AFileWhoseLocksIgnoreItsDatabaseAlwaysWarns) {
 
 TEST(PrefixesInCodeTest, ABareAddressAlwaysGetsANotice) {
   const auto notices = [](const char* text) {
-    return detail::ParseConfigInCode(text).value().notices;
+    return config::ParseConfigInCode(text).value().notices;
   };
   EXPECT_THAT(notices("{host: a, port: 1}"), ElementsAre(HasSubstr("no key prefix")));
   EXPECT_THAT(notices("{host: a, db: 2, keyPrefix: 'app:'}"), ElementsAre(HasSubstr("database 0")));

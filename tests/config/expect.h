@@ -18,7 +18,7 @@ inline Config MustParse(std::string_view text) {
 
 // Merges flags and variables, by their names, with the file that they name.
 inline absl::StatusOr<Config> Merge(const std::map<std::string, std::string>& given) {
-  auto merged = detail::MergeSources({{given.begin(), given.end()}});
+  auto merged = config::MergeSources({{given.begin(), given.end()}});
   if (!merged.ok()) return merged.status();
   return std::move(merged->config);
 }

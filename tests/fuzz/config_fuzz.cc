@@ -13,7 +13,7 @@
 namespace holdfast::fuzz::config_fuzz {
 namespace {
 
-using detail::ConfigValue;
+using config::ConfigValue;
 using Kind = ConfigValue::Kind;
 
 // Where an input has this word as a secret, no error may have it.
@@ -168,8 +168,8 @@ void CheckJson(const ConfigValue& tree, bool read) {
   std::string json;
   AppendJson(json, tree);
   // A YAML escape may produce invalid UTF-8, which JSON cannot represent.
-  if (!detail::CheckCharacters(json, std::string(kName)).ok()) return;
-  const auto again = detail::ParseConfigTree(json, std::string(kName));
+  if (!config::CheckCharacters(json, std::string(kName)).ok()) return;
+  const auto again = config::ParseConfigTree(json, std::string(kName));
   Check(again.ok(), "what was written as JSON can be read", json);
   Check(IsSame(*again, tree), "as JSON it says the same", json);
   // In JSON alone, `nodes` may be those of alova's cluster.
@@ -180,14 +180,14 @@ void CheckJson(const ConfigValue& tree, bool read) {
 // --- Variables ---------------------------------------------------------------------------------
 
 void RunVariables(std::string_view text) {
-  detail::Sources variables;
+  config::Sources variables;
   for (const char* const name : {"HOLDFAST_NODES", "HOLDFAST_CLUSTER", "HOLDFAST_CACHE",
                                  "HOLDFAST_MAX_TTL", "HOLDFAST_MEMBERSHIP"}) {
     const std::string_view value = TakeUntil(text, '|');
     const std::string given(value.substr(0, value.find('\0')));
     if (!given.empty()) variables.Set(name, {given});
   }
-  const auto config = detail::MergeSources(variables);
+  const auto config = config::MergeSources(variables);
   if (config.ok()) return CheckConfig(config->config);
   CheckMessage(config.status());
   Check(MessageOf(config.status()).starts_with("HOLDFAST_"), "an error names the variable",
@@ -208,7 +208,7 @@ void CheckPart(std::string_view text, const ConfigValue& tree) {
 }
 
 void RunFile(std::string_view text) {
-  const auto tree = detail::ParseConfigTree(text, std::string(kName));
+  const auto tree = config::ParseConfigTree(text, std::string(kName));
   const auto config = ParseConfig(text, std::string(kName));
   Check(tree.ok() || !config.ok(), "no options without a tree");
   if (config.ok()) {

@@ -148,7 +148,7 @@ void holdfast_error_free(holdfast_error* error) {
 holdfast_error* holdfast_open(const char* config, holdfast_client** client) {
   return c::Call([&] {
     if (config == nullptr) return c::Open(holdfast::ConfigFromEnvironment(), client);
-    return c::Open(holdfast::detail::ParseConfigInCode(config), client);
+    return c::Open(holdfast::config::ParseConfigInCode(config), client);
   });
 }
 

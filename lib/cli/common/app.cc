@@ -16,29 +16,29 @@ namespace holdfast::cli {
 namespace {
 
 // Returns the setting's help with its variable, in the same brackets as its default.
-std::string FlagHelp(const detail::Setting& entry) {
+std::string FlagHelp(const config::Setting& entry) {
   std::string help = entry.help;
   if (*entry.names.variable == '\0') return help;
   help = help.ends_with(')') ? help.substr(0, help.size() - 1) + "; " : help + " (";
   return absl::StrCat(help, "variable: ", entry.names.variable, ")");
 }
 
-void AddSettingFlag(CLI::App& app, const detail::Setting& entry, detail::Sources& flags) {
+void AddSettingFlag(CLI::App& app, const config::Setting& entry, config::Sources& flags) {
   const char* const flag = entry.names.flag;
   const auto take_all = [&flags, flag](const std::vector<std::string>& texts) {
     flags.Set(flag, texts);
   };
   const auto take = [&entry, &flags, flag](const std::string& text) {
-    if (text.empty() && entry.form != detail::Setting::kMayBeEmpty) return;
+    if (text.empty() && entry.form != config::Setting::kMayBeEmpty) return;
     ClientOptions unused;
-    const absl::Status valid = detail::ParseSetting(entry, flag, text, unused);
+    const absl::Status valid = config::ParseSetting(entry, flag, text, unused);
     if (!valid.ok()) throw CLI::ValidationError(std::string(valid.message()));
     flags.Set(flag, {text});
   };
   CLI::Option* option = nullptr;
   if (*entry.value == '\0') {
     option = app.add_flag_callback(flag, [take] { take("true"); });
-  } else if (entry.form == detail::Setting::kRepeatable) {
+  } else if (entry.form == config::Setting::kRepeatable) {
     option =
         app.add_option_function<std::vector<std::string>>(flag, take_all)->allow_extra_args(false);
   } else {
@@ -55,7 +55,7 @@ void AddJson(CLI::App& app, bool& json) {
 
 void AddCommonOptions(CLI::App& app, CommonOptions& options) {
   AddJson(app, options.json);
-  for (const detail::Setting& entry : detail::AllSettings()) {
+  for (const config::Setting& entry : config::AllSettings()) {
     if (*entry.names.flag != '\0') AddSettingFlag(app, entry, options.flags);
   }
 }

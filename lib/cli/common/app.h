@@ -61,10 +61,10 @@ Command AddSchedule(CLI::App& app);
 std::vector<Command> AddJobs(CLI::App& app);
 std::vector<Command> AddNodes(CLI::App& app);
 
-namespace setting = detail::setting;
+namespace setting = config::setting;
 
 struct CommonOptions {
-  detail::Sources flags;         // Those of the table of settings.
+  config::Sources flags;         // Those of the table of settings.
   bool private_servers = false;  // The program has started the nodes, which have no password.
   bool takes_locks = false;      // Only such a command records its key prefix on the servers.
   std::string job;    // The command that runs under the lock. Others see its name beside the owner.

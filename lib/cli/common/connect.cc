@@ -25,8 +25,8 @@ namespace {
 
 // Returns "alice report.sh", for example: whom to ask about a lock that does not end.
 std::string LabelFor(const std::string& job) {
-  std::string user = detail::GetVariable("LOGNAME");
-  if (user.empty()) user = detail::GetVariable("USER");
+  std::string user = config::GetVariable("LOGNAME");
+  if (user.empty()) user = config::GetVariable("USER");
   const std::string program = job.substr(job.rfind('/') + 1);  // All of it if there is no slash.
   return Printable(absl::StrJoin({user, program}, user.empty() || program.empty() ? "" : " "))
       .substr(0, 100);
@@ -37,13 +37,13 @@ void Warn(const CommonOptions& options, const std::string& text) {
 }
 
 absl::Status WithExitCodeOfSource(const absl::Status& status) {
-  return detail::IsFlagError(status) ? status : WithExitCode(status, kExitConfig);
+  return config::IsFlagError(status) ? status : WithExitCode(status, kExitConfig);
 }
 
 // Returns the user's file and the machine's file, if they exist.
 std::vector<std::string> DefaultFiles() {
-  const std::string home = detail::GetVariable("HOME");
-  std::string folder = detail::GetVariable("XDG_CONFIG_HOME");
+  const std::string home = config::GetVariable("HOME");
+  std::string folder = config::GetVariable("XDG_CONFIG_HOME");
   if (folder.empty() && !home.empty()) folder = home + "/.config";
   std::vector<std::string> files;
   if (folder.starts_with('/')) files.push_back(folder + "/holdfast.yaml");
@@ -53,8 +53,8 @@ std::vector<std::string> DefaultFiles() {
 }
 
 // Returns the flags and the variables. A default file counts as the value of HOLDFAST_CONFIG.
-detail::Sources SourcesOf(const CommonOptions& options) {
-  detail::Sources sources = options.flags;
+config::Sources SourcesOf(const CommonOptions& options) {
+  config::Sources sources = options.flags;
   sources.AddProcessVariables();
   const char* const variable = setting::kConfig.variable;
   const std::string path = sources.Text(setting::kConfig);
@@ -70,11 +70,11 @@ detail::Sources SourcesOf(const CommonOptions& options) {
 }
 
 // Returns the default file's times for `run` and `acquire`, which apply to any servers.
-AcquireOptions DefaultTimes(const CommonOptions& options, const detail::MergedConfig& merged) {
+AcquireOptions DefaultTimes(const CommonOptions& options, const config::MergedConfig& merged) {
   const std::vector<std::string> files = DefaultFiles();
   if (files.empty()) return merged.config.program;
-  const auto file = detail::LoadConfigFile(files.front(), merged.file.format,
-                                           detail::Overrides::All(merged.config.locks.max_ttl));
+  const auto file = config::LoadConfigFile(files.front(), merged.file.format,
+                                           config::Overrides::All(merged.config.locks.max_ttl));
   if (file.ok()) return file->config.program;
   Warn(options, Printable(std::string(file.status().message())));
   return merged.config.program;
@@ -82,16 +82,16 @@ AcquireOptions DefaultTimes(const CommonOptions& options, const detail::MergedCo
 
 // A file that names no server must not move the locks to localhost if a default file names servers.
 // The files cannot be merged, because each has its own key prefix and login.
-absl::Status CheckServersAreNamed(const detail::Sources& sources,
-                                  const detail::MergedConfig& merged) {
+absl::Status CheckServersAreNamed(const config::Sources& sources,
+                                  const config::MergedConfig& merged) {
   if (sources.NameServers() || merged.file.names_servers()) return absl::OkStatus();
   const std::string path = sources.Text(setting::kConfig);
   for (const std::string& other : DefaultFiles()) {
     if (other == path) continue;
     const auto hidden =
-        detail::LoadConfigFile(other, ConfigFormat::kAuto, detail::Overrides::All());
+        config::LoadConfigFile(other, ConfigFormat::kAuto, config::Overrides::All());
     if (!hidden.ok() || !hidden->names_servers()) continue;
-    return detail::ConfigError(
+    return config::ConfigError(
         path, absl::StrCat("no nodes given: this file names no server, and hides ", other,
                            ", which does. Name the servers in this file, or use --config ", other));
   }
@@ -110,8 +110,8 @@ bool HaveSameServers(const ClientOptions& one, const ClientOptions& other) {
          std::ranges::equal(one.sentinel_groups, other.sentinel_groups, is_same);
 }
 
-void WarnOfIgnoredFlags(const CommonOptions& options, const detail::Sources& sources,
-                        const detail::MergedConfig& merged) {
+void WarnOfIgnoredFlags(const CommonOptions& options, const config::Sources& sources,
+                        const config::MergedConfig& merged) {
   const ClientOptions& client = merged.config.locks;
   const bool by_variable = !merged.has_servers_of_file && !sources.FlagsNameServers();
   if (by_variable && sources.Has(setting::kConfig.flag) && merged.file.names_servers() &&
@@ -127,14 +127,14 @@ void WarnOfIgnoredFlags(const CommonOptions& options, const detail::Sources& sou
 }
 
 // Returns the file whose logins the client must follow, if any.
-std::optional<LoginFile> LoginFileOf(const detail::Sources& sources,
-                                     const detail::MergedConfig& merged) {
+std::optional<LoginFile> LoginFileOf(const config::Sources& sources,
+                                     const config::MergedConfig& merged) {
   if (!merged.has_servers_of_file) return std::nullopt;
   LoginFile file = {net::AbsolutePath(sources.Text(setting::kConfig)), merged.file.format,
                     merged.file.origin};
   if (!sources.Text(setting::kPasswordFile).empty() ||
       !sources.Text(setting::kPasswordCommand).empty()) {
-    file.fallback = detail::TableOf(merged.config.locks.credentials).fallback;
+    file.fallback = config::TableOf(merged.config.locks.credentials).fallback;
   }
   return file;
 }
@@ -151,7 +151,7 @@ void DescribeCaller(const CommonOptions& options, ClientOptions& client) {
 // The settings were checked before, so the error is about what they refer to, such as certificates.
 absl::Status BlameConfiguration(const absl::Status& status, const CommonOptions& options) {
   if (!absl::IsInvalidArgument(status)) return status;
-  return WithExitCodeOfSource(detail::BlameSources(status, SourcesOf(options)));
+  return WithExitCodeOfSource(config::BlameSources(status, SourcesOf(options)));
 }
 
 }  // namespace
@@ -163,8 +163,8 @@ std::string WhoAsks(const CommonOptions& options) {
 }
 
 absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
-  const detail::Sources sources = SourcesOf(options);
-  auto merged = detail::MergeSources(sources, /*uses_cache=*/false);
+  const config::Sources sources = SourcesOf(options);
+  auto merged = config::MergeSources(sources, /*uses_cache=*/false);
   if (!merged.ok()) return WithExitCodeOfSource(merged.status());
   for (const std::string& notice : merged->config.notices) Warn(options, notice);
   ClientOptions& client = merged->config.locks;
@@ -181,7 +181,7 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
 }
 
 std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options) {
-  const auto merged = detail::MergeSources(SourcesOf(options), /*uses_cache=*/false);
+  const auto merged = config::MergeSources(SourcesOf(options), /*uses_cache=*/false);
   return merged.ok() ? merged->config.locks.max_ttl : ClientOptions().max_ttl;
 }
 

@@ -154,7 +154,7 @@ std::string EnvironmentHelp(const CLI::App& /*program*/) {
       Entry("HOLDFAST_RESULT", "The result, such as \"exit 3\" or \"timeout\"") +
       Entry("HOLDFAST_REASON", "The cause of the failure, in words");
   std::string read;
-  for (const detail::Setting& each : detail::AllSettings()) {
+  for (const config::Setting& each : config::AllSettings()) {
     const auto& [key, flag, variable] = each.names;
     if (*flag == '\0' && *variable != '\0') read += Entry(variable, each.help);
   }
@@ -222,7 +222,7 @@ std::string IndexOfProgram(const CLI::App& program) {
   for (const HelpTopic& topic : kHelpTopics) {
     absl::StrAppend(&lines, "topic||", topic.name, "||||", topic.summary, "\n");
   }
-  for (const detail::Setting& each : detail::AllSettings()) {
+  for (const config::Setting& each : config::AllSettings()) {
     absl::StrAppend(&lines, "setting|", each.names.key, "|", each.names.flag, "|",
                     IndexOfValue(each.value), "|", each.names.variable, "|", each.help, "\n");
   }

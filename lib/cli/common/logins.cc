@@ -31,7 +31,7 @@ struct ConfiguredLogin {
   Endpoint server = {};
   CredentialsProvider provider = {};  // Empty: the login of `server`.
 
-  detail::PasswordSource source() const { return detail::TableOf(provider).SourceOf(server); }
+  config::PasswordSource source() const { return config::TableOf(provider).SourceOf(server); }
 };
 
 // The keys are also the subjects of messages.
@@ -53,7 +53,7 @@ std::string KeyOfSentinels(const ClientOptions& options, std::size_t index) {
 
 // One result of a provider serves all servers of a list, so it cannot replace several passwords.
 bool HaveOneLogin(const std::vector<std::string>& urls, bool may_lack) {
-  const Endpoint first = detail::LoginRootOf(urls);
+  const Endpoint first = config::LoginRootOf(urls);
   return std::ranges::all_of(urls, [&](const std::string& url) {
     const Endpoint server = ParseUrl(url).value_or(Endpoint());
     if (may_lack && server.password.empty()) return true;
@@ -70,14 +70,14 @@ ConfiguredLogins LoginsIn(const ClientOptions& options) {
   for (const std::vector<std::string>& roots : options.clusters) {
     for (const std::string& url : roots) {
       const std::string name = ParseUrl(url).value_or(Endpoint()).name();
-      logins[name] = {detail::LoginRootOf(roots), options.credentials};
+      logins[name] = {config::LoginRootOf(roots), options.credentials};
     }
   }
   for (std::size_t i = 0; i < options.sentinel_groups.size(); ++i) {
     const SentinelGroup& group = options.sentinel_groups[i];
-    logins[KeyOfGroup(options, i)] = {detail::DataServersOf(group),
+    logins[KeyOfGroup(options, i)] = {config::DataServersOf(group),
                                       group.credentials ? group.credentials : options.credentials};
-    logins[KeyOfSentinels(options, i)] = {detail::LoginRootOf(group.sentinels),
+    logins[KeyOfSentinels(options, i)] = {config::LoginRootOf(group.sentinels),
                                           group.sentinel_credentials};
   }
   return logins;
@@ -138,10 +138,10 @@ class LoginFollower {
     std::unique_lock lock(mutex_);
     const std::optional<LoginFile> file = file_;
     lock.unlock();  // A file system that hangs must not block later calls.
-    if (!file || !detail::HasChanged(file->origin)) return absl::OkStatus();
+    if (!file || !config::HasChanged(file->origin)) return absl::OkStatus();
     ASSIGN_OR_RETURN(auto fresh,
-                     detail::LoadConfigFile(file->path, file->format, detail::Overrides::All()));
-    if (file->fallback) detail::UseDefaultPassword(*file->fallback, fresh.config.locks);
+                     config::LoadConfigFile(file->path, file->format, config::Overrides::All()));
+    if (file->fallback) config::UseDefaultPassword(*file->fallback, fresh.config.locks);
     lock.lock();
     file_->origin = fresh.origin;
     in_file_ = LoginsIn(fresh.config.locks);
@@ -213,7 +213,7 @@ void PrefetchPasswords(const ClientOptions& options) {
   if (done.test_and_set()) return;
   std::vector<std::future<void>> runs;
   for (const auto& entry : LoginsIn(options)) {
-    const detail::PasswordTable table = {.of_all = entry.second.source()};
+    const config::PasswordTable table = {.of_all = entry.second.source()};
     if (table.of_all.command.empty()) continue;
     // Under another name than the server's, whose own request would cause a second run.
     const Endpoint stand_in = {.host = entry.first, .port = 1};
@@ -226,7 +226,7 @@ void PrefetchPasswords(const ClientOptions& options) {
 }
 
 bool UsesDefaultPassword(const ClientOptions& options) {
-  const detail::PasswordSource fallback = detail::TableOf(options.credentials).fallback;
+  const config::PasswordSource fallback = config::TableOf(options.credentials).fallback;
   return std::ranges::any_of(LoginsIn(options),
                              [&](const auto& entry) { return entry.second.source() == fallback; });
 }

@@ -26,8 +26,8 @@ bool UsesDefaultPassword(const ClientOptions& options);
 struct LoginFile {
   std::string path;  // Absolute, with its #section.
   ConfigFormat format;
-  detail::FileOrigin origin;
-  std::optional<detail::PasswordSource> fallback = {};  // From a flag or a variable.
+  config::FileOrigin origin;
+  std::optional<config::PasswordSource> fallback = {};  // From a flag or a variable.
 };
 
 // Replaces the providers of `options` by ones that first read `file` again if it has changed. If

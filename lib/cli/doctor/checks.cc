@@ -168,7 +168,7 @@ absl::StatusOr<bool> IsFitForMaster(RedisOptions made, int needed) {
 
 RedisOptions OptionsForReplica(const ClientOptions& options, const SentinelGroup& group,
                                ReplicaFields& fields) {
-  const Endpoint data = detail::DataServersOf(group);
+  const Endpoint data = config::DataServersOf(group);
   Endpoint replica = data;
   replica.host = fields["ip"];
   replica.port = core::ParseNumber<std::uint16_t>(fields["port"]).value_or(0);

@@ -23,8 +23,8 @@
 namespace holdfast::cli {
 namespace {
 
-using detail::ConfigReader;
-using detail::ConfigValue;
+using config::ConfigReader;
+using config::ConfigValue;
 using std::chrono::milliseconds;
 
 // Names for the jobs of a crontab. They name the jobs' locks, so they must stay the same on all
@@ -125,8 +125,8 @@ void NameJobs(std::vector<Job>& jobs) {
 constexpr char kCronShell[] = "/bin/sh";
 
 // Returns the keys of a comment.
-detail::Table CommentKeys(JobEntry& entry, milliseconds max_ttl) {
-  return detail::Join({{{"env", detail::Refuse("a variable has a line of its own, as in LANG=C")}},
+config::Table CommentKeys(JobEntry& entry, milliseconds max_ttl) {
+  return config::Join({{{"env", config::Refuse("a variable has a line of its own, as in LANG=C")}},
                        SettingKeys(entry, max_ttl, BareNumbers::kRefused)});
 }
 
@@ -137,7 +137,7 @@ class CrontabReader {
       : format_(format),
         reader_(reader),
         default_keys_(CommentKeys(defaults_, max_ttl)),
-        job_keys_(detail::Join({{{"name", &name_}}, CommentKeys(entry_, max_ttl)})) {
+        job_keys_(config::Join({{{"name", &name_}}, CommentKeys(entry_, max_ttl)})) {
     defaults_.settings.dir = "~";
     defaults_.shell = kCronShell;
     defaults_.SetVariable("SHELL", kCronShell);
@@ -220,12 +220,12 @@ class CrontabReader {
       return;
     }
     const auto settings = ParseSettings(comment->text);
-    if (!settings.ok()) return Fail(detail::MessageOf(settings.status()));
+    if (!settings.ok()) return Fail(config::MessageOf(settings.status()));
     ConfigValue own = {.kind = ConfigValue::kMap};
     ConfigValue& map = comment->is_default ? own : waiting_;
     for (const Assignment& setting : *settings) {
       if (map.Find(setting.name) != nullptr) {
-        return Fail("key '" + detail::ShownKey(setting.name) + "' is given twice");
+        return Fail("key '" + config::ShownKey(setting.name) + "' is given twice");
       }
       if (map.children.size() > job_keys_.size()) break;  // One of them is unknown.
       map.children.push_back(
@@ -239,7 +239,7 @@ class CrontabReader {
   void ReadVariable(std::string_view line) {
     CheckNoSettingsWait();
     const absl::StatusOr<Assignment> variable = ParseAssignment(line);
-    if (!variable.ok()) return Fail(detail::MessageOf(variable.status()));
+    if (!variable.ok()) return Fail(config::MessageOf(variable.status()));
     Warn(VariableWarning(*variable));
     const std::string& name = variable->name;
     const std::string& value = variable->value;
@@ -256,7 +256,7 @@ class CrontabReader {
       defaults_.zone = value.empty() ? "UTC" : value;
       names_zone_ = true;
       const absl::Status known = CronTimes::Parse("@daily", defaults_.zone).status();
-      if (!known.ok()) Fail("CRON_TZ: " + detail::MessageOf(known));
+      if (!known.ok()) Fail("CRON_TZ: " + config::MessageOf(known));
     }
   }
 
@@ -269,7 +269,7 @@ class CrontabReader {
                         "move them down, or add a blank line above this job"));
     }
     const absl::StatusOr<std::string> times = TakeTimes(line);
-    if (!times.ok()) return Fail(detail::MessageOf(times.status()));
+    if (!times.ok()) return Fail(config::MessageOf(times.status()));
     if (absl::EqualsIgnoreCase(*times, "@reboot")) {
       has_reboot_ = true;
       return Warn(
@@ -328,7 +328,7 @@ class CrontabReader {
     if (IsKnownUser(word)) return Fail("the line can be read in two ways: " + readings);
     const std::string* const path = entry_.FindVariable("PATH");
     if (path != nullptr && IsKnownProgram(word, *path)) return;
-    if (IsKnownProgram(word, detail::GetVariable("PATH") + ":/usr/bin:/bin")) {
+    if (IsKnownProgram(word, config::GetVariable("PATH") + ":/usr/bin:/bin")) {
       if (path != nullptr) {
         Warn("'" + word + "' is not in the PATH that this file sets; add its directory there");
       }
@@ -385,8 +385,8 @@ class CrontabReader {
   JobEntry defaults_;  // For the next job.
   JobEntry entry_;     // The job of this line.
   std::string name_;
-  const detail::Table default_keys_;
-  const detail::Table job_keys_;
+  const config::Table default_keys_;
+  const config::Table job_keys_;
   ConfigValue waiting_ = {.kind = ConfigValue::kMap};  // The keys of the comments above this line.
   int line_ = 0;
   int dropped_line_ = 0;  // Of the settings of a job that is commented out just above this line.

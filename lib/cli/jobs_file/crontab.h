@@ -13,7 +13,7 @@ namespace holdfast::cli {
 // With kAuto it is a user's crontab, and a line that may be of the system format is an error.
 // Errors and warnings go to `reader`.
 JobsFile ReadCrontab(const std::string& text, JobsFormat format, std::chrono::milliseconds max_ttl,
-                     detail::ConfigReader& reader);
+                     config::ConfigReader& reader);
 
 }  // namespace holdfast::cli
 

@@ -64,7 +64,7 @@ std::string VariableWarning(const Assignment& variable) {
            ": the # and the rest of the line are part of the value, as with cron; a comment "
            "needs a line of its own";
   }
-  if (value.find(detail::kNoBreakSpace) != value.npos) {
+  if (value.find(config::kNoBreakSpace) != value.npos) {
     return name + ": the value has a no-break space (U+00A0)";
   }
   return "";
@@ -93,7 +93,7 @@ std::string CommandWarning(std::string_view typed, const CommandAndInput& parts)
     return "the command ends at the first %, as with cron, and the rest is its input; for a "
            "percent sign, write \\%";
   }
-  if (typed.find(detail::kNoBreakSpace) != typed.npos) {
+  if (typed.find(config::kNoBreakSpace) != typed.npos) {
     return "the command has a no-break space (U+00A0), which does not separate words";
   }
   if (absl::StrContains(parts.command, "\\\\")) {

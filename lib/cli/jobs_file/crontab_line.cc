@@ -15,7 +15,7 @@ constexpr int kTimeFields = 5;
 
 std::size_t SizeOfBlank(std::string_view text) {
   if (text.starts_with(' ') || text.starts_with('\t')) return 1;
-  for (const std::string_view blank : {detail::kNoBreakSpace, detail::kByteOrderMark}) {
+  for (const std::string_view blank : {config::kNoBreakSpace, config::kByteOrderMark}) {
     if (text.starts_with(blank)) return blank.size();
   }
   return 0;

@@ -14,9 +14,9 @@
 namespace holdfast::cli {
 namespace {
 
-using detail::ConfigReader;
-using detail::ConfigValue;
-using detail::Reading;
+using config::ConfigReader;
+using config::ConfigValue;
+using config::Reading;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
@@ -48,7 +48,7 @@ std::string TypedText(const ConfigValue& value, ConfigReader& reader) {
     reader.Put(value, {"", &text});
   }
   if (value.comment == ConfigValue::Comment::kTight) reader.Notice(value, kCutAtHash);
-  if (text.find(detail::kNoBreakSpace) != std::string::npos) {
+  if (text.find(config::kNoBreakSpace) != std::string::npos) {
     reader.Notice(value, "the text has a no-break space (U+00A0), which does not separate words");
   }
   return text;
@@ -135,7 +135,7 @@ Reading ToZone(std::string& zone) {
   return [&zone](const ConfigValue& value, ConfigReader& reader) {
     reader.Put(value, {"", &zone});
     const absl::Status known = CronTimes::Parse("@daily", zone).status();
-    if (!known.ok()) reader.Report(value, detail::MessageOf(known));
+    if (!known.ok()) reader.Report(value, config::MessageOf(known));
   };
 }
 
@@ -162,7 +162,7 @@ struct DurationRule {
 };
 
 milliseconds ReadJobDuration(const ConfigValue& value, ConfigReader& reader, DurationRule rule) {
-  const auto number = detail::WholeNumber(value);
+  const auto number = config::WholeNumber(value);
   const auto time = number ? milliseconds(*number) : core::ParseDuration(value.text);
   const std::string bounds = absl::StrCat("must be a duration from ", WithUnit(rule.low), " to ",
                                           WithUnit(rule.high), ", such as 10s, 2m or 1h30m");
@@ -195,7 +195,7 @@ Reading ToPeriod(milliseconds& to) {
     to = ReadJobDuration(value, reader, {seconds(1), kOneYear, BareNumbers::kWarned});
     if (to.count() % 1'000 == 0) return;
     const std::string cause =
-        detail::WholeNumber(value)
+        config::WholeNumber(value)
             ? absl::StrCat(
                   ", because a number without a unit is in milliseconds; for seconds, "
                   "write ",
@@ -228,7 +228,7 @@ void ReportKey(const ConfigValue& map, const char* key, const std::string& why,
 
 void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
   if (const absl::Status name = core::CheckName(map.key); !name.ok()) {
-    reader.Report(map, detail::MessageOf(name));
+    reader.Report(map, config::MessageOf(name));
   }
   if (entry.command.empty()) {
     reader.Report(map, "needs a command, such as command: ./report.sh --all");
@@ -314,7 +314,7 @@ void JobEntry::SetVariable(const std::string& name, const std::string& value) {
   settings.env.emplace_back(name, value);
 }
 
-detail::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bare) {
+config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bare) {
   JobOptions& options = entry.options;
   JobSettings& settings = entry.settings;
   const milliseconds zero{0};
@@ -344,7 +344,7 @@ detail::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bar
   };
 }
 
-detail::Table OwnKeys(JobEntry& entry) {
+config::Table OwnKeys(JobEntry& entry) {
   return {{"cron", &entry.cron},
           {"every", ToPeriod(entry.every)},
           {"command", ToCommand(entry.command)}};
@@ -360,7 +360,7 @@ void AddJob(const ConfigValue& map, JobEntry entry, ConfigReader& reader, std::v
   if (!times.ok()) {
     const ConfigValue* const key = map.Find(by_cron ? "cron" : "every");
     return reader.Report(key != nullptr ? *key : ConfigValue{.line = map.line},
-                         detail::MessageOf(times.status()));
+                         config::MessageOf(times.status()));
   }
   entry.settings.is_shell_line = !entry.command.line.empty();
   entry.settings.on_failure = WordsOf(std::move(entry.on_failure), entry.shell);

@@ -49,14 +49,14 @@ struct JobEntry {
 enum class BareNumbers { kRefused, kWarned };
 
 // Returns the keys that a job can inherit. `bare` applies to spread, ttl and maxHold.
-detail::Table SettingKeys(JobEntry& entry, std::chrono::milliseconds max_ttl, BareNumbers bare);
+config::Table SettingKeys(JobEntry& entry, std::chrono::milliseconds max_ttl, BareNumbers bare);
 
 // Returns cron, every and command.
-detail::Table OwnKeys(JobEntry& entry);
+config::Table OwnKeys(JobEntry& entry);
 
 // Checks the job as a whole and appends it to `jobs`, or reports to `reader`. `map` has the job's
 // name, line and own keys. `total_size` counts the texts of all jobs.
-void AddJob(const detail::ConfigValue& map, JobEntry entry, detail::ConfigReader& reader,
+void AddJob(const config::ConfigValue& map, JobEntry entry, config::ConfigReader& reader,
             std::vector<Job>& jobs, std::size_t& total_size);
 
 }  // namespace holdfast::cli

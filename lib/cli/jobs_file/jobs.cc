@@ -20,8 +20,8 @@
 namespace holdfast::cli {
 namespace {
 
-using detail::ConfigReader;
-using detail::ConfigValue;
+using config::ConfigReader;
+using config::ConfigValue;
 using std::chrono::milliseconds;
 
 constexpr std::size_t kMostJobsFileMib = 8;
@@ -35,17 +35,17 @@ constexpr std::array<std::pair<std::string_view, JobsFormat>, 4> kJobsFormats = 
 
 // Returns the file without a byte order mark, and with \n as its line end.
 absl::StatusOr<std::string> ReadJobsText(const std::string& path) {
-  absl::StatusOr<std::string> text = detail::ReadConfigText(path, kMostJobsFileMib);
+  absl::StatusOr<std::string> text = config::ReadConfigText(path, kMostJobsFileMib);
   if (!text.ok()) return text;
   if (text->size() > kMostJobsFileMib << 20) {
-    return detail::ConfigError(
+    return config::ConfigError(
         path, absl::StrCat("larger than ", kMostJobsFileMib, " MiB; split the file"));
   }
   // Refuses UTF-16. Crontabs may have other encodings in their comments.
   if (text->substr(0, 2).find_first_of(std::string_view("\0\xFE\xFF", 3)) != std::string::npos) {
-    return detail::CheckCharacters(*text, path);
+    return config::CheckCharacters(*text, path);
   }
-  if (text->starts_with(detail::kByteOrderMark)) text->erase(0, detail::kByteOrderMark.size());
+  if (text->starts_with(config::kByteOrderMark)) text->erase(0, config::kByteOrderMark.size());
   if (text->find('\n') == std::string::npos) std::ranges::replace(*text, '\r', '\n');
   absl::StrReplaceAll({{"\r\n", "\n"}}, &*text);
   return text;
@@ -76,10 +76,10 @@ JobsFormat CrontabFormatAt(const std::string& path) {
 }
 
 // A key without a value is most often the rest of a text that YAML has split.
-void CheckSplitTexts(const ConfigValue& job, const detail::Table& keys, ConfigReader& reader) {
+void CheckSplitTexts(const ConfigValue& job, const config::Table& keys, ConfigReader& reader) {
   for (const ConfigValue& entry : job.children) {
     if (job.kind != ConfigValue::kMap || entry.kind != ConfigValue::kNull) continue;
-    if (std::ranges::find(keys, entry.key, &detail::Row::key) != keys.end()) continue;
+    if (std::ranges::find(keys, entry.key, &config::Row::key) != keys.end()) continue;
     reader.Report({.line = entry.line},
                   "unknown key without a value; a key needs a colon and a blank after it, and "
                   "between { and } a text with a comma needs quotes");
@@ -87,10 +87,10 @@ void CheckSplitTexts(const ConfigValue& job, const detail::Table& keys, ConfigRe
 }
 
 // A job may have the name of a key, but is then a map with a command.
-void CheckIndentation(const ConfigValue& jobs, const detail::Table& keys, ConfigReader& reader) {
+void CheckIndentation(const ConfigValue& jobs, const config::Table& keys, ConfigReader& reader) {
   for (const ConfigValue& job : jobs.children) {
     if (job.kind == ConfigValue::kMap && (job.key != "env" || job.Has("command"))) continue;
-    if (std::ranges::find(keys, job.key, &detail::Row::key) == keys.end()) continue;
+    if (std::ranges::find(keys, job.key, &config::Row::key) == keys.end()) continue;
     reader.Report(job,
                   "has the indentation of a job's name; indent it further for the job above, or "
                   "not at all for a default");
@@ -109,8 +109,8 @@ bool WarnOfTz(const ConfigValue& job, const JobEntry& entry, ConfigReader& reade
 JobsFile ReadYamlJobs(const ConfigValue& tree, milliseconds max_ttl, ConfigReader& reader) {
   JobsFile file;
   JobEntry defaults, entry;
-  const detail::Table keys =
-      detail::Join({OwnKeys(entry), SettingKeys(entry, max_ttl, BareNumbers::kWarned)});
+  const config::Table keys =
+      config::Join({OwnKeys(entry), SettingKeys(entry, max_ttl, BareNumbers::kWarned)});
   const auto to_jobs = [&](const ConfigValue& jobs, ConfigReader& of) {
     if (jobs.kind != ConfigValue::kMap) {
       return of.Report(jobs, "must be a map of jobs by their names");
@@ -132,7 +132,7 @@ JobsFile ReadYamlJobs(const ConfigValue& tree, milliseconds max_ttl, ConfigReade
   // The defaults come first in the table, so they are known when the jobs are read.
   reader.Read(
       &tree, "a schedule",
-      detail::Join({SettingKeys(defaults, max_ttl, BareNumbers::kRefused), {{"jobs", to_jobs}}}));
+      config::Join({SettingKeys(defaults, max_ttl, BareNumbers::kRefused), {{"jobs", to_jobs}}}));
   if (reader.status().ok() && file.jobs.empty()) {
     reader.Report({}, "there are no jobs: they stand under jobs:");
   }
@@ -174,7 +174,7 @@ absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
   ConfigReader reader(path, false);
   JobsFile file;
   if (format == JobsFormat::kYaml) {
-    ASSIGN_OR_RETURN(const auto tree, detail::ParseConfigTree(text, path, kMostJobsFileMib));
+    ASSIGN_OR_RETURN(const auto tree, config::ParseConfigTree(text, path, kMostJobsFileMib));
     file = ReadYamlJobs(tree, max_ttl, reader);
   } else {
     file = ReadCrontab(text, format, max_ttl, reader);

@@ -115,6 +115,10 @@ def check(unit: Unit, build: Path) -> bool:
     if "co_await" in unit.text():
         # The analyzer of clang 14 takes the promise of a coroutine for uninitialized.
         words.append("--checks=-clang-analyzer-core.CallAndMessage")
+    if all(source.name.endswith("_test.cc") for source in unit.sources):
+        # A deep analysis spends its whole budget inside GoogleTest's macros.
+        words += [f"--extra-arg={word}"
+                  for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")]
     result = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if result.returncode == 0:
         (folder / "passed").touch()

@@ -16,8 +16,6 @@
 #include "CLI/Config.hpp"
 #include "CLI/Formatter.hpp"
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/help.h"

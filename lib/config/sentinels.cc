@@ -1,6 +1,5 @@
 #include "config/sentinels.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "absl/strings/ascii.h"

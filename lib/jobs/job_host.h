@@ -20,12 +20,12 @@ struct JobAttempt {
   bool late = false;     // The run catches up on a missed time.
 };
 
-// No function of these two classes may call the board before it returns.
+// No function of these two classes may call the scheduler before it returns.
 class JobListener {
  public:
   virtual ~JobListener() = default;
 
-  // The listener reports the progress to the board: see SchedulerCore::MayStart.
+  // The listener reports the progress to the scheduler: see SchedulerCore::MayStart.
   virtual void StartAttempt(const JobAttempt& attempt) = 0;
 
   // The outcomes of scheduled times that this scheduler has not run. `detail` is what this

@@ -162,7 +162,7 @@ std::string JobNodes::FirstWait() const {
 }
 
 std::string JobNodes::Troubles() const {
-  // The board explains this wait once, for all jobs.
+  // The scheduler explains this wait once, for all jobs.
   if (!FirstWait().empty()) return "the servers look new, and do not vote yet";
   std::vector<std::string> troubles;
   for (const JobNode& node : nodes_) {

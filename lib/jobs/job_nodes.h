@@ -89,7 +89,7 @@ class JobNodes {
   std::optional<StartedRun> Running(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.
   std::string Troubles() const;
-  // Returns the message about new servers (first_wait.h), or an empty text.
+  // Returns the message about new servers, or an empty text.
   std::string FirstWait() const;
 
   // J2, J9: adds the facts that the nodes know to `state`.

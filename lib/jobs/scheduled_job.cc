@@ -156,7 +156,7 @@ ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
   return kSyncAtOnce;
 }
 
-// The board syncs all jobs when the nodes return.
+// The scheduler syncs all jobs when the nodes return.
 ScheduledJob::Turn ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.after) return {};
   const JobTime time = state_.schedule().times == spec_.times
@@ -186,7 +186,8 @@ void ScheduledJob::WorkOn(JobTime time) {
   if (time != work_.time) work_ = {.time = time, .since = host_.Now()};
 }
 
-// The board syncs again when it has a slot. Until then, only a later time can change the verdict.
+// The scheduler syncs again when it has a slot. Until then, only a later time can change the
+// verdict.
 ScheduledJob::Turn ScheduledJob::AwaitSlot(bool is_full) {
   if (is_full) {
     work_.detail = "this host is running its maximum number of jobs";

@@ -17,10 +17,10 @@ namespace holdfast::core {
 
 class ScheduledJob {
  public:
-  // What the board does next for this job.
+  // What the scheduler does next for this job.
   struct Turn {
     JobTime sync_at = kJobNever;  // Zero: at once.
-    bool wants_attempt = false;   // The board calls BeginAttempt() or AwaitSlot().
+    bool wants_attempt = false;   // The scheduler calls BeginAttempt() or AwaitSlot().
   };
 
   ScheduledJob(JobHost& host, JobListener& listener) : host_(host), listener_(listener) {}

@@ -25,7 +25,7 @@ struct JobBoardOptions {
 };
 
 // Calls only note what has to be done. After any of them, and after any answer of the nodes, the
-// owner calls Advance(). The board must not be destroyed while it waits for answers.
+// owner calls Advance(). The scheduler must not be destroyed while it waits for answers.
 class SchedulerCore {
  public:
   SchedulerCore(JobHost& host, JobListener& listener, JobBoardOptions options)

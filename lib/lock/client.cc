@@ -1,7 +1,5 @@
 #include "holdfast/client.h"
 
-#include <optional>
-
 #include "base/status.h"
 #include "base/text.h"
 #include "holdfast/detail/recycled.h"

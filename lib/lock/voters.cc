@@ -1,7 +1,6 @@
 #include "lock/voters.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <set>
 #include <utility>
 

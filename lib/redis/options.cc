@@ -1,7 +1,3 @@
-#include <algorithm>
-#include <array>
-#include <cstdint>
-#include <span>
 
 #include "base/backoff.h"
 #include "base/time.h"

@@ -2,7 +2,6 @@
 
 #include <asio/post.hpp>
 #include <cstddef>
-#include <string_view>
 
 #include "base/status.h"
 #include "redis/call.h"

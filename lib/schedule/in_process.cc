@@ -37,7 +37,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
  public:
   struct Context {
     JobLoopSetup setup;
-    SchedulerIo& driver;
+    SchedulerIo& scheduler;
     std::stop_token stop;   // The scheduler stops.
     std::stop_token hurry;  // The scheduler's patience is over.
     // The last call, with the arguments of SchedulerCore::OnAttemptOver.
@@ -89,7 +89,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
 void InProcessRun::Begin() {
   entry_ = context_.setup.jobs->Find(attempt_.job);
   if (entry_ == nullptr) return End();
-  // The board does the waiting for a previous run.
+  // The scheduler does the waiting for a previous run.
   const bool overlaps = entry_->options.overlap == Overlap::kAllow;
   const AcquireOptions acquire =
       ToAcquire(RunOnceOptions{.instant = attempt_.planned,
@@ -112,8 +112,8 @@ void InProcessRun::OnAcquired(absl::StatusOr<Lock> lock) {
   }
   lock_ = *std::move(lock);
   // The job may have been replaced since the attempt began.
-  if (!context_.driver.MayStart(attempt_.id) || context_.setup.jobs->Find(attempt_.job) != entry_ ||
-      context_.stop.stop_requested()) {
+  if (!context_.scheduler.MayStart(attempt_.id) ||
+      context_.setup.jobs->Find(attempt_.job) != entry_ || context_.stop.stop_requested()) {
     return Withdraw("it was too late when this host got the lock", false);
   }
   try {
@@ -138,7 +138,7 @@ void InProcessRun::StartRun() {
                .fence = lock_->fence(),
                .overlaps = entry_->options.overlap == Overlap::kAllow},
               std::string(lock_->token())};
-  context_.driver.OnRun(attempt_.id, started_);
+  context_.scheduler.OnRun(attempt_.id, started_);
   event_ = {.job = attempt_.job,
             .planned = std::chrono::floor<std::chrono::seconds>(attempt_.planned),
             .late = attempt_.late,
@@ -200,7 +200,7 @@ void InProcessRun::EndRun() {
 }
 
 void InProcessRun::OnReleased(const absl::Status& released) {
-  context_.driver.OnRun(attempt_.id, started_);
+  context_.scheduler.OnRun(attempt_.id, started_);
   if (const absl::Status lost = LossOf(attempt_.job, released); is_blameless() && !lost.ok()) {
     event_.kind = JobEvent::Kind::kLost;
     event_.status = lost;
@@ -235,12 +235,12 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
       : setup_(std::move(setup)), stop_(stops) {}
   // If the context is destroyed before the loop has ended, the table must forget the strand.
   ~InProcessScheduler() override {
-    if (driver_) jobs().Watch(nullptr);
+    if (scheduler_) jobs().Watch(nullptr);
   }
 
   void Begin(SoleRun::Ticket ticket, Completion<absl::Status> done) {
-    driver_.emplace(setup_.strand, setup_.client, static_cast<core::JobListener&>(*this),
-                    jobs().options().max_running);
+    scheduler_.emplace(setup_.strand, setup_.client, static_cast<core::JobListener&>(*this),
+                       jobs().options().max_running);
     jobs().Watch([strand = setup_.strand, weak = weak_from_this()](const std::string& job) {
       asio::post(strand, [weak, job] {
         if (const auto self = weak.lock()) self->Update(job);
@@ -263,33 +263,34 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
     net::AwaitStop(
         setup_.strand, {ended_.get_token()}, [hurry = hurry_]() mutable { hurry.request_stop(); },
         jobs().options().patience);
-    driver_->Stop([this] {
+    scheduler_->Stop([this] {
       jobs().Watch(nullptr);
-      driver_.reset();
+      scheduler_.reset();
       ended_.request_stop();
     });
   }
 
   void Update(const std::string& job) {
-    if (!driver_) return;
+    if (!scheduler_) return;
     const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
-    entry ? driver_->Put(job, entry->times, entry->options, entry->added) : driver_->Remove(job);
+    entry ? scheduler_->Put(job, entry->times, entry->options, entry->added)
+          : scheduler_->Remove(job);
   }
 
   void StartAttempt(const core::JobAttempt& attempt) override {
     auto on_over = [this, id = attempt.id](const std::string& error, bool failed_start) {
-      // Otherwise the board would take an attempt that the stop has cancelled for a failure.
+      // Otherwise the scheduler would take an attempt that the stop has cancelled for a failure.
       if (stop_.requested()) Stop();
       calls_.erase(id);
-      driver_->OnAttemptOver(id, error, failed_start);
+      scheduler_->OnAttemptOver(id, error, failed_start);
     };
     const auto call = std::make_shared<InProcessRun>(
-        InProcessRun::Context{setup_, *driver_, stop_.token(), hurry_.get_token(),
+        InProcessRun::Context{setup_, *scheduler_, stop_.token(), hurry_.get_token(),
                               std::move(on_over)},
         attempt);
     calls_[attempt.id] = call;
     asio::post(setup_.strand,
-               [call] { call->Begin(); });  // The board must not be called from here.
+               [call] { call->Begin(); });  // The scheduler must not be called from here.
   }
 
   void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override {
@@ -328,7 +329,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   const net::AnyStop stop_;
   std::stop_source hurry_;
   std::stop_source ended_;
-  std::optional<SchedulerIo> driver_;  // Set from Begin() until the loop has ended.
+  std::optional<SchedulerIo> scheduler_;  // Set from Begin() until the loop has ended.
   std::map<std::uint64_t, std::shared_ptr<InProcessRun>> calls_;
   bool stopped_ = false;
 };

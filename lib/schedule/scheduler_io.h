@@ -39,11 +39,11 @@ class SchedulerIo final : private core::JobHost {
               std::size_t max_running)
       : SchedulerIo(io.get_executor(), std::move(client), listener, max_running) {}
 
-  // Without `times`, the job is disabled. The board describes all these functions.
+  // Without `times`, the job is disabled. The scheduler describes all these functions.
   void Put(const std::string& name, const std::optional<CronTimes>& times,
            const JobOptions& options, core::JobTime start);
   void Remove(const std::string& name);
-  // `on_idle` is called once, when idle() has become true. It may destroy the driver.
+  // `on_idle` is called once, when idle() has become true. It may destroy the scheduler.
   void Stop(std::function<void()> on_idle = nullptr);
   // Changes to this client, once it has tried all nodes and the syncs in progress have ended.
   void UseClient(Client client);

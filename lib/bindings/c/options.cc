@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"

@@ -4,8 +4,6 @@
 #include <cstddef>
 #include <cstdio>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"

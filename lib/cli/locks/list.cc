@@ -7,7 +7,6 @@
 
 #include "CLI/App.hpp"
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "base/text.h"

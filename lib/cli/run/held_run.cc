@@ -3,7 +3,6 @@
 #include <signal.h>
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 

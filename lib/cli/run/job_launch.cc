@@ -6,8 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <optional>
-#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"

@@ -22,7 +22,7 @@ class OnceRun {
   // `log` is null unless the command has an order.
   OnceRun(CommandContext& context, const RunCommand& run, JobLog* log);
 
-  // `opened` is the result of opening the session. Prints all errors.
+  // `opened` is the result of opening the context. Prints all errors.
   ExitStatus Run(const absl::Status& opened);
 
  private:

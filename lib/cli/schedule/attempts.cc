@@ -16,10 +16,10 @@
 
 namespace holdfast::cli {
 
-JobAttempts::JobAttempts(asio::io_context& io, detail::SchedulerIo& driver, JobLog& log,
+JobAttempts::JobAttempts(asio::io_context& io, detail::SchedulerIo& scheduler, JobLog& log,
                          CommonOptions common, bool prefix_output)
     : io_(io),
-      driver_(driver),
+      scheduler_(scheduler),
       log_(log),
       common_(std::move(common)),
       prefix_output_(prefix_output) {
@@ -35,7 +35,7 @@ void JobAttempts::Start(const Job& job, const core::JobAttempt& attempt) {
                     "cannot start on this host: " + error);
   }
   failed_starts_[job.name] = attempt.planned;
-  asio::post(io_, [this, id = attempt.id, error] { driver_.OnAttemptOver(id, error, true); });
+  asio::post(io_, [this, id = attempt.id, error] { scheduler_.OnAttemptOver(id, error, true); });
 }
 
 bool JobAttempts::FailedBefore(const core::JobAttempt& attempt) const {
@@ -84,7 +84,7 @@ void JobAttempts::OnMessage(JobProcess& process, const JobMessage& message) {
   using Kind = JobMessage::Kind;
   const int channel = process.channel.native_handle();
   if (message.kind == Kind::kAsk) {
-    process.allowed = !process.withdrawn && driver_.MayStart(process.attempt.id) &&
+    process.allowed = !process.withdrawn && scheduler_.MayStart(process.attempt.id) &&
                       SendJobMessage(channel, {Kind::kYes});
     if (!process.allowed) shutdown(channel, SHUT_WR);
   } else if (message.kind != Kind::kRun) {
@@ -92,14 +92,14 @@ void JobAttempts::OnMessage(JobProcess& process, const JobMessage& message) {
     End(process, process.withdrawn ? "" : message.text, message.kind == Kind::kFailedStart);
   } else if (const auto run = message.run()) {
     process.ended = run->run.ended.has_value();
-    driver_.OnRun(process.attempt.id, *run);
+    scheduler_.OnRun(process.attempt.id, *run);
   }
 }
 
 void JobAttempts::End(JobProcess& process, const std::string& error, bool failed_start) {
   if (failed_start) failed_starts_[process.attempt.job] = process.attempt.planned;
   process.over = true;
-  driver_.OnAttemptOver(process.attempt.id, error, failed_start);
+  scheduler_.OnAttemptOver(process.attempt.id, error, failed_start);
 }
 
 void JobAttempts::Reap() {

@@ -19,13 +19,13 @@
 namespace holdfast::cli {
 
 // Each attempt is a `holdfast run --once-at`, so that a job keeps its lock if the scheduler is
-// killed. This class passes the reports of these processes on to the driver.
+// killed. This class passes the reports of these processes on to the scheduler.
 class JobAttempts {
  public:
-  JobAttempts(asio::io_context& io, detail::SchedulerIo& driver, JobLog& log, CommonOptions common,
-              bool prefix_output);
+  JobAttempts(asio::io_context& io, detail::SchedulerIo& scheduler, JobLog& log,
+              CommonOptions common, bool prefix_output);
 
-  // Calls the driver only later.
+  // Calls the scheduler only later.
   void Start(const Job& job, const core::JobAttempt& attempt);
 
   // Reaps all children that have ended, including the orphans that process 1 adopts.
@@ -48,7 +48,7 @@ class JobAttempts {
     bool allowed = false;  // It may start the command.
     bool withdrawn = false;
     bool ended = false;  // It has reported the end of the run.
-    bool over = false;   // The driver knows that the attempt is over.
+    bool over = false;   // The scheduler knows that the attempt is over.
   };
 
   absl::Status Spawn(const Job& job, const core::JobAttempt& attempt);
@@ -60,7 +60,7 @@ class JobAttempts {
   bool FailedBefore(const core::JobAttempt& attempt) const;
 
   asio::io_context& io_;
-  detail::SchedulerIo& driver_;
+  detail::SchedulerIo& scheduler_;
   JobLog& log_;
   CommonOptions common_;
   const bool prefix_output_;

@@ -74,9 +74,9 @@ const char* GapEvent(JobRecord::Gap::Kind kind) {
 
 }  // namespace
 
-SettingsWatch::SettingsWatch(CommandContext& context, detail::SchedulerIo& driver,
+SettingsWatch::SettingsWatch(CommandContext& context, detail::SchedulerIo& scheduler,
                              CommonOptions common)
-    : context_(context), driver_(driver), common_(std::move(common)), timer_(context.io()) {
+    : context_(context), scheduler_(scheduler), common_(std::move(common)), timer_(context.io()) {
   common_.has_warned = true;
   CheckLater();
 }
@@ -98,7 +98,7 @@ absl::Status SettingsWatch::Apply(bool always) {
   if (changed) {
     PrintStderr("the configuration of the servers has changed, so the scheduler reconnects");
   }
-  driver_.UseClient(context_.client());
+  scheduler_.UseClient(context_.client());
   return absl::OkStatus();
 }
 
@@ -126,9 +126,9 @@ SchedulerDaemon::SchedulerDaemon(CommandContext& context, JobLog& log, const Run
     : context_(context),
       log_(log),
       options_(options),
-      driver_(context.io(), context.client(), *this, options.max_running),
-      attempts_(context.io(), driver_, log, options.common, options.prefix_output),
-      settings_(context, driver_, options.common),
+      scheduler_(context.io(), context.client(), *this, options.max_running),
+      attempts_(context.io(), scheduler_, log, options.common, options.prefix_output),
+      settings_(context, scheduler_, options.common),
       stop_timer_(context.io()) {}
 
 void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
@@ -138,7 +138,7 @@ void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   attempts_.Reap();
   for (const int signal : early_signals) OnSignal(signal);
   context_.signals().OnSignal([this](int signal) { OnSignal(signal); });
-  context_.RunUntil([this] { return stopping_ && attempts_.empty() && driver_.idle(); });
+  context_.RunUntil([this] { return stopping_ && attempts_.empty() && scheduler_.idle(); });
   context_.signals().OnSignal(nullptr);
   stop_timer_.cancel();
   context_.io().poll();  // Handlers that are already queued refer to this object.
@@ -171,13 +171,13 @@ void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
   std::sort(jobs.begin(), jobs.end(), [](const Job& a, const Job& b) { return a.name < b.name; });
   for (const Job& old : jobs_) {
     if (FindJob(jobs, old.name) != nullptr) continue;
-    driver_.Remove(old.name);
+    scheduler_.Remove(old.name);
     OnNotice(old.name, "removed from the file, so this host no longer runs it");
   }
   jobs_ = std::move(jobs);
   for (const Job& job : jobs_) {
-    driver_.Put(job.name, job.enabled ? std::optional(job.times) : std::nullopt, job.options,
-                start);
+    scheduler_.Put(job.name, job.enabled ? std::optional(job.times) : std::nullopt, job.options,
+                   start);
   }
   malloc_trim(0);  // Parsing a large file takes much more memory than its jobs.
 }
@@ -191,7 +191,7 @@ void SchedulerDaemon::Reload() {
                       absl::StrCat("cannot reload, so the previous jobs stay in force: ",
                                    file.status().message()));
   }
-  attempts_.Withdraw();  // They have the old commands. The driver starts them again.
+  attempts_.Withdraw();  // They have the old commands. The scheduler starts them again.
   Announce("reloaded", "reloaded; ", *file);
   Load(std::move(file->jobs), start);
 }
@@ -199,7 +199,7 @@ void SchedulerDaemon::Reload() {
 void SchedulerDaemon::OnSignal(int signal) {
   if (signal == SIGCHLD) {
     attempts_.Reap();
-    driver_.Wake();
+    scheduler_.Wake();
   } else if (signal == SIGHUP) {
     stopping_ ? OnNotice("", "not reloading, because the scheduler is stopping") : Reload();
   } else {
@@ -210,7 +210,7 @@ void SchedulerDaemon::OnSignal(int signal) {
 void SchedulerDaemon::Stop() {
   stopping_ = true;
   settings_.Stop();
-  driver_.Stop();
+  scheduler_.Stop();
   attempts_.Stop();
   if (const std::size_t running = attempts_.running(); running > 0) {
     log_.Write(
@@ -227,7 +227,7 @@ void SchedulerDaemon::Stop() {
   });
 }
 
-// The driver starts no attempt for a job that was removed.
+// The scheduler starts no attempt for a job that was removed.
 void SchedulerDaemon::StartAttempt(const core::JobAttempt& attempt) {
   attempts_.Start(*FindJob(jobs_, attempt.job), attempt);
 }

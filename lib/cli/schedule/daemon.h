@@ -22,7 +22,7 @@ namespace holdfast::cli {
 // configuration again.
 class SettingsWatch {
  public:
-  SettingsWatch(CommandContext& context, detail::SchedulerIo& driver, CommonOptions common);
+  SettingsWatch(CommandContext& context, detail::SchedulerIo& scheduler, CommonOptions common);
 
   // Reads the configuration now, and again every few seconds. Reconnects if it has changed, or with
   // `always`, which also loads renewed certificates.
@@ -34,7 +34,7 @@ class SettingsWatch {
   void CheckLater();
 
   CommandContext& context_;
-  detail::SchedulerIo& driver_;
+  detail::SchedulerIo& scheduler_;
   CommonOptions common_;
   asio::steady_timer timer_;
   std::string error_;  // The last one that was logged.
@@ -57,7 +57,7 @@ class SchedulerDaemon final : private core::JobListener {
   // Catches the signals of the scheduler, which wait until Run() handles them.
   static void CatchSignals(CommandContext& context);
 
-  // The session must be open.
+  // The context must be open.
   SchedulerDaemon(CommandContext& context, JobLog& log, const RunnerOptions& options);
 
   // Runs jobs until a signal ends that, and until the running jobs have ended. `start` is when the
@@ -80,7 +80,7 @@ class SchedulerDaemon final : private core::JobListener {
   CommandContext& context_;
   JobLog& log_;
   const RunnerOptions& options_;
-  detail::SchedulerIo driver_;
+  detail::SchedulerIo scheduler_;
   JobAttempts attempts_;
   SettingsWatch settings_;
   asio::steady_timer stop_timer_;

@@ -1,6 +1,4 @@
 // Client::ListJobs, InspectJob, SyncJobs, and the calls that change a job's record.
-#include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 

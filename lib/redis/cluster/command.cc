@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <asio/post.hpp>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "base/status.h"

@@ -5,7 +5,6 @@
 #include <asio/steady_timer.hpp>
 #include <cstddef>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>

@@ -1,6 +1,5 @@
 #include "redis/core/subscriptions.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "redis/core/resp.h"

@@ -6,7 +6,6 @@
 #include <cstdlib>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "base/text.h"
 #include "redis/core/resp.h"

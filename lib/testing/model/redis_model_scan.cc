@@ -1,6 +1,5 @@
 // SCAN, and its patterns.
 #include <algorithm>
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>

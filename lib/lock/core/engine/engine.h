@@ -131,7 +131,7 @@ class Engine {
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
 
   // Calls back when the first try to connect to each node has ended, or has taken too long
-  // (gate.h).
+  // (see Gate).
   void WhenSettled(StatusesDone done, TimePoint now) { nodes_.WhenSettled(std::move(done), now); }
   // Makes all connected nodes take this client's configuration, and calls back when they have done
   // so or failed. If there are several engines, the one with the witnesses must come first, because

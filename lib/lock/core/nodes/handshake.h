@@ -46,7 +46,7 @@ struct Greeting {
   std::int64_t clock_offset_ms = 0;
   ServerInfo info = {};
   bool durable = false;     // The server persists each write, and so survives a restart.
-  bool one_slot = false;    // The server wants all keys of a script in one slot (one_slot.h).
+  bool one_slot = false;    // The server wants all keys of a script in one slot.
   std::string server = {};  // host:port; set by the connection.
   // The time after which a cluster takes a silent node for dead; 0 if the server does not report
   // it.

@@ -122,7 +122,7 @@ struct Recipient {
   std::string_view pass;  // Empty if the node does not vote.
   std::string_view config;
   std::int64_t clock_offset_ms = 0;
-  bool one_slot = false;         // The node needs all keys in one hash slot (one_slot.h).
+  bool one_slot = false;         // The node needs all keys in one hash slot.
   std::string_view owner;        // This client's name for people.
   std::uint64_t subscriber = 0;  // This client's name in the node's queues.
   std::string_view queue_pass;   // The pass under which this client has queued on the node.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <unordered_map>
-#include <utility>
 
 #include "base/text.h"
 #include "redis/core/cluster/command_table.h"

@@ -32,6 +32,9 @@ function(holdfast_tests folder)
   endif()
   if(HOLDFAST_QUICK_TESTS)
     list(FILTER sources EXCLUDE REGEX "/tests/server/(access|cache|cluster|redis|support)/")
+    # Most tests of these files are slow.
+    list(FILTER sources EXCLUDE REGEX
+      "/tests/(server/lock|cli)/(bench|cluster|crowd|hand_over|injected|job_outcomes|loss_lead|repair_rolling)")
   endif()
   add_executable(${folder}_test ${sources})
   target_include_directories(${folder}_test PRIVATE . ../lib)

@@ -29,9 +29,10 @@ else()
   target_link_libraries(sim PRIVATE holdfast_core_mutants)
 endif()
 target_link_libraries(sim PRIVATE holdfast_sim holdfast_job_sim holdfast_flags)
-add_test(NAME sim_assertions COMMAND sim --schedules 300 --first-seed 1 --jobs 1)
-add_test(NAME sim_jobs COMMAND sim --only jobs --schedules 160 --first-seed 1000 --jobs 1)
-add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules 150 --first-seed 1 --jobs 1)
+set(quick $<BOOL:${HOLDFAST_QUICK_TESTS}>)
+add_test(NAME sim_assertions COMMAND sim --schedules $<IF:${quick},100,300> --first-seed 1 --jobs 1)
+add_test(NAME sim_jobs COMMAND sim --only jobs --schedules $<IF:${quick},32,160> --first-seed 1000 --jobs 1)
+add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules $<IF:${quick},30,150> --first-seed 1 --jobs 1)
 set_tests_properties(sim_assertions sim_jobs sim_sentinel
   PROPERTIES LABELS sim TIMEOUT ${test_timeout})
 

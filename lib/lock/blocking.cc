@@ -67,7 +67,7 @@ absl::Status BlockingLock::Release() {
 
 absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
   ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
-  ASSIGN_OR_RETURN(auto client, Client::Create((thread)->io().get_executor(), std::move(options)));
+  ASSIGN_OR_RETURN(auto client, Client::Create(thread->io().get_executor(), std::move(options)));
   detail::ClientState& state = detail::AdminCalls::StateOf(client);
   if (const auto& connector = state.options().connector) {
     connector->OnClient(state.handle(), /*has_thread=*/true);

@@ -188,8 +188,7 @@ std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
 ClientState::~ClientState() = default;
 
 absl::Status ClientState::Start() {
-  ASSIGN_OR_RETURN(net::LossWatch * watch, net::LossWatch::Get());
-  watch_ = watch;
+  ASSIGN_OR_RETURN(watch_, net::LossWatch::Get());
   absl::Status status = timer_.Open(weak_from_this(), [this] {
     EnterAll([](core::Engine& engine, core::TimePoint now) { engine.OnTimer(now); });
   });

@@ -16,7 +16,7 @@ absl::StatusOr<std::optional<std::vector<Reply>>> BlockingWatch::Transaction(Bat
 
 absl::StatusOr<BlockingRedis> BlockingRedis::Create(RedisOptions options) {
   ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
-  ASSIGN_OR_RETURN(auto redis, Redis::Create((thread)->io().get_executor(), std::move(options)));
+  ASSIGN_OR_RETURN(auto redis, Redis::Create(thread->io().get_executor(), std::move(options)));
   return BlockingRedis(std::move(thread), std::move(redis));
 }
 

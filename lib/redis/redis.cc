@@ -36,7 +36,7 @@ wire::Request MakeRequest(Command command, const std::string& node, core::TimePo
 absl::StatusOr<Redis> Redis::Create(asio::any_io_executor executor, RedisOptions options) {
   if (!executor) return absl::InvalidArgumentError("the executor is empty");
   ASSIGN_OR_RETURN(auto state, RedisState::Make(executor, std::move(options)));
-  (state)->EnsureStarted();
+  state->EnsureStarted();
   return Redis(std::make_shared<detail::RedisHandle>(std::move(state)));
 }
 

@@ -61,13 +61,12 @@ absl::StatusOr<std::shared_ptr<RedisState>> RedisState::Make(
     std::shared_ptr<wire::LoginSource> logins) {
   RETURN_IF_ERROR(core::CheckRedisOptions(options));
   wire::SessionOptions session = MakeSessionOptions(options);
-  ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(UsesTls(options), options.tls));
-  session.link.tls = std::move(tls);
+  ASSIGN_OR_RETURN(session.link.tls,
+                   net::TlsContext::CreateIfNeeded(UsesTls(options), options.tls));
   session.link.logins = logins ? std::move(logins) : LoginsOf(options);
   std::optional<wire::SentinelSetup> sentinel;
   if (options.sentinel) {
-    ASSIGN_OR_RETURN(auto setup, wire::SentinelSetup::Of(*options.sentinel, options.tls));
-    sentinel = std::move(setup);
+    ASSIGN_OR_RETURN(sentinel, wire::SentinelSetup::Of(*options.sentinel, options.tls));
   }
   return std::make_shared<RedisState>(executor, std::move(options), std::move(session),
                                       std::move(sentinel));

@@ -41,9 +41,7 @@ absl::Status Locks::Open(Config config) {
   config.locks.prefix_check.setting = "`keyPrefix` in a configuration of Holdfast's own format";
   // The pointer owns nothing: Close() waits until the observer is no longer called.
   config.locks.observer = {std::shared_ptr<void>(), static_cast<Log*>(this)};
-  ASSIGN_OR_RETURN(auto client,
-                   Client::Create((thread)->io().get_executor(), std::move(config.locks)));
-  client_ = std::move(client);
+  ASSIGN_OR_RETURN(client_, Client::Create(thread->io().get_executor(), std::move(config.locks)));
   thread_ = std::move(thread);
   thread_->Stay();
   return absl::OkStatus();

@@ -82,8 +82,7 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
   if (!fields.status.ok()) return fields.status;
   AcquireOptions options = configured;
   if (given->once_at_ms != HOLDFAST_DEFAULT || given->once_per_ms != HOLDFAST_DEFAULT) {
-    ASSIGN_OR_RETURN(const Firing firing, FiringOf(*given));
-    options.firing = firing;
+    ASSIGN_OR_RETURN(options.firing, FiringOf(*given));
     options.wait = RunOnceOptions{}.wait;
   } else if (given->overlap != HOLDFAST_DEFAULT) {
     return absl::InvalidArgumentError("overlap is for jobs: set once_at_ms or once_per_ms, too");

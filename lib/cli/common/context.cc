@@ -28,8 +28,7 @@ absl::Status CommandContext::Open(const CommonOptions& options, Settings setting
   lock_ = settings.lock;
   if (!is_first_start) settings.client.new_installation = false;
   settings.client.observer = events_;
-  ASSIGN_OR_RETURN(auto client, OpenClient(io_.get_executor(), options, settings.client));
-  client_ = std::move(client);
+  ASSIGN_OR_RETURN(client_, OpenClient(io_.get_executor(), options, settings.client));
   options_ = std::move(settings.client);
   return absl::OkStatus();
 }

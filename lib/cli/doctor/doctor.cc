@@ -236,8 +236,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
     absl::StrAppend(&warning, warning.empty() ? "" : "; ", addresses[i].warning);
   }
   Finding finding = Examine(std::move(nodes), options);
-  ASSIGN_OR_RETURN(auto restart, client.CheckRestart({.scan_limit = kDoctorScanLimit}));
-  finding.restart = std::move(restart);
+  ASSIGN_OR_RETURN(finding.restart, client.CheckRestart({.scan_limit = kDoctorScanLimit}));
   finding.addresses = std::move(addresses);
   finding.took_lock = std::move(took_lock);
   finding.key_prefix = options.key_prefix;

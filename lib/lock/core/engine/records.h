@@ -368,7 +368,7 @@ struct Next {
   }
 
   Step step = Step::kWait;
-  bool final = false;
+  bool final = false;  // Too many nodes have forgotten the runs of a job, so no retry can help.
   Failure::Kind kind = Failure::Kind::kOther;
   const char* summary = nullptr;
   TimePoint at = {};

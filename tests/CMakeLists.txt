@@ -46,7 +46,7 @@ function(holdfast_tests folder)
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP locks)
   if(folder IN_LIST computing)
     add_test(NAME ${folder} COMMAND ${folder}_test --gtest_brief=1)
-    set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})
+    set_tests_properties(${folder} PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout} COST 15)
   else()
     gtest_discover_tests(${folder}_test TEST_FILTER "-${slow_tests}" DISCOVERY_TIMEOUT 60
       PROPERTIES LABELS ${folder} TIMEOUT ${test_timeout})

@@ -43,5 +43,5 @@ def expect_in_gate(world: World, block: Block) -> None:
     """What every change has to pass anyway is not run a second time."""
     steps = (world.root / ".ci/run").read_text()
     for line in block.text.splitlines():
-        if not re.search(rf"^step '.*' {re.escape(line)}$", steps, re.MULTILINE):
+        if not re.search(rf"^step '.*' {re.escape(line)}( --all)?$", steps, re.MULTILINE):
             raise Wrong(f".ci/run has no step '{line}'")

@@ -34,7 +34,7 @@ add_test(NAME sim_assertions COMMAND sim --schedules $<IF:${quick},100,300> --fi
 add_test(NAME sim_jobs COMMAND sim --only jobs --schedules $<IF:${quick},32,160> --first-seed 1000 --jobs 1)
 add_test(NAME sim_sentinel COMMAND sim --only sentinel --schedules $<IF:${quick},30,150> --first-seed 1 --jobs 1)
 set_tests_properties(sim_assertions sim_jobs sim_sentinel
-  PROPERTIES LABELS sim TIMEOUT ${test_timeout})
+  PROPERTIES LABELS sim TIMEOUT ${test_timeout} COST 15)
 
 # A fifth more schedules in the same time. Sanitizers bring an allocator of their own.
 find_library(JEMALLOC_LIBRARY jemalloc)

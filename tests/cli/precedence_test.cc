@@ -64,8 +64,9 @@ TEST_F(PrecedenceTest, OfServers) {
   Words above;
   for (const auto& [source, expected] : rows) {
     std::string used;
-    for (const std::string& other : above)
+    for (const std::string& other : above) {
       used += UsedServers(With(source, nodes_[0].url()), other);
+    }
     EXPECT_EQ(used, expected) << source;
     above.push_back(With(source, nodes_[1].url()));
   }

@@ -273,10 +273,12 @@ NodeCause CauseOf(const absl::Status& status) {
 }
 
 NodeCause CauseOf(std::span<const absl::Status> errors) {
+  NodeCause found = NodeCause::kOther;
   for (const absl::Status& error : errors) {
-    if (const NodeCause cause = CauseOf(error); cause != NodeCause::kOther) return cause;
+    const NodeCause cause = CauseOf(error);
+    if (found == NodeCause::kOther || cause == NodeCause::kNotRedis) found = cause;
   }
-  return NodeCause::kOther;
+  return found;
 }
 
 absl::Status WithContext(const std::string& where, const absl::Status& status) {

@@ -75,7 +75,8 @@ absl::Status WithoutDelivery(const absl::Status& status);
 // Attaches the cause of a connection's failure, for CauseOf().
 absl::Status WithCause(absl::Status status, NodeCause cause);
 
-// Returns the attached cause, or that of an error reply. Of several errors, the first cause counts.
+// Returns the attached cause, or that of an error reply. Of several errors, the first cause counts,
+// but kNotRedis wins, because it ends a wait.
 NodeCause CauseOf(const absl::Status& status);
 NodeCause CauseOf(std::span<const absl::Status> errors);
 

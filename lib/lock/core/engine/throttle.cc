@@ -29,8 +29,9 @@ void Throttle::Dismiss(Acquisition& call) {
   const ThrottleState throttle_state = std::exchange(call.throttle_state, ThrottleState::kIdle);
   if (throttle_state == ThrottleState::kPutOff) put_off_.erase({call.started, call.number});
   if (throttle_state != ThrottleState::kAdmitted || --admitted_ >= kMostUnanswered ||
-      put_off_.empty())
+      put_off_.empty()) {
     return;
+  }
   Acquisition& next = *put_off_.extract(put_off_.begin()).mapped();
   next.throttle_state = ThrottleState::kAdmitted;
   ++admitted_;

@@ -192,7 +192,9 @@ class Reader {
 
 absl::Status ErrorOf(const std::string& where, std::string_view error) {
   const std::string message = where + Printable(error);
-  if (IsDenial(error)) return absl::PermissionDeniedError(message);
+  if (IsDenial(error)) {
+    return detail::WithCause(absl::PermissionDeniedError(message), CauseOfReply(error));
+  }
   if (error.find("cluster support disabled") != std::string_view::npos) {
     return absl::FailedPreconditionError(
         message + " (it is a single server: for locks, list it in `nodes` or --nodes)");

@@ -1,0 +1,86 @@
+// What the admission says about risky servers, lost data and other key prefixes.
+#include "core/lock/admission_harness.h"
+#include "lock/core/nodes/prefixes.h"
+
+namespace holdfast::core::warnings_test {
+namespace {
+
+TEST(WarningsTest, OtherKeyPrefixesAreNamedUnlessTheClientHasChosenItsOwn) {
+  for (const std::string own : {"lock:", "chosen:"}) {
+    AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+    options.key_prefix = own;
+    AdmissionHarness h(options);
+    h.Connect(0);
+    h.Next(0);
+    const std::string listed = PrefixEntry(own) + " =6 =zz " + PrefixEntry("app:");
+    h.Answer(0, {"STATE", "4711", ":0", ":0", "0", ":0", "42", "0", "", "run0", listed});
+    EXPECT_THAT(h.admission.other_prefixes(0), ElementsAre("app:"));
+    EXPECT_EQ(h.admission.PrefixWarning(0).starts_with("other clients use the key prefix \"app:\""),
+              own == "lock:");
+  }
+}
+
+TEST(WarningsTest, LongKeyPrefixesAreShortenedButKeptApart) {
+  const std::string common(100, 'x');
+  const auto others =
+      OtherPrefixes(PrefixEntry(common + "a") + " " + PrefixEntry(common + "b"), common);
+  ASSERT_EQ(others.size(), 2U);
+  EXPECT_NE(others[0], others[1]);
+  EXPECT_THAT(PrefixSplitText("", others), HasSubstr("prefixes \"" + common.substr(0, 64) + "..."));
+}
+
+TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
+  for (const bool risky : {true, false}) {
+    AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+    options.trust_persistence = risky;
+    AdmissionHarness h(options);
+    Greeting greeting = AdmissionHarness::GreetingOf(0);
+    greeting.answers_early = true;
+    greeting.group.emplace().sentinels = 3;
+    greeting.group->named_sentinels = risky ? 2 : 3;
+    h.Connect(0, greeting);
+    for (const char* words : {"names 2 of its 3 Sentinels", "set io-threads 1"}) {
+      EXPECT_EQ(h.admission.Warning(0).find(words) != std::string::npos, risky) << words;
+    }
+  }
+}
+
+TEST(WarningsTest, OnlyKnownWarningsCanBeAcknowledged) {
+  std::vector<std::string> names = {"hidden-fail-over"};
+  EXPECT_TRUE(CheckWarningNames(names).ok());
+  EXPECT_EQ(NamedWarning(WarningKind::kHiddenFailOver, "risky", names), "");
+  names.emplace_back("typo");
+  EXPECT_THAT(CheckWarningNames(names).ToString(), HasSubstr("\"typo\" is no warning"));
+}
+
+TEST(WarningsTest, AQuarantineNamesHowTheDataWasLost) {
+  const std::pair<const char*, const char*> cases[] = {
+      {"flushed", "it lost its data in a flush"},
+      {"evicted", "it has evicted keys"},
+      {"flushed or evicted", "it was flushed, and has evicted keys"},
+      {"moved", "its address has led to another server"},
+      {"setup", "its configuration was changed"},
+      {"copy", "it may have the data of a replica"}};
+  for (const auto& [cause, words] : cases) {
+    AdmissionHarness h(1, 1);
+    h.guards[0] = {.open = false, .till = h.now + 29s, .cause = cause};
+    h.Connect(0);
+    h.Next(0);
+    h.AnswerState(0);
+    EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr(words));
+  }
+}
+
+TEST(WarningsTest, InfoShowsEvictionsAndReplicasButNoBackups) {
+  ServerInfo info;
+  ParseInfo(
+      "server_mode:standalone\r\nevicted_keys:1\r\nconnected_slaves:2\r\n"
+      "slave0:ip=a,port=0,state=wait_bgsave\r\nslave1:ip=b,port=0,state=online\r\n",
+      info);
+  EXPECT_FALSE(info.sentinel);
+  EXPECT_TRUE(info.evicted);
+  EXPECT_EQ(info.replicas, 1);
+}
+
+}  // namespace
+}  // namespace holdfast::core::warnings_test

@@ -18,7 +18,6 @@
 #include "base/text.h"
 #include "config/servers.h"
 #include "lock/core/limits.h"
-#include "net/system.h"
 
 namespace holdfast {
 namespace config {
@@ -39,17 +38,9 @@ std::string ShownPath(const std::string& path) {
   return path;
 }
 
-std::string FileVersion(const struct stat& info) {
-  return absl::StrCat(info.st_dev, " ", info.st_ino, " ", info.st_size, " ", info.st_ctim.tv_sec,
-                      " ", info.st_ctim.tv_nsec);
-}
-
 // `info` is of the open file, because the path may lead to another one by now.
 FileOrigin OriginOf(const std::string& path, const struct stat& info) {
-  FileOrigin origin = {.folder = std::filesystem::path(path).parent_path(),
-                       .distrust = "",
-                       .path = net::AbsolutePath(path),
-                       .version = FileVersion(info)};
+  FileOrigin origin = {.folder = std::filesystem::path(path).parent_path(), .distrust = ""};
   const char* const rule = "a command is taken only from a file that others cannot write, and ";
   if (info.st_uid != 0 && info.st_uid != geteuid()) {
     origin.distrust = absl::StrCat(rule, "this file belongs to another user (uid ", info.st_uid,
@@ -224,7 +215,7 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
   const bool by_default = of_tool && !config.locks.nodes.empty() && !reader.has_read_address();
-  return FileConfig{std::move(config), by_default, format, origin};
+  return FileConfig{std::move(config), by_default, format};
 }
 
 // Validates a file that nothing overrides. It may leave the servers to the caller.
@@ -279,11 +270,6 @@ absl::StatusOr<ConfigFormat> ReadFormatName(const char* source, const std::strin
   return ConfigError(source,
                      "must be auto, holdfast, loopback, deepstream, node-redis or alova (the tool "
                      "that the file belongs to; YAML and JSON are always read)");
-}
-
-bool HasChanged(const FileOrigin& origin) {
-  struct stat info {};
-  return stat(origin.path.c_str(), &info) != 0 || FileVersion(info) != origin.version;
 }
 
 absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat format,

@@ -17,7 +17,6 @@ struct FileConfig {
   // The file names no server, and `config` has localhost:6379 as the default of the file's tool.
   bool has_default_server = false;
   ConfigFormat format = ConfigFormat::kAuto;  // As the caller gave it.
-  FileOrigin origin = {};
 
   bool names_servers() const { return !has_default_server && core::NamedVoters(config.locks) > 0; }
 };
@@ -28,9 +27,6 @@ absl::StatusOr<ConfigFormat> ReadFormatName(const char* source, const std::strin
 // As ReadConfigFile, but the caller checks whether the client's options fit together.
 absl::StatusOr<FileConfig> LoadConfigFile(const std::string& path, ConfigFormat format,
                                           const Overrides& overrides);
-
-// Whether the file has been changed, replaced or removed since it was read. Does not open it.
-bool HasChanged(const FileOrigin& origin);
 
 // ParseConfig for holdfast_open(), with a notice about a bare {host, port}.
 absl::StatusOr<Config> ParseConfigInCode(std::string_view text);

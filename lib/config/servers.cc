@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "lock/core/limits.h"
 #include "redis/core/limits.h"
+#include "redis/core/url_query.h"
 
 namespace holdfast::config {
 namespace {
@@ -19,16 +20,6 @@ bool IsUrl(const ConfigValue& item) { return item.text.find("://") != item.text.
 bool MayShowSecret(std::string_view url) {
   const std::string masked = MaskUrl(core::ToStd(absl::StripAsciiWhitespace(core::ToAbsl(url))));
   return masked.substr(0, masked.find('?')).find_first_of(" =;") != masked.npos;
-}
-
-// Returns the reason in an error of ParseUrl, without the URL and without quoted parts of it.
-std::string ReasonOf(const absl::Status& status) {
-  const std::string message = MessageOf(status);
-  const std::size_t end = message.rfind("\": ");
-  const std::string reason = end == message.npos ? "" : message.substr(end + 3);
-  const std::size_t quote = reason.find('\'');
-  const bool safe = quote == reason.npos || reason.find('\'', quote + 1) == quote + 2;
-  return safe && !reason.empty() ? reason : "not a valid address";
 }
 
 // Reports a URL that the comma in its password has cut in two, as in [redis://:a,b@host].
@@ -60,7 +51,7 @@ Reading ToPlace(Endpoint& server, std::string Endpoint::*place) {
     if (!parsed.ok()) {
       const char* const hint =
           place == &Endpoint::host ? "must be a host alone, without a port, and no URL: " : "";
-      return reader.Report(value, hint + ReasonOf(parsed.status()));
+      return reader.Report(value, hint + core::UnquotedUrlProblem(FormatUrl(alone)));
     }
     if (!parsed->unix_socket.empty() && server.name() != Endpoint().name()) {
       reader.Report(value, "not together with host or port");
@@ -106,7 +97,7 @@ void ReadUrl(const ConfigValue& value, ConfigReader& reader, Endpoint& server, s
     const bool word = value.text.find_first_of(":/.") == value.text.npos;
     // In a file, a single word may be a password in the wrong line.
     const std::string problem = word && value.is_in_file()
-                                    ? ReasonOf(parsed.status())
+                                    ? core::UnquotedUrlProblem(value.text)
                                     : UrlProblem(value.text, parsed.status());
     return reader.Report(value, problem + (word ? " (a placeholder?)" : ""));
   }
@@ -191,7 +182,7 @@ std::string_view AddressIn(std::string_view url) {
 }
 
 std::string UrlProblem(std::string_view url, const absl::Status& status) {
-  return MayShowSecret(url) ? "a node URL: " + ReasonOf(status) : MessageOf(status);
+  return MayShowSecret(url) ? "a node URL: " + core::UnquotedUrlProblem(url) : MessageOf(status);
 }
 
 std::vector<std::string> SplitUrls(std::string_view list) {

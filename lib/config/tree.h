@@ -50,8 +50,6 @@ struct FileOrigin {
   std::string distrust =
       "a command is taken only from a file that others cannot write, and this text is no file: "
       "use ReadConfigFile, or PasswordFromCommand in code";
-  std::string path = {};     // Absolute.
-  std::string version = {};  // Changes when the file is written or replaced.
 };
 
 // Returns at most the first `most_mib` MiB of a file plus one byte, so that a larger file can be

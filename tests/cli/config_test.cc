@@ -118,6 +118,9 @@ TEST_F(ConfigFileTest, SettingsWithoutEffectAreToldOnce) {
   EXPECT_EQ(end.exit_status, 0) << end;
   EXPECT_EQ(end.err.find(warning), end.err.rfind(warning)) << end;
   EXPECT_THAT(end.err, HasSubstr(warning));
+  const std::string jobs = dir_.Write("jobs.yaml", "jobs: {a: {every: 1h, command: ls}}");
+  EXPECT_THAT(RunAlone({"schedule", "--check", "--config", path, jobs}, Env()).err,
+              HasSubstr(warning));
 }
 
 TEST_F(ConfigFileTest, TheOptionsOfTheFileHold) {

@@ -1,5 +1,5 @@
-// Which of two sources wins. The results are those of released programs: any other would move
-// their users' locks.
+// Tests the precedence of each pair of sources. It must stay as released, or users' locks would
+// move.
 #include "cli/program.h"
 
 namespace holdfast::testing::precedence_test {

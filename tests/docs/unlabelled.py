@@ -88,6 +88,13 @@ def find_classes(world: World, block: Block) -> None:
             raise Wrong(f"lib has no class {name}")
 
 
+def find_folders(world: World, block: Block) -> None:
+    """The diagram names every folder of C++ sources in lib."""
+    folders = {file.parent.name for file in (world.root / "lib").rglob("*.cc")}
+    if missing := folders - set(re.findall(r"\w+", block.text)):
+        raise Wrong(f"the diagram lacks these folders: {missing}")
+
+
 def compare_log(world: World, block: Block) -> None:
     """A job that exits with 3 logs these lines, apart from the times."""
     world.grow_old()
@@ -124,6 +131,7 @@ KINDS: dict[str, Callable[[World, Block], None]] = {
     r"ACL SETUSER ": run_acl,
     r"EVALSHA ": compare_command,
     r"(Engine|SchedulerIo) ": find_classes,
+    r"lib\n": find_folders,
     r"holdfast: nightly-report: ": compare_log,
     r"JOB +LAST RUN ": compare_job_table,
     r"nightly-report: failed: ": compare_job_problem,

@@ -131,7 +131,7 @@ std::optional<LoginFile> LoginFileOf(const config::Sources& sources,
                                      const config::MergedConfig& merged) {
   if (!merged.has_servers_of_file) return std::nullopt;
   LoginFile file = {net::AbsolutePath(sources.Text(setting::kConfig)), merged.file.format,
-                    merged.file.origin};
+                    merged.config.locks.max_ttl};
   if (!sources.Text(setting::kPasswordFile).empty() ||
       !sources.Text(setting::kPasswordCommand).empty()) {
     file.fallback = config::TableOf(merged.config.locks.credentials).fallback;
@@ -181,8 +181,12 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
 }
 
 std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options) {
-  const auto merged = config::MergeSources(SourcesOf(options), /*uses_cache=*/false);
-  return merged.ok() ? merged->config.locks.max_ttl : ClientOptions().max_ttl;
+  const config::Sources sources = SourcesOf(options);
+  const auto merged = config::MergeSources(sources, /*uses_cache=*/false);
+  if (!merged.ok()) return ClientOptions().max_ttl;
+  for (const std::string& notice : merged->config.notices) Warn(options, notice);
+  WarnOfIgnoredFlags(options, sources, *merged);
+  return merged->config.locks.max_ttl;
 }
 
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options) {

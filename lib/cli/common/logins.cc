@@ -101,8 +101,8 @@ absl::StatusOr<Credentials> OrLastOfProcess(const std::string& key,
 
 class LoginFollower {
  public:
-  LoginFollower(std::optional<LoginFile> file, const ConfiguredLogins& logins)
-      : file_(std::move(file)), in_file_(logins), logins_(logins) {}
+  LoginFollower(std::optional<LoginFile> file, ConfiguredLogins logins)
+      : file_(std::move(file)), logins_(std::move(logins)) {}
 
   // `asked` has the user that the client falls back on.
   absl::StatusOr<Credentials> Fetch(const std::string& key, const Endpoint& asked) {
@@ -122,29 +122,21 @@ class LoginFollower {
  private:
   // Sets `login` to the latest settings that could be read.
   absl::Status Refresh(const std::string& key, ConfiguredLogin& login) {
-    absl::Status problem = RereadFile();
-    const std::lock_guard lock(mutex_);
-    if (in_file_.contains(key)) {
-      logins_[key] = in_file_[key];
-    } else if (file_) {
-      problem.Update(absl::NotFoundError("the configuration file no longer names it"));
-    }
-    login = logins_[key];
-    return problem;
-  }
-
-  // A file may refer to variables, which the program does not change once it has threads.
-  absl::Status RereadFile() {
     std::unique_lock lock(mutex_);
-    const std::optional<LoginFile> file = file_;
+    login = logins_[key];
+    // The first login is the one that the program has just read.
+    if (!file_ || fetched_.insert(key).second) return absl::OkStatus();
     lock.unlock();  // A file system that hangs must not block later calls.
-    if (!file || !config::HasChanged(file->origin)) return absl::OkStatus();
-    ASSIGN_OR_RETURN(auto fresh,
-                     config::LoadConfigFile(file->path, file->format, config::Overrides::All()));
-    if (file->fallback) config::UseDefaultPassword(*file->fallback, fresh.config.locks);
+    // A file may refer to variables, which the program does not change once it has threads.
+    ASSIGN_OR_RETURN(auto fresh, config::LoadConfigFile(file_->path, file_->format,
+                                                        config::Overrides::All(file_->max_ttl)));
+    if (file_->fallback) config::UseDefaultPassword(*file_->fallback, fresh.config.locks);
+    const ConfiguredLogins in_file = LoginsIn(fresh.config.locks);
+    if (!in_file.contains(key)) {
+      return absl::NotFoundError("the configuration file no longer names it");
+    }
     lock.lock();
-    file_->origin = fresh.origin;
-    in_file_ = LoginsIn(fresh.config.locks);
+    login = logins_[key] = in_file.at(key);
     return absl::OkStatus();
   }
 
@@ -161,10 +153,10 @@ class LoginFollower {
                              ", so the last one stays in use: ", problem.message()));
   }
 
-  std::mutex mutex_;  // For all members below.
-  std::optional<LoginFile> file_;
-  ConfiguredLogins in_file_;  // As of `file_->origin`.
-  ConfiguredLogins logins_;   // The last ones in use.
+  const std::optional<LoginFile> file_;
+  std::mutex mutex_;         // For all members below.
+  ConfiguredLogins logins_;  // The last ones in use.
+  std::set<std::string> fetched_;
   std::set<std::string> failing_;
 };
 

@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_CLI_COMMON_LOGINS_H_
 #define HOLDFAST_CLI_COMMON_LOGINS_H_
 
+#include <chrono>
 #include <optional>
 #include <string>
 
@@ -26,11 +27,11 @@ bool UsesDefaultPassword(const ClientOptions& options);
 struct LoginFile {
   std::string path;  // Absolute, with its #section.
   ConfigFormat format;
-  config::FileOrigin origin;
+  std::chrono::milliseconds max_ttl;                    // Of the merged settings.
   std::optional<config::PasswordSource> fallback = {};  // From a flag or a variable.
 };
 
-// Replaces the providers of `options` by ones that first read `file` again if it has changed. If
+// Replaces the providers of `options` by ones that read `file` again to renew a login. If
 // that fails, or a server is gone from it, the server's last settings apply. A failure after a
 // success is reported on stderr, once until all providers work again.
 void FollowLogins(std::optional<LoginFile> file, ClientOptions& options);

@@ -110,10 +110,11 @@ std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std
 
 // Leaves out the nodes whose first wait the summary explains.
 std::string VotesAsText(const Failure& failure) {
+  const bool is_explained = core::FirstWaitIn(failure.votes) == failure.summary;
   Rows rows;
   std::vector<NodeCause> causes;
   for (const NodeVote& vote : failure.votes) {
-    if (vote.cause == NodeCause::kFirstWait && vote.reason == failure.summary) continue;
+    if (vote.cause == NodeCause::kFirstWait && is_explained) continue;
     causes.push_back(vote.cause);
     rows.push_back({vote.node, VoteName(vote.vote), vote.reason});
   }
@@ -147,7 +148,7 @@ constexpr std::pair<NodeCause, const char*> kHints[] = {
      "demands: bring the replicas back, or connect to the new master if there was a fail-over"},
     {NodeCause::kSentinelLogin,
      "the login of a Sentinel belongs in its URL, as in redis://:PASSWORD@HOST:26379, or in "
-     "`sentinelPassword`"},
+     "`sentinelPassword`; if it comes from a file or a command, check that"},
     {NodeCause::kNeedsPassword,
      "the servers want a password: write it into the URLs, as in redis://:PASSWORD@HOST, or into "
      "the file of --config, or use --password-file. The data servers of a Sentinel group have "

@@ -144,8 +144,7 @@ std::string RestartText(const RestartCheck& check, bool with_nodes) {
   const char* answer = "not yet";
   if (check.state == RestartState::kNever) answer = "interrupts locks";
   if (check.state == RestartState::kUnknown) answer = "cannot tell whether it is safe";
-  const std::string reason = check.reason.substr(0, check.reason.find('\n'));
-  return absl::StrCat("restart: ", answer, ": ", Printable(reason),
+  return absl::StrCat("restart: ", answer, ": ", Printable(check.reason),
                       RestartAdvice(check, with_nodes));
 }
 

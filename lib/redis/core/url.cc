@@ -180,7 +180,7 @@ constexpr std::array<Take, 4> kPartsOfHostUrl = {TakeUserInfo, TakeHost, TakePor
                                                  TakeDatabaseAndQuery};
 constexpr std::array<Take, 3> kPartsOfUnixUrl = {TakeUserInfo, TakePath, TakeQuery};
 
-std::string ParseRest(std::string_view rest, Endpoint& endpoint) {
+std::string ParseRest(std::string_view rest, Endpoint& endpoint, bool may_quote = true) {
   const Scheme* scheme = nullptr;
   std::string problem = TakeScheme(rest, scheme);
   if (!problem.empty()) return problem;
@@ -192,7 +192,9 @@ std::string ParseRest(std::string_view rest, Endpoint& endpoint) {
       scheme->unix_socket ? std::span<const Take>(kPartsOfUnixUrl) : kPartsOfHostUrl;
   for (const Take take : parts) {
     problem = take(rest, endpoint);
-    if (!problem.empty()) return problem;
+    if (problem.empty()) continue;
+    // Only the problems of the last part quote more than one character.
+    return may_quote || take != parts.back() ? problem : "not a valid address";
   }
   return "";
 }
@@ -215,6 +217,11 @@ absl::StatusOr<Endpoint> ParseUrl(std::string_view url) {
   const std::string problem = ParseRest(url, endpoint);
   if (problem.empty()) return endpoint;
   return core::InvalidArgument("node URL \"" + MaskUrl(url) + "\": " + problem);
+}
+
+std::string core::UnquotedUrlProblem(std::string_view url) {
+  Endpoint unused;
+  return ParseRest(ToStd(absl::StripAsciiWhitespace(ToAbsl(url))), unused, /*may_quote=*/false);
 }
 
 std::string Endpoint::name() const {

@@ -14,6 +14,9 @@ inline constexpr char kSentinelUrlProblem[] =
     "one URL cannot name a Sentinel group: write --sentinel redis://a:26379,redis://b:26379 "
     "--sentinel-master NAME, or see docs/sentinel.md";
 
+// Returns why ParseUrl refuses `url`, for a text that may have a secret in any place.
+std::string UnquotedUrlProblem(std::string_view url);
+
 std::optional<std::string> PercentDecode(std::string_view text);
 // Encodes all characters but letters, digits, "-._~" and those in `plain`.
 std::string PercentEncode(std::string_view text, std::string_view plain = "");

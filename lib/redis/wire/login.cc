@@ -249,7 +249,8 @@ LinkLogin::State LinkLogin::Advance(core::TimePoint now, core::TimePoint deadlin
     problem_ = {passes ? Vote::kDown : Vote::kDenied,
                 (again ? problem_.reason + ", and no new password is available: "
                        : "no password is available: ") +
-                    core::Printable(core::ToStd(error.message()), kMaxProviderErrorBytes)};
+                    core::Printable(core::ToStd(error.message()), kMaxProviderErrorBytes),
+                again ? problem_.cause : NodeCause::kOther};
     return Refuse(now);
   }
   if (again && **answer == refused_) return Refuse(now);

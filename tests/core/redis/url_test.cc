@@ -1,5 +1,6 @@
 // URLs of servers behind a host: every form, every mistake, and no password in any message.
 #include "core/suite.h"
+#include "redis/core/url_query.h"
 
 namespace holdfast::core::url_test {
 namespace {
@@ -49,6 +50,8 @@ TEST(UrlTest, ReadsIpv6InBrackets) {
   EXPECT_THAT(ParseUrl("redis://[]:1"), IsRefusedFor("no IPv6 address"));
   EXPECT_THAT(ParseUrl("redis://[a]:1"), IsRefusedFor("no IPv6 address between '[' and ']'"));
   EXPECT_THAT(ParseUrl("redis://[::1]6380"), IsRefusedFor("'6380' behind the host"));
+  EXPECT_EQ(core::UnquotedUrlProblem("redis://[::1]6380"), "not a valid address");
+  EXPECT_EQ(core::UnquotedUrlProblem("redis://[::1"), "'[' without ']'");
   EXPECT_THAT(ParseUrl("redis://::1"), Not(IsOk()));
 }
 

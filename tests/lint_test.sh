@@ -27,6 +27,9 @@ commit
 expect 'without a record' 'a.cc a.h b.cc c.cc'
 record
 expect 'after a record' ''
+echo '// A remark.' >>lib/a.cc
+echo '// NOLINTNEXTLINE' >>lib/b.cc
+expect 'after new comments' 'b.cc'
 
 for file in a.h b.cc; do echo >>"lib/$file" && commit; done
 expect 'after two commits' 'a.h b.cc'

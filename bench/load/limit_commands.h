@@ -12,9 +12,9 @@ namespace holdfast::bench {
 
 inline constexpr std::size_t kPassSize = 16;  // Unix time in µs, as a guard has it.
 
-// The encoded parts of a call. A joined call (docs/protocol.md, Joined calls) has the first call's
-// head and arguments, the keys of all calls, and the other calls' own arguments. A plain command
-// is never joined, and `arguments` holds all of it.
+// The encoded parts of a call. A joined call (docs/internals/locks.md, Joined calls) has the first
+// call's head and arguments, the keys of all calls, and the other calls' own arguments. A plain
+// command is never joined, and `arguments` holds all of it.
 struct LimitCommand {
   std::string_view script;
   std::string keys;

@@ -290,8 +290,8 @@ class Client {
   //   Nodes that could not be reached keep the old configuration.
   // Time: up to the command timeout. On a single cluster with several `groups`, or with `seats`
   //   other than 3, up to twice that.
-  // Limits: the `seats` and `groups` of a cluster cannot be changed like this (docs/protocol.md,
-  //   Clusters).
+  // Limits: the `seats` and `groups` of a cluster cannot be changed like this
+  //   (docs/internals/failover.md, Clusters).
   template <ASIO_COMPLETION_TOKEN_FOR(void(absl::StatusOr<std::vector<NodeStatus>>))
                 CompletionToken>
   auto Reconfigure(CompletionToken&& completion_token) const;

@@ -49,7 +49,7 @@ enum class Vote : std::uint8_t {
   kDenied,    // The server refuses the credentials, or the user lacks ACL permissions.
   kError,     // The server answered with another error.
   // The node is connected, but does not vote yet: it may have forgotten locks that are still held
-  // (docs/protocol.md, Admission).
+  // (docs/internals/locks.md, Admission).
   kQuarantined,
   // The node must not vote: it has another configuration, is a replica, or is a server that already
   // votes under another name.

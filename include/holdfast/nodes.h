@@ -29,7 +29,7 @@ struct NodeStatus {
   // Why the node is not ready: "started 3 s ago without durable locks, votes in 27 s".
   std::string reason;
   // The time until the node votes, if it only has to wait: a node that may have forgotten locks
-  // waits until these have expired (docs/protocol.md, Admission).
+  // waits until these have expired (docs/internals/locks.md, Admission).
   std::optional<std::chrono::milliseconds> votes_in;
   // A problem that does not keep the node from voting, such as an eviction policy.
   std::string warning;

@@ -26,8 +26,8 @@ class Connector;
 }
 
 // A lock with queued waiters goes from one holder to the next, so a client that polls never finds
-// it free. For such clients, the queue can pause for 300 ms every 9 s (docs/protocol.md, Polling
-// clients).
+// it free. For such clients, the queue can pause for 300 ms every 9 s (docs/internals/locks.md,
+// Polling clients).
 enum class PauseForPollers : std::uint8_t {
   // Pauses on evidence of such a client: a Holdfast client has polled for the lock, another library
   // was seen holding it, `key_prefix` is empty, or an earlier release has used the server.
@@ -54,7 +54,7 @@ struct PrefixCheck {
 // These options must be the same in all clients of the same nodes: `nodes`, `clusters`, the names
 // of `sentinel_groups`, `seats`, `groups`, `tolerate_forgetful`, `max_ttl` and `membership`.
 // (Clients of one cluster may name different nodes of it.) The nodes store these options, and
-// refuse a client that is configured otherwise (docs/protocol.md, Admission).
+// refuse a client that is configured otherwise (docs/internals/locks.md, Admission).
 //
 // `key_prefix` must be the same as well, because with two prefixes one name is two locks. The nodes
 // only report a difference (`prefix_check`). `drift_factor` should be the same.
@@ -68,7 +68,7 @@ struct ClientOptions {
   // reachable, to find the others.
   //
   // A single cluster without other voters votes by its `seats`. Otherwise each cluster has one
-  // vote, like each of `nodes`. See docs/protocol.md, Clusters.
+  // vote, like each of `nodes`. See docs/internals/failover.md, Clusters.
   //
   // The user, the password and TLS in the URLs apply to all nodes of the cluster, so all URLs of a
   // cluster should have the same. The nodes are reached at the addresses that the cluster
@@ -243,8 +243,8 @@ enum class Missed : std::uint8_t {
 };
 
 // A planned run of a job that many machines start but only one machine may run. The nodes remember
-// the instants for which each job has run (docs/protocol.md, Once per firing). To run a function
-// this way, see holdfast/sync/run_once.h.
+// the instants for which each job has run (docs/internals/jobs.md, Once per firing). To run a
+// function this way, see holdfast/sync/run_once.h.
 //
 // Acquire fails with IsAlreadyRun in these cases:
 //   - A caller already got the lock for this instant or a later one.
@@ -256,7 +256,7 @@ struct Firing {
 
   // The planned time or the start time of the run, at most 31 days ago and 1 s ahead.
   // A node that may have lost data does not vote on instants up to the start of its quarantine plus
-  // `apart` and 2 s, because it may have forgotten that run (docs/protocol.md, J3).
+  // `apart` and 2 s, because it may have forgotten that run (docs/internals/jobs.md, J3).
   Time instant{};
 
   // If machines start a job by their own clocks, their instants differ. Instants that differ by

@@ -1,4 +1,5 @@
-// The record of a job: the facts that nodes and schedulers merge (docs/protocol.md, Job records).
+// The record of a job: the facts that nodes and schedulers merge (docs/internals/jobs.md, Job
+// records).
 #ifndef HOLDFAST_JOBS_JOB_STATE_H_
 #define HOLDFAST_JOBS_JOB_STATE_H_
 

@@ -1,5 +1,5 @@
 // ScheduledJob: one scheduler's copy of a job's record, and its part in registering the schedule
-// and in giving each scheduled time an outcome (docs/protocol.md, Job records).
+// and in giving each scheduled time an outcome (docs/internals/jobs.md, Job records).
 #ifndef HOLDFAST_JOBS_SCHEDULED_JOB_H_
 #define HOLDFAST_JOBS_SCHEDULED_JOB_H_
 

@@ -1,6 +1,6 @@
 // A master is cut off from its replicas, with some clients on its side, and a replica is promoted.
-// The servers keep rule F1 of docs/protocol.md, so no lock may have two holders. Each round has new
-// servers and one fail-over.
+// The servers keep rule F1 of docs/internals/failover.md, so no lock may have two holders. Each
+// round has new servers and one fail-over.
 //
 //   chaos replicas SERVERS SECONDS [--seed S]
 //

@@ -1,5 +1,5 @@
 // Why each attempt has a nonce of its own, and each node one ordered stream of requests (rules 4
-// and 5 of docs/protocol.md): a model to be searched. One client tries twice to take a lock,
+// and 5 of docs/internals/locks.md): a model to be searched. One client tries twice to take a lock,
 // another one once, on three nodes with a quorum of two. No key ever expires here, and any attempt
 // may be given up at any time.
 //

@@ -1,6 +1,6 @@
-// The protocol of fencing tokens (rule 3 of docs/protocol.md) on three nodes with a quorum of
-// two, as a model to be searched: a few attempts to take one lock, no clocks, requests and answers
-// that are late, in any order, lost or executed twice, and keys that vanish at any moment.
+// The protocol of fencing tokens (rule 3 of docs/internals/locks.md) on three nodes with a quorum
+// of two, as a model to be searched: a few attempts to take one lock, no clocks, requests and
+// answers that are late, in any order, lost or executed twice, and keys that vanish at any moment.
 //
 // Invariants:
 //   TokensDiffer       no two acquisitions are given one token

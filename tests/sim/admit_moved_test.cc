@@ -1,5 +1,5 @@
 // Tests the admission of a server whose address has moved, whose data has gone back, or which has
-// evicted keys, and the list of key prefixes (docs/protocol.md, Admission).
+// evicted keys, and the list of key prefixes (docs/internals/locks.md, Admission).
 #include "lock/core/nodes/prefixes.h"
 #include "sim/suite.h"
 

@@ -1,5 +1,5 @@
-// Tests the quarantine of a server that has replaced a master (docs/protocol.md, F2, F4 and F5),
-// and of a restarted Redis 8.
+// Tests the quarantine of a server that has replaced a master (docs/internals/failover.md, F2, F4
+// and F5), and of a restarted Redis 8.
 #include "sim/suite.h"
 
 namespace holdfast::core::admit_replaced_test {

@@ -1,4 +1,4 @@
-// What a node checks of repairs (docs/protocol.md, Repair).
+// What a node checks of repairs (docs/internals/locks.md, Repair).
 #include "key_watch.h"
 
 namespace holdfast::core {

@@ -265,8 +265,8 @@ void ModelUser::CheckKept() {
 
 void ModelUser::Release() {
   if (stage_.trace.on()) Say("releases " + Joined(names_));
-  // An expired lock is not undone, because its keys expire too (docs/protocol.md rule 7). A lock is
-  // undone if it was lost before expiry or may have been extended too late.
+  // An expired lock is not undone, because its keys expire too (docs/internals/locks.md rule 7). A
+  // lock is undone if it was lost before expiry or may have been extended too late.
   const bool over = lost_ || client_.now() >= lost_at_;
   const bool swept = !options_.auto_extend && (extended_ || client_.now() < valid_until_);
   if (over && !swept) client_.keys().LetExpire(engine().token(id_));

@@ -1,4 +1,4 @@
-// Deliberate faults, one for each rule of docs/protocol.md, which prove that the checks can fail. A
+// Deliberate faults, one for each rule in docs/internals, which prove that the checks can fail. A
 // program that links holdfast_core_mutants can switch the faults on at run time.
 #ifndef HOLDFAST_TESTS_SIM_MUTANTS_H_
 #define HOLDFAST_TESTS_SIM_MUTANTS_H_

@@ -62,7 +62,7 @@ struct Stage {
   // Whether the nodes guarantee that later tokens for `name` exceed `token`. The guarantee is lost
   // if no node knows the token. The guarantee is also lost if a quorum of nodes are new and do not
   // know the token, because such nodes may vouch for each other, as at a first start
-  // (docs/protocol.md, Admission).
+  // (docs/internals/locks.md, Admission).
   bool IsKnown(std::string_view name, std::int64_t token) const;
   // Restarts the token history if the nodes have lost too much data.
   void LookAtTokens();

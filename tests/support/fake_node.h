@@ -14,7 +14,7 @@ std::string NameOf(const Argv& argv);
 inline const std::string& KeyOf(const Argv& argv) { return argv.at(4); }
 inline const std::string& NonceOf(const Argv& argv) { return argv.at(3 + std::stoul(argv.at(2))); }
 
-// Splits a joined script call (docs/protocol.md, Joined calls) into the individual calls.
+// Splits a joined script call (docs/internals/locks.md, Joined calls) into the individual calls.
 std::vector<Argv> CallsOf(const Argv& argv);
 
 // Keys never expire here; time is not what these tests are about.

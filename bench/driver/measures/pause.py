@@ -10,7 +10,7 @@ from driver.options import Bench
 from driver.servers import Servers, ask
 from driver.workers import Workers
 
-# A queue pauses for 300 ms in each period (docs/protocol.md, Polling clients).
+# A queue pauses for 300 ms in each period (docs/internals/locks.md, Polling clients).
 PERIOD_S = 9
 PAUSE_S = 0.32
 MOST_PERIODS = 1.11  # The longest wait of a polling client.

@@ -9,7 +9,7 @@
 //
 // All machines run this program, and one of them runs each job each time. The program `holdfast
 // schedule` does the same for commands, and holdfast/co_scheduler.h for coroutines.
-// docs/protocol.md, Job records, has the rules.
+// docs/internals/jobs.md, Job records, has the rules.
 #ifndef HOLDFAST_SYNC_SCHEDULER_H_
 #define HOLDFAST_SYNC_SCHEDULER_H_
 

@@ -23,14 +23,14 @@ inline constexpr std::string_view kJobPrefix = "holdfast:job:";
 // How long a node remembers the runs of a job. Much earlier, instants are too old to run.
 inline constexpr milliseconds kRunsRetention = std::chrono::hours(24 * 400);
 
-// The keys of queues, which the scripts make (docs/protocol.md, Queues).
+// The keys of queues, which the scripts make (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";
 inline constexpr std::string_view kWayPrefix = "holdfast:way:";
 inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";
 inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";  // Tombstones (R9).
 
-// The scripts make these keys, too (docs/protocol.md, Several holders).
+// The scripts make these keys, too (docs/internals/locks.md, Several holders).
 inline constexpr std::string_view kLimitPrefix = "holdfast:limit:";
 inline constexpr std::string_view kWantedPrefix = "holdfast:wanted:";
 

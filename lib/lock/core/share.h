@@ -1,5 +1,5 @@
-// Leases that hold their lock together with others: readers and permits (docs/protocol.md, Several
-// holders).
+// Leases that hold their lock together with others: readers and permits (docs/internals/locks.md,
+// Several holders).
 #ifndef HOLDFAST_LOCK_CORE_SHARE_H_
 #define HOLDFAST_LOCK_CORE_SHARE_H_
 

@@ -19,7 +19,7 @@ struct Script {
   std::string_view text;
 };
 
-// Limits of one joined call (docs/protocol.md, Joined calls). A larger call would keep other
+// Limits of one joined call (docs/internals/locks.md, Joined calls). A larger call would keep other
 // clients of the server waiting, and its answers could exceed ReplyLimits.
 inline constexpr std::size_t kMostJoinedCalls = 64;
 inline constexpr std::size_t kMostJoinedKeys = 256;

@@ -1,4 +1,5 @@
-// What Sentinels say about a group, and which master they agree on (docs/protocol.md, F6).
+// What Sentinels say about a group, and which master they agree on (docs/internals/failover.md,
+// F6).
 #ifndef HOLDFAST_REDIS_CORE_SENTINEL_H_
 #define HOLDFAST_REDIS_CORE_SENTINEL_H_
 

@@ -1,4 +1,4 @@
-// Acquisitions, rule by rule (docs/protocol.md).
+// Acquisitions, rule by rule (docs/internals/locks.md).
 #include "core/suite.h"
 
 namespace holdfast::core::acquire_test {

@@ -1,4 +1,4 @@
-// When a quarantine ends, and above which counter the node then grants (docs/protocol.md,
+// When a quarantine ends, and above which counter the node then grants (docs/internals/locks.md,
 // Admission).
 #include "core/lock/admission_harness.h"
 

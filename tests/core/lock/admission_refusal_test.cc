@@ -1,5 +1,5 @@
 // Nodes that must not vote, those that lost their data, and how a configuration is replaced
-// (docs/protocol.md, Admission).
+// (docs/internals/locks.md, Admission).
 #include "core/lock/admission_harness.h"
 
 namespace holdfast::core::admission_refusal_test {

@@ -1,4 +1,4 @@
-// Masters with replicas (docs/protocol.md, F1 to F4), and servers with I/O threads.
+// Masters with replicas (docs/internals/failover.md, F1 to F4), and servers with I/O threads.
 #include "core/lock/admission_harness.h"
 
 namespace holdfast::core::admission_replicas_test {

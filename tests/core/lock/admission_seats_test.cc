@@ -1,5 +1,5 @@
 // Seats of a cluster: what their servers are asked, when they are trusted, and in which words they
-// are refused (docs/protocol.md, Clusters).
+// are refused (docs/internals/failover.md, Clusters).
 #include "core/lock/seat_harness.h"
 
 namespace holdfast::core::admission_seats_test {

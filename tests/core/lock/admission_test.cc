@@ -1,5 +1,5 @@
-// What a node is asked on each connection, and where it stands by its answer (docs/protocol.md,
-// Admission).
+// What a node is asked on each connection, and where it stands by its answer
+// (docs/internals/locks.md, Admission).
 #include "core/lock/admission_harness.h"
 
 namespace holdfast::core::admission_test {

@@ -1,4 +1,4 @@
-// Locks taken over by their token (docs/protocol.md, rule 6).
+// Locks taken over by their token (docs/internals/locks.md, rule 6).
 #include "core/suite.h"
 
 namespace holdfast::core::attach_test {

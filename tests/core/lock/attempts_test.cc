@@ -1,5 +1,5 @@
-// Attempt after attempt: each undone before the next, none sent twice (docs/protocol.md, rules
-// 4 and 5).
+// Attempt after attempt: each undone before the next, none sent twice (docs/internals/locks.md,
+// rules 4 and 5).
 #include "core/suite.h"
 
 namespace holdfast::core::attempts_test {

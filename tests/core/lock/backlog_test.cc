@@ -1,5 +1,5 @@
 // A node that answers nothing gets no further locks to carry out, as long as the others are enough
-// (docs/protocol.md, rule 5).
+// (docs/internals/locks.md, rule 5).
 #include "lock/core/nodes/backlog.h"
 
 #include "core/suite.h"

@@ -1,4 +1,4 @@
-// The engine asks only admitted nodes for votes (docs/protocol.md, Admission).
+// The engine asks only admitted nodes for votes (docs/internals/locks.md, Admission).
 #include "core/suite.h"
 
 namespace holdfast::core::engine_admission_test {

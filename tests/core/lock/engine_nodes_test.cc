@@ -1,5 +1,5 @@
-// The engine reports how the nodes stand, and replaces their configuration (docs/protocol.md,
-// Admission).
+// The engine reports how the nodes stand, and replaces their configuration
+// (docs/internals/locks.md, Admission).
 #include "core/suite.h"
 
 namespace holdfast::core::engine_nodes_test {

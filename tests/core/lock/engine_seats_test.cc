@@ -1,5 +1,5 @@
 // Seats of a cluster as the engine uses them: their keys, their witnesses, and redirections as
-// votes (docs/protocol.md, Clusters).
+// votes (docs/internals/failover.md, Clusters).
 #include "core/suite.h"
 
 namespace holdfast::core::engine_seats_test {

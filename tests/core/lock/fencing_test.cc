@@ -1,4 +1,4 @@
-// Fencing tokens that are final in one round trip (docs/protocol.md, rule 3).
+// Fencing tokens that are final in one round trip (docs/internals/locks.md, rule 3).
 #include "core/suite.h"
 
 namespace holdfast::core::fencing_test {

@@ -1,4 +1,4 @@
-// Fencing tokens that the nodes do not agree on at once (docs/protocol.md, rule 3).
+// Fencing tokens that the nodes do not agree on at once (docs/internals/locks.md, rule 3).
 #include "core/suite.h"
 
 namespace holdfast::core::finalise_test {

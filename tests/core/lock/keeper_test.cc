@@ -1,4 +1,4 @@
-// Automatic extension (docs/protocol.md, rule 6).
+// Automatic extension (docs/internals/locks.md, rule 6).
 #include "core/suite.h"
 
 namespace holdfast::core::keeper_test {

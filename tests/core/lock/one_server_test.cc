@@ -1,5 +1,5 @@
 // One server under two names: what it granted under one never counts together with what it does
-// under the other (docs/protocol.md, Admission).
+// under the other (docs/internals/locks.md, Admission).
 #include "core/suite.h"
 
 namespace holdfast::core::one_server_test {

@@ -1,4 +1,4 @@
-// The number of permits that the nodes remember (docs/protocol.md, S6).
+// The number of permits that the nodes remember (docs/internals/locks.md, S6).
 #include "core/suite.h"
 
 namespace holdfast::core::permit_limit_test {

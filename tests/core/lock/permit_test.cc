@@ -1,4 +1,4 @@
-// Permits of callers that do not queue (docs/protocol.md, S4 and S5).
+// Permits of callers that do not queue (docs/internals/locks.md, S4 and S5).
 #include "core/suite.h"
 
 namespace holdfast::core::permit_test {

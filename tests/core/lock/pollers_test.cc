@@ -1,4 +1,4 @@
-// When a release offers the pause for polling clients (docs/protocol.md, Polling clients).
+// When a release offers the pause for polling clients (docs/internals/locks.md, Polling clients).
 #include "core/suite.h"
 
 namespace holdfast::core::pollers_test {

@@ -1,4 +1,4 @@
-// Waiting in the queue of a lock (docs/protocol.md, Queues).
+// Waiting in the queue of a lock (docs/internals/locks.md, Queues).
 #include "core/suite.h"
 
 namespace holdfast::core::queue_test {

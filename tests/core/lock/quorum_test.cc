@@ -1,4 +1,4 @@
-// Counting votes (docs/protocol.md, rules 2 and 8).
+// Counting votes (docs/internals/locks.md, rules 2 and 8).
 #include "lock/core/nodes/quorum.h"
 
 #include "core/suite.h"

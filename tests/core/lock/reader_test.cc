@@ -1,4 +1,5 @@
-// Readers, the writers that wait for them, and downgrades (docs/protocol.md, S1 to S3 and S7).
+// Readers, the writers that wait for them, and downgrades (docs/internals/locks.md, S1 to S3 and
+// S7).
 #include "core/suite.h"
 
 namespace holdfast::core::reader_test {

@@ -1,4 +1,4 @@
-// The end of a lock (docs/protocol.md, rules 4 and 7).
+// The end of a lock (docs/internals/locks.md, rules 4 and 7).
 #include "core/suite.h"
 
 namespace holdfast::core::release_test {

@@ -1,4 +1,4 @@
-// A holder puts its keys on nodes that lack them (docs/protocol.md, Repair).
+// A holder puts its keys on nodes that lack them (docs/internals/locks.md, Repair).
 #include "core/suite.h"
 
 namespace holdfast::core::repair_test {

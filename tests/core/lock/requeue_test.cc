@@ -1,5 +1,5 @@
-// When a waiting call makes its attempt again, and what that attempt replaces (docs/protocol.md,
-// Queues).
+// When a waiting call makes its attempt again, and what that attempt replaces
+// (docs/internals/locks.md, Queues).
 #include "core/suite.h"
 
 namespace holdfast::core::requeue_test {

@@ -1,4 +1,4 @@
-// Readers and permits in the queue of a lock (docs/protocol.md, S3 to S6).
+// Readers and permits in the queue of a lock (docs/internals/locks.md, S3 to S6).
 #include "core/suite.h"
 
 namespace holdfast::core::share_queue_test {

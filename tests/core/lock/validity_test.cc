@@ -1,4 +1,4 @@
-// Held locks: valid, extended, lost (docs/protocol.md, rules 1 and 6).
+// Held locks: valid, extended, lost (docs/internals/locks.md, rules 1 and 6).
 #include "lock/core/engine/validity.h"
 
 #include "core/suite.h"

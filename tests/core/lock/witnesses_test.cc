@@ -1,4 +1,5 @@
-// The three seats of which two say how their cluster is set up (docs/protocol.md, Clusters).
+// The three seats of which two say how their cluster is set up (docs/internals/failover.md,
+// Clusters).
 #include "core/lock/seat_harness.h"
 
 namespace holdfast::core::witnesses_test {

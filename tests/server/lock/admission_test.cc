@@ -1,4 +1,4 @@
-// Nodes that may have forgotten locks (docs/protocol.md, Admission).
+// Nodes that may have forgotten locks (docs/internals/locks.md, Admission).
 #include "server/suite.h"
 
 namespace holdfast::testing::admission_test {

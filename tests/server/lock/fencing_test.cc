@@ -1,4 +1,4 @@
-// Fencing tokens on real servers (docs/protocol.md rule 3).
+// Fencing tokens on real servers (docs/internals/locks.md rule 3).
 #include "server/suite.h"
 
 namespace holdfast::testing::fencing_test {

@@ -1,4 +1,5 @@
-// Nodes that must not vote for this client, and how they are told (docs/protocol.md, Admission).
+// Nodes that must not vote for this client, and how they are told (docs/internals/locks.md,
+// Admission).
 #include "server/suite.h"
 
 namespace holdfast::testing::refusal_test {

@@ -1,4 +1,5 @@
-// Clients that poll get a lock whose queue never empties (docs/protocol.md, Polling clients).
+// Clients that poll get a lock whose queue never empties (docs/internals/locks.md, Polling
+// clients).
 #include "server/lock/script_node.h"
 #include "server/suite.h"
 

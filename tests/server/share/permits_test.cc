@@ -1,4 +1,4 @@
-// Permits (docs/protocol.md, S4 to S6).
+// Permits (docs/internals/locks.md, S4 to S6).
 #include "holdfast/semaphore.h"
 #include "server/lock/cluster_locks.h"
 #include "server/share/harness.h"

@@ -1,4 +1,4 @@
-// Shared locks (docs/protocol.md, S1 to S3 and S7).
+// Shared locks (docs/internals/locks.md, S1 to S3 and S7).
 #include <shared_mutex>
 
 #include "holdfast/shared_mutex.h"

@@ -1,5 +1,5 @@
-// Acquirer: makes attempts at a lock until one succeeds or the time is over (docs/protocol.md,
-// rules 1 to 5). The parts below return a Next, and Act() carries it out.
+// Acquirer: makes attempts at a lock until one succeeds or the time is over
+// (docs/internals/locks.md, rules 1 to 5). The parts below return a Next, and Act() carries it out.
 // Owns: the pool of acquisitions, the Progress of each, and the fences of leases.
 // Calls: all parts below it but Queries.
 // Invariants:

@@ -1,5 +1,6 @@
-// Engine: the lock protocol of one client (docs/protocol.md), without any I/O.
-// Owns: the parts (docs/architecture.md, The engine). It only passes events and calls on to them.
+// Engine: the lock protocol of one client (docs/internals/locks.md), without any I/O.
+// Owns: the parts (docs/internals/architecture.md, The engine). It only passes events and calls on
+// to them.
 // Calls: all parts.
 // Invariant: only Judge() frees rounds, and no part calls it.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ENGINE_H_
@@ -45,7 +46,7 @@ class Engine {
   void OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
-  // Whether an earlier release of Holdfast may use the node (docs/protocol.md, Q3).
+  // Whether an earlier release of Holdfast may use the node (docs/internals/locks.md, Q3).
   void OnEarlierRelease(int node, bool found) { nodes_.SetEarlierRelease(node, found); }
 
   // Only for speed: loads the records for upcoming replies of a joined call into the CPU cache.
@@ -62,7 +63,7 @@ class Engine {
   }
 
   // Whether there are requests to send, or rounds to judge. SendPending() should follow soon. The
-  // requests of all calls before it can be sent together (docs/protocol.md, Joined calls).
+  // requests of all calls before it can be sent together (docs/internals/locks.md, Joined calls).
   bool has_pending() const { return rounds_.has_pending(); }
   void SendPending(TimePoint now);
 

@@ -1,4 +1,5 @@
-// Extensions: prolongs leases, for a caller or automatically (docs/protocol.md, rules 6 and 9).
+// Extensions: prolongs leases, for a caller or automatically (docs/internals/locks.md, rules 6 and
+// 9).
 // Owns: each lease's Renewal, and the timers of automatic extension.
 // Calls: Leases, Rounds, NodeTable.
 // Invariants: it judges and cancels only rounds of the kind kExtend. A failed extension releases

@@ -1,4 +1,4 @@
-// JobMarks: makes sure that only one host starts a scheduled run (docs/protocol.md, Once per
+// JobMarks: makes sure that only one host starts a scheduled run (docs/internals/jobs.md, Once per
 // firing). An attempt at the lock of a job also marks the run on a quorum.
 // Owns: each acquisition's JobCheck, each lease's LeaseJob, each round's JobVotes.
 // Calls: Releases, Leases, Rounds.

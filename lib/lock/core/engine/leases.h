@@ -1,4 +1,4 @@
-// Leases: whether a lock is held, and until when (docs/protocol.md, rules 1 and 6).
+// Leases: whether a lock is held, and until when (docs/internals/locks.md, rules 1 and 6).
 // Owns: the pool of leases; the phase, validity and loss timer of each; the index of queued leases
 //   by nonce.
 // Calls: NodeTable. It sends no request.

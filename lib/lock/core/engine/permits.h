@@ -1,4 +1,4 @@
-// Permits: what readers and permits need beyond exclusive locks (docs/protocol.md, Several
+// Permits: what readers and permits need beyond exclusive locks (docs/internals/locks.md, Several
 // holders). Above all, a quorum of nodes must grant a permit the same slot.
 // Owns: each acquisition's SlotChoice, each lease's Share, each round's `slots`.
 // Calls: Extensions, Leases, Rounds.

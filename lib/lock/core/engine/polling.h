@@ -1,4 +1,4 @@
-// When a queued call repeats its attempt without a notification (docs/protocol.md, Queues).
+// When a queued call repeats its attempt without a notification (docs/internals/locks.md, Queues).
 // Owns: the times in each acquisition's QueuePlace. WaitQueue sets the timers.
 // `names` is the number of names for which the client waits.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_

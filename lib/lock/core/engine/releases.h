@@ -1,4 +1,4 @@
-// Releases: ends leases and deletes their keys (docs/protocol.md, rules 4 and 7).
+// Releases: ends leases and deletes their keys (docs/internals/locks.md, rules 4 and 7).
 // Owns: no state. Rounds repeats a release until the nodes confirm it.
 // Calls: Extensions, Leases, Rounds, NodeTable.
 // Invariant: a lease has ended before its release is sent, unless it is unlocked.

@@ -1,4 +1,5 @@
-// Repairs: puts the keys of a held lock on voting nodes that lack them (docs/protocol.md, Repair).
+// Repairs: puts the keys of a held lock on voting nodes that lack them (docs/internals/locks.md,
+// Repair).
 // Owns: each lease's Upkeep; the voters that it has last seen.
 // Calls: Extensions, Leases, Rounds, NodeTable.
 // Invariant: a repair follows an extension that a quorum has confirmed, and runs in the background.

@@ -1,5 +1,6 @@
 // The kinds of requests: one table of their properties, and the arguments of their scripts.
-// Owns no state, and calls no part. To add a kind, see docs/architecture.md, A new kind of request.
+// Owns no state, and calls no part. To add a kind, see docs/internals/architecture.md, A new kind
+// of request.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_REQUESTS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_REQUESTS_H_
 
@@ -66,7 +67,7 @@ struct KindRow {
   Audience audience;
   Resend resend;
   Keys keys = kUntouched;
-  bool joined = false;  // See docs/protocol.md, Joined calls.
+  bool joined = false;  // See docs/internals/locks.md, Joined calls.
 
   bool sends_ttl() const { return keys == kCreates || keys == kProlongs; }
 };

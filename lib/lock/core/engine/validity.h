@@ -1,4 +1,4 @@
-// How long a lock is certain to be held (docs/protocol.md, rule 1).
+// How long a lock is certain to be held (docs/internals/locks.md, rule 1).
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_VALIDITY_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_VALIDITY_H_
 
@@ -25,7 +25,7 @@ nanoseconds LossMargin(milliseconds ttl);
 // another, and a server may be restarted. So this class counts runs: a run is the time of a server
 // from one start to the next. Runs are numbered in the order in which they were first seen. Only
 // runs that existed at the same moment count together, because these belong to different servers
-// (docs/protocol.md, Admission).
+// (docs/internals/locks.md, Admission).
 class Validity {
  public:
   // Removes all confirmations.

@@ -1,5 +1,5 @@
-// WaitQueue: waiting for a lock in its queue on the nodes (docs/protocol.md, Queues). A node that
-// has queued an attempt may grant the lock later, and then sends a notification.
+// WaitQueue: waiting for a lock in its queue on the nodes (docs/internals/locks.md, Queues). A node
+// that has queued an attempt may grant the lock later, and then sends a notification.
 // Owns: each acquisition's QueuePlace, each lease's QueueEntry, each round's QueueVotes; this
 //   client's waiters by name; the presence timer, and the timer of a queued acquisition.
 // Calls: the functions of polling.h, Permits, Releases, Leases, Rounds, NodeTable.

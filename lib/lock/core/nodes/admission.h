@@ -1,4 +1,4 @@
-// Decides which nodes may vote (docs/protocol.md, Admission).
+// Decides which nodes may vote (docs/internals/locks.md, Admission).
 #ifndef HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
 #define HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
 

@@ -16,8 +16,8 @@ namespace holdfast::core {
 // How often a guard is polled while its node cannot be opened yet, or fails to answer.
 inline constexpr milliseconds kGuardPoll{500};
 
-// The seats by which all clients of a cluster agree on its configuration (docs/protocol.md,
-// Clusters).
+// The seats by which all clients of a cluster agree on its configuration
+// (docs/internals/failover.md, Clusters).
 enum class Witnesses {
   kNone,       // There are no witnesses besides the nodes.
   kHere,       // The nodes are also the witnesses of other engines.

@@ -19,7 +19,7 @@
 namespace holdfast::core {
 
 // Support for services that spread their keys over several servers behind one address, and want all
-// keys of a script in one hash slot (docs/protocol.md, One slot).
+// keys of a script in one hash slot (docs/internals/failover.md, One slot).
 
 // The hash tag of all keys on such a service. It is the same for all clients.
 inline constexpr std::string_view kOneSlotTag = "{holdfast}";
@@ -55,7 +55,8 @@ struct Greeting {
   bool answers_early = false;
   // min-replicas-to-write; nullopt if the server does not show its configuration.
   std::optional<int> min_replicas = {};
-  // How long the server goes on writing after its replicas have left it (docs/protocol.md, F2).
+  // How long the server goes on writing after its replicas have left it
+  // (docs/internals/failover.md, F2).
   // 0 for a seat.
   milliseconds overlap{0};
   // Set by the connection if Sentinels have named the server.

@@ -282,7 +282,7 @@ void NodeConnection::OnErrorReply(std::string_view error) {
   }
   if (LacksReplicas(error)) io_.locator->Recheck();
   // The address of a demoted master may lead to another server by now. A service that has got a
-  // second shard needs other keys (docs/protocol.md, One slot).
+  // second shard needs other keys (docs/internals/failover.md, One slot).
   if (state_ == State::kReady && (ShowsReplica(error) || IsCrossSlot(error))) {
     RecordServerChange();
     EndSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/true);

@@ -20,7 +20,8 @@
 
 namespace holdfast::core {
 
-// Detects that the master of a seat or a Sentinel group is silent (docs/protocol.md, Clusters, F7).
+// Detects that the master of a seat or a Sentinel group is silent (docs/internals/failover.md,
+// Clusters, F7).
 // The time of the last sign of life is the time when a command was sent, not when its answer came:
 // the server ran at some time after the command was sent, while the answer may have waited in a
 // local buffer. After half a node timeout without a sign of life the server is stale, because

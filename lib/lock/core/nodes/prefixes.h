@@ -1,4 +1,4 @@
-// The key prefixes that a guard lists (docs/protocol.md, Key prefixes).
+// The key prefixes that a guard lists (docs/internals/locks.md, Key prefixes).
 #ifndef HOLDFAST_LOCK_CORE_NODES_PREFIXES_H_
 #define HOLDFAST_LOCK_CORE_NODES_PREFIXES_H_
 

@@ -1,4 +1,4 @@
-// Counts votes (docs/protocol.md, rules 2 and 8).
+// Counts votes (docs/internals/locks.md, rules 2 and 8).
 #ifndef HOLDFAST_LOCK_CORE_NODES_QUORUM_H_
 #define HOLDFAST_LOCK_CORE_NODES_QUORUM_H_
 

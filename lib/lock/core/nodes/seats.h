@@ -1,5 +1,5 @@
 // The seats of a Redis Cluster: fixed slots that vote, whichever server owns them
-// (docs/protocol.md, Clusters).
+// (docs/internals/failover.md, Clusters).
 #ifndef HOLDFAST_LOCK_CORE_NODES_SEATS_H_
 #define HOLDFAST_LOCK_CORE_NODES_SEATS_H_
 

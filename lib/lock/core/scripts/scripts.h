@@ -38,7 +38,7 @@ extern const Script kListScript;
 extern const Script kBreakScript;
 extern const Script kPurgeScript;
 
-// The key of a node's guard, which is about the node itself (docs/protocol.md, Admission).
+// The key of a node's guard, which is about the node itself (docs/internals/locks.md, Admission).
 inline constexpr std::string_view kGuardKey = "holdfast:guard";
 
 // Returns the key of the guard on a node whose keys start with `tag`. The tag is empty for a node

@@ -1,5 +1,9 @@
-"""Links between the pages, and the pages that the README lists."""
+"""Links between the pages, and the pages that the README lists.
+
+As a program, checks the installed manual in the given directory.
+"""
 import re
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -20,11 +24,15 @@ def faults(root: Path) -> Iterator[str]:
             if not target.exists() or link[2] and link[2] not in anchors_of(texts.get(target, "")):
                 line = text.count("\n", 0, link.start()) + 1
                 yield f"{page.relative_to(root)}:{line}: the link {link[0][1:]} has no target"
-    for page in sorted((root / "docs").glob("*.md")):
-        if f"(docs/{page.name})" not in texts[root / "README.md"]:
-            yield f"README.md has no link to docs/{page.name}"
+    for page in sorted((root / "docs").rglob("*.md")):
+        if f"({page.relative_to(root)})" not in texts[root / "README.md"]:
+            yield f"README.md has no link to {page.relative_to(root)}"
 
 
 def check(root: Path) -> None:
     if found := list(faults(root)):
         raise Wrong("\n".join(found))
+
+
+if __name__ == "__main__":
+    sys.exit("\n".join(faults(Path(sys.argv[1]).resolve())) or None)

@@ -1,4 +1,8 @@
-"""The library as a package of Conan 2, made from the checkout that this file is in."""
+"""The library as a package of Conan 2, made from the checkout that this file is in.
+
+After `conan create` (see docs/install.md), require `holdfast/[>=0.1]` in your recipe, and build
+your project with the same `compiler.cppstd`.
+"""
 
 import os
 import re

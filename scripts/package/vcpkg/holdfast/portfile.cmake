@@ -1,3 +1,11 @@
+# docs/install.md has the command. To get the program too, install 'holdfast[program]'.
+#
+# vcpkg does not detect changes in the checkout. After one, run `vcpkg remove holdfast` and install again.
+# --editable keeps vcpkg from reusing an old build from its binary cache.
+#
+# If your project has a vcpkg.json, add scripts/package/vcpkg to `overlay-ports` in vcpkg-configuration.json.
+# After a change in the checkout, delete vcpkg_installed and set VCPKG_BINARY_SOURCES=clear.
+
 # The sources are those of the checkout that this port is in.
 get_filename_component(SOURCE_PATH "${CURRENT_PORT_DIR}/../../../.." ABSOLUTE)
 

@@ -1,6 +1,6 @@
 // The C interface (C99), in libholdfast_c. docs/c.md has examples.
 //
-// Each client has a thread that renews its locks, whatever the program does. The library never
+// Each client has a thread that extends its locks, whatever the program does. The library never
 // calls back into the program: results are events in a queue, which has a file descriptor for event
 // loops. holdfast_acquire, holdfast_extend and holdfast_release block instead.
 //
@@ -11,6 +11,7 @@
 //   the same object. No function may be called from a signal handler.
 // fork(2): the parent keeps its locks. In the child, calls on the parent's clients and queues fail
 //   with HOLDFAST_OTHER, and the child may free them. The child must open its own client.
+// Memory: if the client's thread cannot allocate memory, the process is terminated.
 // Compatibility: later versions may add functions, error codes, event types, and fields at the end
 //   of holdfast_options. Ignore unknown events, and treat unknown codes as HOLDFAST_OTHER.
 #ifndef HOLDFAST_C_H_

@@ -201,7 +201,19 @@ class Cache {
   // Later writes win: if any process sets, removes or clears the key through a Cache while
   //   `compute` runs, or changes the expiry of its stale value, the computed value is returned but
   //   not stored. That includes a Remove of a missing key, and a Set whose condition is not met.
-  //   docs/cache.md lists the ACL permissions that this needs.
+  //   Of a program that writes to Redis directly, a SET is respected, but a DEL goes unnoticed.
+  // Claims: to detect writes, the call first creates the key KEY:holdfast-compute:XXXX, and for a
+  //   stale value also KEY:holdfast-refresh:XXXX, in the slot of the value. Each write deletes the
+  //   claim in the same round trip, and a script stores the value only if the claim still exists.
+  //   Scan and Clear do not report claims. After a crash, they expire within `lock_ttl` plus a
+  //   minute. While the slot migrates, the call waits, and stores nothing if the command times out.
+  // ACL permissions: +get +set +del +pexpire +eval +evalsha on all keys with the prefix. With
+  //   fewer, the value is still stored, but may overwrite some later writes:
+  //   - Without scripts: a write in the last round trip, or a direct write over a stale value.
+  //   - Without +del for the writer: a change of the ttl, or a Set of the same value. If scripts
+  //     are forbidden too, any Set over a stale value.
+  //   - Without access to the claims: as without +del, and a removed key may be created again.
+  //   Without +pexpire, the claim is not extended. If it expires, the value is not stored.
   // Lost lock: the value is returned but not stored, because another process may have stored a
   //   newer one.
   // Time: up to `wait`, plus the duration of `compute`, plus a few command timeouts. The call

@@ -50,7 +50,20 @@ struct CacheOptions {
   // Whether GetOrCompute returns the computed value when the cache's server or the lock is
   // unavailable, instead of an error. It then computes without the lock and without waiting, and
   // callers of one key in this cache and its copies share one computation. So all processes may
-  // compute the same value at once. docs/cache.md lists the cases.
+  // compute the same value at once.
+  //   - The cache's server is down or loading: nothing is stored. If it hangs, the call first waits
+  //     for one command timeout. If the key's master in a cluster is down, it waits for 500 ms.
+  //   - That server rejects writes (READONLY, NOREPLICAS, OOM): the call computes under the lock,
+  //     and stores nothing.
+  //   - Too many lock servers are down, reject writes or are in quarantine: only the process with
+  //     the first claim stores its value, unless the key was written. That needs +eval +evalsha.
+  //   - A server fails during the call: any wait ends within about a second.
+  //   - The client is making its first attempt to connect: the call waits for that attempt.
+  //   - A login, a certificate or the server list is wrong, or a lock server is a replica: the call
+  //     still fails. A wrong host or port looks like an outage, so alert on connection errors.
+  // Callers that share a computation get the same value or error; after `max_hold`, they compute
+  // for themselves. A write through this cache makes later callers start a new computation, but a
+  // write by another process does not.
   bool compute_when_unavailable = false;
 };
 

@@ -26,7 +26,7 @@
 // Limits: writes by other commands are not checked. All writers of a key must use the same lock,
 //   because the fences of two locks cannot be compared. Reads are not checked either: the previous
 //   holder can still write until your first write. If the new value depends on the old one, store
-//   your fence before you read (docs/library.md, Fencing tokens).
+//   your fence before you read (docs/guarantees.md, Fencing tokens).
 //
 // In SQL, the newest fence is a column, `fence bigint NOT NULL DEFAULT 0`, and the check is a
 // condition. If no row was updated, the fence is too old, or there is no such row:

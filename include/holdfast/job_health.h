@@ -5,7 +5,7 @@
 //   for (const JobProblem& problem : CheckJobs(list->jobs)) Alert(problem.job, problem.text);
 //
 // These functions send no requests, and any thread may call them. "Now" is `JobRecord::read_at`.
-// docs/job-alerts.md explains the rules.
+// docs/jobs.md, Alerts, explains the rules.
 #ifndef HOLDFAST_JOB_HEALTH_H_
 #define HOLDFAST_JOB_HEALTH_H_
 
@@ -98,7 +98,7 @@ std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& op
 std::vector<JobProblem> CheckJobs(const std::vector<JobRecord>& jobs,
                                   const JobCheckOptions& options = {});
 
-// Returns the gauges of docs/job-alerts.md for the same jobs as CheckJobs, in Prometheus' text
+// Returns the gauges, which alerts use, for the same jobs as CheckJobs, in Prometheus' text
 // exposition format. Retired jobs without a problem are left out. `labels` is as for PrometheusText
 // (holdfast/stats.h). In the label `job_name`, invalid UTF-8 and invisible characters other than
 // the newline become \xNN, and a literal \x becomes \x5cx.

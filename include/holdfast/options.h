@@ -195,7 +195,7 @@ struct ClientOptions {
   bool read_only = false;
 
   // Masters with replicas that Sentinels watch. Each group has one vote, like each of `nodes`, and
-  // grants no lock for some time after a fail-over (docs/sentinel.md). A group whose settings allow
+  // grants no lock for some time after a fail-over (docs/servers.md). A group whose settings allow
   // two holders is refused (IsMisconfigured). `node_filter` does not apply to groups.
   std::vector<SentinelGroup> sentinel_groups = {};
 

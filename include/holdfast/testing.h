@@ -35,6 +35,9 @@ namespace testing {
 // Threads: any member may be called from any thread, but not from a callback of a BlockingClient.
 // Limits: the nodes support locks, semaphores, jobs, leaders and administration, but not
 //   `Client::redis()` or caches. Other processes cannot reach the nodes, nor can a forked child.
+//   They simulate neither Redis Cluster nor Sentinel, and never restart or enter quarantine.
+// Safety: only a client that is created from options() uses them. No setting or server failure can
+//   make a production client do so.
 class InMemoryNodes {
  public:
   // Starts `count` nodes, 1 to 15. Pass the `options` of your program if it needs its own `max_ttl`
@@ -48,6 +51,7 @@ class InMemoryNodes {
 
   // Acquires a lock as another process would, whose `ClientOptions::owner` is `owner`. The lock is
   // held until the result is released or destroyed, whatever `how.auto_extend` says.
+  // Set `how.shared` for a reader, or `how.max_holders` for a permit.
   // Errors: those of `Client::Acquire`.
   absl::StatusOr<BlockingLock> Hold(const Names& names, std::string owner = "another process",
                                     AcquireOptions how = {}) const;
@@ -56,6 +60,8 @@ class InMemoryNodes {
   // holder finds that out at its next extension. Here `lost()` fires at once, on the calling
   // thread. Errors: kNotFound if nobody holds the lock. Those of `Client::Break`, such as
   // IsNoQuorum.
+  // To test the real delay, call PrepareBreak and Break on a second client instead.
+  // A Leader leads again at once, so check that its `GetStats().terms` has increased.
   absl::Status TakeAway(std::string_view name) const;
 
   // Stop makes a node unreachable, as a network failure does, and Restore ends that. A stopped node

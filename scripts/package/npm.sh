@@ -19,7 +19,7 @@ package=$work/package
 mkdir "$package"
 cp -RL "$build/bindings/native" "$package/native"
 cp "$root/LICENSE" "$package"
-cp "$root/docs/node.md" "$package/README.md"
+"$root/scripts/package/readme.sh" node >"$package/README.md"
 
 # nodelete: Node unloads an addon with its worker, but the library has a thread for all clients.
 # shellcheck disable=SC2016  # $ORIGIN is for the dynamic linker.

@@ -16,7 +16,7 @@ mkdir "$work/holdfast"
 cp "$root"/lib/bindings/python/holdfast/{*.py,py.typed} "$work/holdfast"
 cp -RL "$build/bindings/native" "$work/holdfast/native"
 cp "$root/lib/bindings/python/pyproject.toml" "$root/LICENSE" "$work"
-cp "$root/docs/python.md" "$work/README.md"
+"$root/scripts/package/readme.sh" python >"$work/README.md"
 "$build/bin/holdfast" --version | cut -d ' ' -f 2 >"$work/VERSION"
 glibc=$(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2 | cut -d . -f 1,2)
 printf '[bdist_wheel]\nplat_name = manylinux_%s_%s\n' "${glibc/./_}" "$(uname -m)" \

@@ -22,8 +22,6 @@ CHECKS = Checks({
         'EXPECT(config.ok()); EXPECT(config->locks.nodes.at(0) == "redis://a:6379");',
     "std::scoped_lock both(from, to);":
         'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));',
-    "holdfast::Atomize(*client, {.channel = \"orders\"":
-        'EXPECT(result.ok()); EXPECT(*result); EXPECT(!store.Write(42, 1));',
     "holdfast::SharedMutex prices(":
         'EXPECT(holdfast::IsHeldByOther(client->Acquire("prices", {.shared = true}).status()));',
     "holdfast::Semaphore encoders(":
@@ -38,8 +36,6 @@ CHECKS = Checks({
     "holdfast::RunOnce(": 'EXPECT(done.ok());',
     "holdfast::Leader leader(": 'EXPECT(ended.ok()); EXPECT(leader.term() == 0);',
     "lock->WaitLost(asio::use_awaitable));": 'EXPECT(imported.ok()); EXPECT(imports == 1);',
-    "holdfast::CoScheduler jobs(": 'EXPECT(ended.ok()); EXPECT(jobs.GetStats().size() == 1);',
-    "holdfast::CoLeader relay(": 'EXPECT(ended.ok()); EXPECT(relay.term() == 0);',
     "holdfast::FencedSetCommand(":
         'EXPECT(Ask(redis, "GET report") == text);'
         'EXPECT(Ask(redis, "GET report:fence") == std::to_string(lock->fence()));',
@@ -125,9 +121,6 @@ class Program:
                         f"tests/docs/reader.h:\n{output}")
 
     def run(self, world: World, block: Block) -> None:
-        if cmake.is_file(block):
-            cmake.expect_command(world, block)
-            return
         if "RunOnce(" in block.text:
             world.grow_old()
         if has_main(block):

@@ -89,6 +89,8 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
         return program.await_compiler
     if manifests.is_manifest(block):
         return manifests.run
+    if cmake.is_file(block):
+        return cmake.expect_command
     if cmake.is_command(block):
         return cmake.run_project
     if block.is_marked_as_not_run:
@@ -100,7 +102,7 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
     if shell.is_only(block, packagers.TOOLS):
         return packagers.run
     return {"sh": shell.run, "cpp": program.run, "yaml": program.run_config, "sql": sql.run,
-            "cmake": cmake.run, "console": console.run,
+            "cmake": cmake.run, "console": console.run, "jobs": check_jobs,
             "": unlabelled.run}.get(block.language, refuse)
 
 
@@ -179,6 +181,8 @@ def main() -> None:
     try:
         blocks, spans = read(ROOT)
         blocks = [block for block in blocks if not is_run_elsewhere(block)]
+        blocks += manifests.recipes(ROOT)
+        blocks += manifests.examples(ROOT, "jobs", "holdfast-jobs.yaml", "holdfast.crontab")
         if options.builds:
             passed = run_builds(blocks, scratch)
         else:

@@ -23,12 +23,7 @@ const EXAMPLES = {
       locks.using('open', { wait: 60_000 }, (lock) => lock.held)))).every(Boolean)`],
   'await using': [`${LOCKS} const order = 1, store = { write: (...all) => see(all[1]) };`,
     'seen[0] > 0'],
-  'account:1': [`${LOCKS} const request = new AbortController();
-    const transfer = see, readCatalog = see, render = see, ship = see;`, 'seen.length === 4'],
-  'lock.check()': [`${LOCKS} const rows = [1, 2], compute = see;`, 'seen.length === 2'],
   'runOnce': [`${LOCKS} const cleanUp = see;`, 'result.ran && !seen[0].aborted'],
-  'HeldError': [`${LOCKS} const runImport = see; await locks.acquire('import');`,
-    '/^\\S+ is importing/.test(seen[0])'],
   'SIGTERM': ['', 'process.listenerCount("SIGINT") + process.listenerCount("SIGTERM") === 2'],
   'alovaLocker': [`const cache = { get() {}, set() {}, remove() {}, clear() {} };
     const unprefixed = (await import('holdfast')).open({ nodes: urls, keyPrefix: '' });

@@ -1,6 +1,7 @@
 """Runs the code of README.md, docs/python.md and docs/examples/python."""
 import asyncio
 import re
+import subprocess
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
@@ -38,11 +39,6 @@ def check_token(page):
     assert used == [1]
 
 
-def check_transfer(page):
-    asyncio.run(page.transfer())
-    assert page.store == {"account:1": 90, "account:2": 110}
-
-
 def check_permit(page):
     assert page.store == {f"encoder:{page.permit.slot}": "busy"} and not page.permit.held
 
@@ -73,7 +69,7 @@ def check_job(page):
     assert not page.store
 
 
-CHECKS = {"def access_token": check_token, "def transfer": check_transfer, "permit =": check_permit,
+CHECKS = {"def access_token": check_token, "permit =": check_permit,
           "def lead": check_leader, "def restock": check_atomize, "def nightly_report": check_job}
 
 
@@ -96,6 +92,15 @@ def test_readme(capsys):
                         re.MULTILINE | re.DOTALL)
     exec(code, {})
     assert re.fullmatch(r"locked, fencing token [1-9]\d*\n", capsys.readouterr().out)
+
+
+@pytest.mark.parametrize("package", ["node", "python"])
+def test_links_of_a_package_stay_inside_its_readme(package):
+    text = subprocess.check_output([ROOT / "scripts/package/readme.sh", package], encoding="utf-8")
+    anchors = {"#" + heading.lower().replace(" ", "-")
+               for heading in re.findall(r"^#+ (.*)$", text, re.MULTILINE)}
+    links = set(re.findall(r"\]\((?!https:)([^)]*)\)", text))
+    assert "#options" in links and links <= anchors
 
 
 def check_schedulers(children):

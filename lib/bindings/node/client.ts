@@ -10,9 +10,13 @@ export type RunResult<T> = { ran: true, value: T } | { ran: false, reason: Error
 /** All times are in milliseconds. */
 export interface CommonOptions {
   ttl?: number; wait?: number; autoExtend?: boolean; maxHold?: number;
-  signal?: AbortSignal; detached?: boolean;
+  /** Cancels the wait, which rejects with `signal.reason`. Has no effect on a held lock. */
+  signal?: AbortSignal;
+  /** Turns off the deadlock check, for a task that the enclosing block does not await. */
+  detached?: boolean;
 }
 export type LockOptions = CommonOptions & { fair?: boolean, shared?: boolean, maxHolders?: number };
+/** `at` is the scheduled time: a Date, or milliseconds since 1970. */
 export type JobOptions = CommonOptions & { overlap?: 'skip' | 'queue' | 'allow' } &
   ({ at: Date | number, per?: number } | { at?: Date | number, per: number });
 type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptions, 'ttl'>];

@@ -1,4 +1,4 @@
-"""Distributed locks on Redis. A native thread renews them, even while Python is blocked."""
+"""Distributed locks on Redis. A native thread extends them, even while Python is blocked."""
 from ._client import Client
 from ._errors import (AlreadyRunError, CancelledError, DeadlockError, Error, HeldError,
                       InvalidArgumentError, LostError, MisconfiguredError, NoQuorumError,

@@ -19,7 +19,9 @@ class Client:
     """Connections to the lock servers, for all threads, event loops and forked children.
 
     `config` is a dict, or YAML or JSON text. Without `config` and `file`, the environment variables
-    apply. The constructor does not wait for the servers. Times are seconds or timedelta.
+    apply. The constructor does not wait for the servers. Times are seconds or timedelta,
+    but in `config` a bare number means milliseconds. Only a file may have a `passwordCommand`.
+    Unknown options and wrong types raise TypeError.
     """
 
     def __init__(self, config: Mapping[str, object] | str | None = None, *,
@@ -46,7 +48,10 @@ class Client:
     def run_once(self, name: str, *, at: datetime | float | None = None, per: Time | None = None,
                  overlap: Literal["skip", "queue", "allow"] | None = None, ttl: Time | None = None,
                  wait: Time | None = None, max_hold: Time | None = None) -> LockRequest:
-        """Describes a job's lock: one caller for each time enters, others get AlreadyRunError."""
+        """Describes a job's lock: one caller for each time enters, others get AlreadyRunError.
+
+        `at` is a datetime with a time zone, or seconds since 1970. The default is now.
+        """
         return LockRequest(self._session, names(name),
                            add_job(options(ttl, wait, max_hold), at, per, overlap))
 

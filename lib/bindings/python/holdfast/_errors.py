@@ -34,7 +34,7 @@ class AlreadyRunError(Error):
 
 
 class CancelledError(Error):
-    """The client was closed."""
+    """The client was closed. This is not asyncio.CancelledError."""
 
 
 class InvalidArgumentError(Error, ValueError):

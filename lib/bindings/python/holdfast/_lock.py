@@ -55,7 +55,12 @@ class Session:
 
 
 class Lock:
-    """A lock that was acquired. Any thread or task may use it."""
+    """A lock that was acquired. Any thread or task may use it.
+
+    `fences` maps each of `names` to its fencing token, and `fence` is that of the first name in
+    byte order. `slot` is the number of a permit, from 1, or None for other locks. Fencing tokens
+    increase only within a slot. For a job, `holdfast jobs` shows the `outcome` of `release`.
+    """
 
     fence: int  #: The fencing token. With several names, that of the first in byte order.
     fences: dict[str, int]  #: The fencing token of each name.
@@ -146,7 +151,7 @@ class Lock:
         except LostError as error:
             raise self._lost.error or error from None  # After `close`, only the event says why.
         except BaseException:
-            # If the release has not started, the lock would be renewed until `max_hold`.
+            # If the release has not started, the lock would be extended until `max_hold`.
             lib.holdfast_error_free(blocking.holdfast_release(*arguments))
             raise
 

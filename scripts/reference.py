@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates docs/reference, and the lists in the man page, from the help of a built program."""
+"""Generates docs/reference, and the lists in the man page, mostly from a program's help."""
 import argparse
 import re
 import subprocess
@@ -22,8 +22,8 @@ class Program:
         index = re.sub(r"(holdfast-nodes-)\d+", r"\1UID", self._help("index"))
         self._rows = [line.split("|", 6) for line in index.splitlines()]
 
-    def _help(self, topic: str) -> str:
-        return subprocess.check_output([self._path, "help", topic], text=True,
+    def _help(self, *topic: str) -> str:
+        return subprocess.check_output([self._path, "help", *topic], text=True,
                                        env={"XDG_RUNTIME_DIR": "$XDG_RUNTIME_DIR"})
 
     def rows(self, kind: str) -> list[list[str]]:
@@ -45,6 +45,20 @@ class Program:
             sections.setdefault(title, []).append(option)
         return sections
 
+    def commands(self) -> list[tuple[str, str]]:
+        """The summary of each command, and the prose between its options and its example."""
+        entries = []
+        for parent, name, *_, summary in self.rows("command"):
+            words = [*parent.split(), name]
+            page = re.split(r"\n(?:Example|Variables for)", self._help(*words))[0]
+            prose = [part for part in page.split("\n\n")[2:] if not re.match(r"\w+:\n", part)]
+            text = " ".join([f"{summary}.", *prose])
+            entries.append((" ".join(words), " ".join(text.split()).removesuffix(".")))
+        return entries
+
+    def exit_codes(self) -> list[tuple[str, str]]:
+        return re.findall(r"\n  ([0-9+n]+)\t(.*)", self._help())
+
     def variables(self) -> Sections:
         sections: Sections = {}
         for part in self._help("environment").split("\n\n"):
@@ -63,18 +77,21 @@ def roff_term(term: str) -> str:
     return r"\fB" + re.sub(r"(?<=[ \[=])[A-Z]+\b", r"\\fI\g<0>\\fB", roff(term)) + "\\fR\n"
 
 
+def roff_list(entries: list[tuple[str, str]]) -> str:
+    return "".join(
+        f".TP\n{roff_term(term)}{textwrap.fill(roff(text) + '.', 120, break_on_hyphens=False)}\n"
+        for term, text in entries)
+
+
 def roff_lists(sections: Sections) -> str:
-    page = ""
-    for title, entries in sections.items():
-        page += f".SS {roff(title)}\n"
-        for term, text in entries:
-            lines = textwrap.fill(roff(text) + ".", 120, break_on_hyphens=False)
-            page += f".TP\n{roff_term(term)}{lines}\n"
-    return page
+    return "".join(f".SS {roff(title)}\n{roff_list(each)}" for title, each in sections.items())
 
 
 def man_page(program: Program) -> str:
     parts = {"synopsis": "".join(roff_term(usage) for _, _, usage, *_ in program.rows("command")),
+             "commands": roff_list(program.commands()),
+             "exit codes": "".join(f".TP\n.B {code}\n{roff(text)}\n"
+                                   for code, text in program.exit_codes()),
              "options": roff_lists(program.options(False) | program.options(True)),
              "variables": roff_lists(program.variables())}
     page = (ROOT / "docs/holdfast.1").read_text()
@@ -106,6 +123,20 @@ def options_page(program: Program) -> str:
     for title, options in program.options(False).items():
         page += f"\n## {title}\n\n| option | meaning |\n|---|---|\n"
         page += "".join(table_row([term], text) for term, text in options)
+    page += "\n## Variables\n"
+    for title, variables in program.variables().items():
+        page += f"\n{title}:\n\n| variable | meaning |\n|---|---|\n"
+        page += "".join(table_row([name], text) for name, text in variables)
+    return page
+
+
+def job_metrics_page() -> str:
+    """Reads the table in the source, because the program prints metrics only with servers."""
+    source = (ROOT / "lib/schedule/job_stats.cc").read_text()
+    page = (f"{NOTICE}# Job metrics\n\n`holdfast jobs --prometheus` prints these gauges for "
+            "[alerts](../jobs.md#alerts).\n\n| gauge | value |\n|---|---|\n")
+    for name, text in re.findall(r'\{"(jobs?_\w+)",\s+"(.*)\."\}', source):
+        page += table_row([f"holdfast_{name}"], text)
     return page
 
 
@@ -117,6 +148,7 @@ def main() -> None:
     arguments = parser.parse_args()
     program = Program(arguments.program)
     for name, text in {"docs/holdfast.1": man_page(program),
+                       "docs/reference/job-metrics.md": job_metrics_page(),
                        "docs/reference/settings.md": settings_page(program),
                        "docs/reference/options.md": options_page(program)}.items():
         if not arguments.check:

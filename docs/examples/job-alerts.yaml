@@ -1,4 +1,4 @@
-# Prometheus alert rules for the metrics of `holdfast jobs --prometheus`. See docs/job-alerts.md.
+# Prometheus alert rules for the metrics of `holdfast jobs --prometheus`. See docs/jobs.md#alerts.
 # Several hosts may export the same metrics, so the rules aggregate them by job. If you run several
 # Holdfast installations, add the label that identifies the installation to each `by` and `on` clause.
 groups:

@@ -213,7 +213,8 @@ TEST_F(JobAlertsTest, TheRulesAndThePageHaveOnlyMetricsThatExist) {
   const manual::Set used = manual::Matches(manual::Read(kRules), "(holdfast_[a-z_]+)");
   EXPECT_FALSE(used.empty());
   EXPECT_THAT(metrics, IsSupersetOf(used));
-  EXPECT_EQ(manual::Matches(manual::Read("docs/job-alerts.md"), "(holdfast_[a-z_]+)"), metrics);
+  EXPECT_EQ(manual::Matches(manual::Read("docs/reference/job-metrics.md"), "(holdfast_[a-z_]+)"),
+            metrics);
 }
 
 TEST_F(JobAlertsTest, PromtoolAcceptsTheMetricsAndTheRules) {

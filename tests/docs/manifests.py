@@ -1,4 +1,4 @@
-"""Runs the files of docs/recipes.md: Kubernetes manifests, a CI workflow and shell scripts.
+"""Runs the recipes in docs/examples: Kubernetes manifests, a CI workflow and shell scripts.
 
 There is no Kubernetes or CI service here. The command of each container or step runs as a local
 process, with the variables and volumes that the YAML gives it. Dummies replace the user's programs.
@@ -16,10 +16,10 @@ from typing import Any
 
 import yaml
 
-from pages import Block, Wrong, blocks_of
+from pages import Block, Wrong
 from world import HOSTS, LOCKS, PATIENCE_S, World, ask, write
 
-PAGE = "docs/recipes.md"
+EXAMPLES = "docs/examples/"
 PASSWORD = "PASSWORD"
 PROGRAMS = ("migrate", "report", "cleanup", "worker", "train", "deploy.sh")
 # Logs its start, and runs until the test creates the file `finish`.
@@ -173,11 +173,10 @@ def schedule(trial: Trial, command: Command) -> None:
     trial.await_success(scheduler)
 
 
-def page_objects(world: World, kind: str) -> dict[str, Any]:
-    """The Kubernetes objects of this kind on the whole page, by name."""
-    blocks = blocks_of(PAGE, (world.root / PAGE).read_text())
+def objects_of(world: World, kind: str) -> dict[str, Any]:
+    """The Kubernetes objects of this kind in all recipes, by name."""
     return {document["metadata"]["name"]: document
-            for block in blocks if block.language == "yaml"
+            for block in recipes(world.root) if block.language == "yaml"
             for document in yaml.safe_load_all(block.text) if document.get("kind") == kind}
 
 
@@ -187,11 +186,11 @@ def commands_of(world: World, pod: Any) -> Iterator[Command]:
     for container in pod.get("initContainers", []) + pod["containers"]:
         argv, env = container.get("command"), {}
         for source in container.get("envFrom", []):
-            env.update(page_objects(world, "Secret")[source["secretRef"]["name"]]["stringData"])
+            env.update(objects_of(world, "Secret")[source["secretRef"]["name"]]["stringData"])
         for mount in container.get("volumeMounts", []):
             folder = world.folder / mount["name"]
             config_map = volumes[mount["name"]]["configMap"]["name"]
-            for name, text in page_objects(world, "ConfigMap")[config_map]["data"].items():
+            for name, text in objects_of(world, "ConfigMap")[config_map]["data"].items():
                 write(folder / name, text)
             argv = [word.replace(f"{mount['mountPath']}/", f"{folder}/") for word in argv]
         if argv:
@@ -214,7 +213,7 @@ def run_pod(trial: Trial, pod: Any, is_cron_job: bool = False) -> None:
 
 def run_workflow(trial: Trial, workflow: Any) -> None:
     secrets = {f"${{{{ secrets.{name} }}}}": value for name, value
-               in page_objects(trial.world, "Secret")["holdfast"]["stringData"].items()}
+               in objects_of(trial.world, "Secret")["holdfast"]["stringData"].items()}
     steps = [step for job in workflow["jobs"].values() for step in job["steps"] if "run" in step]
     trial.expect("one step has commands", len(steps) == 1)
     env = {name: secrets.get(value, value) for name, value in steps[0]["env"].items()}
@@ -290,9 +289,19 @@ def restart_servers(trial: Trial) -> None:
 SCRIPTS = {"with-gpu": share_gpus, "rolling-restart": restart_servers}
 
 
+def examples(root: Path, language: str, *patterns: str) -> list[Block]:
+    """Each matching file of docs/examples as one block."""
+    return [Block(str(file.relative_to(root)), 1, language, file.read_text())
+            for pattern in patterns for file in sorted((root / EXAMPLES).glob(pattern))]
+
+
+def recipes(root: Path) -> list[Block]:
+    return (examples(root, "yaml", "kubernetes/*.yaml", "deploy-workflow.yaml")
+            + examples(root, "script", *SCRIPTS))
+
+
 def is_manifest(block: Block) -> bool:
-    """Whether the block is a complete file of the recipes: YAML, or a script."""
-    return block.page == PAGE and (block.language == "yaml" or block.text.startswith("#!"))
+    return block.page.startswith(EXAMPLES) and block.language in ("yaml", "script")
 
 
 def run(world: World, block: Block) -> None:
@@ -303,8 +312,6 @@ def run(world: World, block: Block) -> None:
             for document in yaml.safe_load_all(block.text):
                 run_document(trial, document)
             return
-        name = block.text.splitlines()[1].removeprefix("# ").partition(":")[0]
-        if name not in SCRIPTS:
-            raise Wrong(f"add the script '{name}' to SCRIPTS in tests/docs/manifests.py")
+        name = Path(block.page).name
         write(world.folder / name, block.text)
         SCRIPTS[name](trial)

@@ -320,8 +320,8 @@ Command AddBench(CLI::App& app) {
   AddCommonOptions(*sub, command->common);
   sub->footer(
       "Makes three runs: one client, many clients with one lock each, and many clients that "
-      "compete for one lock. Each run checks mutual exclusion and fencing tokens, and leaves no "
-      "keys behind.\n"
+      "compete for one lock. Each run checks mutual exclusion and fencing tokens, and removes "
+      "its locks. An unused server keeps the server list.\n"
       "Example:\n"
       "  holdfast bench --duration 2s --check p99=5ms --report locks.html");
   return {sub, [command] { return Bench(*command); }};

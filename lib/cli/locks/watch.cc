@@ -136,7 +136,7 @@ CommandResult WatchLocks(const WatchCommand& command) {
 
 Command AddWatch(CLI::App& app) {
   CLI::App* const sub =
-      app.add_subcommand("watch", "Print a line when a lock is acquired or released");
+      app.add_subcommand("watch", "Poll the locks, and print a line for each change");
   const auto command = std::make_shared<WatchCommand>();
   AddPattern(*sub, command->pattern);
   AddCommonOptions(*sub, command->common);

@@ -1,0 +1,31 @@
+# Runs a report in one of several clusters, even if another is down. The other pods exit with 0.
+# Apply it in every cluster, with the same server addresses in secret.yaml. Adapt the image and ./report.
+#
+# --once-per 30m covers pods that try up to 15 minutes apart: 5 each for the starting deadline, the pod's startup and
+# --wait. Read docs/jobs.md#once-per-period before you raise it.
+# Keep backoffLimit at 0: a second pod would skip the report and make a failed Job look successful.
+# Retry inside ./report, or use scheduler.yaml.
+#
+# - If the report fails or its pod dies, that Job fails, and no other cluster repeats it.
+# - If a majority of the Redis servers are unreachable, new or just emptied, the pods exit with 69 without a report.
+# - `holdfast jobs history nightly-report` shows the pod and the result.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: nightly-report
+spec:
+  schedule: "0 3 * * *"
+  timeZone: Etc/UTC
+  startingDeadlineSeconds: 300
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      template:
+        spec:
+          restartPolicy: Never
+          containers:
+            - name: report
+              image: registry.example.com/shop:1.0
+              command: [holdfast, run, --once-per, 30m, --wait, 5m, nightly-report, --, ./report]
+              envFrom:
+                - secretRef: {name: holdfast}

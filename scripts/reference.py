@@ -140,6 +140,19 @@ def job_metrics_page() -> str:
     return page
 
 
+def url_parameters_page() -> str:
+    """Lists the entries of the source's table that have no reader."""
+    source = re.sub(r'"\s+"', "", (ROOT / "lib/redis/core/url_query.cc").read_text())
+    page = (f"{NOTICE}# Ignored and rejected URL parameters\n\n"
+            "[Servers](../servers.md#urls) lists those with an effect. Unknown ones are errors.\n\n"
+            "| parameters | treatment |\n|---|---|\n")
+    for library, names in re.findall(r'\n +// (\S+)\s+\{"(.*)"\}', source):
+        page += table_row([names.replace(" ", "`, `")], f"Ignored ({library})")
+    for names, reason in re.findall(r'\{"(.*)",\s+nullptr,\s+"(.*)"\}', source):
+        page += table_row([names.replace(" ", "`, `")], f"Rejected. It {reason}")
+    return page
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("program", type=Path, help="such as build/release/bin/holdfast")
@@ -150,6 +163,7 @@ def main() -> None:
     for name, text in {"docs/holdfast.1": man_page(program),
                        "docs/reference/job-metrics.md": job_metrics_page(),
                        "docs/reference/settings.md": settings_page(program),
+                       "docs/reference/url-parameters.md": url_parameters_page(),
                        "docs/reference/options.md": options_page(program)}.items():
         if not arguments.check:
             (ROOT / name).write_text(text)

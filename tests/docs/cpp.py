@@ -18,8 +18,6 @@ CHECKS = Checks({
     "options.node_filter =":
         'EXPECT(options.node_filter({.zone = options.zones.at("10.0.1.1:7000")}));'
         'EXPECT(!options.node_filter({.zone = options.zones.at("10.0.2.1:7000")}));',
-    "ReadConfigFile(\"datasources.json#sessions\")":
-        'EXPECT(config.ok()); EXPECT(config->locks.nodes.at(0) == "redis://a:6379");',
     "std::scoped_lock both(from, to);":
         'EXPECT(IsLocked("account:1")); EXPECT(IsLocked("account:2"));',
     "holdfast::SharedMutex prices(":
@@ -48,8 +46,6 @@ CHECKS = Checks({
         'EXPECT(asked == 1);',
     "http_reply << holdfast::PrometheusText(":
         'EXPECT(http_reply.str().find("client=\\"billing\\"") != std::string::npos);',
-    ".sentinel_groups = {group}": 'EXPECT(lock.ok());',
-    "FetchToken(server.host)": 'EXPECT(client.value().Acquire("a", {.wait = 1min}).ok());',
     # Configuration files.
     "atomize: {channel: orders, wait: 5s}":
         'EXPECT(config->locks.tls.ca_file == "/etc/ca.pem"); EXPECT(config->locks.max_ttl == 30s);'

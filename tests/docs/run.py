@@ -70,6 +70,12 @@ def check_jobs(world: World, block: Block) -> None:
         raise Wrong(end.stdout)
 
 
+def check_config(world: World, block: Block) -> None:
+    """The program gets a lock with this file."""
+    write(world.folder / "config.yaml", block.text)
+    shell.run_text(world, block, "holdfast run --config config.yaml -w 1m example -- true")
+
+
 def check_syntax(_: World, block: Block) -> None:
     """For a block that is marked as not run."""
     if block.language == "python":
@@ -103,7 +109,7 @@ def runner_of(block: Block, program: cpp.Program) -> Runner:
         return packagers.run
     return {"sh": shell.run, "cpp": program.run, "yaml": program.run_config, "sql": sql.run,
             "cmake": cmake.run, "console": console.run, "jobs": check_jobs,
-            "": unlabelled.run}.get(block.language, refuse)
+            "config": check_config, "": unlabelled.run}.get(block.language, refuse)
 
 
 def passes(block: Block, run: Callable[[], None]) -> bool:
@@ -182,6 +188,8 @@ def main() -> None:
         blocks, spans = read(ROOT)
         blocks = [block for block in blocks if not is_run_elsewhere(block)]
         blocks += manifests.recipes(ROOT)
+        blocks += manifests.examples(ROOT, "config", "config/*.yaml")
+        blocks += manifests.examples(ROOT, "python", "config/*.py")
         blocks += manifests.examples(ROOT, "jobs", "holdfast-jobs.yaml", "holdfast.crontab")
         if options.builds:
             passed = run_builds(blocks, scratch)

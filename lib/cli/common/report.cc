@@ -152,7 +152,7 @@ constexpr std::pair<NodeCause, const char*> kHints[] = {
     {NodeCause::kNeedsPassword,
      "the servers want a password: write it into the URLs, as in redis://:PASSWORD@HOST, or into "
      "the file of --config, or use --password-file. The data servers of a Sentinel group have "
-     "their own login (docs/sentinel.md)"},
+     "their own login (docs/servers.md)"},
     {NodeCause::kOnlyUserName,
      "if the text before the @ is the password, write redis://:PASSWORD@HOST"},
     {NodeCause::kUnknownAuthority,

@@ -161,7 +161,7 @@ constexpr ParameterKind kParameterKinds[] = {
      "write_timeout"},
     {"master_name name sentinels sentinelUsername sentinelPassword", nullptr,
      "belongs to a Sentinel group, which one URL cannot name: use --sentinel URL,URL "
-     "--sentinel-master NAME, or see docs/sentinel.md"},
+     "--sentinel-master NAME, or see docs/servers.md"},
     {"timeout connect_timeout", nullptr,
      "has different meanings and units in different libraries: write dial_timeout=5s for "
      "connecting, or read_timeout=5s for commands"},

@@ -12,7 +12,7 @@ namespace holdfast::core {
 
 inline constexpr char kSentinelUrlProblem[] =
     "one URL cannot name a Sentinel group: write --sentinel redis://a:26379,redis://b:26379 "
-    "--sentinel-master NAME, or see docs/sentinel.md";
+    "--sentinel-master NAME, or see docs/servers.md";
 
 // Returns why ParseUrl refuses `url`, for a text that may have a secret in any place.
 std::string UnquotedUrlProblem(std::string_view url);

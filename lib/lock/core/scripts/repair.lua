@@ -1,4 +1,4 @@
--- Puts the keys of a valid lease on a node that lacks them: all or none (docs/protocol.md, Repair).
+-- Puts the keys of a valid lease on a node that lacks them: all or none (docs/internals/locks.md, Repair).
 -- Keys and arguments: parts/share_call.lua. An exclusive lease has slot -1. The time of a lease is for how many ms
 -- a refusal suspends hand-overs, if that is more than a second.
 -- Behind the other keys, the call declares each lease's tombstone and queues.

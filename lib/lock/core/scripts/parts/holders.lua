@@ -1,4 +1,4 @@
--- While readers or permits hold a lock, its key is a hash (docs/protocol.md, Several holders):
+-- While readers or permits hold a lock, its key is a hash (docs/internals/locks.md, Several holders):
 --   <nonce>   <c>:<expiry>:<slot>:<owner> of one holder. A reader has slot 0. A negative slot is only claimed.
 --   holders   <count>:<limit>:<soonest>:<latest>:<slots>. Readers have limit 0. Expired holders are removed
 --             after `soonest`, and none lasts beyond `latest`. `slots` has a digit for each slot: how many holders

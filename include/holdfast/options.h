@@ -260,8 +260,8 @@ struct Firing {
   Time instant{};
 
   // If machines start a job by their own clocks, their instants differ. Instants that differ by
-  // less than `apart` count as the same run. Use half the time between two runs. All machines must
-  // have the same `apart`, which is at most a year.
+  // less than `apart` count as the same run. Choose a little more than the spread of their start
+  // times. All machines must have the same `apart`, which is at most a year.
   std::chrono::milliseconds apart{0};
 
   // RunOnce, Scheduler and the `holdfast` program default to kSkip instead.

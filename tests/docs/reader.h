@@ -103,7 +103,6 @@ inline std::string AskTheBank(const std::string& currency) {
   return "1 " + currency;
 }
 
-
 inline int imports = 0;
 inline asio::awaitable<void> Import(std::uint64_t fence) {
   EXPECT(store.Write(order, fence));

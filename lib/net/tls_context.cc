@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <memory>
 #include <string>
@@ -90,6 +91,9 @@ absl::Status ReadCertificates(const Pem& pem, std::vector<X509Ptr>& certificates
   if (ERR_GET_REASON(error) != PEM_R_NO_START_LINE) {
     return RefuseTls(pem.option, "has a damaged certificate: " + TlsReason(error));
   }
+  // Caches the extensions before threads share the certificates. OpenSSL would do it during a
+  // handshake, with atomics that ThreadSanitizer cannot see.
+  for (const X509Ptr& each : certificates) X509_check_purpose(each.get(), -1, 0);
   return certificates.empty() ? RefuseTls(pem.option, "has no certificate in PEM form")
                               : absl::OkStatus();
 }

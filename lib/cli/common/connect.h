@@ -25,6 +25,7 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options);
 absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
 
 // Returns the `max_ttl` of the settings, which need not name a server. The default after an error.
+// Prints the warnings about the settings, as ReadSettings() does.
 std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options);
 
 // Returns who uses the program, for others to see: the --owner, or "alice@host".

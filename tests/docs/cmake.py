@@ -2,7 +2,7 @@
 import re
 
 from pages import Block, Wrong, blocks_of
-from world import World, ask, write
+from world import World, write
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(app CXX)
@@ -39,9 +39,7 @@ def run_project(world: World, command: Block) -> None:
         if name := FILE_NAME.match(block.text):
             write(world.folder / name[1], block.text)
     # Skips the wait at the server's first use.
-    server = ("localhost", 6379)
-    run_id = re.findall(r"run_id:(\w+)", ask(server, "INFO server"))[0]
-    ask(server, f"HSET holdfast:guard new {run_id}")
+    world.run(["holdfast", "doctor", "--nodes", "redis://localhost", "--new-installation"])
     end = world.run(["bash", "-ec", command.text], {
         "CMAKE_PREFIX_PATH": str(world.installed), "CMAKE_GENERATOR": "Ninja"})
     if end.returncode or OUTPUTS[command.page] not in end.stdout:

@@ -238,10 +238,13 @@ holdfast_error* holdfast_detach(holdfast_client* client, holdfast_lock lock,
 // As holdfast_start_acquire, but unless `token` is NULL, takes over the lock with this release
 // token and extends it once, by `ttl_ms`. The other options do not apply, and the fencing token is
 // 0. HOLDFAST_LOST: the lock has ended, or the token is not its own.
-holdfast_error* holdfast_start_attach(holdfast_client* client, const char* const* names,
-                                      const size_t* lengths, size_t count, const char* token,
-                                      const holdfast_options* options, holdfast_queue* queue,
-                                      uint64_t tag, holdfast_lock* lock);
+// Unless `label` is NULL, it is the lock's `lock_label` in the metrics. Always give a name the same
+// label. Beyond 100 labels or 128 bytes, the label is "other".
+holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,
+                                            const size_t* lengths, size_t count, const char* token,
+                                            const char* label, const holdfast_options* options,
+                                            holdfast_queue* queue, uint64_t tag,
+                                            holdfast_lock* lock);
 
 // --- Metrics -------------------------------------------------------------------------------------
 
@@ -254,13 +257,6 @@ holdfast_error* holdfast_metrics(holdfast_client* client, const char* labels, ch
 // has the lock's names, separated by ", ". Its `tag` is a time in microseconds: the wait for
 // HOLDFAST_EVENT_LOCK_ACQUIRED, and otherwise the hold. Attaching and detaching cause no event.
 void holdfast_listen(holdfast_client* client, holdfast_queue* queue);
-
-// As holdfast_start_attach, but unless `label` is NULL, it is the lock's `lock_label` in the
-// metrics. Always give a name the same label. Beyond 100 labels or 128 bytes, the label is "other".
-holdfast_error* holdfast_start_labeled(holdfast_client* client, const char* const* names,
-                                       const size_t* lengths, size_t count, const char* token,
-                                       const char* label, const holdfast_options* options,
-                                       holdfast_queue* queue, uint64_t tag, holdfast_lock* lock);
 
 // --- For packages of other languages ------------------------------------------------------------
 

@@ -221,7 +221,8 @@ TEST_F(CInterfaceTest, DetachedLockOutlivesItsClientAndIsAttachedByItsToken) {
   Open(nodes_, "");
   ASSERT_EQ(holdfast_start_inspect(client_, name, 1, queue_, 1), nullptr);
   EXPECT_EQ(Next(HOLDFAST_EVENT_DONE, 1).holder, "alice");
-  ASSERT_EQ(holdfast_start_attach(client_, &name, nullptr, 1, token, nullptr, queue_, 2, &lock_),
+  ASSERT_EQ(holdfast_start_acquire_with(client_, &name, nullptr, 1, token, nullptr, nullptr, queue_,
+                                        2, &lock_),
             nullptr);
   ASSERT_THAT(Next(HOLDFAST_EVENT_DONE, 2), Is(HOLDFAST_OK));
   EXPECT_THAT(Release(lock_), Is(HOLDFAST_OK));

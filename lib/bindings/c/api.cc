@@ -255,21 +255,15 @@ holdfast_error* holdfast_start_acquire(holdfast_client* client, const char* cons
                                        const size_t* lengths, size_t count,
                                        const holdfast_options* options, holdfast_queue* queue,
                                        uint64_t tag, holdfast_lock* lock) {
-  return holdfast_start_attach(client, names, lengths, count, nullptr, options, queue, tag, lock);
+  return holdfast_start_acquire_with(client, names, lengths, count, nullptr, nullptr, options,
+                                     queue, tag, lock);
 }
 
-holdfast_error* holdfast_start_attach(holdfast_client* client, const char* const* names,
-                                      const size_t* lengths, size_t count, const char* token,
-                                      const holdfast_options* options, holdfast_queue* queue,
-                                      uint64_t tag, holdfast_lock* lock) {
-  return holdfast_start_labeled(client, names, lengths, count, token, nullptr, options, queue, tag,
-                                lock);
-}
-
-holdfast_error* holdfast_start_labeled(holdfast_client* client, const char* const* names,
-                                       const size_t* lengths, size_t count, const char* token,
-                                       const char* label, const holdfast_options* options,
-                                       holdfast_queue* queue, uint64_t tag, holdfast_lock* lock) {
+holdfast_error* holdfast_start_acquire_with(holdfast_client* client, const char* const* names,
+                                            const size_t* lengths, size_t count, const char* token,
+                                            const char* label, const holdfast_options* options,
+                                            holdfast_queue* queue, uint64_t tag,
+                                            holdfast_lock* lock) {
   *lock = 0;
   return c::CallClient(client, [&](c::Locks& locks) {
     std::vector<std::string> list;

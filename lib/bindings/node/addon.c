@@ -176,9 +176,9 @@ static napi_value Acquire(napi_env env, Channel* channel, napi_value list, const
     names[i] = ReadBytes(env, name, &lengths[i]);
   }
   holdfast_lock lock = 0;
-  holdfast_error* error =
-      holdfast_start_labeled(channel->client, names, lengths, count, ReadBytes(env, token, NULL),
-                             ReadBytes(env, label, NULL), &how, channel->queue, tag, &lock);
+  holdfast_error* error = holdfast_start_acquire_with(
+      channel->client, names, lengths, count, ReadBytes(env, token, NULL),
+      ReadBytes(env, label, NULL), &how, channel->queue, tag, &lock);
   free(names);
   free(lengths);
   napi_create_bigint_uint64(env, lock, &result);

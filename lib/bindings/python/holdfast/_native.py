@@ -39,7 +39,7 @@ _SIGNATURES: dict[str, list[Any]] = {  # The result, then the arguments.
     "give_password": [None, _P, _U64, c_char_p, c_int],
     "start_inspect": [_P, _P, c_char_p, c_size_t, _P, _U64],
     "metrics": [_P, _P, c_char_p, _P], "listen": [None, _P, _P],
-    "start_labeled": [_P, _P, _P, _P, c_size_t, c_char_p, c_char_p, _P, _P, _U64, _P],
+    "start_acquire_with": [_P, _P, _P, _P, c_size_t, c_char_p, c_char_p, _P, _P, _U64, _P],
     "start_extend": [_P, _P, _U64, c_int64, _P, _U64],
     "start_release": [_P, _P, _U64, c_char_p, _P, _U64]}
 

@@ -71,7 +71,7 @@ class Session:
         if self._metric_label:
             with suppress(Exception):
                 label = encode("label", self._metric_label(min(names).decode()) or "")
-        check(self.invoke("start_labeled", (ctypes.c_char_p * len(names))(*names),
+        check(self.invoke("start_acquire_with", (ctypes.c_char_p * len(names))(*names),
                           (ctypes.c_size_t * len(names))(*map(len, names)), len(names), token,
                           label, ctypes.byref(options), self.queue, tag, ctypes.byref(number)))
 

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "asio/awaitable.hpp"
 #include "asio/cancellation_state.hpp"
+#include "asio/detached.hpp"
 #include "asio/this_coro.hpp"
 #include "asio/use_awaitable.hpp"
 #include "holdfast/atomize.h"
@@ -96,7 +97,13 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
   if (state->options.firing) {
     lock->SetOutcome(error == nullptr ? OutcomeOf(*result) : std::string("exception"));
   }
-  const absl::Status released = co_await lock->Release(asio::use_awaitable);
+  absl::Status released;
+  if (state->release_in_background && lock->valid_for().count() > 0) {
+    lock->Release(
+        asio::detached);  // Unlike the destructor, this reports a failure to the observer.
+  } else {
+    released = co_await lock->Release(asio::use_awaitable);
+  }
   co_await asio::this_coro::throw_if_cancelled(throws);
   if (error != nullptr) std::rethrow_exception(error);
   co_return UnlessLost(LossOf(lock->name(), released), *std::move(result));
@@ -110,9 +117,10 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
 template <class Function, class Channel>
 class CoAtomized {
  public:
-  CoAtomized(Client client, Channel channel, const AcquireOptions& options, Function function)
-      : state_(std::make_shared<const State>(
-            State{std::move(client), options, std::move(channel), std::move(function)})) {}
+  CoAtomized(Client client, Channel channel, const AcquireOptions& options, Function function,
+             bool release_in_background = false)
+      : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
+                                                   std::move(function), release_in_background})) {}
 
   // Does the same as a call of `Atomized`, with the same results and errors. The arguments are
   // copied or moved into the call, and the function gets them as rvalues (use std::ref to pass a
@@ -143,14 +151,16 @@ template <class Function>
 auto CoAtomize(Client client, AtomizeOptions options, Function function) {
   const AcquireOptions acquire = detail::ToAcquire(options);
   return CoAtomized<Function, detail::FixedChannel>(std::move(client), {std::move(options.channel)},
-                                                    acquire, std::move(function));
+                                                    acquire, std::move(function),
+                                                    options.release_in_background);
 }
 
 // `channel` is a plain function, as for Atomize.
 template <class Channel, class Function>
 auto CoAtomize(Client client, Channel channel, AtomizeLimits limits, Function function) {
   return CoAtomized<Function, Channel>(std::move(client), std::move(channel),
-                                       detail::ToAcquire(limits), std::move(function));
+                                       detail::ToAcquire(limits), std::move(function),
+                                       limits.release_in_background);
 }
 
 }  // namespace holdfast

@@ -64,8 +64,8 @@ class Observer {
   // The lock was lost. The call comes at about the time when `lost()` fires, or later if the
   // executor was busy. OnLost is not called if the holder released or detached the lock.
   virtual void OnLost(const LockEvent&, std::string_view /*why*/) {}
-  // The holder released the lock. `status` is the result of Release; a release in the background is
-  // reported as OK when it starts.
+  // The holder released the lock. `status` is the result of Release; a release by a destructor is
+  // reported as OK when it starts. With `release_in_background`, it is the real result.
   virtual void OnReleased(const LockEvent&, const absl::Status& /*status*/) {}
 
   // The node votes. `node` is the same as in NodeStatus.

@@ -94,7 +94,7 @@ struct Stats {
   std::uint64_t extend_failed = 0;   // Extensions that the nodes did not confirm.
   std::uint64_t auto_extended = 0;   // The automatic ones among `extended`.
   std::uint64_t lost = 0;            // Locks that ended before their holder released them.
-  std::uint64_t released = 0;        // Confirmed by a quorum, or made in the background.
+  std::uint64_t released = 0;        // Confirmed by a quorum, or started by a destructor.
   std::uint64_t release_failed = 0;  // Releases that the nodes did not confirm.
 
   // Events of all nodes.

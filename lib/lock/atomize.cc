@@ -1,4 +1,3 @@
-#include <exception>
 #include <optional>
 #include <string>
 
@@ -17,14 +16,6 @@ absl::Status LossOf(const std::string& name, const absl::Status& release) {
   if (!failure || failure->kind != Failure::Kind::kLost) return absl::OkStatus();
   failure->summary = "the function has run, but not under the lock to its end: " + failure->summary;
   return core::MakeFailure(name, *failure);
-}
-
-absl::Status EndOf(BlockingLock& lock) noexcept {
-  try {
-    return LossOf(lock.name(), lock.Release());
-  } catch (const std::exception&) {
-    return absl::OkStatus();
-  }
 }
 
 }  // namespace holdfast::detail

@@ -3,15 +3,57 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/cancellation_signal.hpp>
 #include <asio/post.hpp>
+#include <atomic>
+#include <cstdlib>
+#include <exception>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "base/status.h"
 #include "lock/client_state.h"
 #include "lock/connector.h"
+#include "lock/lock_state.h"
+#include "net/fork.h"
 #include "net/io_loop.h"
 
 namespace holdfast {
+namespace {
+
+// The background releases under way. exit(3) destroys no local or leaked client that would wait.
+std::atomic<int>& PendingReleases() {
+  static net::PerProcess<std::atomic<int>> count;
+  return count.Get([] { return std::atomic<int>(0); });
+}
+
+std::atomic<bool> process_exits = false;
+
+void AwaitPendingReleases() {
+  process_exits = true;
+  const core::TimePoint end = net::Now() + std::chrono::seconds(1);
+  while (PendingReleases() > 0 && net::Now() < end) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+}
+
+}  // namespace
+
+absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try {
+  // Rule 7: the release of a lost lock returns at once.
+  if (!in_background || process_exits || lock.valid_for().count() == 0) return lock.Release();
+  lock.TrackRelease();
+  return absl::OkStatus();
+} catch (const std::exception&) {
+  return absl::ResourceExhaustedError("no memory to wait for the release");
+}
+
+void BlockingLock::TrackRelease() {
+  static std::atomic<bool> registered = false;
+  if (!registered.exchange(true)) static_cast<void>(std::atexit(AwaitPendingReleases));
+  std::atomic<int>& pending = PendingReleases();
+  lock_->parts_.state->on_released() = [&pending](const absl::Status&) { --pending; };
+  ++pending;
+}
 
 BlockingLock::BlockingLock(std::shared_ptr<detail::IoThread> thread, Lock&& lock)
     : thread_(std::move(thread)), lock_(std::make_unique<Lock>(std::move(lock))) {}

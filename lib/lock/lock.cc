@@ -166,7 +166,7 @@ Lock& Lock::operator=(Lock&& other) noexcept {
 void Lock::ReleaseInBackground(const Parts& lock) noexcept {
   if (lock.state == nullptr || lock.state->ended()) return;
   if (!lock.state->client().CheckProcess().ok() || !lock.state->End()) return;
-  detail::LockState::Release(lock, nullptr);
+  detail::LockState::Release(lock, std::move(lock.state->on_released()));
 }
 
 const std::string& Lock::name() const { return parts_.state->name(); }

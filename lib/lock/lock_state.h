@@ -70,6 +70,8 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // `done` may be null.
   static void Release(Lock::Parts lock, Completion<absl::Status>&& done) noexcept;
   static void Detach(Lock::Parts lock) noexcept;
+  // Gets the result of the release by the destructor. If it is null, nobody judges that release.
+  Completion<absl::Status>& on_released() { return on_released_; }
 
   void NotRun() { not_run_ = true; }  // See Lock::NotRun().
   void SetOutcome(std::string how) { outcome_ = std::make_unique<std::string>(std::move(how)); }
@@ -125,6 +127,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   std::unique_ptr<std::string> outcome_;  // Null for most locks. See Lock::SetOutcome().
   LeaseTerm term_;
   Completion<absl::StatusOr<Lock>> done_;  // Null after the lock was acquired.
+  Completion<absl::Status> on_released_;
   std::variant<std::monostate, ToAcquire, ToRelease, ToDetach> call_;
 };
 

@@ -2,7 +2,6 @@
 #include "holdfast/mutex.h"
 
 #include <algorithm>
-#include <exception>
 #include <optional>
 #include <utility>
 
@@ -19,14 +18,6 @@ namespace {
 
 // Whether waiting longer may help. An endless wait ends with IsNoQuorum only if it is hopeless.
 bool MayPass(const absl::Status& status) { return IsHeldByOther(status) || IsUndecided(status); }
-
-absl::Status ReleaseQuietly(BlockingLock& lock) noexcept {
-  try {
-    return lock.Release();
-  } catch (const std::exception&) {
-    return absl::ResourceExhaustedError("no memory to wait for the release");
-  }
-}
 
 absl::Status MisusedSharedMutex(const Names& names, const char* how) {
   return absl::FailedPreconditionError(core::Printable(core::Joined(names.list())) + ": " + how);
@@ -141,8 +132,8 @@ void Mutex::unlock() noexcept {
   lock_.reset();
   guard.unlock();
   const steady_clock::time_point start = steady_clock::now();
-  absl::Status status = ReleaseQuietly(*lock);
-  lock.reset();  // Releases in the background if Release() could not wait.
+  absl::Status status = detail::Finish(*lock, options_.release_in_background);
+  lock.reset();  // A background release must start before the next thread's acquire.
   guard.lock();
   release_took_ = steady_clock::now() - start;
   status_ = std::move(status);
@@ -215,7 +206,7 @@ void SharedMutex::unlock_shared() noexcept {
   std::unique_lock guard(guard_);
   const auto reader = readers_.extract(std::this_thread::get_id());
   guard.unlock();
-  Note(reader ? ReleaseQuietly(reader.mapped())
+  Note(reader ? detail::Finish(reader.mapped(), writer_.options_.release_in_background)
               : MisusedSharedMutex(writer_.names_, "only a reading thread can call unlock_shared"))
       .IgnoreError();
 }

@@ -45,6 +45,18 @@ const BEHAVIOURS = {
     await assert.rejects(one.using('b', 1000, { autoExtend: false }, (lock) =>
       until(() => lock.signal.aborted)), code('LOST'));
   },
+  async 'a background release refuses no call, and logs its failure'(_, __, servers) {
+    const logged = [], locks = servers.open({ log: (line) => logged.push(line) });
+    const options = { releaseInBackground: true };
+    await locks.ready();
+    for (const kind of [{}, { shared: true }, {}, { maxHolders: 1 }, { maxHolders: 1 }, {}]) {
+      assert.ok(!(await locks.using('a', { ...options, ...kind }, (lock) => lock)).held);
+    }
+    await assert.rejects(locks.using('a', 1000, { ...options, autoExtend: false }, (lock) =>
+      until(() => !lock.held)), code('LOST'));
+    await locks.using('b', options, () => servers.setAvailable(false));
+    await until(() => logged.some((line) => line.startsWith('the release of ["b"] failed')));
+  },
   async 'a listener gets durations, and may throw'(_, __, servers) {
     const events = [], logged = [], log = (line) => logged.push(line);
     const locks = servers.open({ log, listener(event) { throw new Error(events.push(event)); } });

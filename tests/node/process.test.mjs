@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import {
-  PATIENCE, child, client, programOf, startServers, untilQueued,
+  PATIENCE, child, client, programOf, startServer, startServers, untilQueued, withRedis,
 } from './support.mjs';
 
 // Some versions of Node pass on sockets of their own, so only eventfd and the like count.
@@ -148,3 +148,22 @@ test('a child process does not inherit the queue, and does not disturb the lock'
     return lock.extend(20_000);
   });
 });
+
+for (const ending of ['idle', 'exit', 'close']) {
+  test(`a background release outlasts its block: ${ending}`, { timeout: PATIENCE }, async () => {
+    const server = await startServer();
+    const holder = child(async ({ url, pid, ending }) => {
+      const config = { nodes: [url], newInstallation: true, commandTimeout: '1h' };
+      const locks = require('holdfast').open(config, { log() {} });
+      const options = { ttl: 30_000, shared: true, releaseInBackground: true };
+      const lock = await locks.acquire('a', options);
+      await locks.using('b', options, () => process.kill(pid, 'SIGSTOP'));
+      await lock[Symbol.asyncDispose]();
+      process.kill(pid, 'SIGCONT');
+      if (ending === 'close') await locks.close();
+      if (ending !== 'idle') process.exit(0);
+    }, { url: server.url, pid: server.pid, ending });
+    assert.deepEqual(await holder.ended, [0, null]);
+    assert.equal(await withRedis(server.url, (redis) => redis.exists('lock:a', 'lock:b')), 0);
+  });
+}

@@ -157,3 +157,17 @@ def test_labels_stay_text_and_their_function_may_raise(server):
             locks.metrics(le="1")
     with pytest.raises(holdfast.CancelledError):
         locks.metrics()
+
+
+def test_a_background_release_refuses_no_call_and_logs_its_failure(locks, servers, caplog):
+    for kind in ({}, {"shared": True}, {}, {"max_holders": 1}, {"max_holders": 1}, {}):
+        with locks.lock("a", release_in_background=True, **kind) as lock:
+            assert lock.held
+        assert not lock.held
+    with pytest.raises(holdfast.LostError):
+        with locks.lock("a", ttl=1, auto_extend=False, release_in_background=True) as lock:
+            until(lambda: not lock.held)
+    locks.atomize("b", release_in_background=True)(servers.set_available)(False)
+    until(lambda: "releasing the lock ['b']" in caplog.text)
+    with pytest.raises(TypeError, match="release_in_background"):
+        locks.lock("a", release_in_background="no")

@@ -282,3 +282,29 @@ def test_an_exception_at_any_call_leaves_no_lock(spawn):
                 kept.append(error)
         assert len(kept) > 50
     """).finish()
+
+
+@pytest.mark.parametrize("ending", ["pass", "locks.close()", "del locks"])
+def test_exit_waits_for_background_releases(spawn, server, ending):
+    node = server()
+    child = spawn(f"""
+        locks = holdfast.Client(dict(nodes=["{node.url}"], commandTimeout="1h"))
+        options, held = dict(ttl=30, shared=True, release_in_background=True), threading.Event()
+        def hold():  # Keeps the client open at exit.
+            locks.lock("other").acquire()
+            held.set()
+            time.sleep(600)
+        threading.Thread(target=hold, daemon=True).start()
+        held.wait()
+        async def main():
+            async with locks.lock("a", **options):
+                with locks.lock("b", **options):
+                    locks.atomize("c", **options)(os.kill)({node.process.pid}, signal.SIGSTOP)
+        asyncio.run(main())
+        resume = threading.Timer(0.2, os.kill, ({node.process.pid}, signal.SIGCONT))
+        resume.daemon = True
+        resume.start()
+        {ending}""")
+    child.finish()
+    node.process.send_signal(signal.SIGCONT)
+    assert not node.redis.exists("lock:a", "lock:b", "lock:c")

@@ -85,10 +85,6 @@ std::string OutcomeOf(const absl::StatusOr<R>& result) {
 // says that the function did not run under the lock until its end. Otherwise returns OK.
 absl::Status LossOf(const std::string& name, const absl::Status& release);
 
-// Releases the lock, and returns the LossOf() the result. If there is no memory to wait for the
-// release, the destructor of the lock releases it.
-absl::Status EndOf(BlockingLock& lock) noexcept;
-
 struct FixedChannel {
   template <class... Args>
   const Names& operator()(const Args&...) const {
@@ -104,6 +100,7 @@ struct Decoration {
   AcquireOptions options;
   Channel channel;
   Function function;
+  bool release_in_background = false;
 };
 
 template <class Limits>

@@ -41,6 +41,11 @@ struct AtomizeLimits {
   // As in AcquireOptions: each call is a reader, or takes one of `max_holders` permits.
   bool shared = false;
   int max_holders = 0;
+  // Whether a call returns without waiting for its release, which saves a round trip. IsLost then
+  // reports only a loss that the client already knows, and `lost()` may fire after the call. The
+  // release's result goes to `Observer::OnReleased` and `Stats::release_failed`.
+  // See docs/guarantees.md, Background release.
+  bool release_in_background = false;
 };
 static_assert(std::is_trivially_destructible_v<AtomizeLimits>);
 
@@ -59,6 +64,7 @@ struct AtomizeOptions {
   // As in AcquireOptions: each call is a reader, or takes one of `max_holders` permits.
   bool shared = false;
   int max_holders = 0;
+  bool release_in_background = false;
 };
 
 // The result of Atomize. Copies are cheap and share the function.
@@ -67,9 +73,10 @@ struct AtomizeOptions {
 template <class Function, class Channel>
 class Atomized {
  public:
-  Atomized(BlockingClient client, Channel channel, const AcquireOptions& options, Function function)
-      : state_(std::make_shared<const State>(
-            State{std::move(client), options, std::move(channel), std::move(function)})) {}
+  Atomized(BlockingClient client, Channel channel, const AcquireOptions& options, Function function,
+           bool release_in_background = false)
+      : state_(std::make_shared<const State>(State{std::move(client), options, std::move(channel),
+                                                   std::move(function), release_in_background})) {}
 
   // Acquires the lock, calls the function with `args`, and releases the lock. If the function takes
   // a `const Held&`, that parameter comes before `args`.
@@ -94,10 +101,11 @@ class Atomized {
       Result result =
           detail::CallForResult<Result>(state_->function, held, std::forward<Args>(args)...);
       if (state_->options.firing) lock->SetOutcome(detail::OutcomeOf(result));
-      return detail::UnlessLost(detail::EndOf(*lock), std::move(result));
+      const absl::Status released = detail::Finish(*lock, state_->release_in_background);
+      return detail::UnlessLost(detail::LossOf(lock->name(), released), std::move(result));
     } catch (...) {
       if (state_->options.firing) lock->SetOutcome("exception");
-      static_cast<void>(detail::EndOf(*lock));
+      detail::Finish(*lock, state_->release_in_background).IgnoreError();
       throw;
     }
   }
@@ -123,7 +131,8 @@ template <class Function>
 auto Atomize(BlockingClient client, AtomizeOptions options, Function function) {
   const AcquireOptions acquire = detail::ToAcquire(options);
   return Atomized<Function, detail::FixedChannel>(std::move(client), {std::move(options.channel)},
-                                                  acquire, std::move(function));
+                                                  acquire, std::move(function),
+                                                  options.release_in_background);
 }
 
 // Like the overload above, but `channel` computes the lock's names for each call from the call's
@@ -134,7 +143,8 @@ auto Atomize(BlockingClient client, Channel channel, AtomizeLimits limits, Funct
   static_assert(!std::is_convertible_v<Channel, Names>,
                 "a fixed name is an option: Atomize(client, {.channel = …}, function)");
   return Atomized<Function, Channel>(std::move(client), std::move(channel),
-                                     detail::ToAcquire(limits), std::move(function));
+                                     detail::ToAcquire(limits), std::move(function),
+                                     limits.release_in_background);
 }
 
 }  // namespace holdfast

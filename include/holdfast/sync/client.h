@@ -31,13 +31,17 @@
 
 namespace holdfast {
 
+class BlockingLock;
 class BlockingRedis;
 class Client;
 class Lock;
 
 namespace detail {
 class IoThread;
-}
+// Returns the result of Release. With `in_background`, a lock that is still valid is left to its
+// destructor instead, which must follow. So is any lock if there is no memory to wait.
+absl::Status Finish(BlockingLock& lock, bool in_background) noexcept;
+}  // namespace detail
 
 // `Lock` for threads that block. holdfast/lock.h describes the members. The differences are:
 //   - Extend, Downgrade and Release block, for up to the client's command timeout.
@@ -70,9 +74,11 @@ class BlockingLock {
 
  private:
   friend class BlockingClient;
+  friend absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept;
   BlockingLock(std::shared_ptr<detail::IoThread> thread, Lock&& lock);
 
   void LetGo() noexcept;
+  void TrackRelease();
 
   std::shared_ptr<detail::IoThread> thread_;  // Declared first, so that it outlives lock_.
   std::unique_ptr<Lock> lock_;

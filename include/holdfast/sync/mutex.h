@@ -59,6 +59,9 @@ struct MutexOptions {
   // The longest time that the lock is held. The lock is then lost, even if the Mutex is still
   // locked. 0: no limit, so a thread that hangs locks out all other processes.
   std::chrono::milliseconds max_hold{0};
+  // Whether unlocking returns without waiting for the nodes, as in AtomizeLimits. `status()` then
+  // reports only a loss that the client already knows.
+  bool release_in_background = false;
 };
 static_assert(std::is_trivially_destructible_v<MutexOptions>);
 
@@ -111,7 +114,7 @@ class Mutex {
 
   // Releases the lock, and waits until the lock is free or the command timeout is over. `status()`
   // returns the result. Does nothing if the Mutex is not held. In a callback of the client, which
-  // must not wait, the release goes on in the background.
+  // must not wait, and with `release_in_background`, the release goes on in the background.
   void unlock() noexcept;
 
   // Returns the result of the last lock(), try_lock…() or unlock() of any thread, with the errors

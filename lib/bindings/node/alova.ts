@@ -3,11 +3,12 @@ import { HeldError } from './errors';
 import { demand, toFields, toNames } from './input';
 import type { Lock } from './lock';
 
-export type LockerOptions = Pick<LockOptions, 'ttl' | 'wait' | 'maxHold' | 'fair'>;
+export type LockerOptions =
+  Pick<LockOptions, 'ttl' | 'wait' | 'maxHold' | 'fair' | 'releaseInBackground'>;
 
 /** Returns a `locker` for the `l2Cache` of an alova instance, which `atomize` uses. */
 export function alovaLocker(client: Client, options: LockerOptions = {}) {
-  toFields(options, ['ttl', 'wait', 'maxHold', 'fair']);
+  toFields(options, ['ttl', 'wait', 'maxHold', 'fair', 'releaseInBackground']);
   const { wait = 5000 } = options; // The default timeout of atomize.
   demand(wait < Infinity, 'wait must be finite: atomize checks its timeout only between tries');
   const locks = new Map<string, Lock>();

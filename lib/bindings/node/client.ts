@@ -32,7 +32,11 @@ export interface CommonOptions {
   /** Turns off the deadlock check, for a task that the enclosing block does not await. */
   detached?: boolean;
 }
-export type LockOptions = CommonOptions & { fair?: boolean, shared?: boolean, maxHolders?: number };
+export type LockOptions = CommonOptions & {
+  fair?: boolean; shared?: boolean; maxHolders?: number;
+  /** A block ends without waiting for its release. A loss that only the servers know is logged. */
+  releaseInBackground?: boolean | undefined;
+};
 /** `at` is the scheduled time: a Date, or milliseconds since 1970. */
 export type JobOptions = CommonOptions & {
   overlap?: 'skip' | 'queue' | 'allow';
@@ -42,7 +46,7 @@ export type JobOptions = CommonOptions & {
 type Settings = [options?: LockOptions] | [ttl: number, options?: Omit<LockOptions, 'ttl'>];
 
 const COMMON_KEYS = ['ttl', 'wait', 'autoExtend', 'maxHold', 'signal', 'detached'];
-const LOCK_KEYS = [...COMMON_KEYS, 'fair', 'shared', 'maxHolders'];
+const LOCK_KEYS = [...COMMON_KEYS, 'fair', 'shared', 'maxHolders', 'releaseInBackground'];
 const JOB_KEYS = [...COMMON_KEYS, 'at', 'per', 'overlap', 'unknown'];
 /** A running callback. `frame` is its name in stack traces. */
 interface Block { lock: Lock, shared: boolean, frame: string }
@@ -153,7 +157,7 @@ export class ClientImpl {
 
   async #acquire(given: Names, options: LockOptions, known = LOCK_KEYS, token?: Uint8Array) {
     const channel = this.#channel, names = toNames(given), fields = toFields(options, known);
-    const { signal, detached, shared, maxHolders = 1 } = options;
+    const { signal, detached, shared, maxHolders = 1, releaseInBackground: background } = options;
     signal?.throwIfAborted();
     let cancelled = false, cancel!: (reason: unknown) => void;
     const waiting = new Promise<LockImpl | Failure>((resolve, reject) => {
@@ -161,7 +165,7 @@ export class ClientImpl {
         signal?.removeEventListener('abort', onAbort);
         if (failure) resolve(failure);
         else if (channel.closed) cancel(new CancelledError('the client was closed'));
-        else if (!cancelled) resolve(new LockImpl(channel, id, tag, names, this));
+        else if (!cancelled) resolve(new LockImpl(channel, id, tag, names, this, background));
       }, token, channel.labelOf(names));
       const tag = channel.lastTag, onAbort = () => cancel(signal?.reason);
       cancel = (reason) => {

@@ -25,7 +25,7 @@ const KINDS: Record<string, Kind> = {
   overlap: ["'skip', 'queue' or 'allow'", (v) => OVERLAPS.includes(v) && OVERLAPS.indexOf(v)],
   unknown: ["'skip' or 'run'", (v) => (v === 'skip' || v === 'run') && Number(v === 'run')],
   signal: ['an AbortSignal', (value) => value instanceof AbortSignal && 0],
-  detached: FLAG,
+  detached: FLAG, releaseInBackground: FLAG,
   log: FUNCTION, password: FUNCTION, listener: FUNCTION, metricLabel: FUNCTION,
 };
 const KEYS = Object.keys(KINDS), fields = new Float64Array(KEYS.length);

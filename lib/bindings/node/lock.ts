@@ -19,14 +19,16 @@ export class LockImpl {
   #channel: Channel;
   #id: bigint;
   #tag: number;
+  #inBackground: boolean;
   #controller?: AbortController; // Made on demand, because that is slow.
   #error?: LostError;
   #released?: Promise<void>;
 
   /** @internal */
   constructor(channel: Channel, id: bigint, tag: number, readonly names: readonly string[],
-    /** @internal Keeps the garbage collector from closing it. */ readonly client: object) {
-    [this.#channel, this.#id, this.#tag] = [channel, id, tag];
+    /** @internal Keeps the garbage collector from closing it. */ readonly client: object,
+    inBackground = false) {
+    [this.#channel, this.#id, this.#tag, this.#inBackground] = [channel, id, tag, inBackground];
     this.fence = channel.call(Op.Fence, id);
     this.fences = names.length === 1 ? [this.fence] :
       names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
@@ -89,12 +91,12 @@ export class LockImpl {
 
   /** @internal Ends a block. `thrown` is the name of the block's own error. */
   async finish(thrown?: string) {
-    try {
-      await this.#release(thrown ? Buffer.from(`${thrown}\0`) : OK);
-    } catch (error) {
-      if (error instanceof LostError && !thrown) throw error;
+    const waits = !this.#inBackground || !this.held; // The release of a lost lock fails at once.
+    const released = this.#release(thrown ? Buffer.from(`${thrown}\0`) : OK).catch((error) => {
+      if (error instanceof LostError && waits && !thrown) throw error;
       this.#channel.log(`the release of ${JSON.stringify(this.names)} failed: ${error}`);
-    }
+    });
+    if (waits) await released;
   }
 
   #release(outcome: Uint8Array) {

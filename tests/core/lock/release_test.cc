@@ -187,6 +187,51 @@ TEST(ReleaseTest, EndsWithAServerThatKnowsNoScriptEvenWithItsText) {
   EXPECT_EQ(h.Waiting(0), "");
 }
 
+// Rule 16.
+TEST(ReleaseTest, RepeatsAnAttemptThatOvertookIt) {
+  Connected h(3);
+  h.Release(h.Hold());
+  h.Acquire({.max_attempts = 1});
+  h.Error(0, "NOSCRIPT No matching script.");
+  h.Deleted(1);
+  h.Grant(1);
+  h.Busy(0, "me:1");
+  h.Advance(0ms);
+  ASSERT_EQ(h.Waiting(0), "release release acquire") << "without waiting for the silent node";
+  for (const int node : {0, 0, 1}) h.Deleted(node);
+  for (const int node : {0, 1}) h.Grant(node);
+  EXPECT_TRUE(h.acquired());
+}
+
+TEST(ReleaseTest, RepeatsNoAttemptOfAnotherNameOrAfterItsDeadline) {
+  for (const auto& [name, delay] : {std::pair("a", 0s), std::pair("b", 3s), std::pair("c", 0s)}) {
+    Connected h(1);
+    h.Release(h.Hold({}, {"b"}));
+    h.Acquire({}, {name});
+    h.Error(0, "NOSCRIPT No matching script.");
+    h.Freeze(delay);
+    h.Busy(0);
+    EXPECT_TRUE(IsHeldByOther(h.status())) << name;
+  }
+}
+
+TEST(ReleaseTest, RepeatsNoAttemptThatFollowedItOrWasCalledEarlier) {
+  for (const bool earlier : {false, true}) {
+    Connected h(3);
+    const LeaseId id = h.Hold();
+    if (earlier) h.Acquire();
+    h.Advance(1ms);
+    h.Release(id);
+    earlier ? h.Busy(0) : h.Acquire();
+    h.Error(0, "NOSCRIPT No matching script.");
+    for (const int node : {1, 2}) {
+      if (!earlier) h.Deleted(node);
+      h.Busy(node);
+    }
+    EXPECT_TRUE(IsHeldByOther(h.status())) << earlier;
+  }
+}
+
 TEST(ReleaseTest, IsGivenItsTextAgainWhereTheScriptIsForgottenTwice) {
   Connected h(3);
   h.Release(h.Hold());

@@ -86,15 +86,17 @@ def _choice(option: str, value: str | None, choices: dict[str, int]) -> int:
 
 def options(ttl: Time | None, wait: Time | None, max_hold: Time | None,
             auto_extend: bool | None = None, fair: bool | None = None, shared: bool | None = None,
-            max_holders: int | None = None) -> Options:
+            max_holders: int | None = None, release_in_background: bool = False) -> Options:
     _expect("max_holders", max_holders, "an int", int, type(None))
     if max_holders is not None and not 1 <= max_holders <= 1000:
         raise InvalidArgumentError(f"max_holders must be 1 to 1,000, not {max_holders}")
-    return Options(
+    chosen = Options(
         ctypes.sizeof(Options), milliseconds("ttl", ttl), milliseconds("wait", wait, WAIT_FOREVER),
         _flag("auto_extend", auto_extend), milliseconds("max_hold", max_hold, 0),
         _flag("fair", fair), _flag("shared", shared), max_holders or DEFAULT,
         DEFAULT, DEFAULT, DEFAULT, DEFAULT)
+    chosen.release_in_background = _flag("release_in_background", release_in_background) == 1
+    return chosen
 
 
 def add_job(to: Options, at: datetime | float | None, per: Time | None,

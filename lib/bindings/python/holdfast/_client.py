@@ -112,10 +112,10 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
     def lock(self, name: Names, *, ttl: Time | None = None, wait: Time | None = None,
              max_hold: Time | None = None, auto_extend: bool | None = None,
              fair: bool | None = None, shared: bool | None = None,
-             max_holders: int | None = None) -> LockRequest:
+             max_holders: int | None = None, release_in_background: bool = False) -> LockRequest:
         """Describes a lock on one name or several. By default, acquiring it does not wait."""
-        return LockRequest(self._session, names(name),
-                           options(ttl, wait, max_hold, auto_extend, fair, shared, max_holders))
+        return LockRequest(self._session, names(name), options(
+            ttl, wait, max_hold, auto_extend, fair, shared, max_holders, release_in_background))
 
     def run_once(self, name: str, *, at: datetime | float | None = None, per: Time | None = None,
                  overlap: Literal["skip", "queue", "allow"] | None = None, ttl: Time | None = None,
@@ -131,10 +131,11 @@ class Client(AbstractContextManager["Client"], AbstractAsyncContextManager["Clie
 
     def atomize(self, name: Names | Callable[..., Names], *, ttl: Time | None = None,
                 wait: Time | None = 5, max_hold: Time | None = None, fair: bool | None = None,
-                shared: bool | None = None,
-                max_holders: int | None = None) -> Callable[[Function], Function]:
+                shared: bool | None = None, max_holders: int | None = None,
+                release_in_background: bool = False) -> Callable[[Function], Function]:
         """Runs each call of a function under a lock. A callable `name` gets its arguments."""
-        chosen = options(ttl, wait, max_hold, None, fair, shared, max_holders)
+        chosen = options(ttl, wait, max_hold, None, fair, shared, max_holders,
+                         release_in_background)
 
         def request(*args: Any, **kwargs: Any) -> LockRequest:
             computed = names(name(*args, **kwargs) if callable(name) else name)

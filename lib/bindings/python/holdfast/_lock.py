@@ -19,11 +19,12 @@ from typing import Any, TypeVar, cast
 from ._arguments import Time, encode, log, milliseconds
 from ._errors import (AlreadyRunError, CancelledError, DeadlockError, Error, HeldError, LostError,
                       OtherError, UndecidedError)
-from ._native import DONE, LOST, OVERLAP, WAIT_FOREVER, Options, library
+from ._native import DONE, LOST, NOTICE, OVERLAP, WAIT_FOREVER, Options, library
 from ._session import Result, Session, sessions, tags
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 _live_locks: set[Lock] = set()  # Also those being acquired. They keep their sessions alive.
+_releasing: dict[Result, Lock] = {}  # Background releases, which do so too.
 _caller: ContextVar[tuple[weakref.ref[object], object]] = ContextVar("holdfast_caller")
 _next_exit: ContextVar[Any] = ContextVar("holdfast_exit", default=(None, None))
 
@@ -297,7 +298,16 @@ class LockRequest:
         lock, *others = [lock for lock in entered if lock._caller is caller] or entered
         if others:
             raise OtherError(f"another thread or task has entered this block of {_SHARED}")
-        return lock._leave(kind.__name__ if kind else "ok")
+        # The release of a lost lock fails at once. A session is also closed while Python exits.
+        waits = not self._options.release_in_background or not lock.held or lock._session.closed
+        done = lock._leave(kind.__name__ if kind else "ok")
+        if waits:
+            return done
+        _releasing[done] = lock
+        done.wakers[partial(_report_release, weakref.ref(done))] = lock._thread
+        if done.ready:
+            _report_release(weakref.ref(done))
+        return lock._done
 
     @contextmanager
     def _logging_errors(self, kind: type[BaseException] | None) -> Iterator[None]:
@@ -307,6 +317,12 @@ class LockRequest:
             if isinstance(error, LostError) and kind is None:
                 raise
             log.warning("releasing the lock %s: %s", list(self._names), error)
+
+
+def _report_release(result: weakref.ref[Result]) -> None:
+    if (done := result()) and (lock := _releasing.pop(done, None)) and done.error:
+        notice = Error(f"releasing the lock {list(lock.names)}: {done.error}")
+        lock._session.deliver(NOTICE, 0, notice)
 
 
 def close(session: Session) -> None:
@@ -331,6 +347,9 @@ def _end_locks(interpreter_ends: bool) -> None:
         session.dispatch()
         session.closed = True  # From now on, daemon threads get no more locks.
         session.free.detach()
+    for done, lock in _releasing.copy().items():
+        with suppress(Error):  # It is logged.
+            done.wait(5 if lock._session.pid == os.getpid() else 0)
     # These threads run until the process is gone, so their locks must last until then.
     daemons = {t for t in threading.enumerate() if t.daemon} - {threading.current_thread()}
     locks = {lock for lock in _live_locks.copy() if lock._session.pid == os.getpid()}

@@ -21,6 +21,7 @@ class Options(ctypes.Structure):
     _fields_ = [(name, c_int64) for name in (
         "size", "ttl_ms", "wait_ms", "auto_extend", "max_hold_ms", "fair", "shared", "max_holders",
         "once_at_ms", "once_per_ms", "overlap", "unknown")]
+    release_in_background = False  # Only for this package.
 
 
 class Event(ctypes.Structure):

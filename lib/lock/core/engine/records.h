@@ -205,6 +205,7 @@ class Lease {
 struct RoundRequest {
   bool automatic = false;  // An extension that no caller has asked for.
   bool probe = false;      // Made by Engine::Probe().
+  bool overtook = false;   // Rule 16: a node refused the attempt before an earlier release.
   NodeSet skipped;         // Nodes that get no request.
   NodeSet alone;           // Nodes whose request must not be joined with others.
   NodeSet notified;        // LateGrants::notified before an extension is sent.
@@ -287,6 +288,7 @@ class Round : public RoundRequest {
     NodeSet final;      // Nodes that got the release when no older request could run any more.
     NodeSet early;      // Nodes that got the release too early to hand the lock over.
     NodeSet refused;    // Owing nodes that have answered with an error. See Rounds::OnRetryTimer().
+    bool requested = false;  // Each further request is a repetition.
     TimePoint refused_at;
   };
 

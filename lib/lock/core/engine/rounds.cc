@@ -171,6 +171,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   // A request that is sent again may need another script, or meet another server.
   round.state_.given_text.Assign(nodes, with_text);
   if (row.keys == KindRow::kDeletes) {
+    if (std::exchange(round.debt_.requested, true)) SetResent(round, true);
     round.debt_.in_flight |= nodes;
     round.debt_.early.Assign(nodes, false);
     round.debt_.final.Assign(nodes, now > footprint.unanswered_until);
@@ -182,6 +183,25 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   // offset of the node's clock can be wrong by a round trip.
   footprint.unanswered_until = std::max(footprint.unanswered_until, round.deadline + kReleaseRetry);
   footprint.gone_by = std::max(footprint.gone_by, round.deadline + round.ttl);
+}
+
+void Rounds::SetResent(const Round& release, bool resent) {
+  const Lease& lease = release.lease();
+  if (lease.valid_until() == kLongAgo) return;  // It was never held.
+  for (std::size_t i = 0; i < lease.keys.size(); ++i) {
+    const std::pair entry(lease.keys.name(i), release.tag);
+    resent ? void(resent_.insert(entry)) : void(resent_.erase(entry));
+  }
+}
+
+bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
+  for (const std::string_view name : call.names) {
+    for (auto at = resent_.lower_bound({name, 0}); at != resent_.end() && at->first == name; ++at) {
+      const Round& release = pool_[at->second];
+      if (release.debt_.in_flight.test(node) && release.sent() <= call.started) return true;
+    }
+  }
+  return false;
 }
 
 void Rounds::CutShort(Round& round, TimePoint time) {
@@ -215,6 +235,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   Assert(round.state_.pins > 0, "a round has a pin while it is judged");
   if (--round.state_.pins > 0 || round.active()) return {};
   Lease& lease = round.lease();
+  if (!resent_.empty()) SetResent(round, false);
   const NodeSet owed = round.debt_.owed;
   TimePoint owed_until = OwedUntil(lease);
   if (owed.any() && now >= owed_until && MayKeepPlace(lease, owed & round.debt_.refused)) {

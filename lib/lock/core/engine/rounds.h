@@ -11,7 +11,9 @@
 #define HOLDFAST_LOCK_CORE_ENGINE_ROUNDS_H_
 
 #include <cstddef>
+#include <set>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -77,6 +79,9 @@ class Rounds {
   void OnShut(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
   void CountRelease(Round& round, int node, answer::Released released, TimePoint now);
+  // Rule 16: whether `node` has yet to answer the repetition of a release that began before `call`,
+  // and has one of its names.
+  bool HasOvertaken(const Acquisition& call, int node) const;
   // Casts the votes of the nodes that have not answered.
   void CastUnanswered(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
@@ -101,6 +106,7 @@ class Rounds {
   void LeaveGate(Round& round);
   void Launch(Round& round, TimePoint now);
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
+  void SetResent(const Round& release, bool resent);
   void CastProblem(Round& round, int node, TimePoint now);
   void ResendOwed(Round& round, TimePoint now);
   void OnReleaseRefused(Round& round, int node, TimePoint now);
@@ -117,8 +123,9 @@ class Rounds {
   Outbox outbox_;
   NodeSet retrying_;  // Nodes whose Timer::kRetry is set.
   NodeSet denying_;   // Nodes that have denied a single request, and have executed none since.
-  TimePoint split_at_ = kLongAgo;  // See MaySplit().
-  std::vector<Round*> gated_;      // Null for those that have left.
+  TimePoint split_at_ = kLongAgo;                      // See MaySplit().
+  std::vector<Round*> gated_;                          // Null for those that have left.
+  std::set<std::pair<std::string_view, Tag>> resent_;  // Repeated releases under way, by name.
   std::vector<Round*> unjudged_;
   std::size_t judged_ = 0;  // The number of entries of `unjudged_` that are done.
 };

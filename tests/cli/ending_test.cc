@@ -19,7 +19,7 @@ class EndingTest : public ProgramTest {
     for (const auto& node : nodes_) node->Command({"SET", "lock:a", "x"});
     const long before = nodes_[0].CallsOf("evalsha");
     auto waiting = Start(arguments);
-    EXPECT_TRUE(Eventually([&] { return nodes_[0].CallsOf("evalsha") > before + 1; }));
+    EXPECT_TRUE(Eventually([&] { return nodes_[0].CallsOf("evalsha") > before + 2; }));
     return waiting;
   }
 };

@@ -38,7 +38,7 @@ TEST_F(RunTest, HoldsAllOfSeveralNames) {
 TEST_F(RunTest, SignalEndsTheWaitAndLeavesNothing) {
   for (int i = 0; i < 2; ++i) nodes_[i].Command({"SET", "lock:a", "x"});
   const auto run = Start({"run", "a", "--", "echo", "ran"});
-  ASSERT_TRUE(Eventually([this] { return nodes_[0].CallsOf("evalsha") > 1; }));
+  ASSERT_TRUE(Eventually([this] { return nodes_[0].CallsOf("evalsha") > 2; }));
   run->Signal(SIGTERM);
   const Finished end = run->Wait();
   EXPECT_TRUE(end.exit_status == 128 + SIGTERM || end.signal == SIGTERM) << end;

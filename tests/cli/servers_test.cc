@@ -79,6 +79,37 @@ TEST(ManagedServices, ClusterThatAnnouncesAddressesHasTheCertificateOfItsSeed) {
   EXPECT_EQ(end.exit_status, 0) << end;
 }
 
+// Returns how many bytes the program sends to `node`.
+long BytesOf(RedisServer& node, const std::string& line) {
+  node.Command({"CONFIG", "RESETSTAT"});
+  const Finished end = RunAlone(absl::StrSplit(line, ' '), {"HOLDFAST_NODES=" + node.url()});
+  EXPECT_EQ(end.exit_status, 0) << line << ": " << end;
+  const std::string stats = node.Command({"INFO", "stats"});
+  const std::string field = "total_net_input_bytes:";
+  return std::stol(stats.substr(stats.find(field) + field.size()));
+}
+
+TEST(ScriptCache, MakesLaterStartsCheap) {
+  RedisServer node;
+  int name = 0;
+  for (const std::string flags : {"-n", "-w 30s", "--shared", "--max-holders 2", "--once-per 1h"}) {
+    EXPECT_TRUE(Eventually([&] {
+      return BytesOf(node, "run " + flags + " " + std::to_string(++name) + " -- true") < 4000;
+    })) << flags;
+  }
+}
+
+TEST(ScriptCache, IsRefilledOnceWithThePermissionsOfEarlierReleases) {
+  RedisServer node;
+  BytesOf(node, "run -n a -- true");
+  ASSERT_EQ(node.Command({"SCRIPT", "FLUSH"}), "OK");
+  ASSERT_EQ(node.Command({"ACL", "SETUSER", "default", "-script", "+script|load"}), "OK");
+  EXPECT_GT(BytesOf(node, "run -n a -- true"), 4000);
+  EXPECT_EQ(node.CallsOf("eval"), 1) << "only the test for one slot";
+  EXPECT_LT(BytesOf(node, "run -n a -- true"), 4000);
+  EXPECT_EQ(node.Command({"ACL", "LOG"}), "");
+}
+
 TEST(UnfitServers, EndAWaitAtOnce) {
   for (const std::string command : {"TIME", "SCRIPT", "EVALSHA", "HMGET", "SET"}) {
     const RedisServer node(Without(command));

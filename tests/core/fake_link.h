@@ -73,6 +73,7 @@ struct ServerFacts {
   std::string info;
   std::vector<std::string> config = {};  // Names and values, for each CONFIG GET.
   std::int64_t unix_us = 0;
+  bool has_scripts = true;
 
   std::string ReplyTo(const CommandWords& command) const {
     if (command[0] == "INFO") return Bulk(info);
@@ -80,6 +81,10 @@ struct ServerFacts {
       return "*2\r\n" + Bulk(std::to_string(unix_us / 1'000'000)) +
              Bulk(std::to_string(unix_us % 1'000'000));
     }
+    if (command[0] == "EVALSHA" && command[1] == kReceiptScript.sha1) {
+      return has_scripts ? ":1\r\n" : "-NOSCRIPT No matching script.\r\n";
+    }
+    if (command.back() == kMarkerScript.text) return Bulk(kMarkerScript.sha1);
     for (const Script* script : kHandshakeScripts) {
       if (command.back() == script->text) return Bulk(script->sha1);
     }

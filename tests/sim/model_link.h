@@ -201,6 +201,7 @@ class ModelLink {
       if (!node.up() || blocked) return FailToConnect();
       const unsigned life = node.Entry();
       const Greeting greeting = node.Greet(sent, life);
+      // This delay includes the round trip that loads the scripts, if there is one.
       world_.After(Between(0, 10),
                    [this, &node, greeting, life] { EndHandshake(node, greeting, life); });
     });

@@ -12,11 +12,11 @@ std::string Lower(std::string text) {
   return text;
 }
 
-std::array<const core::Script*, 10> Scripts() {
+std::array<const core::Script*, 11> Scripts() {
   return {&core::kAdmitScript,      &core::kOpenScript,     &core::kAcquireScript,
           &core::kAcquireAllScript, &core::kFinaliseScript, &core::kExtendScript,
           &core::kReleaseScript,    &core::kInspectScript,  &core::kWaitScript,
-          &core::kMarkerScript};
+          &core::kMarkerScript,     &core::kReceiptScript};
 }
 
 std::string LoadedSha(const std::string& text) {
@@ -108,6 +108,7 @@ std::string FakeNode::Reply(const Argv& argv) {
   if (name == "time") return Time();
   if (name == "info") return Bulk(argv.size() == 1 ? Info() : "# Commandstats\r\n");
   if (name == "config") return "*0\r\n";
+  if (name == "receipt") return "-NOSCRIPT No matching script.\r\n";
   if (name == "script") return LoadedSha(argv.at(2));
   return RunScripts(name, argv);
 }

@@ -34,16 +34,14 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     handshake_.Start(endpoint, "", seat_, pipeline_, kNow, kNow + 5s);
   }
 
-  // The commands sent so far, without those that ask after the server and load the scripts, which
+  // The commands sent so far, without those that ask after the server and its scripts, which
   // are checked to be last.
   std::vector<std::string> Commands() {
     std::vector<std::string> commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
-    for (const Script* script :
-         {&kMarkerScript, &kWaitScript, &kInspectScript, &kExtendScript, &kReleaseScript,
-          &kFinaliseScript, &kAcquireAllScript, &kAcquireScript, &kOpenScript, &kAdmitScript}) {
-      EXPECT_EQ(commands.back(), "['SCRIPT' 'LOAD' '" + std::string(script->text) + "']");
-      commands.pop_back();
-    }
+    EXPECT_EQ(commands.back(), "['SCRIPT' 'LOAD' 'return 'holdfast'']");
+    commands.pop_back();
+    EXPECT_EQ(commands.back(), "['EVALSHA' '" + std::string(kReceiptScript.sha1) + "' '0']");
+    commands.pop_back();
     EXPECT_EQ(commands.back(), seat_ ? "['CONFIG' 'GET' 'cluster-node-timeout']"
                                      : "['EVAL' 'return 0' '3' 'holdfast:{54h}' 'holdfast:{fjl}' "
                                        "'holdfast:{1x3}']");
@@ -74,17 +72,12 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
     Receive(fsync);
     if (!seat_) Receive(min_replicas_ + threads_ + slots_);
   }
-  State ReceiveHashes() {
-    for (const Script* script :
-         {&kAdmitScript, &kOpenScript, &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
-          &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript, &kMarkerScript}) {
-      EXPECT_EQ(handshake_.state(), State::kUnderWay);
-      Receive(Bulk(script->sha1));
-    }
-    return handshake_.state();
+  State ReceiveHashes(std::string_view receipt = ":1\r\n") {
+    EXPECT_EQ(Receive(receipt), State::kUnderWay);
+    return Receive(Bulk(kMarkerScript.sha1));
   }
 
-  void OnReply(Tag tag, ReplyView reply) override { handshake_.OnReply(tag, reply); }
+  void OnReply(Tag tag, ReplyView reply) override { handshake_.OnReply(tag, reply, pipeline_); }
   void OnNoReply(Tag) override {}
 
   bool seat_ = false;
@@ -95,7 +88,7 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   Handshake handshake_;
 };
 
-TEST_F(HandshakeTest, AsksForTheTimeAfterTheServerAndLoadsTheScripts) {
+TEST_F(HandshakeTest, TakesOneRoundTripIfTheServerHasTheScripts) {
   Start();
   EXPECT_THAT(Commands(), ElementsAre("['TIME']"));
   EXPECT_EQ(pipeline_.deadline(), kNow + 5s);
@@ -103,6 +96,31 @@ TEST_F(HandshakeTest, AsksForTheTimeAfterTheServerAndLoadsTheScripts) {
   ReceiveInfo();
   EXPECT_EQ(ReceiveHashes(), State::kDone);
   EXPECT_EQ(pipeline_.unanswered(), 0U);
+}
+
+TEST_F(HandshakeTest, LoadsTheScriptsUnlessTheReceiptRuns) {
+  for (const char* answer : {"-NOSCRIPT No matching script.\r\n", "-ERR no key\r\n", "+OK\r\n"}) {
+    handshake_ = {};
+    Start();
+    Commands();
+    pipeline_.FinishWrite();
+    Receive(kTime);
+    ReceiveInfo();
+    ReceiveHashes(answer);
+    EXPECT_EQ(pipeline_.deadline(), kNow + 5s);
+    const auto commands = ReadPieces({pipeline_.StartWrite()}, {.bytes = 1 << 20});
+    pipeline_.FinishWrite();
+    std::vector<std::string> loads;
+    for (const Script* script :
+         {&kAdmitScript, &kOpenScript, &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
+          &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript, &kReceiptScript}) {
+      loads.push_back("['SCRIPT' 'LOAD' '" + std::string(script->text) + "']");
+      EXPECT_EQ(handshake_.state(), State::kUnderWay) << answer;
+      Receive(Bulk(script->sha1));
+    }
+    EXPECT_EQ(commands, loads) << answer;
+    EXPECT_EQ(handshake_.state(), State::kDone) << answer;
+  }
 }
 
 TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {
@@ -207,7 +225,7 @@ TEST_F(HandshakeTest, ForbiddenScriptsAreADenial) {
   Start();
   Receive(kTime);
   ReceiveInfo();
-  EXPECT_EQ(Receive("-NOPERM this user has no permissions to run 'script|load'\r\n"),
+  EXPECT_EQ(Receive(":1\r\n-NOPERM this user has no permissions to run 'script|load'\r\n"),
             State::kFailed);
   EXPECT_EQ(handshake_.problem().vote, Vote::kDenied);
 }
@@ -232,6 +250,7 @@ TEST_F(HandshakeTest, ServerWithOtherScriptsIsNoRedis) {
   Start();
   Receive(kTime);
   ReceiveInfo();
+  ReceiveHashes("-NOSCRIPT No matching script.\r\n");
   EXPECT_EQ(Receive(Bulk(std::string(40, 'a'))), State::kFailed);
   EXPECT_EQ(handshake_.problem().vote, Vote::kError);
   EXPECT_THAT(handshake_.problem().reason, HasSubstr("SHA-1"));
@@ -254,7 +273,7 @@ TEST_F(HandshakeTest, AnswerThatIsNoTimeIsAnError) {
     ReplyReader reader;
     reader.Feed(answer);
     ASSERT_EQ(reader.Next(), ReplyReader::Result::kReply);
-    EXPECT_EQ(handshake.OnReply(2, reader.reply().root()), State::kFailed) << answer;
+    EXPECT_EQ(handshake.OnReply(2, reader.reply().root(), pipeline), State::kFailed) << answer;
     EXPECT_THAT(handshake.problem().reason, HasSubstr("TIME"));
   }
 }

@@ -76,8 +76,11 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
   void Greet(const std::string& info = kMaster + "min_slaves_good_slaves:2\n") {
     FakeLink& greeted = link();
     greeted.Open();
-    for (const CommandWords& command : greeted.TakeCommands()) {
-      greeted.Receive(ServerFacts{info, config_}.ReplyTo(command));
+    const ServerFacts facts = {.info = info, .config = config_, .has_scripts = false};
+    for (int trip = 0; trip < 2; ++trip) {
+      for (const CommandWords& command : greeted.TakeCommands()) {
+        greeted.Receive(facts.ReplyTo(command));
+      }
     }
   }
   void Connect(std::string_view tag = "") {

@@ -74,6 +74,7 @@ void Group::Acknowledge(Server& replica) {
 
 ServerFacts Group::FactsOf(const Server& server) const {
   ServerFacts facts = {.info = "run_id:" + server.node.redis().run_id(), .unix_us = site_.UnixUs()};
+  facts.has_scripts = server.loaded_in == server.node.redis().run_id();
   const auto add = [&](const char* key, const auto& value) {
     absl::StrAppend(&facts.info, "\r\n", key, ":", value);
   };
@@ -96,6 +97,7 @@ std::string Group::Execute(Server& server, const CommandWords& words) {
       if (is_called) return RunScript(server, *script, words);
     }
   }
+  if (words.back() == kReceiptScript.text) server.loaded_in = server.node.redis().run_id();
   return FactsOf(server).ReplyTo(words);
 }
 

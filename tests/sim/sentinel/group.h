@@ -26,6 +26,7 @@ struct Server {
   std::map<std::string, TimePoint> acknowledged = {};  // When the master last read from a replica.
   int good_replicas = 0;                               // As of the last count.
   int holds = 0;                                       // That clients got from this server.
+  std::string loaded_in = {};                          // The run_id under which it got the scripts.
 };
 
 struct Sentinel {

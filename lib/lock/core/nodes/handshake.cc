@@ -1,6 +1,7 @@
 #include "lock/core/nodes/handshake.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -35,8 +36,11 @@ struct HandshakeStep {
     kThreads,
     kNodeTimeout,
     kSlots,
+    kReceipt,
     kName,
-    kLoad
+    kMarker,
+    kLoad,
+    kLastLoad = kLoad + std::size(kHandshakeScripts) - 1
   };
 };
 
@@ -54,8 +58,13 @@ bool MayBeSentinel(Tag tag, std::string_view error) {
          error.starts_with("ERR unknown command");
 }
 
-// If the user may not read the server's configuration, the client assumes the worst and goes on.
-bool IsOptional(Tag tag) { return tag >= HandshakeStep::kFsync && tag <= HandshakeStep::kSlots; }
+// If the server does not answer one of these questions, the client assumes the worst and goes on.
+bool IsOptional(Tag tag) { return tag >= HandshakeStep::kFsync && tag <= HandshakeStep::kReceipt; }
+
+const Script& ScriptOf(Tag tag) {
+  return tag < HandshakeStep::kLoad ? kMarkerScript
+                                    : *kHandshakeScripts[tag - HandshakeStep::kLoad];
+}
 
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.
 std::string_view SettingOf(ReplyView reply, std::string_view name) {
@@ -91,6 +100,7 @@ NodeProblem LackOf(std::string_view error_reply) {
 void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool seat,
                       Pipeline& pipeline, TimePoint now, TimePoint deadline) {
   sent_ = now;
+  deadline_ = deadline;
   only_user_ = HasOnlyUser(endpoint);
   PushAuth(pipeline, HandshakeStep::kAuth, endpoint, deadline);
   PushName(pipeline, HandshakeStep::kName, client_name, deadline);
@@ -108,14 +118,11 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
     PushCommand(pipeline, HandshakeStep::kThreads, deadline, {"CONFIG", "GET", "io-threads"});
     AskForOneSlot(pipeline, HandshakeStep::kSlots, deadline);
   }
-  last_ = HandshakeStep::kLoad;
-  for (const Script* script : kHandshakeScripts) {
-    PushCommand(pipeline, last_++, deadline, {"SCRIPT", "LOAD", script->text});
-  }
-  --last_;
+  PushCommand(pipeline, HandshakeStep::kReceipt, deadline, {"EVALSHA", kReceiptScript.sha1, "0"});
+  PushCommand(pipeline, HandshakeStep::kMarker, deadline, {"SCRIPT", "LOAD", kMarkerScript.text});
 }
 
-Handshake::State Handshake::OnReply(Tag tag, ReplyView reply) {
+Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline) {
   if (state_ != State::kUnderWay) return state_;
   if (reply.is_error() && MayBeSentinel(tag, reply.text())) {
     if (doubt_.reason.empty()) doubt_ = ProblemAt(tag, reply.text());
@@ -128,7 +135,14 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply) {
   } else {
     Read(tag, reply);
   }
-  if (state_ == State::kUnderWay && tag == last_) state_ = State::kDone;
+  if (state_ != State::kUnderWay) return state_;
+  if (tag == (has_scripts_ ? HandshakeStep::kMarker : HandshakeStep::kLastLoad)) {
+    state_ = State::kDone;
+  } else if (tag == HandshakeStep::kMarker) {
+    for (Tag load = HandshakeStep::kLoad; load <= HandshakeStep::kLastLoad; ++load) {
+      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", ScriptOf(load).text});
+    }
+  }
   return state_;
 }
 
@@ -167,8 +181,9 @@ void Handshake::Read(Tag tag, ReplyView reply) {
     ReadNodeTimeout(reply);
   } else if (tag == HandshakeStep::kSlots) {
     greeting_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
-  } else if (tag >= HandshakeStep::kLoad &&
-             reply.text() != kHandshakeScripts[tag - HandshakeStep::kLoad]->sha1) {
+  } else if (tag == HandshakeStep::kReceipt) {
+    has_scripts_ = reply.integer() == 1;
+  } else if (tag >= HandshakeStep::kMarker && reply.text() != ScriptOf(tag).sha1) {
     Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1",
           NodeCause::kNotRedis});
   }

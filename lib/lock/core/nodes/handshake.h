@@ -34,10 +34,11 @@ void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline);
 // The default cluster-node-timeout of Redis, for servers that do not report theirs.
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
 
-// A node that lacks a script may miss a lock that the other nodes grant meanwhile.
+// A node that lacks a script may miss a lock that the other nodes grant meanwhile. The receipt
+// stands for the others, so it must be last.
 inline constexpr const Script* kHandshakeScripts[] = {
     &kAdmitScript,   &kOpenScript,   &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
-    &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript,       &kMarkerScript};
+    &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript,       &kReceiptScript};
 
 // The facts about a server that the handshake finds out.
 struct Greeting {
@@ -67,9 +68,10 @@ struct Greeting {
 // The problem behind an error reply for which LacksCommand() is true.
 NodeProblem LackOf(std::string_view error_reply);
 
-// Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO, CONFIG GET, and SCRIPT LOAD for each script, all
-// in one round trip. Servers execute commands in order, and refuse all commands after a failed
-// AUTH, so the first error is the cause. A server that can never hold locks is kRefused.
+// Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO, CONFIG GET and the marker in one round trip, and
+// kHandshakeScripts in a second one if the server lacks them. Servers execute commands in order,
+// and refuse all commands after a failed AUTH, so the first error is the cause. A server that can
+// never hold locks is kRefused.
 class Handshake {
  public:
   enum class State { kUnderWay, kDone, kFailed };
@@ -79,7 +81,8 @@ class Handshake {
   void Start(const Endpoint& endpoint, std::string_view client_name, bool seat, Pipeline& pipeline,
              TimePoint now, TimePoint deadline);
 
-  State OnReply(Tag tag, ReplyView reply);
+  // May append further commands to `pipeline`.
+  State OnReply(Tag tag, ReplyView reply, Pipeline& pipeline);
 
   State state() const { return state_; }
   const NodeProblem& problem() const { return problem_; }
@@ -101,7 +104,8 @@ class Handshake {
 
   State state_ = State::kUnderWay;
   TimePoint sent_;
-  Tag last_ = 0;
+  TimePoint deadline_;
+  bool has_scripts_ = false;
   bool only_user_ = false;
   Greeting greeting_;
   NodeProblem problem_;

@@ -166,8 +166,9 @@ void NodeConnection::OnOpen() {
 }
 
 void NodeConnection::OnHandshakeReply(Tag tag, ReplyView reply) {
-  const Handshake::State state = handshake_.OnReply(tag, reply);
+  const Handshake::State state = handshake_.OnReply(tag, reply, link_->pipeline());
   if (state == Handshake::State::kFailed) return link_->Fail(handshake_.problem());
+  if (link_->pipeline().unwritten() > 0) link_->ScheduleFlush();
   if (state != Handshake::State::kDone) return;
   Greeting greeting = handshake_.greeting();
   greeting.server = endpoint_.name();

@@ -38,6 +38,8 @@ extern const Script kScanScript;
 extern const Script kListScript;
 extern const Script kBreakScript;
 extern const Script kPurgeScript;
+// Returns 1. Its text has a hash of all scripts above (docs/internals/locks.md, Loading scripts).
+extern const Script kReceiptScript;
 
 // Rule 14: every client loads this script, and none runs it. Its text must never change.
 inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",

@@ -232,6 +232,11 @@ struct ClientOptions {
   // Acquire ends, and must be short and not use the client. Limits: 100 labels of up to 128 bytes.
   // Beyond that, or if it throws, the label is "other".
   std::function<std::string(std::string_view name)> metric_label = {};
+
+  // Whether to poll briefly for a reply before sleeping, while calls are frequent and replies are
+  // fast. This trades CPU time for latency (docs/performance.md). Other handlers of the executor
+  // run between the polls.
+  bool busy_poll = true;
 };
 
 // The longest `AcquireOptions::wait`, a year. In practice it means no limit.

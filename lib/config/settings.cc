@@ -177,6 +177,11 @@ constexpr Setting kSettingsTable[] = {
      "Whether a server that writes every change to disk before it replies may grant locks "
      "immediately after a restart (default: true)",
      Into<&ClientOptions::trust_persistence>},
+    {{"busyPoll", "", "HOLDFAST_BUSY_POLL"},
+     "",
+     "Whether a busy client of nearby servers polls briefly for replies, which trades CPU time for "
+     "latency (default: true)",
+     Into<&ClientOptions::busy_poll>},
 };
 
 // Only a file may give a time as a plain number.

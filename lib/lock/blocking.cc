@@ -109,7 +109,7 @@ absl::Status BlockingLock::Release() {
 }
 
 absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
-  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start());
+  ASSIGN_OR_RETURN(auto thread, detail::IoThread::Start(options.busy_poll));
   ASSIGN_OR_RETURN(auto client, Client::Create(thread->io().get_executor(), std::move(options)));
   detail::ClientState& state = detail::AdminCalls::StateOf(client);
   if (const auto& connector = state.options().connector) {

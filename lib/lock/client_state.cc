@@ -130,7 +130,7 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
       strand_(net::MakeStrand(executor)),
       options_(std::move(options)),
       fork_generation_(net::ForkGeneration()),
-      polls_(std::make_shared<net::PollSet>(strand_)),
+      polls_(std::make_shared<net::PollSet>(strand_, options_.busy_poll)),
       redis_(std::move(redis)),
       timer_(strand_),
       drain_timer_(strand_) {

@@ -1,5 +1,8 @@
 #include "net/io_loop.h"
 
+#include <sched.h>
+
+#include <algorithm>
 #include <asio/post.hpp>
 #include <chrono>
 #include <exception>
@@ -20,21 +23,61 @@ constexpr std::chrono::milliseconds kLongestHold{1};
 // Two callers are usually the last and the next holder of one lock, which must not wait.
 constexpr int kLeastBatch = 3;
 
+// A call takes a round trip, and often waits for the one before.
+constexpr std::chrono::microseconds kCallWindow{500};
+// From waking callers until they call again.
+constexpr std::chrono::microseconds kCallerWindow{150};
+
+struct Polled {
+  bool ready = false;
+  // The last yield. A long one is always the last.
+  core::TimePoint yielded;
+  core::TimePoint resumed;
+};
+
+template <class Ready>
+Polled PollUntil(core::TimePoint end, const Ready& ready) {
+  Polled polled;
+  polled.yielded = polled.resumed = net::Now();
+  while (polled.resumed < end) {
+    polled.ready = ready();
+    if (polled.ready) break;
+    sched_yield();
+    polled.yielded = std::exchange(polled.resumed, net::Now());
+  }
+  return polled;
+}
+
 }  // namespace
+
+IoLoop::IoLoop(bool busy_poll)
+    : release_waits_(busy_poll ? kCallWindow : core::nanoseconds(0)),
+      other_waits_(release_waits_),
+      caller_waits_(busy_poll ? kCallerWindow : core::nanoseconds(0)) {}
 
 void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   std::unique_lock lock(mutex_);
   Enqueue(kind, std::move(start));
   if (driver_ == Driver::kNobody) return Drive(call, lock);
-  call.waits_ = true;
-  ++waiters_;
-  lock.unlock();
-  while (sem_wait(&call.told_) != 0) continue;  // Interrupted by a signal.
-  lock.lock();
+  AwaitDriver(call, kind == Kind::kRelease ? release_waits_ : other_waits_, lock);
   if (--waking_ > 0) return;
   StopHoldingBack();
   nudged_ = nudged_ || start_posted_;
   if (IsCalledFor()) wake_.notify_one();
+}
+
+void IoLoop::AwaitDriver(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock) {
+  call.waits_ = true;
+  ++waiters_;
+  const core::TimePoint start = net::Now();
+  const core::TimePoint end = history.PollUntil(start);
+  call.polls_ = start < end;
+  lock.unlock();
+  const Polled polled = PollUntil(end, [&call] { return sem_trywait(&call.told_) == 0; });
+  while (!polled.ready && sem_wait(&call.told_) != 0) continue;  // Interrupted by a signal.
+  lock.lock();
+  history.OnYield(polled.yielded, polled.resumed);
+  history.OnWait(start, net::Now());
 }
 
 void IoLoop::ReleaseWithNext(Start start) noexcept {
@@ -65,11 +108,17 @@ void IoLoop::StartQueued() {
     for (Start& start : others_) starting_.push_back(std::move(start));
     others_.clear();
   }
+  if (woken_at_ != core::kNever) {
+    // Callers may work for any time, which says nothing about the host.
+    caller_waits_.OnWait(woken_at_, std::min(net::Now(), woken_at_ + kCallerWindow));
+    woken_at_ = core::kNever;
+  }
   for (Start& start : starting_) start();
   starting_.clear();
 }
 
 void IoLoop::WakeAnswered() {
+  bool callers_poll = false;
   {
     const std::lock_guard lock(mutex_);
     // A caller that is still missing from an earlier wake-up must not delay every later call.
@@ -82,12 +131,20 @@ void IoLoop::WakeAnswered() {
     served_ = waiters_ == 0 && waking_ == 1 && !stays_;
     holds_back_ = waking_ >= kLeastBatch && now < held_until_;
     if (!holds_back_) PostQueued();
+    callers_poll = std::ranges::any_of(to_wake_, &Call::polls_);
   }
   for (Call* const call : to_wake_) sem_post(&call->told_);
   to_wake_.clear();
+  woken_at_ = callers_poll ? net::Now() : core::kNever;
 }
 
 std::size_t IoLoop::RunOne() {
+  if (woken_at_ != core::kNever) {
+    const Polled polled =
+        PollUntil(caller_waits_.PollUntil(woken_at_), [this] { return io_.poll_one() > 0; });
+    caller_waits_.OnYield(polled.yielded, polled.resumed);
+    if (polled.ready) return 1;
+  }
   if (!holds_back()) return io_.run_one();
   if (io_.run_one_until(held_until_) > 0) return 1;
   const std::lock_guard lock(mutex_);
@@ -182,16 +239,17 @@ void IoLoop::TakeTurn(std::unique_lock<std::mutex>& lock, bool waits) {
   driver_ = Driver::kNobody;
 }
 
-absl::StatusOr<std::shared_ptr<IoThread>> IoThread::Start() {
+absl::StatusOr<std::shared_ptr<IoThread>> IoThread::Start(bool busy_poll) {
   try {
-    return std::make_shared<IoThread>()->NewHandle();
+    return std::make_shared<IoThread>(busy_poll)->NewHandle();
   } catch (const std::exception& error) {
     return absl::ResourceExhaustedError(std::string("no thread for the client: ") + error.what());
   }
 }
 
-IoThread::IoThread()
-    : thread_(std::make_unique<std::thread>(
+IoThread::IoThread(bool busy_poll)
+    : loop_(std::make_shared<IoLoop>(busy_poll)),
+      thread_(std::make_unique<std::thread>(
           net::StartThread("holdfast-io", [loop = loop_] { loop->Run(); }))) {}
 
 IoThread::~IoThread() {

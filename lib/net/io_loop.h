@@ -22,6 +22,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/busy_poll.h"
 #include "net/clock.h"
 
 namespace holdfast::detail {
@@ -50,6 +51,7 @@ class IoLoop {
     friend class IoLoop;
     bool answered_ = false;
     bool waits_ = false;
+    bool polls_ = false;
     sem_t told_;  // With a condition variable, the woken thread would have to wait for the mutex.
   };
 
@@ -57,6 +59,9 @@ class IoLoop {
   using Start = absl::AnyInvocable<void()>;
   // Releases start before other calls, because the engine joins only adjacent calls of one kind.
   enum class Kind { kRelease, kOther };
+
+  // With `busy_poll`, threads poll briefly before they sleep, if that pays.
+  explicit IoLoop(bool busy_poll);
 
   asio::io_context& io() { return io_; }
 
@@ -93,6 +98,7 @@ class IoLoop {
   enum class Driver { kNobody, kCaller, kThread };
 
   void Drive(Call& call, std::unique_lock<std::mutex>& lock);
+  void AwaitDriver(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock);
   void Leave();
   std::size_t RunOne();
 
@@ -131,11 +137,17 @@ class IoLoop {
   std::vector<Call*> answered_;  // Their callers are about to be woken.
   int waking_ = 0;               // Callers that were woken, and do not run yet.
   std::atomic<bool> holds_back_ = false;
+  // Separate, because acquiring a contended lock takes long, and releasing it does not.
+  net::BusyPoll release_waits_;
+  net::BusyPoll other_waits_;
 
   // Only for the thread that runs the loop.
   std::chrono::steady_clock::time_point held_until_;
   std::vector<Start> starting_;
   std::vector<Call*> to_wake_;
+  // From the answer to a polling caller until the next calls start.
+  net::BusyPoll caller_waits_;
+  core::TimePoint woken_at_ = core::kNever;
 };
 
 // An event loop, and the thread that runs its handlers while no caller does. The thread ends when
@@ -144,10 +156,10 @@ class IoLoop {
 class IoThread : public std::enable_shared_from_this<IoThread> {
  public:
   // Errors: kResourceExhausted if no thread can be started.
-  static absl::StatusOr<std::shared_ptr<IoThread>> Start();
+  static absl::StatusOr<std::shared_ptr<IoThread>> Start(bool busy_poll = false);
 
   // Use Start().
-  IoThread();
+  explicit IoThread(bool busy_poll);
   ~IoThread();
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
@@ -214,7 +226,7 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
     }
   }
 
-  std::shared_ptr<IoLoop> loop_ = std::make_shared<IoLoop>();
+  std::shared_ptr<IoLoop> loop_;
   std::unique_ptr<std::thread> thread_;
 };
 

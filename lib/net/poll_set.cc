@@ -1,5 +1,6 @@
 #include "net/poll_set.h"
 
+#include <sched.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -18,6 +19,13 @@ namespace {
 
 // How long data may stay unread in a socket that is not awaited.
 constexpr core::milliseconds kPatience{5};
+
+// Beyond this round trip, a wake-up adds little.
+constexpr std::chrono::microseconds kPollWindow{300};
+// One of this many waits does not poll, so that io_context::poll() returns under a steady load.
+constexpr unsigned kSleepPeriod = 64;
+// With more time between two polls, the loop has run other handlers.
+constexpr std::chrono::microseconds kIdleIteration{10};
 
 itimerspec Every(core::nanoseconds period) {
   const timespec time = {.tv_sec = 0, .tv_nsec = period.count()};
@@ -47,8 +55,13 @@ void CallAll(std::vector<std::weak_ptr<Due>>& due, void (Due::*call)()) {
 
 }  // namespace
 
-PollSet::PollSet(const asio::any_io_executor& executor)
-    : executor_(executor), underlying_(Underlying(executor)), epoll_(underlying_) {}
+PollSet::PollSet(const asio::any_io_executor& executor, bool busy_poll)
+    : executor_(executor),
+      underlying_(Underlying(executor)),
+      epoll_(underlying_),
+      busy_poll_(busy_poll && TargetOf<asio::io_context::executor_type>(underlying_) != nullptr
+                     ? kPollWindow
+                     : core::nanoseconds(0)) {}
 
 asio::error_code PollSet::Add(int socket, std::weak_ptr<Member> member) {
   asio::error_code error;
@@ -240,6 +253,8 @@ void PollSet::OnReady(const asio::error_code& error) {
 void PollSet::ReadAll() {
   const Flag in_turn(in_turn_);
   handlers_awaited_ = false;
+  if (oldest_request_ != core::kNever) busy_poll_.OnWait(oldest_request_, Now());
+  ++reads_;
   std::array<epoll_event, 64> events;
   for (const epoll_event& event : Ready(events)) Deliver(event.data.fd, event.events);
   // A callback may add or remove sockets, so this loop uses an index.
@@ -285,6 +300,48 @@ void PollSet::EndTurn() {
     CallAll(askers_, &Asker::Ask);
     CallAll(writers_, &Member::Flush);
   } while (!askers_.empty());
+  if (busy_poll_.enabled()) ExpectReplies();
+}
+
+void PollSet::ExpectReplies() {
+  oldest_request_ = core::kNever;
+  for (const auto& [socket, joined] : members_) {
+    if (const std::shared_ptr<Member> member = joined.member.lock()) {
+      oldest_request_ = std::min(oldest_request_, member->OldestRequest());
+    }
+  }
+  idle_polls_ = 0;
+  if (polling_thread_ == std::thread::id() && ShouldPoll(now())) PostPoll();
+}
+
+bool PollSet::ShouldPoll(core::TimePoint now) const {
+  return now < busy_poll_.PollUntil(oldest_request_) && reads_ % kSleepPeriod != 0;
+}
+
+// While a handler is ready, Asio checks all its sockets and timers without sleeping. So a handler
+// that posts itself makes the loop poll, and lets all other handlers run.
+void PollSet::PostPoll() {
+  polling_thread_ = std::this_thread::get_id();
+  PostOn(underlying_,
+         [self = shared_from_this()] { DispatchOn(self->executor_, [self] { self->Poll(); }); });
+}
+
+void PollSet::Poll() {
+  const std::thread::id posted_by = std::exchange(polling_thread_, {});
+  const core::TimePoint now = Now();
+  if (!ShouldPoll(now)) return;
+  // If several threads run the loop, polls only wake them in turn. That counts as a slow reply.
+  if (posted_by != std::this_thread::get_id()) return busy_poll_.OnWait(now - kPollWindow, now);
+  idle_polls_ = now < last_poll_ + kIdleIteration ? idle_polls_ + 1 : 0;
+  last_poll_ = now;
+  // The handlers that one iteration finds are queued behind its poll, so only the next one yields.
+  if (idle_polls_ == 2) {
+    idle_polls_ = 0;
+    sched_yield();
+    last_poll_ = Now();
+    busy_poll_.OnYield(now, last_poll_);
+  }
+  PostPoll();
 }
 
 void PollSet::RunCalls() {

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <thread>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "base/time.h"
 #include "holdfast/detail/queued.h"
 #include "holdfast/detail/recycled.h"
+#include "net/busy_poll.h"
 #include "net/clock.h"
 #include "net/system.h"
 
@@ -177,12 +179,15 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
     virtual void OnWritable() = 0;
     // Writes; there may be nothing to write.
     virtual void Flush() = 0;
+    // Returns when the oldest unanswered request was made, or kNever.
+    virtual core::TimePoint OldestRequest() const = 0;
 
    protected:
     ~Member() = default;
   };
 
-  explicit PollSet(const asio::any_io_executor& executor);
+  // With `busy_poll`, the set keeps an io_context from sleeping while a fast reply is expected.
+  explicit PollSet(const asio::any_io_executor& executor, bool busy_poll = false);
 
   // Adds a socket until Remove(), which must be called before the socket is closed.
   asio::error_code Add(int socket, std::weak_ptr<Member> member);
@@ -262,6 +267,10 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
   void Deliver(int socket, std::uint32_t events);
   void EndTurn();
   void RunCalls();
+  void ExpectReplies();
+  bool ShouldPoll(core::TimePoint now) const;
+  void PostPoll();
+  void Poll();
 
   const asio::any_io_executor executor_;
   const asio::any_io_executor underlying_;
@@ -280,6 +289,13 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
   bool in_turn_ = false;
   bool handlers_awaited_ = false;
   bool room_awaited_ = false;  // A socket may be waiting for room.
+
+  BusyPoll busy_poll_;
+  core::TimePoint oldest_request_ = core::kNever;
+  core::TimePoint last_poll_ = core::kLongAgo;
+  std::thread::id polling_thread_;  // Set while a Poll() is posted.
+  int idle_polls_ = 0;              // Since the last yield, turn or other handler.
+  unsigned reads_ = 0;
 };
 
 }  // namespace holdfast::net

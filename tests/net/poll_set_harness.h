@@ -58,10 +58,12 @@ class Member final : public PollSet::Member, public std::enable_shared_from_this
     log_.push_back(name_ + " flushes");
     if (on_flush) on_flush();
   }
+  core::TimePoint OldestRequest() const override { return oldest_request(); }
 
   int socket() const { return ours_.get(); }
 
   std::function<void()> on_read, on_room, on_flush;
+  std::function<core::TimePoint()> oldest_request = [] { return core::kNever; };
 
  private:
   PollSet& set_;

@@ -193,6 +193,11 @@ void Link::Flush() {
   }
 }
 
+TimePoint Link::OldestRequest() const {
+  if (phase_ != Phase::kReady || pipeline_.deadline() == core::kNever) return core::kNever;
+  return pipeline_.deadline() - command_timeout_;
+}
+
 // The next bytes to write, which are valid until PieceWritten().
 std::string_view Link::NextPiece() {
   if (phase_ >= Phase::kHandshaking) owner_->BeforeWrite();

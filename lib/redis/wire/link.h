@@ -102,6 +102,7 @@ class Link final : public core::LinkBase,
   void OnReadable() override;
   void OnWritable() override;
   void Flush() override;
+  core::TimePoint OldestRequest() const override;
 
   // core::Pipeline::Receiver
   void OnReply(core::Tag tag, core::ReplyView reply) override;

@@ -3,8 +3,8 @@
 //       the core by itself; where HOLDFAST_BENCH_NODES names servers (URL URL,URL,URL: sets of
 //       nodes), also pairs on them, and a cache; where HOLDFAST_BENCH_CLUSTER does, on its seats
 //   holdfast_bench worker KIND URL,URL HOW   (load/worker.h)
-//       HOW is fenced, lean, seats (of the cluster that the URLs name) or impatient (fenced, with
-//       the library's own timeout)
+//       HOW is fenced, lean, seats (of the cluster that the URLs name), impatient (with the
+//       library's own timeout) or sleeping (without busy polling)
 //   holdfast_bench proxy PORT                (load/delay_proxy.h)
 #include <signal.h>
 #include <sys/prctl.h>
@@ -25,13 +25,15 @@ namespace holdfast::bench {
 namespace {
 
 Setup ReadSetup(std::string_view urls, std::string_view how) {
-  if (how != "fenced" && how != "lean" && how != "seats" && how != "impatient") {
-    Die("neither fenced nor lean nor seats nor impatient: '" + std::string(how) + "'");
+  if (how != "fenced" && how != "lean" && how != "seats" && how != "impatient" &&
+      how != "sleeping") {
+    Die("expected fenced, lean, seats, impatient or sleeping, not '" + std::string(how) + "'");
   }
   return {.urls = SplitUrls(urls),
           .fencing = how != "lean",
           .cluster = how == "seats",
-          .patient = how != "impatient"};
+          .patient = how != "impatient",
+          .busy_poll = how != "sleeping"};
 }
 
 int Main(int argc, char** argv) {

@@ -10,18 +10,20 @@ from typing import NoReturn
 from driver import report
 from driver.figures import Figures, progress
 from driver.machine import describe, stolen_seconds
-from driver.measures import (callers, contention, data, earlier, faults, free_locks, fsync,
-                             holding, micro, others, pause, peers, permits, program, seats,
-                             server_cost, waiting)
+from driver.measures import (busy_poll, callers, contention, counts, data, earlier, faults,
+                             free_locks, fsync, holding, micro, others, pause, peers, permits,
+                             program, seats, server_cost, waiting)
 from driver.options import Bench, Options
 
 MEASURES: dict[str, Callable[[Bench, Figures], None]] = {
-    "program": program.run, "callers": callers.run, "free_locks": free_locks.run,
+    "counts": counts.run, "program": program.run, "callers": callers.run,
+    "busy_poll": busy_poll.run, "free_locks": free_locks.run,
     "peers": peers.run, "server_cost": server_cost.run, "faults": faults.run,
     "holding": holding.run, "micro": micro.run, "data": data.run, "contention": contention.run,
     "pause": pause.run, "waiting": waiting.run, "permits": permits.run, "earlier": earlier.run,
     "seats": seats.run, "fsync": fsync.run, "others": others.run}
-NOT_CHECKED = ("seats", "fsync")  # They have no bounds.
+# These have no bounds.
+NOT_CHECKED = ("callers", "busy_poll", "free_locks", "server_cost", "seats", "fsync")
 NOTABLE_STEAL = 0.05
 
 

@@ -95,6 +95,12 @@ def named(metric: str, unit: str) -> str:
     return f"{metric}, {unit}" if unit else metric
 
 
+def limit_text(at_least: float, at_most: float) -> str:
+    if at_most < math.inf:
+        return f"at most {at_most:g}"
+    return f"at least {at_least:g}" if at_least > -math.inf else ""
+
+
 class Figures:
     """Keeps all that was measured, in order, and prints it as it comes."""
 
@@ -140,9 +146,23 @@ class Figures:
     def bound(self, text: str, figure: float | None, *, at_most: float = math.inf,
               at_least: float = -math.inf, unit: str = "") -> None:
         """Adds a bound, which is `at_most` or `at_least`. A figure of None misses it."""
-        limit = f"at most {at_most:g}" if at_most < math.inf else f"at least {at_least:g}"
+        limit = limit_text(at_least, at_most)
         self.bounds.append({"text": text, "figure": figure, "bound": limit + unit, "unit": unit,
                             "kept": figure is not None and at_least <= figure <= at_most})
+
+    def ratio(self, text: str, values: Sequence[float], base: Sequence[float], *,
+              at_most: float = math.inf, at_least: float = -math.inf) -> None:
+        """Shows the median and range of the turns' ratios, beside their goal if they have one.
+        A missed goal fails nothing, because times depend on the host."""
+        ratios = [value / other for value, other in zip(values, base) if other]
+        if not ratios:
+            self.show(f"{text}: too few samples")
+            return
+        median = statistics.median(ratios)
+        text += f": {median:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+        if goal := limit_text(at_least, at_most):
+            text += f"; goal {goal}: {'met' if at_least <= median <= at_most else 'MISSED'}"
+        self.show(text)
 
     def show(self, text: str) -> None:
         """Prints a figure that has no bound below those that have one."""
@@ -153,7 +173,7 @@ class Figures:
         return [*map(bound_line, self.bounds), *(f"--    {text}" for text in self.shown)]
 
     def print_bounds(self) -> None:
-        print("\nBounds:")
+        print("\nBounds and goals:")
         for line in self.lines():
             print("  " + line)
         missed = sum(not bound["kept"] for bound in self.bounds)
@@ -163,7 +183,7 @@ class Figures:
 def bound_line(bound: Bound) -> str:
     word = "ok   " if bound["kept"] else "FAIL "
     value = bound["figure"]
-    figure = "too few samples" if value is None else f"{value:.4g}{bound['unit']}"
+    figure = "too few samples" if value is None else f"{round(value, 3):g}{bound['unit']}"
     return f"{word} {bound['text']}: {figure} ({bound['bound']})"
 
 

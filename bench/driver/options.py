@@ -1,5 +1,6 @@
 """The options of scripts/bench, and what they mean for the measures."""
 import argparse
+import os
 import time
 
 from driver.machine import Cores
@@ -23,6 +24,7 @@ class Bench:
 
     def __init__(self, options: Options) -> None:
         self.program = options.program
+        self.holdfast = os.path.join(os.path.dirname(options.program), "holdfast")
         self.modules = options.modules
         self.against = options.against  # The folder with the programs of an earlier commit.
         self.peers = options.peers

@@ -8,6 +8,8 @@ from driver.figures import Figures, Row, named, number
 TITLES = {
     "program": "The program",
     "callers": "Asynchronous callers, threads and one hot name, against the plain client",
+    "busy poll": "With and without busy polling",
+    "earlier": "Beside an earlier commit",
     "free locks": "Free locks, beside the bare client",
     "server": "What a script costs a server",
     "peers": "Beside the lock libraries of Node",
@@ -54,7 +56,7 @@ def markdown(machine: Mapping[str, str], figures: Figures) -> str:
     lines += ["", "Medians; ± is the distance between the quartiles; in brackets the ratio to the "
               "first of the row.", ""]
     if figures.lines():
-        lines += ["## Bounds", "", "```", *figures.lines(), "```", ""]
+        lines += ["## Bounds and goals", "", "```", *figures.lines(), "```", ""]
     for section, groups in grouped(figures.rows).items():
         lines += [f"## {TITLES[section]}", "", "| case | figure | |", "|---|---|---|"]
         for (metric, unit, case), rows in groups.items():

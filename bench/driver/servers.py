@@ -146,6 +146,7 @@ class Counters:
     cpu_s: float = 0
     bytes_in: int = 0
     bytes_out: int = 0
+    executed: int = 0  # All commands, also those that scripts call.
 
     @classmethod
     def of(cls, servers: Group, sent: Iterable[str] = SCRIPTS) -> Self:
@@ -157,6 +158,7 @@ class Counters:
             total.cpu_s += float(info["used_cpu_user"]) + float(info["used_cpu_sys"])
             total.bytes_in += int(info["total_net_input_bytes"])
             total.bytes_out += int(info["total_net_output_bytes"])
+            total.executed += int(info["total_commands_processed"])
             for command in sent:
                 text = info.get(f"cmdstat_{command}", "calls=0,usec=0")
                 fields = dict(field.split("=") for field in text.split(","))
@@ -167,4 +169,4 @@ class Counters:
     def since(self, before: "Counters") -> "Counters":
         return Counters(self.commands - before.commands, self.script_us - before.script_us,
                         self.cpu_s - before.cpu_s, self.bytes_in - before.bytes_in,
-                        self.bytes_out - before.bytes_out)
+                        self.bytes_out - before.bytes_out, self.executed - before.executed)

@@ -83,9 +83,10 @@ class Workers:
         self.made.append(Worker(name, self.cores.load, command))
         return self.made[-1]
 
-    def start_ours(self, kind: str, urls: Iterable[str], how: str = "fenced") -> Worker:
+    def start_ours(self, kind: str, urls: Iterable[str], how: str = "fenced",
+                   under: Iterable[str] = ()) -> Worker:
         return self.start(f"{kind} {how}",
-                          [self.bench.program, "worker", kind, ",".join(urls), how])
+                          [*under, self.bench.program, "worker", kind, ",".join(urls), how])
 
     def ours(self, kind: str, urls: Iterable[str], how: str = "fenced") -> Worker:
         return self.start_ours(kind, urls, how).ready()

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "holdfast/sync/atomize.h"
 #include "load/contestant.h"
 #include "load/die.h"
 
@@ -19,10 +20,10 @@ namespace {
 // The thread that calls RunPairs is caller 0. The other threads wait at a barrier between runs.
 class Blocking final : public Contestant {
  public:
-  Blocking(const Setup& setup, Names names)
-      : client_(BlockingClient::Create(OptionsFor(setup))), names_(names) {
+  Blocking(const Setup& setup, Calls calls)
+      : client_(BlockingClient::Create(OptionsFor(setup))), calls_(calls) {
     MustBeOk(client_.status());
-    if (names == Names::kOneForAll) options_.wait = std::chrono::minutes(1);
+    if (calls == Calls::kOneName) options_.wait = std::chrono::minutes(1);
   }
   Blocking(const Blocking&) = delete;
   Blocking& operator=(const Blocking&) = delete;
@@ -65,13 +66,22 @@ class Blocking final : public Contestant {
   }
 
   void Work(int caller) {
-    const std::string name = names_ == Names::kOneForAll ? "hot" : NameOf(caller);
+    const std::string name = calls_ == Calls::kOneName ? "hot" : NameOf(caller);
+    Clock::time_point acquired;
+    const auto atomized = Atomize(
+        *client_, {.channel = name, .release_in_background = calls_ == Calls::kAtomizeInBackground},
+        [&acquired] { acquired = Clock::now(); });
     for (std::size_t i = next_++; i < times_->pairs.size(); i = next_++) {
       const Clock::time_point start = Clock::now();
-      absl::StatusOr<BlockingLock> lock = client_->Acquire(name, options_);
-      MustBeOk(lock.status());
-      times_->acquires[i] = Clock::now() - start;
-      MustBeOk(lock->Release());
+      if (calls_ == Calls::kAtomize || calls_ == Calls::kAtomizeInBackground) {
+        MustBeOk(atomized());
+      } else {
+        absl::StatusOr<BlockingLock> lock = client_->Acquire(name, options_);
+        MustBeOk(lock.status());
+        acquired = Clock::now();
+        MustBeOk(lock->Release());
+      }
+      times_->acquires[i] = acquired - start;
       times_->pairs[i] = Clock::now() - start;
     }
   }
@@ -84,7 +94,7 @@ class Blocking final : public Contestant {
   }
 
   absl::StatusOr<BlockingClient> client_;
-  const Names names_;
+  const Calls calls_;
   AcquireOptions options_;
   Times* times_ = nullptr;             // Null tells the threads to end.
   std::atomic<std::size_t> next_ = 0;  // The index of the next pair in `times_`.
@@ -94,8 +104,8 @@ class Blocking final : public Contestant {
 
 }  // namespace
 
-std::unique_ptr<Contestant> MakeBlocking(const Setup& setup, Names names) {
-  return std::make_unique<Blocking>(setup, names);
+std::unique_ptr<Contestant> MakeBlocking(const Setup& setup, Calls calls) {
+  return std::make_unique<Blocking>(setup, calls);
 }
 
 }  // namespace holdfast::bench

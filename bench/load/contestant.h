@@ -41,8 +41,8 @@ class Contestant {
 std::unique_ptr<Contestant> MakeAsync(const Setup& setup);
 
 // The library's blocking API, with a thread for each caller and one client for all.
-enum class Names { kOnePerThread, kOneForAll };
-std::unique_ptr<Contestant> MakeBlocking(const Setup& setup, Names names);
+enum class Calls { kOwnName, kOneName, kAtomize, kAtomizeInBackground };
+std::unique_ptr<Contestant> MakeBlocking(const Setup& setup, Calls calls);
 
 }  // namespace holdfast::bench
 

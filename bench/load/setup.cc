@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -20,9 +21,11 @@ ClientOptions OptionsFor(const Setup& setup) {
     options.nodes = setup.urls;
   }
   options.fencing = setup.fencing;
+  options.busy_poll = setup.busy_poll;
   options.pause_for_pollers = setup.pause_for_pollers;
   options.new_installation = true;
   options.membership = "bench";
+  options.owner = "bench:" + std::to_string(getpid());  // The host's name would change byte counts.
   if (setup.patient) options.command_timeout = std::chrono::seconds(15);
   return options;
 }

@@ -17,6 +17,7 @@ struct Setup {
   // Use a longer timeout than the default, so that a server short of CPU time does not fail the
   // run.
   bool patient = true;
+  bool busy_poll = true;
   PauseForPollers pause_for_pollers = PauseForPollers::kAuto;
 };
 

@@ -176,8 +176,10 @@ Handler MakeHandler(std::string_view kind, const Setup& setup) {
   if (kind == "limit") return LimitHandler(setup, Limit::Protocol::kHoldfast);
   if (kind == "plain") return LimitHandler(setup, Limit::Protocol::kPlain);
   if (kind == "async") return HandlerOf(MakeAsync(setup));
-  if (kind == "blocking") return HandlerOf(MakeBlocking(setup, Names::kOnePerThread));
-  if (kind == "hot") return HandlerOf(MakeBlocking(setup, Names::kOneForAll));
+  if (kind == "blocking") return HandlerOf(MakeBlocking(setup, Calls::kOwnName));
+  if (kind == "hot") return HandlerOf(MakeBlocking(setup, Calls::kOneName));
+  if (kind == "atomize") return HandlerOf(MakeBlocking(setup, Calls::kAtomize));
+  if (kind == "background") return HandlerOf(MakeBlocking(setup, Calls::kAtomizeInBackground));
   if (kind == "contender") return contender({});
   if (kind == "pausing") {
     Setup pausing = setup;

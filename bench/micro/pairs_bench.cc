@@ -27,7 +27,7 @@ void Connect(Contestant& contestant) {
 
 // The admission of a client of the library opens the nodes for the limit.
 std::unique_ptr<Contestant> MakeOneThread(const Setup& setup) {
-  return MakeBlocking(setup, Names::kOnePerThread);
+  return MakeBlocking(setup, Calls::kOwnName);
 }
 
 std::unique_ptr<Contestant> MakeLimit(const Setup& setup) {

@@ -1,6 +1,7 @@
 // A Node lock library with its default settings, as a worker process (../load/worker.h).
 //   node redlock.mjs MODULES LIBRARY PIPELINING(0|1) URL...
-// MODULES is the folder with node_modules; PIPELINING is ioredis' enableAutoPipelining.
+// MODULES is the folder with node_modules, and with Holdfast's unpacked tarball in `package`.
+// PIPELINING is ioredis' enableAutoPipelining.
 import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +11,8 @@ const require = createRequire(`${modules}/package.json`);
 const { Redis } = require('ioredis');
 const servers = urls.map((url) => new Redis(url, { enableAutoPipelining: pipelining === '1' }));
 const ttl = 10_000;
+const single = servers.length === 1;
+let drain = () => Promise.all(servers.map((server) => server.ping()));
 
 function usingRedlock(redlock, release) {
   return async (name) => {
@@ -20,6 +23,17 @@ function usingRedlock(redlock, release) {
 
 // Each entry returns a function that acquires a name and resolves to the function that releases it.
 const libraries = {
+  async holdfast() {
+    const config = { nodes: urls, membership: 'bench', newInstallation: true };
+    const locks = require('./package/').open(config, { log() {} });
+    await locks.ready();
+    drain = () => locks.inspect('free:0');
+    return async (name) => {
+      const lock = await locks.acquire(name, { ttl });
+      return () => lock.release();
+    };
+  },
+
   'redlock-4'() {
     const Redlock = require('redlock-4');
     return usingRedlock(new Redlock(servers).on('clientError', () => {}), 'unlock');
@@ -36,19 +50,21 @@ const libraries = {
   },
 
   'redis-semaphore'() {
-    const { RedlockMutex } = require('redis-semaphore');
+    const { Mutex, RedlockMutex } = require('redis-semaphore');
     return async (name) => {
-      const mutex = new RedlockMutex(servers, name, { lockTimeout: ttl });
+      const mutex = single ? new Mutex(servers[0], name, { lockTimeout: ttl })
+        : new RedlockMutex(servers, name, { lockTimeout: ttl });
       await mutex.acquire();
       return () => mutex.release();
     };
   },
 
   'redlock-universal'() {
-    const { createRedlock, IoredisAdapter } = require('redlock-universal');
+    const { createLock, createRedlock, IoredisAdapter } = require('redlock-universal');
     const adapters = servers.map((server) => new IoredisAdapter(server));
     return async (key) => {
-      const lock = createRedlock({ adapters, key, ttl });
+      const lock = single ? createLock({ adapter: adapters[0], key, ttl })
+        : createRedlock({ adapters, key, ttl });
       const handle = await lock.acquire();
       return async () => {
         if (!(await lock.release(handle))) throw new Error('no quorum released the lock');
@@ -57,7 +73,7 @@ const libraries = {
   },
 };
 
-const acquire = libraries[library]();
+const acquire = await libraries[library]();
 const now = () => Number(process.hrtime.bigint());
 
 async function runPairs(inFlight, count) {
@@ -91,7 +107,7 @@ const orders = {
   },
 
   async drain() {
-    await Promise.all(servers.map((server) => server.ping()));
+    await drain();
     return {};
   },
 

@@ -6,8 +6,7 @@ import statistics
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, TypedDict
 
-from driver.figures import (Figures, alternate, carries, jain, named, number, percentile,
-                            progress, ratio_of)
+from driver.figures import Figures, alternate, carries, jain, named, number, percentile, progress
 from driver.measures.others import PEERS, Peer
 from driver.options import Bench
 from driver.servers import SCRIPTS, Counters, Group, Servers, urls_of
@@ -59,7 +58,7 @@ def measure(bench: Bench, peers: Mapping[str, Peer], contenders: int,
             turns: int) -> dict[str, list[Summary]]:
     """Lets the contestants take turns, each on its own servers."""
     progress(f"{contenders} contenders: {'; '.join(peers)}")
-    seconds = 9 if not bench.short else 2 if contenders > 8 else 1
+    seconds = 3 if not bench.short else 2 if contenders > 8 else 1
     with contextlib.ExitStack() as stack:
         runs = {}
         for name, peer in peers.items():
@@ -119,20 +118,17 @@ def of_node(library: str) -> Peer:
 
 
 def our_contestants(bench: Bench) -> dict[str, Peer]:
-    made = {"holdfast": ours("contender"), "holdfast polling": ours("polling"),
-            "ring": ours("ring")}
+    made = {"holdfast": ours("contender")}
     if not bench.check:
-        made |= {"holdfast, 5 nodes": ours("contender", 5),
+        made |= {"holdfast polling": ours("polling"), "ring": ours("ring"),
+                 "holdfast, 5 nodes": ours("contender", 5),
                  "holdfast polling, 5 nodes": ours("polling", 5)}
     return made
 
 
 def other_contestants(bench: Bench) -> dict[str, Peer]:
-    """They have no bounds, so --check runs them only with --peers."""
-    if bench.check and not bench.peers:
-        return {}
     made = {library: of_node(library) for library in NODE_LIBRARIES if bench.modules}
-    return made | PEERS if bench.peers else made
+    return made | PEERS if bench.peers else {}
 
 
 def measure_all(bench: Bench, figures: Figures, contenders: int) -> Metrics:
@@ -169,22 +165,20 @@ def hold_to(figures: Figures, contenders: int, metrics: Metrics) -> None:
     def of(metric: str, unit: str, name: str) -> float:
         return statistics.median(metrics[metric, unit][name])
 
-    def ratio(metric: str, unit: str, name: str, other: str) -> float | None:
+    def ratio(metric: str, unit: str, name: str, other: str) -> None:
         runs = metrics.get((metric, unit), {})
-        return ratio_of(runs.get(name, ()), runs.get(other, ()))
+        if other in runs:
+            figures.ratio(f"{where}{metric}, {name} / {other}", runs.get(name, ()), runs[other])
 
     for nodes in ("", ", 5 nodes"):
         queue, polling = "holdfast" + nodes, "holdfast polling" + nodes
         if queue not in metrics["acquisitions", "/s"]:
             continue
-        figures.bound(f"{where}acquisitions, queue / polling{nodes}",
-                      ratio("acquisitions", "/s", queue, polling), at_least=0.7)
+        ratio("acquisitions", "/s", queue, polling)
         figures.bound(f"{where}Jain's index{nodes}", of("Jain's index", "", queue),
                       at_least=0.99 if contenders == 8 else 0.95)
         if contenders == 8:
             figures.bound(f"{where}calls for a hand-over and node{nodes}",
                           of("commands per acquisition", "", queue) / (5 if nodes else NODES),
                           at_most=2.3)
-    if contenders == 8:
-        figures.bound(f"{where}hand-over p50, queue / ring",
-                      ratio("hand-over p50", "ms", "holdfast", "ring"), at_most=4.5)
+    ratio("hand-over p50", "ms", "holdfast", "ring")

@@ -32,10 +32,10 @@ def free_locks(bench: Bench, figures: Figures, in_flight: int, how: str) -> None
             for name, slices in by_turns(contestants, in_flight, 0.05, 10).items():
                 measured[name] += slices
     case: Case = {"nodes": NODES, "in flight": in_flight, "script": how}
-    rate = figures.add("earlier", case, "throughput", "pairs/s", rates(measured), "before")
+    figures.add("earlier", case, "throughput", "pairs/s", rates(measured), "before")
     figures.add("earlier", case, "client CPU per pair", "µs", cpu_per_pair(measured), "before")
-    figures.bound(f"{in_flight} in flight, {how}: time for a free lock, now / before",
-                  1 / rate.ratios["now"], at_most=1.03)
+    figures.ratio(f"{in_flight} in flight, {how}: time for a free lock, now / before",
+                  rates(measured)["before"], rates(measured)["now"], at_most=1.03)
 
 
 def contended_lock(bench: Bench, figures: Figures) -> None:
@@ -49,9 +49,9 @@ def contended_lock(bench: Bench, figures: Figures) -> None:
                 found = summary(contend(contenders, 1, HOLD_US), None, 1)
                 measured[name].append(found["acquisitions", "/s"])
     case: Case = {"nodes": NODES, "contenders": CONTENDERS}
-    rate = figures.add("earlier", case, "acquisitions", "/s", measured, "before")
-    figures.bound(f"{CONTENDERS} contenders: time for a contended lock, now / before",
-                  1 / rate.ratios["now"], at_most=1.05)
+    figures.add("earlier", case, "acquisitions", "/s", measured, "before")
+    figures.ratio(f"{CONTENDERS} contenders: time for a contended lock, now / before",
+                  measured["before"], measured["now"], at_most=1.05)
 
 
 def old_run(bench: Bench, servers: Servers, *command: str) -> list[str]:

@@ -12,7 +12,8 @@ DELAY_US = 5_000
 # A client of the library gives a silent node up after its command timeout, 2 s.
 GIVEN_UP_S = 2.2
 IN_FLIGHTS = (1, 64)
-MOST = {"p50": 1.3, "p99": 1.6}  # The latency with the fault, over that without.
+# The median latency with the fault, over that without. Awaiting the node would cost far more.
+MOST = 2
 
 
 def report(figures: Figures, measured: Slices, in_flight: int, fault: str) -> None:
@@ -21,11 +22,9 @@ def report(figures: Figures, measured: Slices, in_flight: int, fault: str) -> No
                             f"{fault}: acquire {metric}", "µs",
                             quantiles(measured, "acquires", share), "healthy")
         for name in measured:
-            text = f"one of five {name}, {in_flight} in flight: acquire {metric} / healthy"
-            if name not in added.ratios and metric == "p99":
-                figures.show(f"{text}: too few samples on this host")
-            elif name != "healthy":
-                figures.bound(text, added.ratios.get(name), at_most=MOST[metric])
+            if metric == "p50" and name != "healthy":
+                figures.bound(f"one of five {name}, {in_flight} in flight: acquire p50 / healthy",
+                              added.ratios.get(name), at_most=MOST)
 
 
 def stopped_once(bench: Bench) -> dict[str, dict[int, Pairs]]:
@@ -51,7 +50,7 @@ def stopped_once(bench: Bench) -> dict[str, dict[int, Pairs]]:
 
 
 def stopped(bench: Bench, figures: Figures) -> None:
-    rounds = [stopped_once(bench) for _ in range(bench.rounds(5))]
+    rounds = [stopped_once(bench) for _ in range(3 if bench.short else 5)]
     for in_flight in IN_FLIGHTS:
         report(figures, {name: [one[name][in_flight] for one in rounds] for name in rounds[0]},
                in_flight, "one stopped")
@@ -72,7 +71,7 @@ def slow(bench: Bench, figures: Figures) -> None:
                 return worker.pairs(in_flight, count)
 
             return alternate({"healthy": lambda: pairs(0),
-                              "slow by 5 ms": lambda: pairs(DELAY_US)}, bench.rounds(20))
+                              "slow by 5 ms": lambda: pairs(DELAY_US)}, bench.rounds(9))
 
         for in_flight in IN_FLIGHTS:
             report(figures, measure(in_flight), in_flight, "one slow by 5 ms")

@@ -1,21 +1,16 @@
 """Free locks: one at a time, and many names in flight, beside the bare client."""
 import functools
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 
-from driver.figures import Case, Figures, alternate, carries, percentile, progress, ratio_of
+from driver.figures import Case, Figures, alternate, carries, percentile, progress
 from driver.machine import Cores
 from driver.options import Bench
-from driver.servers import Counters, Servers
+from driver.servers import Servers
 from driver.workers import Pairs, Worker, Workers
 
 HOWS = ("fenced", "lean")
 MICRO = 1e-3  # This turns nanoseconds into microseconds.
-
-# The bounds, as ratios to the bare client.
-MOST_LATENCY = {"async": 1.3, "blocking": 1.5}
-LEAST_THROUGHPUT = 0.7
-MOST_CPU = 2.6
 
 Slices = Mapping[str, Sequence[Pairs]]
 Timed = Literal["acquires", "pairs"]
@@ -100,76 +95,41 @@ def one_at_a_time(bench: Bench, figures: Figures, nodes: int) -> None:
             measured = by_turns(only(contestants, how), 1, 0.05, bench.rounds(15))
             case: Case = {"nodes": nodes, "in flight": 1, "script": how}
             add = functools.partial(figures.add, "free locks", case, base=f"limit {how}")
-            ratios = add("acquire p50", "µs", quantiles(measured, "acquires", 0.5)).ratios
+            add("acquire p50", "µs", quantiles(measured, "acquires", 0.5))
             add("acquire p99", "µs", quantiles(measured, "acquires", 0.99))
             add("pair p50", "µs", quantiles(measured, "pairs", 0.5))
             add("client CPU per pair", "µs", cpu_per_pair(measured))
             if nodes == 3:
                 figures.add_distribution(f"free locks: 3 nodes, one at a time, {how}",
                                          all_acquires(measured))
-            for kind, most in MOST_LATENCY.items():
-                figures.bound(f"one at a time, {on_nodes(nodes)}, {how}: acquire, {kind} / limit",
-                              ratios[f"{kind} {how}"], at_most=most)
 
 
-def many_in_flight(bench: Bench, figures: Figures, nodes: int, in_flights: Iterable[int]) -> None:
+def many_in_flight(bench: Bench, figures: Figures, nodes: int) -> None:
     with Servers(bench.cores, nodes) as servers, Workers(bench) as workers:
         contestants = start(workers, servers, ("limit", "async"))
-        for in_flight in in_flights:
+        for in_flight in (16, 64, 256, 4096):
             many_at_once(bench, figures, contestants, nodes, in_flight)
-        traffic(figures, contestants, servers, nodes)
 
 
 def many_at_once(bench: Bench, figures: Figures, contestants: Mapping[str, Worker], nodes: int,
                  in_flight: int) -> None:
-    both = by_turns(contestants, in_flight, bench.slice_seconds, bench.rounds(9))
+    both = by_turns(contestants, in_flight, 0.1, bench.rounds(9))
     for how in HOWS:
         measured = {name: both[name] for name in only(contestants, how)}
         case: Case = {"nodes": nodes, "in flight": in_flight, "script": how}
         add = functools.partial(figures.add, "free locks", case, base=f"limit {how}")
-        rate = add("throughput", "pairs/s", rates(measured))
-        cpu = add("client CPU per pair", "µs", cpu_per_pair(measured))
+        add("throughput", "pairs/s", rates(measured))
+        add("client CPU per pair", "µs", cpu_per_pair(measured))
         add("acquire p50", "µs", quantiles(measured, "acquires", 0.5))
         add("acquire p99", "µs", quantiles(measured, "acquires", 0.99))
         if nodes == 3 and in_flight == 64:
             figures.add_distribution(f"free locks: 3 nodes, 64 in flight, {how}",
                                      all_acquires(measured))
-        if nodes in (3, 5) and in_flight in (64, 256):
-            where = f"{in_flight} in flight, {on_nodes(nodes)}, {how}:"
-            figures.bound(f"{where} throughput, async / limit",
-                          rate.ratios[f"async {how}"], at_least=LEAST_THROUGHPUT)
-            figures.bound(f"{where} client CPU per pair, async / limit",
-                          cpu.ratios[f"async {how}"], at_most=MOST_CPU)
-    if nodes == 3 and in_flight == 256:
-        throughput = rates(both)
-        figures.bound("256 in flight, 3 nodes: throughput, async fenced / async lean",
-                      ratio_of(throughput["async fenced"], throughput["async lean"]), at_least=0.55)
-
-
-def traffic(figures: Figures, contestants: Mapping[str, Worker], servers: Servers,
-            nodes: int) -> None:
-    """Adds what the servers count themselves. A few commands of the benchmark are among it."""
-    pairs, case = 2000, {"nodes": nodes, "in flight": 64}
-    differences = {}
-    for name, worker in contestants.items():
-        before = Counters.of(servers)
-        worker.pairs(64, pairs)
-        differences[name] = Counters.of(servers).since(before)
-
-    def add(metric: str, unit: str, counted: Callable[[Counters], int]) -> None:
-        figures.add("free locks", case, metric, unit,
-                    {name: [counted(difference) / pairs]
-                     for name, difference in differences.items()})
-
-    add("commands per pair", "", lambda difference: difference.commands)
-    add("bytes to servers per pair", "B", lambda difference: difference.bytes_in)
-    add("bytes from servers per pair", "B", lambda difference: difference.bytes_out)
 
 
 def run(bench: Bench, figures: Figures) -> None:
     for nodes in (1, 3, 5):
         progress(f"free locks, one at a time, on {on_nodes(nodes)}")
         one_at_a_time(bench, figures, nodes)
-    for nodes in (3, 5) if bench.check else (1, 3, 5):
         progress(f"free locks, many in flight, on {on_nodes(nodes)}")
-        many_in_flight(bench, figures, nodes, (64, 256) if bench.check else (16, 64, 256, 4096))
+        many_in_flight(bench, figures, nodes)

@@ -1,5 +1,4 @@
 """Many locks held by automatic extension, and many calls that wait."""
-import statistics
 from typing import TypedDict
 
 from driver.figures import Figures, progress
@@ -9,6 +8,7 @@ from driver.workers import Worker, Workers
 
 LOCKS = 10_000
 WAITERS = 1_000
+MOST_CPU = 5  # In % of a CPU. A client that spins, or keeps scanning its locks, takes far more.
 
 
 class Held(TypedDict):
@@ -26,18 +26,10 @@ class Crowd(TypedDict):
     grown_bytes: float
 
 
-def plain_pair_cpu(workers: Workers, servers: Servers) -> float:
-    """Returns the CPU seconds that the plain client needs for a pair, one at a time. In this unit,
-    the bounds on CPU time do not depend on the speed of the machine."""
-    worker = workers.ours("plain", servers.urls)
-    return statistics.median(worker.pairs(1, 500)["cpu"] / 500 for _ in range(5))
-
-
 def run(bench: Bench, figures: Figures) -> None:
     seconds = 10 if bench.short else 20
     progress(f"{LOCKS} locks held for {seconds} s")
     with Servers(bench.cores, 3) as servers, Workers(bench) as workers:
-        pair_cpu = plain_pair_cpu(workers, servers)
         held: Held = workers.ours("holder", servers.urls).order("hold", LOCKS, seconds)
         waiting: Waiting = workers.ours("holder", servers.urls).order("wait", LOCKS)
     case = {"nodes": 3, "locks": LOCKS}
@@ -47,10 +39,9 @@ def run(bench: Bench, figures: Figures) -> None:
                                 ("lost", "", held["lost"])):
         figures.add("holding", case, metric, unit, {"async": [value]})
     figures.bound("10,000 held locks: memory each", held["bytes_per_lock"], at_most=2048, unit=" B")
-    figures.bound("10,000 held locks: CPU per second / CPU of a plain pair",
-                  held["cpu_share"] / pair_cpu, at_most=600)
+    figures.bound("10,000 held locks: CPU", 100 * held["cpu_share"], at_most=MOST_CPU, unit="%")
     figures.bound("10,000 held locks: lost", held["lost"], at_most=0)
-    wait_for_one(bench, figures, pair_cpu)
+    wait_for_one(bench, figures)
 
 
 def stay(servers: Group, waiting: Worker, seconds: int) -> tuple[Crowd, float]:
@@ -61,7 +52,7 @@ def stay(servers: Group, waiting: Worker, seconds: int) -> tuple[Crowd, float]:
     return crowd, Counters.of(servers, sent).since(before).commands / 3 / seconds
 
 
-def wait_for_one(bench: Bench, figures: Figures, pair_cpu: float) -> None:
+def wait_for_one(bench: Bench, figures: Figures) -> None:
     """Waiting for a lock that nobody releases costs next to nothing, however many calls wait."""
     seconds = 5 if bench.short else 20
     progress(f"{WAITERS} calls wait for one lock for {seconds} s")
@@ -82,5 +73,5 @@ def wait_for_one(bench: Bench, figures: Figures, pair_cpu: float) -> None:
                   unit="/s")
     figures.bound("1,000 calls wait for one lock: memory grown", crowd["grown_bytes"],
                   at_most=100_000, unit=" B")
-    figures.bound("1,000 calls wait for one lock: CPU per second / CPU of a plain pair",
-                  crowd["cpu_share"] / pair_cpu, at_most=500)
+    figures.bound("1,000 calls wait for one lock: CPU", 100 * crowd["cpu_share"], at_most=MOST_CPU,
+                  unit="%")

@@ -31,6 +31,8 @@ def without_pollers(bench: Bench, figures: Figures) -> None:
     results: dict[str, list[Contention]] = {}
     windows = {"always pausing": 1 if bench.short else 2, "default": 2}
     for name, kind in (("always pausing", "pausing"), ("default", "contender")):
+        if bench.check and name != "default":
+            continue
         progress(f"{CONTENDERS} processes want one lock for {windows[name] * WINDOW_S} s: {name}")
         with Servers(bench.cores, NODES) as servers, Workers(bench) as workers:
             contenders = [workers.ours(kind, servers.urls) for _ in range(CONTENDERS)]
@@ -41,11 +43,7 @@ def without_pollers(bench: Bench, figures: Figures) -> None:
         figures.add("pause", {"contenders": CONTENDERS}, *key,
                     {name: [one[key]] for name, one in found.items() if key in one},
                     "always pausing")
-    default, paused = found["default"], found["always pausing"]["longest wait", "ms"]
-    longest, median = default["longest wait", "ms"], default["wait p50", "ms"]
-    figures.show(f"{CONTENDERS} contenders, longest wait: {longest:.1f} ms in 20 s by default "
-                 f"(median {median:.1f} ms), {paused:.0f} ms when always pausing: "
-                 f"{longest / paused:.2f}")
+    median = found["default"]["wait p50", "ms"]
     # A pause would be in both windows, and a stall of the machine is mostly in one. The pause is
     # no yardstick, because it has the same length on a slow machine, where all waits are longer.
     figures.bound(f"{CONTENDERS} contenders: longest wait in the better half of 20 s / median wait",

@@ -8,7 +8,7 @@ from driver.servers import Counters, Servers
 from driver.workers import Worker, Workers
 
 NAMES = 10_000
-MOST = {"fenced": 2.1, "lean": 1.5}  # The server's CPU time for a pair, over the plain client's.
+GOALS = {"fenced": 2.1, "lean": 1.5}  # The server's CPU time for a pair, over the plain client's.
 
 
 def halves(worker: Worker, servers: Servers) -> dict[tuple[str, str], float]:
@@ -30,7 +30,7 @@ def run(bench: Bench, figures: Figures) -> None:
     with Servers(bench.cores, 1) as servers, Workers(bench) as workers:
         workers.ours("async", servers.urls)
         clients = {"plain": workers.ours("plain", servers.urls),
-                   **{how: workers.ours("limit", servers.urls, how) for how in MOST}}
+                   **{how: workers.ours("limit", servers.urls, how) for how in GOALS}}
         for worker in clients.values():
             halves(worker, servers)  # New names cost the server memory.
         taken = alternate({name: functools.partial(halves, worker, servers)
@@ -38,10 +38,9 @@ def run(bench: Bench, figures: Figures) -> None:
     for half, part in taken["plain"][0]:
         # The plain client's acquire is no script.
         costs = {name: [one[half, part] for one in turns] for name, turns in taken.items()
-                 if name in MOST or part == "process"}
-        added = figures.add("server", {"half": half, "counted": part}, "server CPU", "µs", costs,
-                            "plain")
+                 if name in GOALS or part == "process"}
+        figures.add("server", {"half": half, "counted": part}, "server CPU", "µs", costs, "plain")
         if half == "pair":
-            for how, most in MOST.items():
-                figures.bound(f"server CPU for a pair, {how} / plain client", added.ratios[how],
-                              at_most=most)
+            for how, most in GOALS.items():
+                figures.ratio(f"server CPU for a pair, {how} / plain client", costs[how],
+                              costs["plain"], at_most=most)

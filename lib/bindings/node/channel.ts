@@ -17,13 +17,16 @@ process.emit = function (this: unknown, ...args: unknown[]) {
   }
 } as typeof process.emit;
 
+/** A Map's outdated tables keep deleted entries alive, which makes garbage collection slow. */
+type ByTag<T> = Record<number, T>;
+
 export class Channel {
   /** The handlers of losses, by the tag of the acquire. A text says why the lock will end. */
-  readonly watchers = new Map<number, (cause: Failure | string) => void>();
+  readonly watchers: ByTag<(cause: Failure | string) => void> = {};
   readonly log: (message: string) => void;
   closed?: Promise<void>;
   lastTag = 0;
-  #calls = new Map<number, (failure?: Failure) => void>();
+  #calls: ByTag<(failure?: Failure) => void> = {};
   #users = 0;
   #native: Native | undefined;
 
@@ -60,12 +63,12 @@ export class Channel {
     if (this.closed) throw new CancelledError('the client was closed');
     const result = this.#native?.(op, target, argument, ++this.lastTag, token, label);
     if (Array.isArray(result)) throw toError(result as Failure);
-    this.#calls.set(this.lastTag, done);
+    this.#calls[this.lastTag] = done;
     this.use(1);
     return result as bigint;
   }
 
-  announceEnd(why: string) { this.watchers.forEach((watcher) => watcher(why)); }
+  announceEnd(why: string) { for (const tag in this.watchers) this.watchers[tag](why); }
 
   close() {
     // The holders are told first, and their listeners already find the client closed.
@@ -84,7 +87,7 @@ export class Channel {
     const events = this.call<unknown[]>(Op.Events) || [];
     for (let i = 0; i < events.length; i += 3) {
       const type = events[i], tag = events[i + 1] as number, failure = events[i + 2] as Failure;
-      if (type === Event.Lost) this.watchers.get(tag)?.(failure);
+      if (type === Event.Lost) this.watchers[tag]?.(failure);
       if (type === Event.Notice) this.log(toError(failure).message);
       if (type === Event.Password) this.#givePassword(tag, failure[1]);
       const kind = LOCK_EVENTS[type as number - Event.LockAcquired];
@@ -92,9 +95,10 @@ export class Channel {
         Promise.resolve({ type: kind, name: failure[1], duration: tag / 1000 }).then(this.listener)
           .catch((error) => this.log(`the listener failed: ${error}`));
       }
-      if (type !== Event.Done) continue;
-      this.#calls.get(tag)?.(failure);
-      if (this.#calls.delete(tag)) this.use(-1);
+      if (type !== Event.Done || !this.#calls[tag]) continue;
+      this.#calls[tag](failure);
+      delete this.#calls[tag];
+      this.use(-1);
     }
   }
 

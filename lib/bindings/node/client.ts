@@ -102,7 +102,8 @@ export class ClientImpl {
 
   /** Waits until the servers grant locks, by default for 60 s. A wrong login rejects at once. */
   async ready({ wait = 60_000, ...options }: Pick<LockOptions, 'wait' | 'signal'> = {}) {
-    await this.using(`holdfast-ready:${randomUUID()}`, { ...options, wait }, () => {});
+    // Not `using`: before Node 24, its AsyncLocalStorage slows down all promises of the program.
+    await (await this.#acquire(`holdfast-ready:${randomUUID()}`, { ...options, wait })).finish();
   }
 
   /** Tells who holds a lock. Use it only for diagnosis, because that may change at any time. */

@@ -33,13 +33,13 @@ export class LockImpl {
     this.fences = names.length === 1 ? [this.fence] :
       names.map((name) => channel.call(Op.Fence, id, Buffer.from(name)));
     this.slot = channel.call(Op.Slot, id);
-    channel.watchers.set(tag, (cause) => {
+    channel.watchers[tag] = (cause) => {
       if (typeof cause !== 'string') this.#error ??= toError(cause);
       else if (this.#released) return;
       else this.#error ??= new LostError(`${names.join(', ')}: ${cause}`);
-      channel.watchers.delete(tag);
+      delete channel.watchers[tag];
       this.#controller?.abort(this.#error);
-    });
+    };
   }
 
   /** For how many milliseconds the lock is certain to be held, by the local clock. */
@@ -77,7 +77,7 @@ export class LockImpl {
     const token = this.#channel.call<string | Failure>(Op.Detach, this.#id);
     if (typeof token !== 'string') throw toError(token);
     this.#released = Promise.resolve();
-    this.#channel.watchers.delete(this.#tag);
+    delete this.#channel.watchers[this.#tag];
     return token;
   }
 
@@ -85,7 +85,7 @@ export class LockImpl {
   begin() {
     if (this.held) return;
     this.#channel.call(Op.Cancel, this.#id); // Another caller may run the lock's job.
-    this.#channel.watchers.delete(this.#tag);
+    delete this.#channel.watchers[this.#tag];
     throw new UndecidedError(`the lock ${JSON.stringify(this.names)} ended before its work began`);
   }
 
@@ -100,14 +100,14 @@ export class LockImpl {
   }
 
   #release(outcome: Uint8Array) {
-    return this.#released ??= this.#send(Op.Release, outcome)
-      .finally(() => this.#channel.watchers.delete(this.#tag));
+    return this.#released ??= this.#send(Op.Release, outcome);
   }
 
   async #send(op: Op, argument: unknown) {
     if (this.#channel.closed || this.#released) throw this.#whyNotHeld();
     const failure = await new Promise<Failure | undefined>((done) =>
       this.#channel.start(op, this.#id, argument, done));
+    if (op === Op.Release) delete this.#channel.watchers[this.#tag];
     if (failure) throw toError(failure);
   }
 

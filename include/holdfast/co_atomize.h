@@ -99,8 +99,8 @@ asio::awaitable<CoHeldResult<decltype(State::function), Args...>> RunHeld(
   }
   absl::Status released;
   if (state->release_in_background && lock->valid_for().count() > 0) {
-    lock->Release(
-        asio::detached);  // Unlike the destructor, this reports a failure to the observer.
+    // Unlike the destructor, this reports a failure to the observer.
+    lock->Release(asio::detached);
   } else {
     released = co_await lock->Release(asio::use_awaitable);
   }

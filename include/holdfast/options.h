@@ -235,7 +235,7 @@ struct ClientOptions {
 
   // Whether to poll briefly for a reply before sleeping, while calls are frequent and replies are
   // fast. This trades CPU time for latency (docs/performance.md). Other handlers of the executor
-  // run between the polls.
+  // run between the polls. Each poll is a handler too, so io_context::poll() may return later.
   bool busy_poll = true;
 };
 

@@ -28,6 +28,7 @@ driftFactor: 0.05
 tolerateForgetful: 1
 fencing: false
 trustPersistence: false
+busyPoll: false
 newInstallation: true
 membership: all four
 )");
@@ -50,6 +51,7 @@ membership: all four
   EXPECT_EQ(locks.tolerate_forgetful, 1);
   EXPECT_FALSE(locks.fencing);
   EXPECT_FALSE(locks.trust_persistence);
+  EXPECT_FALSE(locks.busy_poll);
   EXPECT_TRUE(locks.new_installation);
   EXPECT_EQ(locks.membership, "all four");
   EXPECT_FALSE(locks.cache.has_value());

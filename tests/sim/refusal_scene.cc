@@ -132,6 +132,21 @@ void RefusalScene::CheckRecovery() {
 void RefusalScene::CheckServed() {
   stage_.findings.Expect(std::ranges::all_of(waiters_, &Keeper::served), Checker::kTurns,
                          "the lock is free, and a caller goes on waiting");
+  for (const auto& node : stage_.nodes) node->ForgetScripts();
+  clients_.front()->Do([this] { Retake(2); });
+}
+
+// Rule 16: the first call loads only its own script, so the second one overtakes the release.
+void RefusalScene::Retake(int times) {
+  ModelClient& client = *clients_.front();
+  const auto done = [this, &client, times](Engine& engine, const absl::StatusOr<LeaseId>& id) {
+    stage_.findings.Expect(!IsHeldByOther(id.status()), Checker::kLiveness,
+                           "a call is refused by its client's earlier release");
+    if (!id.ok()) return;
+    engine.Release(*id, nullptr, client.now());
+    if (times > 0) client.Do([this, times] { Retake(times - 1); });
+  };
+  client.engine().Acquire(0, retaken_name_, once_, done, client.now());
 }
 
 }  // namespace holdfast::core

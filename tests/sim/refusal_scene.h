@@ -1,6 +1,6 @@
 // Scene::kRefusals: one caller holds a lock, others wait for it, and one cycles through another
 // lock. Some nodes refuse commands for a while. Nothing else fails, so afterwards all must be as
-// if nothing had happened.
+// if nothing had happened. At last, the nodes lose their scripts, and a caller retakes a lock.
 #ifndef HOLDFAST_TESTS_SIM_REFUSAL_SCENE_H_
 #define HOLDFAST_TESTS_SIM_REFUSAL_SCENE_H_
 
@@ -24,6 +24,7 @@ class RefusalScene {
   void CheckRequests();
   void CheckRecovery();
   void CheckServed();
+  void Retake(int times);
 
   Stage& stage_;
   World& world_;
@@ -35,6 +36,7 @@ class RefusalScene {
   std::vector<int> calls_before_;  // By node.
   bool cycles_ = false;
   const std::vector<std::string> other_name_ = {"b"};
+  const std::vector<std::string> retaken_name_ = {"c"};
   const AcquireOptions once_ = {.ttl = stage_.shape.max_ttl};
   std::optional<Keeper> holder_;
   std::deque<Keeper> waiters_;

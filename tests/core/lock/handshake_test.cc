@@ -123,6 +123,24 @@ TEST_F(HandshakeTest, LoadsTheScriptsUnlessTheReceiptRuns) {
   }
 }
 
+TEST_F(HandshakeTest, LoadsNothingAfterAWrongHashOfTheMarker) {
+  Start();
+  Receive(kTime);
+  ReceiveInfo();
+  Receive("-NOSCRIPT No matching script.\r\n");
+  EXPECT_EQ(Receive(Bulk(kReceiptScript.sha1)), State::kFailed);
+  EXPECT_EQ(pipeline_.unanswered(), 0U);
+}
+
+TEST_F(HandshakeTest, FailsIfALoadIsRefused) {
+  Start();
+  Receive(kTime);
+  ReceiveInfo();
+  ReceiveHashes("-NOSCRIPT No matching script.\r\n");
+  EXPECT_EQ(Receive("-NOPERM no permissions to run 'script|load'\r\n"), State::kFailed);
+  EXPECT_EQ(handshake_.problem().vote, Vote::kDenied);
+}
+
 TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {
   for (const auto& [answer, one_slot] : std::map<std::string, bool>{
            {":0\r\n", false},

@@ -203,6 +203,68 @@ TEST(ReleaseTest, RepeatsAnAttemptThatOvertookIt) {
   EXPECT_TRUE(h.acquired());
 }
 
+TEST(ReleaseTest, OfAReplacedAttemptDoesNotRefuseItsSuccessor) {
+  Connected h(3);
+  h.Release(h.Hold());
+  h.Acquire();
+  h.Advance(1ms);
+  h.Error(0, "NOSCRIPT No matching script.");
+  h.Busy(0, "me:1");
+  h.Advance(0ms);
+  for (const int node : {1, 2}) {
+    h.Deleted(node);
+    h.Grant(node);
+    h.Error(node, "NOSCRIPT No matching script.");
+    h.Busy(node, "me:1");
+  }
+  ASSERT_FALSE(h.done()) << h.status();
+  h.Advance(0ms);
+  for (const int node : {1, 1, 2, 2}) h.Deleted(node);
+  for (const int node : {1, 2}) h.Grant(node);
+  EXPECT_TRUE(h.acquired());
+}
+
+TEST(ReleaseTest, RepeatsNoAttemptThatHasAQuorum) {
+  for (const bool finalises : {false, true}) {
+    Connected h(3);
+    h.Release(h.Hold());
+    h.Acquire();
+    for (const int node : {1, 2}) h.Deleted(node);
+    h.Grant(1, ":3");
+    h.Grant(2, finalises ? ":2" : ":3");
+    h.Error(0, "NOSCRIPT No matching script.");
+    h.Busy(0, "me:1");
+    if (finalises) h.Final(2);
+    ASSERT_TRUE(h.acquired()) << finalises;
+    EXPECT_EQ(h.engine()->fences(h.id()).front(), 3);
+    EXPECT_EQ(h.Waiting(1), "");
+  }
+}
+
+TEST(ReleaseTest, RepeatsAnAttemptForAnyOfItsNamesUntilItIsAnswered) {
+  Connected h(1);
+  h.Release(h.Hold({}, {"b"}));
+  h.Acquire({}, {"a", "b"});
+  h.Error(0, "NOSCRIPT No matching script.");
+  h.Busy(0, "me:1");
+  h.Advance(0ms);
+  ASSERT_EQ(h.Waiting(0), "release release acquire_all");
+  h.Deleted(0);
+  h.Absent(0);
+  h.Busy(0);
+  EXPECT_TRUE(IsHeldByOther(h.status()));
+}
+
+TEST(ReleaseTest, OfAFailedAttemptRepeatsNoOther) {
+  Connected h(1);
+  h.Acquire();
+  h.Busy(0);
+  h.Acquire();
+  h.Error(0, "NOSCRIPT No matching script.");
+  h.Busy(0);
+  EXPECT_TRUE(IsHeldByOther(h.status()));
+}
+
 TEST(ReleaseTest, RepeatsNoAttemptOfAnotherNameOrAfterItsDeadline) {
   for (const auto& [name, delay] : {std::pair("a", 0s), std::pair("b", 3s), std::pair("c", 0s)}) {
     Connected h(1);

@@ -126,7 +126,9 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   if (round.acquisition && round.acquisition->names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
-  round.overtook = round.acquisition && rounds_.HasOvertaken(*round.acquisition, node);
+  if (round.acquisition && round.acquisition->stage == Stage::kAsking) {
+    round.lease().footprint.overtook |= rounds_.HasOvertaken(*round.acquisition, node);
+  }
   nodes_.ObserveCounter(busy.counter);
   nodes_.OnHeard(node, round.sent());
   Permits::CountHolders(round, node, busy);
@@ -153,7 +155,8 @@ Next Acquirer::JudgeStage(Acquisition& call, TimePoint now) {
   }
   if (call.stage == Stage::kFinalising) return JudgeFinalise(round);
   if (call.stage == Stage::kMarking) return JobMarks::JudgeMark(round);
-  if (round.overtook && now < call.deadline) return {.step = Next::Step::kRepeat, .at = now};
+  const bool overtook = round.lease().footprint.overtook;
+  if (overtook && now < call.deadline) return {.step = Next::Step::kRepeat, .at = now};
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
   if (verdict == Verdict::kLost) return Next::Fail(KindOf(round.votes));

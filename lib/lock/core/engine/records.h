@@ -65,6 +65,7 @@ struct Footprint {
   NodeSet may_have_keys;
   NodeSet unanswered = {};                // Nodes that lost a connection during a request.
   bool extended = false;                  // An extension was sent.
+  bool overtook = false;                  // Rule 16. Set by Acquirer, and never reset.
   int rounds = 0;                         // Rounds that refer to the lease.
   TimePoint unanswered_until = kLongAgo;  // An unanswered request may be executed until then.
   TimePoint gone_by = kLongAgo;           // By then all keys have expired.
@@ -205,7 +206,6 @@ class Lease {
 struct RoundRequest {
   bool automatic = false;  // An extension that no caller has asked for.
   bool probe = false;      // Made by Engine::Probe().
-  bool overtook = false;   // Rule 16: a node refused the attempt before an earlier release.
   NodeSet skipped;         // Nodes that get no request.
   NodeSet alone;           // Nodes whose request must not be joined with others.
   NodeSet notified;        // LateGrants::notified before an extension is sent.

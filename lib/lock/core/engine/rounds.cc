@@ -187,7 +187,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
 
 void Rounds::SetResent(const Round& release, bool resent) {
   const Lease& lease = release.lease();
-  if (lease.valid_until() == kLongAgo) return;  // It was never held.
+  if (lease.valid_until() == kLongAgo && !lease.footprint.overtook) return;  // A failed attempt.
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::pair entry(lease.keys.name(i), release.tag);
     resent ? void(resent_.insert(entry)) : void(resent_.erase(entry));
@@ -198,7 +198,8 @@ bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
   for (const std::string_view name : call.names) {
     for (auto at = resent_.lower_bound({name, 0}); at != resent_.end() && at->first == name; ++at) {
       const Round& release = pool_[at->second];
-      if (release.debt_.in_flight.test(node) && release.sent() <= call.started) return true;
+      const bool counts = release.sent() <= call.started || release.lease().footprint.overtook;
+      if (counts && release.debt_.in_flight.test(node)) return true;
     }
   }
   return false;

@@ -79,8 +79,8 @@ class Rounds {
   void OnShut(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
   void CountRelease(Round& round, int node, answer::Released released, TimePoint now);
-  // Rule 16: whether `node` has yet to answer the repetition of a release that began before `call`,
-  // and has one of its names.
+  // Rule 16: whether `node` has yet to answer the repetition of a release that has a name of
+  // `call`, and began before it or undoes a replaced attempt.
   bool HasOvertaken(const Acquisition& call, int node) const;
   // Casts the votes of the nodes that have not answered.
   void CastUnanswered(Round& round, TimePoint now);

@@ -70,7 +70,8 @@ void IoLoop::AwaitDriver(Call& call, net::BusyPoll& history, std::unique_lock<st
   call.waits_ = true;
   ++waiters_;
   const core::TimePoint start = net::Now();
-  const core::TimePoint end = history.PollUntil(start);
+  // Fewer callers are never held back, and share their requests only if they sleep.
+  const core::TimePoint end = waiters_ + waking_ >= kLeastBatch ? history.PollUntil(start) : start;
   call.polls_ = start < end;
   lock.unlock();
   const Polled polled = PollUntil(end, [&call] { return sem_trywait(&call.told_) == 0; });

@@ -9,8 +9,8 @@ from driver.options import Bench
 from driver.servers import Servers
 from driver.workers import Workers
 
-LOADS = (Load("async", 1), Load("async", 64), Load("blocking", 1), Load("blocking", 16),
-         Load("hot", 10))
+LOADS = (Load("async", 1), Load("async", 64), Load("blocking", 1), Load("blocking", 2),
+         Load("blocking", 16), Load("hot", 10))
 IDLE, BUSY, DISTANT = "loopback", "beside 4 busy loops", "round trip of 1 ms"
 GAINS = {(1, IDLE, Load("blocking", 16)): 1.5, (1, IDLE, Load("hot", 10)): 1.4}
 NO_LOSS = 0.95

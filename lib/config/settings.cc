@@ -53,10 +53,20 @@ void AddWarningNames(const ConfigValue& value, ConfigReader& reader, ClientOptio
   if (!known.ok()) reader.Report(value, MessageOf(known));
 }
 
+// In a variable, 0 and 1 are customary too.
+bool ReadSwitch(const ConfigValue& value, ConfigReader& reader) {
+  bool on = value.text == "1";
+  if (!on && value.text != "0") reader.Put(value, {"", &on});
+  return on;
+}
+
+void ReadBusyPoll(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
+  options.busy_poll = ReadSwitch(value, reader);
+}
+
 // Applies to the data and to the Sentinels, too, which may have TLS options of their own.
 void ReadSkipVerification(const ConfigValue& value, ConfigReader& reader, ClientOptions& options) {
-  bool skips = value.text == "1";
-  if (!skips && value.text != "0") reader.Put(value, {"", &skips});
+  const bool skips = ReadSwitch(value, reader);
   const auto apply = [skips](SentinelGroup& group) {
     if (group.sentinel_tls) group.sentinel_tls->unsafe_skip_verification = skips;
   };
@@ -181,7 +191,7 @@ constexpr Setting kSettingsTable[] = {
      "",
      "Whether a busy client of nearby servers polls briefly for replies, which trades CPU time for "
      "latency (default: true)",
-     Into<&ClientOptions::busy_poll>},
+     Using<ReadBusyPoll>},
 };
 
 // Only a file may give a time as a plain number.

@@ -105,6 +105,11 @@ TEST(ConfigOwnTest, QueuesAndGivingWayCanBeTurnedOff) {
   EXPECT_FALSE(queues.gives_way);
 }
 
+TEST(ConfigOwnTest, BusyPollAlsoTakesDigits) {
+  EXPECT_FALSE(MustParse("busyPoll: 0").locks.busy_poll);
+  EXPECT_TRUE(MustParse("busyPoll: 1").locks.busy_poll);
+}
+
 TEST(ConfigOwnTest, ThePauseForPollersCanBeForced) {
   EXPECT_EQ(MustParse("pauseForPollers: always").locks.pause_for_pollers, PauseForPollers::kAlways);
   EXPECT_EQ(MustParse("pauseForPollers: never").locks.pause_for_pollers, PauseForPollers::kNever);

@@ -1,5 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.1.0 DESCRIPTION "Distributed locks on Redis" LANGUAGES CXX)
+file(STRINGS include/holdfast/version.h version REGEX "^#define HOLDFAST_VERSION ")
+string(REGEX MATCH "[0-9.]+" version "${version}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/holdfast/version.h)
+project(holdfast VERSION ${version} DESCRIPTION "Distributed locks on Redis" LANGUAGES CXX)
 
 option(HOLDFAST_DEVELOPER "Warnings are errors" OFF)
 option(HOLDFAST_BUILD_PROGRAM "Build the program" ${PROJECT_IS_TOP_LEVEL})
@@ -148,8 +151,7 @@ target_include_directories(holdfast PUBLIC $<INSTALL_INTERFACE:include>
 target_compile_features(holdfast PUBLIC cxx_std_20)
 # Whether Asio 1.22 finds std::aligned_alloc depends on what was included before it, and files that
 # differ in that free each other's memory.
-target_compile_definitions(holdfast PUBLIC ASIO_STANDALONE ASIO_DISABLE_STD_ALIGNED_ALLOC
-  PRIVATE ASIO_NO_DEPRECATED HOLDFAST_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(holdfast PUBLIC ASIO_STANDALONE ASIO_DISABLE_STD_ALIGNED_ALLOC PRIVATE ASIO_NO_DEPRECATED)
 # clang 14 has coroutines, but not under the names by which Asio 1.22 and the standard library look for
 # them. Whoever includes the headers needs the same.
 set(old_clang $<AND:$<CXX_COMPILER_ID:Clang>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,17>>)
@@ -197,7 +199,6 @@ if(HOLDFAST_BUILD_PROGRAM)
   # The program waits more than it computes.
   target_compile_options(holdfast_program PRIVATE $<$<CONFIG:Release>:-O1>)
   target_include_directories(holdfast_program PRIVATE lib)
-  target_compile_definitions(holdfast_program PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
   target_link_libraries(holdfast_program PRIVATE holdfast holdfast_flags CLI11::CLI11
     nlohmann_json::nlohmann_json)
 endif()

@@ -20,13 +20,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "holdfast/version.h"
+
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 // NOLINTBEGIN(readability-identifier-naming)
 
-// Returns the version of the library, such as "0.1.0".
+// Returns the version of the loaded library. HOLDFAST_VERSION is that of this header.
 const char* holdfast_version(void);
 
 // --- Errors -------------------------------------------------------------------------------------

@@ -16,6 +16,7 @@
 #include "holdfast/endpoint.h"
 #include "holdfast/sentinel.h"
 #include "holdfast/tls.h"
+#include "holdfast/version.h"
 
 namespace holdfast {
 

@@ -23,6 +23,7 @@
 #include "cli/common/report.h"
 #include "cli/common/secrets.h"
 #include "cli/common/usage.h"
+#include "holdfast/version.h"
 
 namespace holdfast::cli {
 namespace {

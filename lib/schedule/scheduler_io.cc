@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "holdfast/version.h"
 #include "lock/admin/job_record.h"
 #include "lock/client_state.h"
 #include "net/clock.h"

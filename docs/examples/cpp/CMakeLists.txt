@@ -5,7 +5,7 @@ cmake_minimum_required(VERSION 3.25)
 project(holdfast_examples CXX)
 
 if(NOT TARGET holdfast::holdfast)
-  find_package(holdfast 0.1 REQUIRED OPTIONAL_COMPONENTS testing)
+  find_package(holdfast 1.0 REQUIRED OPTIONAL_COMPONENTS testing)
 endif()
 
 foreach(example first_lock coroutine_service worker)

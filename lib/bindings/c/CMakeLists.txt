@@ -3,7 +3,6 @@ add_library(holdfast_c_objects OBJECT api.cc locks.cc options.cc)
 compile_in_units(holdfast_c_objects)
 set_target_properties(holdfast_c_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_include_directories(holdfast_c_objects PRIVATE ../..)
-target_compile_definitions(holdfast_c_objects PRIVATE HOLDFAST_VERSION="${PROJECT_VERSION}")
 target_compile_options(holdfast_c_objects PRIVATE $<$<CONFIG:Release>:-O1>)
 target_link_libraries(holdfast_c_objects PRIVATE holdfast holdfast_flags)
 

@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "cli/bench/result.h"
 #include "cli/common/report.h"
+#include "holdfast/version.h"
 
 namespace holdfast::cli {
 namespace {

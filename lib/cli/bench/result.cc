@@ -19,6 +19,7 @@
 #include "holdfast/command.h"
 #include "holdfast/errors.h"
 #include "holdfast/reply.h"
+#include "holdfast/version.h"
 #include "metrics/histogram.h"
 
 namespace holdfast::cli {

@@ -1,6 +1,6 @@
 """The library as a package of Conan 2, made from the checkout that this file is in.
 
-After `conan create` (see docs/install.md), require `holdfast/[>=0.1]` in your recipe, and build
+After `conan create` (see docs/install.md), require `holdfast/[>=1.0]` in your recipe, and build
 your project with the same `compiler.cppstd`.
 """
 
@@ -30,9 +30,9 @@ class Holdfast(ConanFile):
     test_package_folder = "../../../tests/package"
 
     def set_version(self) -> None:
-        cmake = load(self, os.path.join(self.recipe_folder, "../../../CMakeLists.txt"))
-        found = re.search(r"^project\(holdfast VERSION (\S+)", cmake, re.MULTILINE)
-        assert found, "CMakeLists.txt names no version"
+        header = load(self, os.path.join(self.recipe_folder, "../../../include/holdfast/version.h"))
+        found = re.search(r'HOLDFAST_VERSION "(.+)"', header)
+        assert found, "version.h names no version"
         self.version = found[1]
 
     def export_sources(self) -> None:

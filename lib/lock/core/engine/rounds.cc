@@ -190,7 +190,11 @@ void Rounds::SetResent(const Round& release, bool resent) {
   if (lease.valid_until() == kLongAgo && !lease.footprint.overtook) return;  // A failed attempt.
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::pair entry(lease.keys.name(i), release.tag);
-    resent ? void(resent_.insert(entry)) : void(resent_.erase(entry));
+    if (resent) {
+      resent_.insert(entry);
+    } else {
+      resent_.erase(entry);
+    }
   }
 }
 

@@ -201,6 +201,7 @@ if(HOLDFAST_BUILD_PROGRAM)
   target_include_directories(holdfast_program PRIVATE lib)
   target_link_libraries(holdfast_program PRIVATE holdfast holdfast_flags CLI11::CLI11
     nlohmann_json::nlohmann_json)
+  include(scripts/package/static_program.cmake)
 endif()
 
 if(HOLDFAST_SANITIZE MATCHES "^fuzzer")

@@ -14,6 +14,8 @@ packages_for() {
   ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev pkgconf \
     jq openssl python3 tzdata universal-ctags zsh
   ! has_tests "$2" || [[ $2 == quick ]] || echo libboost-dev
+  if [[ $2 == static ]] || has_interop "$1" "$2"; then echo zlib1g-dev libzstd-dev; fi
+  ! has_interop "$1" "$2" || echo busybox-static
   ! has_bench "$2" || echo libbenchmark-dev
   [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev
   ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm python3-{setuptools,wheel}

@@ -69,6 +69,7 @@ parts_for() {
 targets_for() {
   case $1 in
     program) echo holdfast_program ;;
+    static) echo holdfast_static ;;
     package) echo holdfast_program holdfast_testing holdfast_c ;;
     bindings) echo holdfast_program ;;
     bench) echo holdfast_bench holdfast_program ;;

@@ -53,6 +53,9 @@ struct Resolver::Lookup {
     addrinfo* found = nullptr;
     const int code = getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &found);
     if (code != 0) error = gai_strerror(code);
+    if (code != 0 && is_static_program) {
+      error += " (the static program asks only /etc/hosts and the servers in /etc/resolv.conf)";
+    }
     for (addrinfo* info = found; info != nullptr; info = info->ai_next) {
       asio::ip::tcp::endpoint address;
       if (info->ai_addrlen > address.capacity()) continue;

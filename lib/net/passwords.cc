@@ -104,8 +104,11 @@ absl::StatusOr<pid_t> SpawnPasswordCommand(const std::string& command, const std
                                 const_cast<char* const*>(words), EnvironmentWith(mark).data());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
-  if (error != 0) return absl::ErrnoToStatus(error, "the password command cannot be started");
-  return pid;
+  if (error == 0) return pid;
+  return absl::ErrnoToStatus(
+      error, error == ENOENT
+                 ? "a password command needs /bin/sh and /dev/null, unlike a password file"
+                 : "the password command cannot be started");
 }
 
 // Reads until the end, until the text is too long for a password, or until the line with the exit

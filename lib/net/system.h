@@ -19,6 +19,9 @@
 
 namespace holdfast::net {
 
+// Set before main() by scripts/package/static_program.cc, which limits where names are looked up.
+inline bool is_static_program = false;
+
 // A file descriptor that is closed when it goes out of scope, and why a system call on one failed.
 class UniqueFd {
  public:

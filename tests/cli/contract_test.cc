@@ -80,7 +80,7 @@ TEST_F(ContractTest, CommandsEndWithTheirStatusAndTheirJson) {
       {"wait --json free", 0, "name state"},
       {"wait --json -w 10ms held", 75, kError},
       {"init --json", 0, "ready"},
-      {"doctor --json", 0, "flawless nodes other_key_prefixes quorum quorum_votes restart"},
+      {"doctor --json", 0, "flawless nodes other_key_prefixes quorum quorum_votes restart version"},
       {"resize --json c 2", 0, "holders max_holders name"},
       {"acquire --json --max-holders 3 c", 78, kError},
       {"reconfigure --json", 0, "nodes taken"},

@@ -105,7 +105,8 @@ TEST_F(ScreensTest, Doctor) {
   nodes_[1].Kill();
   const Finished end = Run({"doctor"});
   EXPECT_EQ(end.exit_status, 1) << end;
-  EXPECT_EQ(Masked(end.out, kUsual), R"(
+  const std::size_t version = end.out.rfind("holdfast ");
+  EXPECT_EQ(Masked(end.out.substr(0, version), kUsual), R"(
 2 of 3 nodes vote (quorum: 2)
   NODE  VOTES  NOTE
   NODE  yes

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "cli/common/app.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
 #include "cli/common/report.h"
 
 namespace holdfast::cli {
@@ -249,7 +250,7 @@ std::string SinceText(const LockVerdict& lock) {
   const std::time_t seconds = SecondsOf(lock);
   std::tm time{};
   localtime_r(&seconds, &time);
-  return FormatTime(time, "%Y-%m-%d %H:%M:%S");
+  return FormatTime(time, time.tm_gmtoff == 0 && LacksLocalZone() ? "%F %T UTC" : "%F %T");
 }
 
 std::string LeftText(const LockVerdict& lock) {

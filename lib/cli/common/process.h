@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -18,7 +19,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "cli/common/exit_codes.h"
 
 namespace holdfast::cli {
@@ -29,6 +32,20 @@ inline std::string ErrnoText(int error) { return std::generic_category().message
 // Returns the error "`what`: Permission denied", which ends the program with kExitSystem.
 inline absl::Status SystemError(const std::string& what, int error = errno) {
   return WithExitCode(absl::InternalError(absl::StrCat(what, ": ", ErrnoText(error))), kExitSystem);
+}
+
+inline bool HasProc() { return access("/proc/self", F_OK) == 0; }
+
+inline absl::Status NeedProcAndDev(const std::string& command) {
+  if (HasProc() && access("/dev/null", F_OK) == 0) return absl::OkStatus();
+  return SystemError(command + " needs /proc and /dev to be mounted");
+}
+
+// Returns whether TZ names a zone that this host lacks. The libraries then use UTC in silence.
+inline bool LacksLocalZone() {
+  const char* const name = std::getenv("TZ");
+  return name != nullptr && *name != '\0' && !absl::StrContains(name, "UTC") &&
+         absl::LocalTimeZone() == absl::UTCTimeZone();
 }
 
 // Returns the null-terminated array that exec takes.

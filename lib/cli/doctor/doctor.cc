@@ -24,6 +24,7 @@
 #include "holdfast/errors.h"
 #include "holdfast/nodes.h"
 #include "holdfast/options.h"
+#include "holdfast/version.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/quorum.h"
 #include "nlohmann/json.hpp"
@@ -206,7 +207,8 @@ Json FindingAsJson(const Finding& finding) {
                {"quorum_votes", finding.short_groups == 0},
                {"nodes", std::move(nodes)},
                {"restart", RestartAsJson(finding.restart)},
-               {"other_key_prefixes", finding.other_prefixes}};
+               {"other_key_prefixes", finding.other_prefixes},
+               {"version", HOLDFAST_VERSION}};
   if (const auto& time = finding.jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*time);
   return json;
 }
@@ -259,8 +261,9 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
 
 CommandResult Doctor(const CommonOptions& options) {
   ASSIGN_OR_RETURN(const auto finding, Look(options));
-  const bool printed =
-      options.json ? PrintJson(FindingAsJson(finding)) : Print(FindingAsText(finding));
+  const bool printed = options.json
+                           ? PrintJson(FindingAsJson(finding))
+                           : Print(FindingAsText(finding) + "holdfast " HOLDFAST_VERSION "\n");
   return printed ? finding.exit_code : kExitSystem;
 }
 

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "cli/common/process.h"
 #include "cli/common/usage.h"
 #include "cli/jobs_file/job_keys.h"
 #include "config/tree.h"
@@ -127,6 +128,7 @@ bool IsKnownProgram(const std::string& name, const std::string& path) {
 }
 
 bool HostUsesUtc() {
+  if (LacksLocalZone()) return false;
   const absl::TimeZone zone = absl::LocalTimeZone();
   const absl::Time now = absl::Now();
   // London has the offset 0 for five months.

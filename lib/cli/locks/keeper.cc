@@ -48,6 +48,7 @@ std::vector<int> OpenFiles() {
   for (const auto& file : std::filesystem::directory_iterator("/proc/self/fd", error)) {
     files.push_back(core::ParseNumber<int>(file.path().filename().string()).value_or(-1));
   }
+  for (int file = 0; error && file < 1024; ++file) files.push_back(file);  // Without /proc.
   // One of them was the directory itself.
   std::erase_if(files, [](int file) { return file <= STDERR_FILENO || fcntl(file, F_GETFD) < 0; });
   return files;
@@ -111,6 +112,7 @@ class KeeperWatch : public std::enable_shared_from_this<KeeperWatch> {
 
 ExitStatus Keeper::Fork(pid_t process, bool json,
                         const std::function<ExitStatus(Keeper&)>& acquire) {
+  if (!HasProc()) PrintStderr("warning: mount /proc, or a lost lock ends the process in silence");
   Keeper keeper;
   keeper.inherited_ = OpenFiles();
   keeper.number_ = process;
@@ -180,6 +182,7 @@ void Keeper::LeaveParent() const {
   for (const int file : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (dup2(null.get(), file) < 0) close(file);
   }
+  OccupyStandardStreams();
   [[maybe_unused]] const ssize_t written = write(pipe_.get(), "k", 1);  // The parent may be gone.
 }
 

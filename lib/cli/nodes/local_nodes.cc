@@ -93,6 +93,7 @@ std::string JoinUrls(const std::vector<LocalServer>& servers) {
 }
 
 absl::StatusOr<LocalNodes> LocalNodes::Open(const std::string& folder, bool create) {
+  RETURN_IF_ERROR(NeedProcAndDev("nodes"));
   ASSIGN_OR_RETURN(auto lock, LockFolder(folder, create));
   std::error_code error;
   // Without links, because the folders of servers are compared with those that the kernel reports.

@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
+#include "net/system.h"
 
 namespace holdfast::cli {
 namespace {
@@ -47,7 +48,11 @@ absl::Status TakeUser(const std::string& name, ChildPlan& plan) {
   if (user == nullptr && is_number) user = getpwuid(number);
   // In a container, the scheduler's own user may have no entry.
   if (user == nullptr && is_number && number == geteuid()) return absl::OkStatus();
-  if (user == nullptr) return CannotStart(absl::StrCat("there is no user '", Printable(name), "'"));
+  if (user == nullptr) {
+    const char* const hint = ": add it to /etc/passwd, since the static program reads only that";
+    return CannotStart(absl::StrCat("there is no user '", Printable(name), "'",
+                                    net::is_static_program ? hint : ""));
+  }
   plan.environment = {{"HOME", user->pw_dir}, {"LOGNAME", user->pw_name}, {"USER", user->pw_name}};
   if (user->pw_uid == geteuid()) return absl::OkStatus();
   if (geteuid() != 0) {

@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/process.h"
 #include "cli/common/report.h"
 #include "cli/run/child.h"
 #include "cli/run/descendants.h"
@@ -63,6 +64,7 @@ RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
 }
 
 absl::Status Supervisor::Start(const ChildPlan& plan, const RunLimits& limits) {
+  if (!HasProc()) PrintStderr("warning: mount /proc, or a lost lock stops only the process group");
   ASSIGN_OR_RETURN(auto child, Child::Prepare(plan));
   deadlines_ = LeaseDeadlines();
   ASSIGN_OR_RETURN(auto watchdog, Watchdog::Start(child, deadlines_));
@@ -256,6 +258,7 @@ void Supervisor::OnWatchdogGone() {
   if (ended_ || std::exchange(watchdog_gone_, true)) return;
   if (!stopping_) report_.RecordWatchdogGone();
   if (!ending_) stopping_ = true;
+  if (!HasProc()) descendants_.Kill(watchdog_->group());
   own_deadlines_.kill_at = net::Now();
   KillWithoutWatchdog();
   RecordRefusal();

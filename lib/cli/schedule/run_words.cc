@@ -89,7 +89,7 @@ absl::Status ExecJobNow(const Job& job, JobRecord::Time now, const CommonOptions
   }
   std::vector<std::string> environment = EnvironmentFor(job, std::move(order), common);
   execve(kThisProgram, PointersTo(words).data(), PointersTo(environment).data());
-  return SystemError("cannot start the job");
+  return SystemError(HasProc() ? "cannot start the job" : "jobs run needs /proc to be mounted");
 }
 
 }  // namespace holdfast::cli

@@ -18,6 +18,7 @@
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/job_log.h"
+#include "cli/common/process.h"
 #include "cli/common/report.h"
 #include "cli/common/secrets.h"
 #include "cli/jobs_file/files.h"
@@ -249,6 +250,8 @@ int CheckJobsFile(const ScheduleCommand& command) {
 
 int Schedule(const ScheduleCommand& command) {
   const bool json = command.common.json;
+  if (const auto status = NeedProcAndDev("schedule"); !status.ok())
+    return ReportError(status, json);
   JobLog log(json);
   CommandContext context;
   absl::StatusOr<Settings> settings = ReadSettings(command.common);

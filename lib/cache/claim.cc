@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <random>
 
 #include "absl/strings/str_cat.h"
 #include "holdfast/script.h"
+#include "net/clock.h"
 #include "net/fork.h"
 #include "redis/core/slots.h"
 
@@ -49,10 +49,7 @@ std::string ClaimOf(std::string_view key, std::string_view kind) {
   return claim.replace(claim.size() - kSlotLetters, kSlotLetters, SlotLetters(number));
 }
 
-std::string NewClaimToken() {
-  std::random_device random;
-  return absl::StrCat(random(), "-", random(), "-", random());
-}
+std::string NewClaimToken() { return absl::StrCat(net::RandomNumber(), "-", net::RandomNumber()); }
 
 // KEYS: the value's key and the claims. ARGV: the token, and to store a value: whether there was a
 // stale value, that value, and the arguments of SET. The value is compared, too, because older

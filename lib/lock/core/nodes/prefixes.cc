@@ -1,6 +1,7 @@
 #include "lock/core/nodes/prefixes.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 
@@ -39,7 +40,13 @@ std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view o
     if (entry.size() % 2 == 0 || entry == own_entry) continue;
     const absl::string_view digits = entry.substr(1);
     if (!std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) continue;
-    others.push_back(absl::HexStringToBytes(digits));
+    // Abseil has deprecated the only HexStringToBytes that its old versions have.
+    std::string& prefix = others.emplace_back();
+    for (std::size_t at = 0; at < digits.size(); at += 2) {
+      unsigned char byte = 0;
+      std::from_chars(&digits[at], &digits[at] + 2, byte, 16);
+      prefix += static_cast<char>(byte);
+    }
   }
   return others;
 }

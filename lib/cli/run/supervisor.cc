@@ -2,6 +2,7 @@
 
 #include <signal.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -258,7 +259,6 @@ void Supervisor::OnWatchdogGone() {
   if (ended_ || std::exchange(watchdog_gone_, true)) return;
   if (!stopping_) report_.RecordWatchdogGone();
   if (!ending_) stopping_ = true;
-  if (!HasProc()) descendants_.Kill(watchdog_->group());
   own_deadlines_.kill_at = net::Now();
   KillWithoutWatchdog();
   RecordRefusal();
@@ -266,7 +266,11 @@ void Supervisor::OnWatchdogGone() {
 
 // This process adopts the children of the watchdog.
 void Supervisor::KillWithoutWatchdog() {
-  descendants_.Kill(0);
+  // Without /proc, only the group can be found. Its number is not reused while it has our child.
+  const pid_t group = watchdog_->group();
+  siginfo_t ignored;
+  const bool is_ours = waitid(P_PGID, group, &ignored, WEXITED | WNOHANG | WNOWAIT) == 0;
+  descendants_.Kill(is_ours && !HasProc() ? group : 0);
   Orphans::Reap();
   if (!descendants_.Remain()) ended_ = true;
 }

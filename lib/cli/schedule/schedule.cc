@@ -250,8 +250,9 @@ int CheckJobsFile(const ScheduleCommand& command) {
 
 int Schedule(const ScheduleCommand& command) {
   const bool json = command.common.json;
-  if (const auto status = NeedProcAndDev("schedule"); !status.ok())
+  if (const auto status = NeedProcAndDev("schedule"); !status.ok()) {
     return ReportError(status, json);
+  }
   JobLog log(json);
   CommandContext context;
   absl::StatusOr<Settings> settings = ReadSettings(command.common);

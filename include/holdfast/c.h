@@ -20,15 +20,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "holdfast/version.h"
-
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 // NOLINTBEGIN(readability-identifier-naming)
 
-// Returns the version of the loaded library. HOLDFAST_VERSION is that of this header.
+// Returns the version of the loaded library. holdfast/version.h has that of the headers.
 const char* holdfast_version(void);
 
 // --- Errors -------------------------------------------------------------------------------------

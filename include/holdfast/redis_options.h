@@ -113,7 +113,7 @@ struct RedisOptions {
   std::chrono::milliseconds connect_timeout{5'000};
 
   // The time limit for each command, from the call to its result: 1 ms to 1 h. If a server leaves a
-  // command unanswered for this time, its connection is closed and opened anew. A command that
+  // command unanswered for this time, its connection is closed and opened again. A command that
   // waits in the server, as BLPOP does, must wait for a shorter time. It also holds up all other
   // commands on the connection, so use a separate client for it.
   std::chrono::milliseconds command_timeout{5'000};

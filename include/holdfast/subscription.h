@@ -13,8 +13,8 @@
 //   master's keyspace events.
 //
 // Gaps: Redis does not store messages. Messages that are published while the connection is down are
-// missed, and `on_gap` is called. A lost connection is made anew as `RedisOptions::reconnect` says,
-// after a new look-up of the server.
+// missed, and `on_gap` is called. A lost connection is made again as `RedisOptions::reconnect`
+// says, after a new look-up of the server.
 //
 // Silence: a silent connection is tested with a PING after `ping_interval`, or, if that is 0, after
 // the longer of 1 s and half the command timeout. The connection is lost if no reply comes within

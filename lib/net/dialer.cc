@@ -265,7 +265,7 @@ void Dialer::Watch(core::nanoseconds pause) {
 }
 
 void Dialer::OnWatch() {
-  // The timer may have been set anew while its handler was queued.
+  // The timer may have been set again while its handler was queued.
   if (Now() < watch_until_) return Watch(watch_until_ - Now());
   if (Now() >= deadline_) {
     resolver_.LeaveForNextTry();

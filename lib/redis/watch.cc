@@ -15,7 +15,7 @@
 namespace holdfast {
 namespace detail {
 
-// A separate connection, which is never made anew when it breaks: the server has forgotten the
+// A separate connection, which is never made again when it breaks: the server has forgotten the
 // watched keys then, and would execute a transaction unguarded.
 class WatchHandle final {
  public:

@@ -14,6 +14,7 @@
 #include "config/config.h"
 #include "holdfast/c.h"
 #include "holdfast/errors.h"
+#include "holdfast/version.h"
 #include "net/authorities.h"
 
 // NOLINTBEGIN(readability-identifier-naming)

@@ -1,4 +1,4 @@
-// `holdfast top`: the oldest locks, drawn anew each second.
+// `holdfast top`: the oldest locks, drawn again each second.
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <termios.h>

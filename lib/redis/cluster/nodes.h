@@ -33,7 +33,7 @@ class ClusterNodes final : public std::enable_shared_from_this<ClusterNodes> {
 
   void Send(const core::NodeAddress& node, wire::CommandBatch unit);
 
-  // Closes the connection to a node that violated the protocol. The session then connects anew.
+  // Closes the connection to a node that violated the protocol. The session then connects again.
   void Break(const core::NodeAddress& node, const std::string& why);
 
   bool IsReady(const core::NodeAddress& node) const;

@@ -224,7 +224,7 @@ absl::StatusOr<Endpoint> ClusterRouter::OwnerOf(const std::vector<std::string>& 
       slot ? "slot " + std::to_string(*slot) + " has no owner" : "the cluster has no master");
 }
 
-// Reads the topology anew, because no error shows that a node has joined. If that fails, lists the
+// Reads the topology again, because no error shows that a node has joined. If that fails, lists the
 // known nodes.
 void ClusterRouter::Nodes(core::TimePoint deadline, Listed done) {
   WhenKnown(deadline, [this, deadline, done = std::move(done)](const absl::Status& known) mutable {

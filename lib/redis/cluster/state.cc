@@ -57,7 +57,7 @@ void ClusterMap::RefreshBehind() {
 
 absl::Status ClusterMap::problem() const {
   RETURN_IF_ERROR(reader_->problem());
-  return absl::UnavailableError(known() ? "the topology of the cluster was not read anew in time"
+  return absl::UnavailableError(known() ? "the topology of the cluster was not read again in time"
                                         : "the nodes of the cluster are not known yet");
 }
 

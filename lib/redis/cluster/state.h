@@ -26,7 +26,7 @@
 
 namespace holdfast::cluster {
 
-// Finds out the topology, and reads it anew when something seems to have changed. Lives on one
+// Finds out the topology, and reads it again when something seems to have changed. Lives on one
 // strand, `executor`.
 class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
  public:
@@ -54,7 +54,7 @@ class ClusterMap final : public std::enable_shared_from_this<ClusterMap> {
   // The same, if the topology is known, without a result.
   void RefreshBehind();
 
-  // Why the topology is not known, or was not read anew.
+  // Why the topology is not known, or was not read again.
   absl::Status problem() const;
 
   // All callbacks that are still due get `why`.

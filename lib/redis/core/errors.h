@@ -41,11 +41,11 @@ bool LacksReplicas(std::string_view error_reply);
 
 NodeCause CauseOfReply(std::string_view error_reply);
 
-// Decides when a client connects anew to find the master: at once, and then less and less often,
+// Decides when a client connects again to find the master: at once, and then less and less often,
 // because the address may be that of a replica on purpose.
 class SearchForMaster {
  public:
-  // Whether to connect anew at `now`, after a reply for which ShowsReplica() is true.
+  // Whether to connect again at `now`, after a reply for which ShowsReplica() is true.
   bool IsDue(TimePoint now);
 
  private:

@@ -179,7 +179,7 @@ Push Subscriptions::Refuse(const Question& question, std::string_view error) {
   return refused;
 }
 
-// Null if the topic has no subscribers any more, or was subscribed to anew after this question.
+// Null if the topic has no subscribers any more, or was subscribed to again after this question.
 Subscriptions::Topic* Subscriptions::TopicOf(const Question& question) {
   Topics& topics = TopicsOf(question.pattern);
   const auto topic = topics.find(question.name);

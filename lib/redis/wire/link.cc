@@ -310,7 +310,7 @@ void Link::OnNoReply(core::Tag tag) {
 }
 
 // One timer watches the connection attempt, and then the oldest unanswered command. It is not set
-// anew for each command, but checks now and then whether a reply is overdue.
+// again for each command, but checks now and then whether a reply is overdue.
 void Link::Watch(core::nanoseconds pause) {
   timer_.expires_after(pause);
   timer_.async_wait([self = shared_from_this()](asio::error_code error) {
@@ -322,7 +322,7 @@ void Link::OnWatch() {
   const TimePoint now = net::Now();
   if (phase_ == Phase::kReady) return OnReadyWatch(now);
   if (std::exchange(logs_in_later_, false)) LogIn();
-  // The timer may have been set anew after this call was queued.
+  // The timer may have been set again after this call was queued.
   if (now >= connect_deadline_) return Fail({Vote::kNoAnswer, TimeoutReason()});
   if (phase_ == Phase::kAuthenticating) return Authenticate(LinkLogin::State::kFetching);
   Watch(connect_deadline_ - now);

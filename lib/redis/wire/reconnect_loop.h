@@ -29,8 +29,8 @@ struct SessionOptions {
   std::size_t max_queued = 0;
   core::milliseconds ping_interval{0};  // 0: never.
   bool connect_event_at_start = false;  // As RedisOptions::connect_event_at_start.
-  // Connects anew when the server has become a replica, because its name may lead to the new master
-  // by then. Of the addresses of a host name, prefers one that is not a replica.
+  // Connects again when the server has become a replica, because its name may lead to the new
+  // master by then. Of the addresses of a host name, prefers one that is not a replica.
   bool follows_master = false;
 };
 

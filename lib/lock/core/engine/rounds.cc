@@ -388,7 +388,7 @@ bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
 }
 
 void Rounds::OnShut(Round& round, int node, TimePoint now) {
-  round.votes.Cast(node, Vote::kQuarantined, "it lost its data, or was set up anew");
+  round.votes.Cast(node, Vote::kQuarantined, "it lost its data, or was set up again");
   nodes_.OnShut(node, now);
 }
 

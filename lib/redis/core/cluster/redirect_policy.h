@@ -21,7 +21,7 @@ struct RouteAction {
     kDone,         // The error reply is the command's result.
     kSendToOwner,  // Send it to the owner of its slot, or without a slot to any master.
     kSendTo,       // Send it to `address`.
-    kRefresh,      // Read the topology anew, then call OnRefreshed().
+    kRefresh,      // Read the topology again, then call OnRefreshed().
     kWait,         // Wait until `until`, then call OnWaited().
     kGiveUp,       // The result is `status`.
   };
@@ -30,7 +30,7 @@ struct RouteAction {
   bool asking = false;       // kSendTo: ASKING goes in front of the command, in the same write.
   // The slot belongs to `address` from now on, for all commands: call Topology::Move().
   std::optional<std::uint16_t> moved_slot = {};
-  // The topology may be out of date: read it anew, while this command goes on.
+  // The topology may be out of date: read it again, while this command goes on.
   bool refresh_behind = false;
   TimePoint until = {};
   absl::Status status = {};

@@ -26,13 +26,20 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
 endif()
 
+# find_unless_defined(PACKAGE TARGET): a project that contains this one may have brought its own copy.
+macro(find_unless_defined package target)
+  if(NOT TARGET ${target} AND NOT TARGET ${package})
+    find_package(${package} REQUIRED)
+  endif()
+endmacro()
+
 find_package(Threads REQUIRED)
-find_package(absl REQUIRED COMPONENTS status statusor any_invocable time)
+find_unless_defined(absl absl::status)
 find_path(HIREDIS_INCLUDE_DIR hiredis/read.h REQUIRED)
 find_library(HIREDIS_LIBRARY NAMES hiredis hiredisd REQUIRED)  # The second one is for debugging.
 find_path(ASIO_INCLUDE_DIR asio.hpp REQUIRED)
 find_package(OpenSSL REQUIRED)
-find_package(yaml-cpp REQUIRED)
+find_unless_defined(yaml-cpp yaml-cpp::yaml-cpp)
 # yaml-cpp 0.7 has the short name alone, and later versions may have the long one alone.
 set(yaml_cpp $<IF:$<TARGET_EXISTS:yaml-cpp::yaml-cpp>,yaml-cpp::yaml-cpp,yaml-cpp>)
 if(HOLDFAST_PORTABLE OR PROJECT_IS_TOP_LEVEL AND NOT BUILD_SHARED_LIBS)
@@ -191,8 +198,8 @@ endif()
 
 if(HOLDFAST_BUILD_PROGRAM)
   file(GLOB_RECURSE program_sources CONFIGURE_DEPENDS lib/cli/*.cc)
-  find_package(CLI11 REQUIRED)
-  find_package(nlohmann_json REQUIRED)
+  find_unless_defined(CLI11 CLI11::CLI11)
+  find_unless_defined(nlohmann_json nlohmann_json::nlohmann_json)
   add_executable(holdfast_program ${program_sources})
   set_target_properties(holdfast_program PROPERTIES OUTPUT_NAME holdfast)
   compile_in_units(holdfast_program)

@@ -18,7 +18,7 @@ packages_for() {
   ! has_interop "$1" "$2" || echo busybox-static
   ! has_bench "$2" || echo libbenchmark-dev
   [[ $2 != package ]] || echo dpkg-dev file liblua5.1-0-dev
-  ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm python3-{setuptools,wheel}
+  ! has_bindings "$1" "$2" || echo ca-certificates nodejs npm patchelf python3
   ! has_interop "$1" "$2" || echo python3-{redis,pip,pytest,apscheduler,celery,gunicorn,gevent,eventlet,freezegun,prometheus-client,yaml} mypy
 }
 
@@ -166,40 +166,62 @@ keep_services_down() {
 
 os_release() { sed -n "s/^$1=//p" /etc/os-release | tr -d '"'; }
 
-# sources_list: this release and its backports, on the mirror that the host uses.
-sources_list() {
-  local id suite mirror components=main
-  id=$(os_release ID) suite=$(os_release VERSION_CODENAME)
+# mirror_of SUITE: the mirror from which the host gets it.
+mirror_of() {
   # shellcheck disable=SC2016  # apt's own variables.
-  mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(COMPONENT) $(SITE)' 'Created-By: Packages' |
-    sed -n "s/^$suite main //p" | sort -u | head -n 1)
-  [[ -n $mirror ]] || { say "apt knows no mirror of the suite '$suite'"; return 1; }
+  apt-get indextargets --no-release-info --format '$(RELEASE) $(COMPONENT) $(SITE)' 'Created-By: Packages' |
+    sed -n "s/^$1 main //p" | sort -u | head -n 1 | grep . || { say "apt knows no mirror of the suite '$1'"; return 1; }
+}
+
+# sources_list: this release with its updates, on the mirrors that the host uses. `backports=1` adds those.
+sources_list() {
+  local id suite mirror security source components=main
+  id=$(os_release ID) suite=$(os_release VERSION_CODENAME)
+  mirror=$(mirror_of "$suite") || return
+  local sources=("$mirror $suite"{,-updates} ${backports:+"$mirror $suite-backports"})
+  if security=$(mirror_of "$suite-security"); then sources+=("$security $suite-security"); fi
   [[ $id != ubuntu ]] || components+=' universe'
-  for suite in "$suite" "$suite-updates" "$suite-backports"; do
-    echo "deb [signed-by=/usr/share/keyrings/$id-archive-keyring.gpg] $mirror $suite $components"
+  for source in "${sources[@]}"; do
+    printf '%s\n' deb{,-src}" [signed-by=/usr/share/keyrings/$id-archive-keyring.gpg] $source $components"
   done
 }
 
-# unpack_packages DIR ARCHITECTURE APT-ARGUMENT...: unpacks into DIR what apt-get downloads with these arguments.
-# The host's packages and their lists stay as they are. DIR exists only once it is complete.
-unpack_packages() (
-  dir=$1 architecture=$2 new=$1.new
-  shift 2
-  rm -rf "$dir" "$new"
-  mkdir -p "$new"/{apt/{lists,archives}/partial,root/usr/lib} && cd "$new/apt/archives" || exit
-  ln -s usr/lib "$new/root/lib"
-  sources_list >../sources.list || exit
-  apt=(apt-get -qq -o "Dir::Etc::sourcelist=$new/apt/sources.list" -o Dir::Etc::sourceparts=/dev/null
-    -o "Dir::State::Lists=$new/apt/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$new/apt"
-    -o "APT::Architecture=$architecture" -o "APT::Architectures=$architecture" -o Acquire::Languages=none
+# private_apt STATE ARCHITECTURE APT-ARGUMENT...: runs apt-get with its lists and downloads in the folder STATE, as if
+# nothing were installed. The host's packages and their lists stay as they are.
+private_apt() {
+  local apt=(apt-get -qq -o "Dir::Etc::sourcelist=$1/sources.list" -o Dir::Etc::sourceparts=/dev/null
+    -o "Dir::State::Lists=$1/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$1" -o APT::Install-Recommends=false
+    -o "APT::Architecture=$2" -o "APT::Architectures=$2" -o Acquire::Languages=none
     -o Debug::NoLocking=true -o "APT::Sandbox::User=$(id -un)")
-  "${apt[@]}" update && "${apt[@]}" "$@" || exit
+  if [[ ! -d $1/lists ]]; then
+    mkdir -p "$1"/{lists,archives}/partial && sources_list >"$1/sources.list" || return
+    "${apt[@]}" update --error-on=any || return
+  fi
+  "${apt[@]}" "${@:3}"
+}
+
+# unpack_packages DIR ARCHITECTURE APT-ARGUMENT...: unpacks into DIR what apt-get downloads with these arguments.
+# DIR exists only once it is complete.
+unpack_packages() (
+  dir=$1 new=$1.new
+  rm -rf "$dir" "$new"
+  mkdir -p "$new"/{apt/archives,root/usr/lib} && cd "$new/apt/archives" || exit
+  ln -s usr/lib "$new/root/lib"
+  private_apt "$new/apt" "${@:2}" || exit
   for package in *.deb; do
     dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C "$new/root" || exit
   done
   # Absolute links would lead to the host's files.
   find "$new/root" -lname '/*' | while read -r link; do ln -sfnr "$new/root$(readlink "$link")" "$link"; done
   cd / && mv "$new/root" "$dir" && rm -rf "$new"
+)
+
+# unpack_sources DIR SOURCE-PACKAGE...: into DIR/SOURCE-PACKAGE, with the distribution's patches.
+unpack_sources() (
+  need dpkg-dev
+  mkdir -p "$1" && cd "$1" || exit
+  quietly private_apt "$1/apt" "$(dpkg --print-architecture)" source --download-only "${@:2}"
+  for package in "${@:2}"; do quietly dpkg-source --extract "$package"_*.dsc "$package"; done
 )
 
 # valkey_program: the path of the installed Valkey, or else of one that is unpacked into build/.
@@ -209,7 +231,7 @@ valkey_program() {
   if [[ ! -x $dir/usr/bin/valkey-server ]]; then
     has_apt || die "valkey-server is missing (valkey on Fedora and Arch, valkey-server on conda-forge): $way_out"
     say 'Unpacking Valkey into build/valkey'
-    unpack_packages "$dir" "$(dpkg --print-architecture)" download valkey-server valkey-tools >&2 ||
+    backports=1 unpack_packages "$dir" "$(dpkg --print-architecture)" download valkey-server valkey-tools >&2 ||
       die "could not get the packages of Valkey: $way_out"
   fi
   echo "$dir/usr/bin/valkey-server"

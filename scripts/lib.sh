@@ -13,6 +13,12 @@ die() { say "$script: $*"; exit 1; }
 # shellcheck disable=SC2154  # The script that sources this file sets it.
 usage_error() { say "$script: $*"; say "$usage"; exit 64; }
 
+# quietly COMMAND...: shows its output only if it fails, and then exits.
+quietly() {
+  local output
+  output=$("$@" 2>&1) || { say "$output"; die "this command failed: $*"; }
+}
+
 # shellcheck source=dependencies.sh
 source "$root/scripts/dependencies.sh"
 
@@ -31,6 +37,7 @@ has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
 has_interop() { [[ $1 =~ ^(release|debug|clang)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
 has_bindings() { [[ $2 == bindings ]] || has_interop "$@"; }  # CONFIG PART
 build_dir() { echo "$root/build/$1"; }
+holdfast_version() { sed -n 's/^#define HOLDFAST_VERSION "\(.*\)"/\1/p' "$root/include/holdfast/version.h"; }
 
 # options_for CONFIG
 options_for() {
@@ -112,13 +119,16 @@ compile() {
 
 # make_bindings DIR: the npm tarball and the wheel, in DIR/bindings.
 make_bindings() {
-  local step
   cmake --build "$1" --target holdfast_c_bundled >&2 ||
     die "the library of the Node and Python packages could not be built; it needs OpenSSL's static libraries"
-  install_modules "$root/tests/node" "$1/node"
-  for step in native npm wheel; do
-    "$root/scripts/package/$step.sh" "$1" >&2 || die "scripts/package/$step.sh failed"
-  done
+  rm -rf "$1/bindings"
+  { "$root/scripts/package/native.sh" "$1" && "$root/scripts/package/npm.sh" "$1/bindings" "$1" &&
+    make_wheel "$1/bindings" "$1/bindings/native"; } >&2 || die 'the Node and Python packages could not be made'
+}
+
+# make_wheel OUTPUT [NATIVE]
+make_wheel() {
+  "$root/scripts/package/readme.sh" python | /usr/bin/python3 -I "$root/lib/bindings/python/build_backend.py" "$@"
 }
 
 # make_packages CONFIG: Debian packages of what was built, in build/packages.
@@ -145,3 +155,24 @@ install_modules() {
 
 # install_peers CONFIG: those that tests/interop runs.
 install_peers() { install_modules "$root/tests/interop" "$(build_dir "$1")/interop"; }
+
+# --- Building in a sysroot --------------------------------------------------------------------
+# ARCHITECTURE is amd64 or arm64.
+
+machine_of() { if [[ $1 == arm64 ]]; then echo aarch64; else echo x86_64; fi; }
+
+# make_sysroot DIR ARCHITECTURE [PACKAGE...]: Holdfast's dependencies, and these packages.
+make_sysroot() {
+  unpack_packages "$1" "$2" install --download-only libc6-dev nlohmann-json3-dev \
+    lib{asio,hiredis,absl,ssl,yaml-cpp,cli11,lua5.1-0}-dev "${@:3}"
+}
+
+# cmake_for ARCHITECTURE SYSROOT CMAKE-ARGUMENT...: configures a build.
+cmake_for() {
+  local machine
+  machine=$(machine_of "$1")
+  # Without -B, the compiler prefers its own C library to that of the sysroot.
+  cmake -G Ninja -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR="$machine" -DCMAKE_SYSROOT="$2" \
+    -DCMAKE_CXX_COMPILER="$machine-linux-gnu-g++" -DCMAKE_CXX_FLAGS="-B'$2/usr/lib/$machine-linux-gnu'" \
+    -DCMAKE_FIND_ROOT_PATH_MODE_{INCLUDE,LIBRARY,PACKAGE}=ONLY -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER "${@:3}"
+}

@@ -24,6 +24,9 @@ if(BUILD_SHARED_LIBS)
   set(pc_requires_private "${pc_requires}")
   set(pc_requires "")
 endif()
+if(absl_VERSION)
+  set(pc_abseil_version "= ${absl_VERSION_MAJOR}")
+endif()
 configure_file(${CMAKE_CURRENT_LIST_DIR}/holdfast.pc.in ${PROJECT_BINARY_DIR}/holdfast.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/holdfastConfig.cmake
   ${PROJECT_BINARY_DIR}/holdfastConfigVersion.cmake DESTINATION ${cmake_dir} COMPONENT dev)
@@ -36,6 +39,7 @@ if(TARGET holdfast_testing)
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev OPTIONAL)
   install(EXPORT holdfast_testing NAMESPACE holdfast:: FILE holdfastTesting.cmake DESTINATION ${cmake_dir}
     COMPONENT dev)
+  string(REPLACE "${CMAKE_SYSROOT}/" / pc_lua "${LUA_LIBRARY}")
   configure_file(${CMAKE_CURRENT_LIST_DIR}/holdfast-testing.pc.in ${PROJECT_BINARY_DIR}/holdfast-testing.pc @ONLY)
   install(FILES ${PROJECT_BINARY_DIR}/holdfast-testing.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
     COMPONENT dev)
@@ -53,8 +57,11 @@ endif()
 
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-dev RENAME copyright
   COMPONENT dev)
+set(notices ${PROJECT_BINARY_DIR}/bindings/native/THIRD-PARTY-NOTICES)  # For the static libraries of a release.
+install(FILES ${notices} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libholdfast-dev COMPONENT dev OPTIONAL)
 
 if(TARGET holdfast_program)
+  install(FILES ${notices} DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT program OPTIONAL)
   install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright COMPONENT program)
   # Libraries outside the system's folders, as in a conda environment, are still found after the installation.
   set_target_properties(holdfast_program PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)

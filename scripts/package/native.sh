@@ -5,18 +5,21 @@ set -euo pipefail
 build=${1:?usage: scripts/package/native.sh BUILD}
 library=$build/lib/bindings/c/bundled/libholdfast_c.so.1
 native=$build/bindings/native
+runtime='^(lib(c|m|dl|rt|pthread|gcc_s|stdc[+][+])[.]so|.*ld-linux)'
 
 rm -rf "$native"
 mkdir -p "$native"
-needed=$(ldd "$library" | awk '$2 == "=>" && $1 !~ /^(lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+)\.so|.*ld-linux)/ { print $3 }')
-# shellcheck disable=SC2086  # One path on each line.
-cp --dereference "$library" $needed "$native"
+cp "$library" "$native"
+"$(dirname "$0")/notices.sh" >"$native/THIRD-PARTY-NOTICES"
+# A release has linked them all statically.
+patchelf --print-needed "$library" | grep -Ev "$runtime" >/dev/null || exit 0
 
-shopt -s nullglob
-notices=(/usr/share/doc/{lib{absl,asio,hiredis,ssl,yaml-cpp}-dev,zlib1g,libzstd1}/[c]opyright
-  /usr/share/common-licenses/[A]pache-2.0 /usr/share/licenses/{abseil-cpp,asio,hiredis,openssl,yaml-cpp,zlib,*zstd}*/*)
-{
-  echo 'These files contain Abseil and OpenSSL (Apache-2.0), Asio (BSL-1.0), hiredis (BSD-3-Clause) and yaml-cpp (MIT).'
-  echo 'If OpenSSL needs them, they also contain zlib (Zlib) and Zstandard (BSD-3-Clause).'
-  for file in "${notices[@]}"; do printf '\n--- %s\n\n%s\n' "${file#/usr/share/*/}" "$(<"$file")"; done
-} >"$native/THIRD-PARTY-NOTICES"
+# A process loads only one library of each name. With a hash in their names, ours cannot replace the host's (PEP 600).
+renames=()
+while read -r name path; do
+  unique=${name/.so/-$(sha256sum <"$path" | cut -c -8).so}
+  install -m 644 "$path" "$native/$unique"
+  patchelf --set-soname "$unique" "$native/$unique"
+  renames+=(--replace-needed "$name" "$unique")
+done < <(ldd "$library" | awk -v runtime="$runtime" '$2 == "=>" && $1 !~ runtime { print $1, $3 }')
+for file in "$native"/*.so*; do patchelf "${renames[@]}" "$file"; done

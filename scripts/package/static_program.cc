@@ -2,6 +2,7 @@
 // and would crash it. It never calls setlocale() or iconv(), which load modules too.
 #include <nss.h>
 #include <openssl/crypto.h>
+#include <sys/prctl.h>
 
 #include <initializer_list>
 
@@ -19,5 +20,8 @@ namespace {
   // openssl.cnf can name providers and engines. TlsContext says why there is no exit handler.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, nullptr);
 }
+
+// Nested runs recognize each other by this name, but the downloaded file has a longer one.
+[[gnu::constructor]] void NameTheProcess() { prctl(PR_SET_NAME, "holdfast"); }
 
 }  // namespace

@@ -9,6 +9,9 @@ if(TARGET yaml-cpp::yaml-cpp)
 else()
   get_target_property(archives yaml-cpp LOCATION)
 endif()
+if(NOT archives)  # A package manager's target may name no file.
+  return()
+endif()
 list(APPEND archives ${HIREDIS_LIBRARY} ${OPENSSL_SSL_LIBRARY} ${OPENSSL_CRYPTO_LIBRARY})
 list(TRANSFORM archives REPLACE "\\.so[.0-9]*$" ".a")
 foreach(name z zstd)  # Some builds of OpenSSL need them.

@@ -21,7 +21,7 @@ constexpr char kNode[] = R"(tar -xf "$PACKAGES"/holdfast-*.tgz && exec node -e '
       fs.appendFileSync("ledger", "leaves\n");
     });
   })();')";
-constexpr char kPython[] = R"(/usr/bin/python3 -m zipfile -e "$PACKAGES"/holdfast-*.whl . &&
+constexpr char kPython[] = R"(/usr/bin/python3 -m zipfile -e "$PACKAGES"/*.whl . &&
 exec /usr/bin/python3 -c '
 import math, pathlib, holdfast
 locks, counter, ledger = holdfast.Client(), pathlib.Path("counter"), open("ledger", "a")

@@ -63,7 +63,6 @@ writeFileSync('holdfast.yaml', JSON.stringify(config));
 const unused = new Set(Object.keys(EXAMPLES));
 const page = readFileSync('node.md', 'utf8');
 for (const [, language, code] of page.matchAll(/^```(.*)\n([^]*?)^```/gm)) {
-  if (language === 'sh' && /^scripts\/build .*\nnpm install .*\n$/.test(code)) continue;
   const key = [...unused].find((text) => code.includes(text));
   unused.delete(key);
   test(`the example with ${key}`, async () => {

@@ -14,8 +14,4 @@ module.exports = [
       'prefer-const': 'error',
     },
   },
-  {
-    files: ['**/*.ts'],
-    rules: { '@typescript-eslint/no-require-imports': ['error', { allow: ['\\.node$'] }] },
-  },
 ];

@@ -34,10 +34,12 @@ test('{host, port} always warns, and a client with a URL warns of it', async (t)
 
 test('other systems get a clear error', (t) => {
   cpSync('node_modules/holdfast', 'foreign', { recursive: true });
-  rmSync('foreign/native/holdfast.node');
-  assert.throws(() => require('./foreign').open(config), /external in your bundler/);
-  writeFileSync('foreign/native/holdfast.node', 'for another processor');
+  writeFileSync(`foreign/native/${process.arch}/holdfast.node`, 'for another system');
   assert.throws(() => require('./foreign').open(config), /needs Linux with glibc.*holdfast\.node/);
+  rmSync(`foreign/native/${process.arch}`, { recursive: true });
+  assert.throws(() => require('./foreign').open(config), RegExp(`built for ${process.arch}`));
+  rmSync('foreign/native', { recursive: true });
+  assert.throws(() => require('./foreign').open(config), /external in your bundler/);
   t.after(() => Object.defineProperty(process, 'platform', { value: 'linux' }));
   Object.defineProperty(process, 'platform', { value: 'darwin' });
   assert.throws(() => require('./foreign').open(config), /needs Linux with glibc.*darwin/);

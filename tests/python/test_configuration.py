@@ -2,6 +2,7 @@
 import importlib.metadata
 import json
 import math
+import re
 import shutil
 import subprocess
 from datetime import datetime, timedelta
@@ -119,11 +120,20 @@ def test_other_systems_get_a_clear_error(python, tmp_path):
 
 
 def test_the_wheel():
-    wheel = importlib.metadata.distribution("holdfast")
+    wheel = importlib.metadata.distribution("holdfast-lock")
     assert wheel.version == holdfast.__version__ == program("--version").split()[1]
     assert {"LICENSE", "THIRD-PARTY-NOTICES", "py.typed"} <= {file.name for file in wheel.files}
-    assert "Tag: py3-none-manylinux_" in wheel.read_text("WHEEL") and not wheel.requires
-    assert "Tag: py3-none-any" in wheel.read_text("WHEEL")
+    assert not wheel.requires
+    assert re.search(r"Root-Is-Purelib: false\nTag: py3-none-\w*linux_\w+\n$",
+                     wheel.read_text("WHEEL"))
+
+
+def test_no_bundled_library_has_the_name_of_a_system_library():
+    libraries = list(Path(holdfast.__file__).parent.glob("native/*.so*"))
+    assert libraries
+    for library in libraries:
+        name = subprocess.check_output(["patchelf", "--print-soname", library], text=True)
+        assert re.search(rf"-([0-9a-f]{{8}}|{holdfast.__version__})\.so", name)
 
 
 def test_a_time_without_a_unit_is_logged(nodes, caplog):

@@ -86,10 +86,8 @@ CHECKS = {"def access_token": check_token, "permit =": check_permit, "FakeServer
 
 
 def test_each_block_is_known():
-    install = [code for language, code in BLOCKS if language != "python"]
-    assert len(install) == 1 and re.fullmatch(r"scripts/build .*\npip install .*\n", install[0])
-    assert [[mark for mark in CHECKS if mark in code] for language, code in BLOCKS
-            if language == "python"] == [[mark] for mark in CHECKS]
+    assert [[mark for mark in CHECKS if mark in code]
+            for _, code in BLOCKS] == [[mark] for mark in CHECKS]
 
 
 @pytest.mark.parametrize("mark", CHECKS)

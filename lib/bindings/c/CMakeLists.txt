@@ -43,5 +43,7 @@ endforeach()
 set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bundled)
 add_c_library(holdfast_c_bundled ${openssl})
 # Unlike RUNPATH, RPATH also applies to the libraries that the dependencies need.
-set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN")
-target_link_options(holdfast_c_bundled PRIVATE LINKER:--disable-new-dtags,--strip-all,--no-undefined)
+set_target_properties(holdfast_c_bundled PROPERTIES EXCLUDE_FROM_ALL ON BUILD_RPATH "$ORIGIN" NO_SONAME ON SUFFIX .so.1)
+# Its own soname lets it share a process with the host's libholdfast_c, and with other versions of the packages.
+target_link_options(holdfast_c_bundled PRIVATE LINKER:-soname=libholdfast_c-${PROJECT_VERSION}.so
+  LINKER:--disable-new-dtags,--strip-all,--no-undefined)

@@ -36,10 +36,11 @@ function loadAddon(): Record<'open' | 'call', (...args: unknown[]) => unknown> {
       'use a container, or FakeServers of holdfast/testing in unit tests');
   }
   try {
-    return require('./native/holdfast.node');
+    // eslint-disable-next-line @typescript-eslint/no-require-imports -- Addons cannot be imported.
+    return require(`./native/${process.arch}/holdfast.node`);
   } catch (cause) {
-    const why = typeof __dirname === 'string' && existsSync(`${__dirname}/native/holdfast.node`) ?
-      `It needs Linux with glibc (not Alpine), and a package that was built for ${process.arch}` :
+    const why = typeof __dirname === 'string' && existsSync(`${__dirname}/native`) ?
+      `It needs Linux with glibc 2.34+ (not Alpine), and a package built for ${process.arch}` :
       'Its folder "native" is missing: mark holdfast as external in your bundler, or reinstall it';
     throw new errors.OtherError(`holdfast cannot load its addon. ${why}. ${cause}`, { cause });
   }

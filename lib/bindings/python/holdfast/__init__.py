@@ -6,7 +6,7 @@ from ._errors import (AlreadyRunError, CancelledError, DeadlockError, Error, Hel
 from ._lock import Lock, LockRequest
 from ._session import LockEvent
 
-__version__ = "0"  # Set by scripts/package/wheel.sh.
+__version__ = "0"  # Set by build_backend.py.
 __all__ = ["AlreadyRunError", "CancelledError", "Client", "DeadlockError", "Error", "HeldError",
            "InvalidArgumentError", "Lock", "LockRequest", "LostError", "MisconfiguredError",
            "NoQuorumError", "OtherError", "PermissionDeniedError", "UndecidedError",

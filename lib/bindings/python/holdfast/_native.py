@@ -54,8 +54,8 @@ def library(blocking: bool = False) -> ctypes.CDLL:
             raise OSError(f"this system is {sys.platform}")
         loaded = ctypes.CDLL(path) if blocking else ctypes.PyDLL(path)
     except OSError as cause:
-        raise OtherError(f"{cause}. A real client needs Linux with glibc (not Alpine), and a wheel "
-                         "that was built for it. Unit tests can use holdfast.testing") from None
+        raise OtherError(f"{cause}. A real client needs Linux with glibc 2.34+ (not Alpine), and "
+                         "the manylinux wheel. Unit tests can use holdfast.testing") from None
     for name, (result, *arguments) in _SIGNATURES.items():
         function = getattr(loaded, "holdfast_" + name)
         function.restype, function.argtypes = result, arguments

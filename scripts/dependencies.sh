@@ -210,6 +210,7 @@ unpack_packages() (
   private_apt "$new/apt" "${@:2}" || exit
   for package in *.deb; do
     dpkg-deb --fsys-tarfile "$package" | tar -x --keep-directory-symlink -C "$new/root" || exit
+    dpkg-deb --show "$package" >>"$new/root/versions.txt"
   done
   # Absolute links would lead to the host's files.
   find "$new/root" -lname '/*' | while read -r link; do ln -sfnr "$new/root$(readlink "$link")" "$link"; done

@@ -11,6 +11,10 @@ The program also contains CLI11 (BSD-3-Clause) and nlohmann-json (MIT).
 Only the static program contains glibc (LGPL-2.1). To link it with another glibc, run `scripts/build static` in
 Holdfast's source tree.
 END
+if [[ -n ${SYSROOT-} ]]; then
+  printf '\nThe versions, as Debian packages:\n'
+  grep -E '^(lib(absl|asio|hiredis|ssl|yaml-cpp|cli11|c6)|nlohmann-json3)-dev' "$SYSROOT/versions.txt"
+fi
 for file in doc/{lib{absl,asio,hiredis,ssl,yaml-cpp,cli11}-dev,nlohmann-json3-dev,zlib1g,libzstd1,libc6}/[c]opyright \
   /usr/share/common-licenses/{[A]pache-2.0,[L]GPL-2.1} licenses/{abseil-cpp,asio,hiredis,openssl,yaml-cpp,zlib,*zstd}*/*; do
   printf '\n--- %s\n\n%s\n' "${file#/usr/share/}" "$(<"$file")"

@@ -110,13 +110,16 @@ def test_tls_together_with_the_ssl_module(server, python, tmp_path):
             locks.lock("tls", wait=2).acquire()
 
 
-def test_other_systems_get_a_clear_error(python, tmp_path):
+@pytest.mark.parametrize("has_library", [True, False])
+def test_other_systems_get_a_clear_error(python, tmp_path, has_library):
     shutil.copytree(Path(holdfast.__file__).parent, tmp_path / "holdfast",
                     ignore=shutil.ignore_patterns("lib*"))
-    (tmp_path / "holdfast/native/libholdfast_c.so.1").write_text("for another system")
+    if has_library:
+        (tmp_path / "holdfast/native/libholdfast_c.so.1").write_text("for another system")
     child = python("-c", "import holdfast; holdfast.Client()", PYTHONPATH=str(tmp_path))
     child.finish(1)
     assert "A real client needs Linux with glibc" in child.lines[-1]
+    assert ("only the fake servers" in child.lines[-1]) != has_library
 
 
 def test_the_wheel():

@@ -29,6 +29,7 @@ METADATA = f"""Metadata-Version: 2.1
 Name: holdfast-lock
 Version: {VERSION}
 Summary: Distributed locks on Redis that are extended even while Python is blocked
+License: MIT
 Requires-Python: >=3.9
 Classifier: Framework :: AsyncIO
 Classifier: License :: OSI Approved :: MIT License

@@ -52,6 +52,9 @@ def library(blocking: bool = False) -> ctypes.CDLL:
     try:
         if sys.platform != "linux":
             raise OSError(f"this system is {sys.platform}")
+        if not os.path.exists(path):
+            raise OSError("this installation has only the fake servers (pip replaces it only with "
+                          "--force-reinstall)")
         loaded = ctypes.CDLL(path) if blocking else ctypes.PyDLL(path)
     except OSError as cause:
         raise OtherError(f"{cause}. A real client needs Linux with glibc 2.34+ (not Alpine), and "

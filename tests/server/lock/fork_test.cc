@@ -115,6 +115,9 @@ bool StartsAHandshake(const TlsOptions& options) {
 }
 
 TEST(ForkedTls, WorksWhateverOtherThreadsDoInOpenSsl) {
+#if defined(__SANITIZE_ADDRESS__)
+  GTEST_SKIP() << "ASan's malloc hangs in a child that was forked while another thread was in it";
+#endif
   const TlsOptions options = {.ca = CertificateAuthority().pem()};
   std::atomic<int> handshakes = 0;
   const std::jthread busy([&](const std::stop_token& stop) {

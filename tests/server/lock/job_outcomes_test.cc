@@ -150,10 +150,12 @@ TEST_F(JobOutcomesTest, ThreeHostsCatchUpOnTheLastHundredTimesInOrder) {
       ASSERT_THAT(host->Add("job", Every(period_), job, {.missed = Missed::kAll}), IsOk());
     }
     // The last time counts as run once a host has claimed it, but a stop may still withdraw it.
-    EXPECT_TRUE(Eventually([&] {
-      const std::lock_guard lock(mutex);
-      return !ran.empty() && ran.back() == last_;
-    }));
+    for (const sys_seconds time : expected) {
+      ASSERT_TRUE(Eventually([&] {
+        const std::lock_guard lock(mutex);
+        return !ran.empty() && ran.back() >= time;
+      }));
+    }
   }
   EXPECT_EQ(ran, expected);
   EXPECT_EQ(Record("job").gaps.at(0).last, last_ - 100 * period_);

@@ -93,6 +93,8 @@ bool SentinelSite::IsReady(int sentinel) const {
   };
   return count("MASTER", "\nflags\nmaster\n") == 1 &&
          count("REPLICAS", "\nflags\nslave\n") == kServers - 1 &&
+         // A Sentinel that has missed a demotion would undo that server's next promotion.
+         count("REPLICAS", "\nrole-reported\nslave\n") == kServers - 1 &&
          count("SENTINELS", "\nflags\nsentinel") == kFirstClient - kFirstSentinel - 1 &&
          count("SENTINELS", "disconnected") == 0;
 }

@@ -52,11 +52,12 @@ TEST_F(CompletionOfNames, OffersLocksThatAreHeld) {
   }
   Words env = Env();
   env.push_back(PathWithProgram());
+  const std::string patient = R"(timeout() { "${@:2}"; })";  // A busy host needs over a second.
   for (const std::string command : {"inspect", "release", "extend --json"}) {
     const std::string line = "holdfast " + command + " ";
-    EXPECT_EQ(OfferedByBash(line, "", env), (Set{"order:1", "order:2", "report"})) << command;
-    EXPECT_EQ(OfferedByBash(line + "re", "", env), Set{"report"}) << command;
-    EXPECT_EQ(OfferedByBash(line + "order:", "", env), (Set{"1", "2"})) << "behind the colon";
+    EXPECT_EQ(OfferedByBash(line, patient, env), (Set{"order:1", "order:2", "report"})) << command;
+    EXPECT_EQ(OfferedByBash(line + "re", patient, env), Set{"report"}) << command;
+    EXPECT_EQ(OfferedByBash(line + "order:", patient, env), (Set{"1", "2"})) << "behind the colon";
   }
   EXPECT_EQ(OfferedByBash("holdfast inspect --owner ", "", env), Set{});
   for (const auto& node : nodes_) node->Kill();

@@ -106,7 +106,7 @@ TEST(ListOnACluster, ShowsTheLocksOfAllGroupsOnce) {
   Words names;
   for (int i = 0; i < 6; ++i) {
     names.push_back("order:" + std::to_string(i));
-    const Finished end = run({"acquire", names.back(), "--owner", "alice"});
+    const Finished end = run({"acquire", names.back(), "--ttl", "30s", "--owner", "alice"});
     ASSERT_EQ(end.exit_status, 0) << end;
   }
   const Finished end = run({"list", "order:*", "--json"});

@@ -111,7 +111,8 @@ class DocumentedUserTest : public ::testing::Test {
 
   void RepairALock() {
     nodes_[0].Command({"SET", "lock:kept", "in the way"});
-    Process holder(ProgramWith({"run", "--ttl", "4s", "kept", "--", "sleep", "600"}), Env());
+    // Without -n, it would queue on that node.
+    Process holder(ProgramWith({"run", "-n", "--ttl", "4s", "kept", "--", "sleep", "600"}), Env());
     const auto is_everywhere = [&] { return nodes_.CountWith("lock:kept") == 3; };
     EXPECT_TRUE(Eventually(is_everywhere));
     nodes_[0].Command({"DEL", "lock:kept"});

@@ -173,7 +173,7 @@ mirror_of() {
     sed -n "s/^$1 main //p" | sort -u | head -n 1 | grep . || { say "apt knows no mirror of the suite '$1'"; return 1; }
 }
 
-# sources_list: this release with its updates, on the mirrors that the host uses. `backports=1` adds those.
+# sources_list: this release with its updates, on the mirrors that the host uses. With backports=1, also its backports.
 sources_list() {
   local id suite mirror security source components=main
   id=$(os_release ID) suite=$(os_release VERSION_CODENAME)

@@ -15,6 +15,7 @@
 #include "cli/common/report.h"
 #include "cli/common/usage.h"
 #include "cli/schedule/jobs_command.h"
+#include "cli/schedule/run_words.h"
 #include "nlohmann/json.hpp"
 #include "schedule/job_health.h"
 #include "schedule/scheduler_io.h"

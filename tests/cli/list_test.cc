@@ -27,7 +27,8 @@ class ListTest : public ProgramTest {
 
   std::vector<Json> List(Words more = {}) {
     more.insert(more.begin(), {"list", "--json"});
-    const Finished end = Run(more);
+    // With a sanitizer, 20,000 locks take half a minute.
+    const Finished end = Start(more)->Wait(4 * kPatience);
     EXPECT_EQ(end.exit_status, 0) << end;
     return Lines(end);
   }

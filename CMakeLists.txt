@@ -187,14 +187,7 @@ if(HOLDFAST_BUILD_C AND position_independent AND NOT HOLDFAST_PORTABLE)
   add_subdirectory(lib/bindings/c)
 endif()
 
-# Only holdfast::testing and the tests need Lua.
-set(LUA_MATH_LIBRARY m)  # The linker finds it, also in a compiler's sysroot where CMake does not look.
-find_package(Lua 5.1 EXACT QUIET)
-if(Lua_FOUND)
-  add_subdirectory(lib/testing)
-else()
-  message(STATUS "holdfast::testing is not built, because Lua 5.1 was not found")
-endif()
+add_subdirectory(lib/testing)
 
 if(HOLDFAST_BUILD_PROGRAM)
   file(GLOB_RECURSE program_sources CONFIGURE_DEPENDS lib/cli/*.cc)

@@ -1,6 +1,9 @@
 find_package(GTest REQUIRED)
 find_package(nlohmann_json REQUIRED)
 include(GoogleTest)
+if(NOT TARGET holdfast_testing)
+  message(FATAL_ERROR "The tests need Lua 5.1: install it (on Debian liblua5.1-0-dev)")
+endif()
 
 # Tests wait for servers more than they compute, and most of building is theirs.
 add_compile_options($<$<CONFIG:Release>:-O0>)

@@ -13,6 +13,7 @@ install(TARGETS holdfast EXPORT holdfast
 install(EXPORT holdfast NAMESPACE holdfast:: FILE holdfastTargets.cmake DESTINATION ${cmake_dir}
   COMPONENT dev)
 
+cmake_path(GET HOLDFAST_LUA_LIBRARY FILENAME lua_file)
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/holdfastConfig.cmake.in
   ${PROJECT_BINARY_DIR}/holdfastConfig.cmake INSTALL_DESTINATION ${cmake_dir} PATH_VARS CMAKE_INSTALL_LIBDIR)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/holdfastConfigVersion.cmake
@@ -39,7 +40,7 @@ if(TARGET holdfast_testing)
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev OPTIONAL)
   install(EXPORT holdfast_testing NAMESPACE holdfast:: FILE holdfastTesting.cmake DESTINATION ${cmake_dir}
     COMPONENT dev)
-  string(REPLACE "${CMAKE_SYSROOT}/" / pc_lua "${LUA_LIBRARY}")
+  string(REPLACE "${CMAKE_SYSROOT}/" / pc_lua "${HOLDFAST_LUA_LIBRARY}")
   configure_file(${CMAKE_CURRENT_LIST_DIR}/holdfast-testing.pc.in ${PROJECT_BINARY_DIR}/holdfast-testing.pc @ONLY)
   install(FILES ${PROJECT_BINARY_DIR}/holdfast-testing.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
     COMPONENT dev)

@@ -1,7 +1,6 @@
 # The simulator: the core and the scripts themselves on a model of Redis. And that model against a
 # real server.
 add_compile_options($<$<CONFIG:Release>:-O1>)  # This computes.
-find_package(Lua 5.1 EXACT REQUIRED)
 
 # Schedulers on the model of Redis. The core's tests use these, too.
 file(GLOB job_sim_sources CONFIGURE_DEPENDS jobs/*.cc)
@@ -9,15 +8,15 @@ list(FILTER job_sim_sources EXCLUDE REGEX "_test\\.cc$")
 add_library(holdfast_job_sim OBJECT ${job_sim_sources})
 compile_in_units(holdfast_job_sim FOLDERS)
 target_sources(holdfast_job_sim INTERFACE $<TARGET_OBJECTS:holdfast_redis_model>)
-target_include_directories(holdfast_job_sim PUBLIC ${LUA_INCLUDE_DIR} PRIVATE ..)
-target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${LUA_LIBRARIES} PRIVATE holdfast_flags)
+target_include_directories(holdfast_job_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
+target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} PRIVATE holdfast_flags)
 
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc sentinel/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|/twins|/main)\\.cc$")
 add_library(holdfast_sim OBJECT ${sim_sources})
 compile_in_units(holdfast_sim FOLDERS)
-target_include_directories(holdfast_sim PUBLIC ${LUA_INCLUDE_DIR} PRIVATE ..)
-target_link_libraries(holdfast_sim PUBLIC holdfast_core ${LUA_LIBRARIES} ${HIREDIS_LIBRARY}
+target_include_directories(holdfast_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
+target_link_libraries(holdfast_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} ${HIREDIS_LIBRARY}
   PRIVATE holdfast_flags)
 
 add_executable(sim main.cc)

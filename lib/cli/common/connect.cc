@@ -157,6 +157,11 @@ absl::Status BlameConfiguration(const absl::Status& status, const CommonOptions&
   return WithExitCodeOfSource(config::BlameSources(status, SourcesOf(options)));
 }
 
+std::string SkippedDefaultFile(const CommonOptions& options) {
+  const std::vector<std::string> files = DefaultFiles();
+  return files.empty() || !SourcesOf(options).Text(setting::kConfig).empty() ? "" : files.front();
+}
+
 std::string WhoAsks(const CommonOptions& options) {
   if (options.flags.Has(setting::kOwner.flag)) return options.flags.Text(setting::kOwner);
   const std::string user = LabelFor("");

@@ -28,6 +28,9 @@ absl::StatusOr<ClientOptions> MakeClientOptions(const CommonOptions& options);
 // Prints the warnings about the settings, as ReadSettings() does.
 std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options);
 
+// Returns the default file if flags or variables name the servers in its place, or else "".
+std::string SkippedDefaultFile(const CommonOptions& options);
+
 // Returns who uses the program, for others to see: the --owner, or "alice@host".
 std::string WhoAsks(const CommonOptions& options);
 

@@ -51,6 +51,7 @@ struct Finding {
   std::vector<AddressFinding> addresses;  // For each node.
   std::string key_prefix;
   std::vector<std::string> other_prefixes;
+  std::string skipped_file;
   int quorum = 0;  // The quorum of each group.
   int groups = 1;
   int short_groups = 0;  // Groups without a quorum, whose locks cannot be taken.
@@ -155,6 +156,14 @@ std::string PrefixText(const Finding& finding) {
                                     : "";
 }
 
+// The file may have the password or the CA that is missing.
+std::string SkippedFileText(const Finding& finding) {
+  if (finding.short_groups == 0 || finding.skipped_file.empty()) return "";
+  return absl::StrCat("note: the password and TLS settings in ", Printable(finding.skipped_file),
+                      " do not apply, because a flag or variable names the servers. To use them, "
+                      "pass the file to --config\n");
+}
+
 std::string OneServerAsText(const NodeStatus& node) {
   const std::string server = "the server " + (node.server.empty() ? node.node : node.server);
   if (node.ready) return server + " grants locks\n";
@@ -166,7 +175,8 @@ std::string OneServerAsText(const NodeStatus& node) {
 
 std::string FindingAsText(const Finding& finding) {
   const std::string notes = UncomparedAddresses(finding) + MissingQueues(finding) +
-                            MissingSharing(finding) + PrefixText(finding) + finding.jobs.note;
+                            MissingSharing(finding) + PrefixText(finding) +
+                            SkippedFileText(finding) + finding.jobs.note;
   Rows rows = {{"NODE", "SERVER", "VOTES", "NOTE"}};
   std::vector<NodeCause> causes;
   std::string warnings;
@@ -250,6 +260,7 @@ absl::StatusOr<Finding> Look(const CommonOptions& common) {
   finding.took_lock = std::move(took_lock);
   finding.key_prefix = options.key_prefix;
   finding.other_prefixes = OtherKeyPrefixes(client);
+  finding.skipped_file = SkippedDefaultFile(common);
   if (finding.short_groups == 0) finding.jobs = FindJobRefusal(client);
   if (!options.clusters.empty() && !core::IsOneCluster(options)) return finding;
   for (std::size_t i = 0; i < finding.nodes.size(); ++i) {

@@ -55,10 +55,9 @@ options_for() {
     # From a compiler's cache may come what names the sources of another checkout.
     coverage) echo "-DCMAKE_BUILD_TYPE=Coverage -DHOLDFAST_DEVELOPER=ON -DHOLDFAST_SANITIZE=address" \
       "-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_COMPILER_LAUNCHER=" ;;
-    # Each source alone and without precompiled headers, so that a missing include shows.
-    clang) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON" \
-      "-DHOLDFAST_UNITS=OFF" ;;
-    lint) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON" ;;
+    # Each source alone, so that a missing include shows.
+    clang) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_UNITS=OFF" ;;
+    lint) echo "$developer -DCMAKE_CXX_COMPILER=clang++" ;;
     fuzz) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer" \
       "-DHOLDFAST_BUILD_PROGRAM=OFF" ;;
     fuzz-asan) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer-address" \

@@ -45,6 +45,9 @@ function(holdfast_tests folder)
     ${ARGN})
   # Each unit compiles the same templates again, so only the many tests of locks get their own.
   compile_in_units(${folder}_test)
+  if(NOT HOLDFAST_UNITS AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/suite.h)
+    target_precompile_headers(${folder}_test PRIVATE ${folder}/suite.h)  # Each of the tests includes it.
+  endif()
   list(FILTER sources INCLUDE REGEX "/tests/${folder}/(lock|share)/")
   set_property(SOURCE ${sources} PROPERTY UNITY_GROUP locks)
   if(folder IN_LIST computing)

@@ -6,5 +6,5 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../docs"
 
 { cat "$1.md"; echo; cat packages.md; } |
-  sed -E -e 's/\]\(packages\.md#/](#/g' -e 's|\[([^][]+)\]\(([^#):][^):]*)\)|\1 (docs/\2)|g'
-printf '\nPaths that start with docs/ refer to the source tree of Holdfast.\n'
+  sed -E -e 's/\]\(packages\.md#/](#/g' -e 's|\[([^][]+)\]\(([^#):][^):]*)\)|\1 (docs/\2)|g' \
+    -e '2a Paths that start with docs/ refer to the source tree of Holdfast.\n'

@@ -1,9 +1,12 @@
 """Signals, exits, forks and gevent."""
+import shutil
 import signal
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+import holdfast
 import pytest
 from support import PATIENCE, until
 
@@ -50,6 +53,15 @@ def test_an_exit_releases_locks(spawn, name, taken, end, status):
         except holdfast.Error:
             {end}
     """).finish(status)
+    assert not taken(name)
+
+
+def test_a_deploy_may_delete_the_package_of_a_running_process(spawn, name, taken, tmp_path):
+    shutil.copytree(Path(holdfast.__file__).parent, tmp_path / "holdfast")
+    spawn("""
+        import shutil; shutil.rmtree(os.environ["PYTHONPATH"] + "/holdfast")
+        locks.lock(name, ttl=30, wait=60).acquire()
+    """, PYTHONPATH=str(tmp_path)).finish()
     assert not taken(name)
 
 

@@ -52,11 +52,12 @@ def library(blocking: bool = False) -> ctypes.CDLL:
     try:
         if sys.platform != "linux":
             raise OSError(f"this system is {sys.platform}")
-        if not os.path.exists(path):
-            raise OSError("this installation has only the fake servers (pip replaces it only with "
-                          "--force-reinstall)")
+        # This finds a loaded library even if a deploy has since deleted its file.
         loaded = ctypes.CDLL(path) if blocking else ctypes.PyDLL(path)
-    except OSError as cause:
+    except OSError as error:
+        cause = error if sys.platform != "linux" or os.path.exists(path) else (
+            "this installation has only the fake servers (pip replaces it only with "
+            "--force-reinstall)")
         raise OtherError(f"{cause}. A real client needs Linux with glibc 2.34+ (not Alpine), and "
                          "the manylinux wheel. Unit tests can use holdfast.testing") from None
     for name, (result, *arguments) in _SIGNATURES.items():

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -216,6 +217,10 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
   if (guessed) NoticeBareAddress(*options, overrides.in_code, reader);
   if (!reader.status().ok()) return reader.status();
   config.notices = reader.notices();
+  // The default TTLs follow a lower maxTtl.
+  const std::chrono::milliseconds longest(overrides.TtlBound(config.locks.max_ttl));
+  config.lock.ttl = std::min(config.lock.ttl, longest);
+  config.atomize.ttl = std::min(config.atomize.ttl, longest);
   const bool by_default = of_tool && !config.locks.nodes.empty() && !reader.has_read_address();
   return FileConfig{std::move(config), by_default, format};
 }

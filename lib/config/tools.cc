@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "config/sentinels.h"
 #include "config/servers.h"
+#include "config/settings.h"
 #include "lock/core/limits.h"
 
 namespace holdfast::config {
@@ -51,13 +53,12 @@ Table NodeSocketRows() {
               "highWaterMark", "noDelay", "keepAlive", "keepAliveInitialDelay"})});
 }
 
-// The options of Node's tls.connect() and tls.createSecureContext().
+// The options of Node's tls.connect() and tls.createSecureContext(), and Holdfast's own, which its
+// messages advise.
 Table NodeTlsRows(TlsOptions& tls) {
   return Join(
-      {{{"ca", ToPem(tls.ca)},
-        {"cert", ToPem(tls.certificate)},
-        {"key", ToPem(tls.key)},
-        {"servername", &tls.server_name},
+      {OwnTlsRows(tls),
+       {{"servername", &tls.server_name},
         {"passphrase", Refuse("the key must have no passphrase")},
         {"rejectUnauthorized", Opposite(tls.unsafe_skip_verification)},
         {"pfx", Refuse("PKCS #12 is not read; give cert and key in PEM form")},
@@ -110,6 +111,20 @@ Table ClientRows(RedisOptions& redis) {
               "autoResubscribe", "socketTimeout", "disableClientInfo", "clientInfoTag",
               "maintNotifications", "maintEndpointType", "maintRelaxedCommandTimeout",
               "maintRelaxedSocketTimeout"})});
+}
+
+// Reads those of Holdfast's own settings that its messages advise, and that no other tool has. They
+// may stand beside the address in any format. Returns rows that skip them.
+Table ReadOwnSettings(const ConfigValue& map, ConfigReader& reader, ClientOptions& locks) {
+  constexpr std::string_view kKeys[] = {"maxTtl", "membership", "newInstallation",
+                                        "acknowledgedWarnings"};
+  Table skipped;
+  for (const Row& row : SettingRows(locks)) {
+    if (std::ranges::count(kKeys, row.key) == 0) continue;
+    if (map.Has(row.key)) reader.Put(*map.Find(row.key), row);
+    skipped.push_back({row.key, &Skip});
+  }
+  return skipped;
 }
 
 // ioredis has these for a server and for a cluster.
@@ -224,14 +239,15 @@ Table NodeSentinelClientRows(RedisOptions& sentinels) {
                WithoutEffect(NodeClientRows(sentinels, unused))});
 }
 
-void ReadNodeSentinel(const ConfigValue& map, ConfigReader& reader, RedisOptions& redis,
-                      std::string& prefix) {
+void ReadNodeSentinel(const ConfigValue& map, ConfigReader& reader, const Table& more,
+                      RedisOptions& redis, std::string& prefix) {
   ForeignGroup from;
   const Table client = NodeClientRows(redis, prefix);
   Table top = client;
   std::erase_if(top, [](const Row& row) { return row.key == "name"; });
   reader.Read(&map, "options of node-redis's createSentinel",
               Join({top,
+                    more,
                     {{"name", ToGroupName(from.group)},
                      {"nodeClientOptions", client},
                      {"sentinelClientOptions", NodeSentinelClientRows(from.sentinels)},
@@ -294,13 +310,17 @@ Table IoClusterRows(RedisOptions& redis, std::string& prefix) {
 
 Reading ToIoNodes(RedisOptions& redis) { return ToCluster(redis, IoServerRows(redis)); }
 
-// Reads the argument of node-redis's createClient, createCluster or createSentinel.
-void ReadNodeRedisOptions(const ConfigValue& map, ConfigReader& reader, RedisOptions& redis,
-                          std::string& prefix) {
-  if (map.Find("sentinelRootNodes") != nullptr) return ReadNodeSentinel(map, reader, redis, prefix);
+// Reads the argument of node-redis's createClient, createCluster or createSentinel, and the rows of
+// `more`.
+void ReadNodeRedisOptions(const ConfigValue& map, ConfigReader& reader, const Table& more,
+                          RedisOptions& redis, std::string& prefix) {
+  if (map.Find("sentinelRootNodes") != nullptr) {
+    return ReadNodeSentinel(map, reader, more, redis, prefix);
+  }
   const Table client = NodeClientRows(redis, prefix);
   reader.Read(&map, "options of node-redis",
               Join({client,
+                    more,
                     {{"defaults", client},
                      {"rootNodes", ToCluster(redis, client)},
                      {"topologyRefreshOnReconnectionAttemptStrategy"},
@@ -389,7 +409,9 @@ void ReadLoopBack(const ConfigValue& file, ConfigReader& reader, Config& config)
                      UrlRow(redis.server),
                      {"name", &Skip},
                      {"connector", &Skip}};
-  ReadIoRedis(source, reader, "a LoopBack data source", Join({own, DataSourceRows()}), redis);
+  const Table settings = ReadOwnSettings(source, reader, config.locks);
+  ReadIoRedis(source, reader, "a LoopBack data source", Join({own, settings, DataSourceRows()}),
+              redis);
   if (connector != nullptr && connector->text.ends_with("kv-redis")) {
     CompareWithKvRedis(source, redis.server.database, reader);
   }
@@ -414,7 +436,9 @@ void ReadDeepstream(const ConfigValue& file, ConfigReader& reader, Config& confi
                       {"ttl", &ttl, 0, kLongestTtl.count() / 1'000},
                       {"serverName"}};
   const Reading to_options = [&](const ConfigValue& options, ConfigReader& report) {
-    ReadIoRedis(options, report, "options", Join({IoClusterRows(redis, io_prefix), more}), redis);
+    const Table settings = ReadOwnSettings(options, report, config.locks);
+    const Table rows = Join({IoClusterRows(redis, io_prefix), more, settings});
+    ReadIoRedis(options, report, "options", rows, redis);
   };
   reader.Read(&cache, "deepstream's cache",
               {{"name", Refuse("must be redis; no other cache is read here", "redis")},
@@ -427,7 +451,8 @@ void ReadDeepstream(const ConfigValue& file, ConfigReader& reader, Config& confi
 
 void ReadNodeRedis(const ConfigValue& file, ConfigReader& reader, Config& config) {
   RedisOptions redis;
-  ReadNodeRedisOptions(file, reader, redis, config.cache.prefix);
+  const Table settings = ReadOwnSettings(file, reader, config.locks);
+  ReadNodeRedisOptions(file, reader, settings, redis, config.cache.prefix);
   // node-redis ignores the query of a URL, except for a unix socket.
   const std::string url = UrlIn(file);
   const auto bare = ParseUrl(url.substr(0, url.find('?')));
@@ -460,6 +485,7 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
        Refuse("can only be 500, the default: a lock is extended at each third of its ttl", "500")},
       {"db", &locks.database, 0, kMaxDatabase}};
   std::string io_prefix;
+  const Table settings = ReadOwnSettings(file, reader, config.locks);
   const Table storage = {{"options", IoClusterRows(redis, io_prefix)},
                          {"nodes", ToIoNodes(redis)},
                          {"keyPrefix", &config.cache.prefix},
@@ -470,7 +496,8 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
                          {"atomize", Table{{"channel", ToChannel(atomize)},
                                            {"timeout", &atomize.wait, 0, kWaitForever.count()},
                                            {"interval", &atomize.retry_delay, 1, kHour}}}};
-  ReadIoRedis(file, reader, "alova's Redis storage", Join({storage, CodeRows({"client"})}), redis);
+  ReadIoRedis(file, reader, "alova's Redis storage",
+              Join({storage, settings, CodeRows({"client"})}), redis);
   config.cache.prefix.insert(0, io_prefix);
   lock.max_attempts = retries + 1;  // alova's -1 and our 0 both mean an unlimited number.
   atomize.ttl = lock.ttl;

@@ -36,6 +36,27 @@ void ExpectFates(const char* file, const Settings& settings) {
   }
 }
 
+TEST(AdvisedKeysTest, TheyWorkBesideTheAddressInEachFormat) {
+  constexpr char kAdvised[] =
+      "newInstallation: true, maxTtl: 2s, membership: m, acknowledgedWarnings: [eviction], "
+      "tls: {serverName: redis, unsafeSkipVerification: true}";
+  for (const char* file :
+       {"{nodes: ['rediss://a'], %}", "{url: 'rediss://a', %}", "{socket: {host: a}, %}",
+        "{rootNodes: [{url: 'rediss://a'}], %}", "{name: g, sentinelRootNodes: [{host: a}], %}",
+        "{host: a, %}", "{connector: redis, host: a, %}",
+        "{cache: {name: redis, options: {host: a, %}}}"}) {
+    SCOPED_TRACE(file);
+    const Config config = MustParse(absl::StrReplaceAll(file, {{"%", kAdvised}}));
+    EXPECT_TRUE(config.locks.new_installation);
+    EXPECT_EQ(config.locks.max_ttl, std::chrono::seconds(2));
+    EXPECT_EQ(config.lock.ttl, std::chrono::seconds(2));
+    EXPECT_EQ(config.locks.membership, "m");
+    EXPECT_EQ(config.locks.acknowledged_warnings, std::vector<std::string>{"eviction"});
+    EXPECT_EQ(config.locks.tls.server_name, "redis");
+    EXPECT_TRUE(config.locks.tls.unsafe_skip_verification);
+  }
+}
+
 Settings OfSocket() {
   return {"",
           "family: 4 | hints: 0 | localAddress: a | localPort: 1 | autoSelectFamily: true | "

@@ -31,6 +31,13 @@ class CppExample : public ::testing::Test {
 
 TEST_F(CppExample, FirstLock) { ExpectToWaitForTheLock("first_lock"); }
 
+TEST_F(CppExample, FirstLockSaysWhyItWaits) {
+  const RedisServer empty(Durability::kNone);
+  Process program({"sh", "-c", "exec \"$0\" 2>&1", HOLDFAST_EXAMPLES "/first_lock"},
+                  {"HOLDFAST_NODES=" + empty.url()});
+  EXPECT_TRUE(program.WaitForOutput("looks new"));
+}
+
 TEST_F(CppExample, BoostService) { ExpectToWaitForTheLock("boost_service"); }
 
 TEST_F(CppExample, CoroutineServiceHandlesLossAndShutdown) {

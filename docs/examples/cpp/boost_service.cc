@@ -13,6 +13,8 @@
 #include <string>
 #include <utility>
 
+#include "server_log.h"
+
 using namespace std::chrono_literals;
 
 class Locks {
@@ -42,7 +44,7 @@ class Locks {
 absl::Status Serve() {
   const auto config = holdfast::ConfigFromEnvironment();
   if (!config.ok()) return config.status();
-  const auto client = holdfast::BlockingClient::Create(config->locks);
+  const auto client = holdfast::BlockingClient::Create(WithServerLog(config->locks));
   if (!client.ok()) return client.status();
 
   boost::asio::io_context io;

@@ -18,6 +18,8 @@
 #include <utility>
 #include <variant>
 
+#include "server_log.h"
+
 using namespace std::chrono_literals;
 using namespace asio::experimental::awaitable_operators;
 
@@ -56,7 +58,7 @@ absl::Status Run() {
   const auto config = holdfast::ConfigFromEnvironment();
   if (!config.ok()) return config.status();
   asio::io_context io;
-  const auto client = holdfast::Client::Create(io.get_executor(), config->locks);
+  const auto client = holdfast::Client::Create(io.get_executor(), WithServerLog(config->locks));
   if (!client.ok()) return client.status();
 
   absl::Status result;

@@ -6,12 +6,14 @@
 #include <iostream>
 #include <thread>
 
+#include "server_log.h"
+
 using namespace std::chrono_literals;
 
 absl::Status WorkUnderTheLock() {
   const auto config = holdfast::ConfigFromEnvironment();
   if (!config.ok()) return config.status();
-  const auto client = holdfast::BlockingClient::Create(config->locks);
+  const auto client = holdfast::BlockingClient::Create(WithServerLog(config->locks));
   if (!client.ok()) return client.status();
 
   // The wait also covers the 30 s before new servers grant their first lock.

@@ -16,6 +16,8 @@
 #include <string>
 #include <thread>
 
+#include "server_log.h"
+
 using namespace std::chrono_literals;
 
 void Log(const std::string& line) { std::cout << line + "\n" << std::flush; }
@@ -82,7 +84,7 @@ absl::Status Run(const char* host, const char* port) {
 
   const auto config = holdfast::ConfigFromEnvironment();
   if (!config.ok()) return config.status();
-  const auto client = holdfast::BlockingClient::Create(config->locks);
+  const auto client = holdfast::BlockingClient::Create(WithServerLog(config->locks));
   if (!client.ok()) return client.status();
 
   const auto log_notice = [](auto /*job*/, std::string_view text) { Log(std::string(text)); };

@@ -132,6 +132,20 @@ TEST_F(ExampleTest, DeployRefusesASecondOne) {
   EXPECT_EQ(end.out, "up\nup\n") << "it builds and uploads";
 }
 
+TEST_F(ExampleTest, DeployLocksHoweverItIsStarted) {
+  const std::string script = WriteAdapted("deploy.sh");
+  const Words env = {PathWithProgram(), "HOLDFAST_CONFIG=" + dir_.File("holdfast.yaml"),
+                     "HOLDFAST_NODES="};
+  // Like a daemon that the script starts, this step runs the script with the inherited variables.
+  Write("build.sh", "#!/bin/sh\n[ -n \"$NESTED\" ] || NESTED=1 " + script + "\necho $?\n");
+  Write("upload.sh", "#!/bin/sh\n");
+  for (const std::string start : {"./deploy.sh", "bash -u deploy.sh", "sh -u deploy.sh"}) {
+    const Finished end = Process({"sh", "-c", "cd " + dir_.path() + " && " + start}, env).Wait();
+    EXPECT_EQ(end.exit_status, 0) << start << end;
+    EXPECT_EQ(end.out, "75\n") << start;
+  }
+}
+
 TEST_F(ExampleTest, LeaderMovesWhenItsHolderIsKilled) {
   const std::string command = ValueIn("leader.service", "ExecStart");
   const std::string variable = ValueIn("leader.service", "Environment");

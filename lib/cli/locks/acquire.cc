@@ -14,7 +14,6 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -28,7 +27,6 @@
 #include "cli/locks/keeper.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
-#include "lock/core/failure.h"
 #include "nlohmann/json.hpp"
 
 namespace holdfast::cli {
@@ -112,16 +110,6 @@ absl::Status OpenToKeep(CommandContext& context, const CommonOptions& common) {
   return context.Open(common, std::move(settings), /*is_first_start=*/false);
 }
 
-// Scripts for earlier releases tell a quarantine from an outage by the words "votes in".
-void KeepReleasedPhrase(const std::vector<std::string>& names, Obtained& obtained) {
-  Failure failure = GetFailure(obtained.lock.status()).value_or(Failure());
-  if (failure.votes.size() != 1 || failure.votes[0].vote != Vote::kQuarantined) return;
-  for (std::string* text : {&failure.summary, &failure.votes[0].reason}) {
-    absl::StrReplaceAll({{"grants locks in", "votes in"}}, text);
-  }
-  obtained.lock = core::MakeFailure(core::Joined(names), failure);
-}
-
 // `keeper` is null without --keep.
 ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
   CommandContext context;
@@ -147,7 +135,6 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
       AcquireInteractive(context, command.names, command.acquire,
                          command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
   if (!obtained.lock.ok()) {
-    KeepReleasedPhrase(command.names, obtained);
     const int code = ReportNotObtained(obtained, command.names, command.wait, command.common.json);
     // A shell's loop ends only if SIGINT ends the program. For other signals the exit code is
     // enough.

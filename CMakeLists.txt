@@ -114,7 +114,8 @@ function(compile_in_units target)
 endfunction()
 
 set(scripts acquire acquire_all finalise release extend repair inspect admit open fire withdraw ended job wait leave
-  present share_acquire share_extend share_release share_resize want fenced_set scan list break purge heartbeat)
+  present share_acquire share_extend share_release share_resize want fenced_set scan list break purge heartbeat
+  examine)
 file(GLOB script_parts CONFIGURE_DEPENDS lib/lock/core/scripts/parts/*.lua)
 list(TRANSFORM scripts PREPEND ${PROJECT_SOURCE_DIR}/lib/lock/core/scripts/)
 list(TRANSFORM scripts APPEND .lua)

@@ -184,7 +184,7 @@ struct ClientOptions {
   // can hold one lock.
   //
   // This has no effect on a server that was told to forget data (FLUSHALL, FLUSHDB, SWAPDB) since
-  // its start. Prefer InitServers (holdfast/sync/init.h), which is safe to repeat.
+  // its start. Prefer InitServers (holdfast/sync/init.h), which checks that the servers are unused.
   bool new_installation = false;
 
   // The name of the set of nodes, 1 to 512 bytes. Set it if clients know the same nodes under

@@ -100,6 +100,7 @@ ConnectionOptions MakeConnectionOptions(const ClientOptions& options,
   }
   connection.policy.cluster_node_timeout = options.cluster_node_timeout;
   connection.policy.reads_replicas = options.read_only;
+  connection.policy.takes_locks = !options.read_only;
   return connection;
 }
 

@@ -40,7 +40,7 @@ TEST_F(SentinelProgramTest, EveryCommandWorks) {
   ExpectEnd(Run({"acquire", "--keep", std::to_string(leader.pid()), "b"}), 0, "");
   ExpectEnd(Run({"bench", "--duration", "200ms", "--clients", "1", "--json"}), 0, "mymaster");
   ExpectEnd(Run({"init"}), 0, "ready for locks");
-  ExpectEnd(Run({"reconfigure"}), 0, "1 of 1 node has");
+  ExpectEnd(Run({"reconfigure"}), 0, "the server has this configuration");
   const std::string jobs = dir_.Write("jobs.yaml", "jobs: {j: {every: 1s, command: echo ran}}");
   Process host(ProgramWith(With({"schedule", jobs}, flags)));
   EXPECT_TRUE(host.WaitForOutput("ran"));

@@ -21,7 +21,7 @@ set(folders
   "lock/core/engine: base metrics redis/core lock/core"
   "jobs: base lock/core"
   "lock: base metrics net redis/core redis/core/cluster redis/wire redis/cluster redis lock/core lock/core/engine"
-  "lock/admin: base net lock/core jobs lock"
+  "lock/admin: base net redis/core lock/core jobs lock"
   "cache: base net redis/core redis"
   "schedule/cron: base net"
   "schedule: base metrics net lock/core jobs lock lock/admin"

@@ -16,6 +16,8 @@ CHECKS = Checks({
         "! holdfast inspect -q deploy",
     "redis-cli HSET holdfast:guard new":
         "holdfast run -n --nodes redis://localhost report -- true",
+    "redis-cli HSET holdfast:guard run_id quarantine":
+        "holdfast run -n --nodes redis://localhost report -- true 2>&1 | grep 'an operator'",
     "/usr/bin/holdfast run --once-per 1m report":
         "[ \"$(cat log)\" = 'report under report, which 1 has' ]",
     "eval \"$(holdfast nodes up)\"":

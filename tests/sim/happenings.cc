@@ -18,7 +18,8 @@ void Happenings::Add(const Happenings& other) {
       &Happenings::downgraded,    &Happenings::resized,
       &Happenings::passed_on,     &Happenings::turns,
       &Happenings::repaired,      &Happenings::repairs_refused,
-      &Happenings::rolled,        &Happenings::broken};
+      &Happenings::rolled,        &Happenings::broken,
+      &Happenings::proofs};
   for (const auto count : kCounts) this->*count += other.*count;
   held += other.held;
   faults.Add(other.faults);

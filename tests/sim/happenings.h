@@ -109,6 +109,7 @@ struct Happenings {
   std::uint64_t repairs_refused = 0;
   std::uint64_t rolled = 0;  // Nodes replaced in rolling restarts.
   std::uint64_t broken = 0;  // Breaks that reached all nodes.
+  std::uint64_t proofs = 0;  // That all nodes are unused.
   nanoseconds held{0};
   FaultCounts faults = {};
 

@@ -99,9 +99,11 @@ Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
         &kReleaseScript,      &kInspectScript,     &kAdmitScript,        &kOpenScript,
         &kFireScript,         &kWithdrawScript,    &kEndedScript,        &kWaitScript,
         &kLeaveScript,        &kPresentScript,     &kShareAcquireScript, &kShareExtendScript,
-        &kShareReleaseScript, &kShareResizeScript, &kWantScript,         &kRepairScript}) {
+        &kShareReleaseScript, &kShareResizeScript, &kWantScript,         &kRepairScript,
+        &kMarkerScript}) {
     server.Load(*script);
   }
+  server.redis().CountCommand("script|load");
   Greeting greeting;
   greeting.clock_offset_ms = UnixUs() / 1000 + 1 - FloorMs(sent);
   greeting.unix_ms = UnixUs() / 1000;
@@ -177,6 +179,35 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
   return replies;
 }
 
+Reply ModelNode::ExecuteProof(const std::vector<std::string>& words) {
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  const Words command = views;
+  Reply reply;
+  if (command[0] == "CONFIG") return reply;  // The model has no settings.
+  if (command[0] == "SCRIPT") {
+    const std::size_t array = reply.AddArray(Reply::kNone);
+    for (const std::string_view sha1 : command.subspan(2)) {
+      reply.AddInteger(array, node_.FindScript(sha1) == nullptr ? 0 : 1);
+    }
+    return reply;
+  }
+  const std::size_t key_count = std::stoul(words[2]);
+  const Words keys = command.subspan(3, key_count);
+  node_.Eval(kExamineScript, keys, command.subspan(3 + key_count), UnixUs(), reply);
+  return reply;
+}
+
+void ModelNode::ForgetScripts() {
+  node_.ForgetScripts();
+  node_.redis().CountCommand("script|flush");
+}
+
+void ModelNode::ResetLuaAsValkey() {
+  node_.ForgetScripts();
+  node_.redis().PoseAsValkey();
+  node_.redis().CountCommand("config|set");
+}
+
 Reply ModelNode::Error() const {
   Reply reply;
   reply.AddText(Reply::kNone, ReplyType::kError, error_);
@@ -192,6 +223,7 @@ void ModelNode::Install(std::string_view fingerprint, milliseconds max_ttl) {
                     std::to_string(UptimeS()), "0", "1", "0", "0", durable_ ? "1" : "0", "0",
                     std::to_string(UnixUs() / 1000), "", "0",
                     std::to_string(stage_.shape.overlap().count()), "1", ""}};
+  Greet(world_.now(), life_);
   Execute(admit, true, life_);
 }
 
@@ -239,6 +271,22 @@ void ModelNode::EvictAll() {
 void ModelNode::SwitchServers() {
   NextLife();
   NoteRevived([this] { std::swap(node_.redis(), spare_); });
+}
+
+void ModelNode::MoveToOldServer(Loss loss) {
+  Stop(loss);
+  up_ = true;
+  started_us_ = kStartUs;
+}
+
+void ModelNode::ForceQuarantine() {
+  Ask({"HSET", GuardKeyOf(tag_), "run_id", "quarantine", "copied", "1", "pass", ""});
+}
+
+void ModelNode::DeleteAll() {
+  forgot_ = true;
+  revoked_.clear();
+  node_.redis().Copy(RedisModel::Entries());
 }
 
 void ModelNode::Migrate() {

@@ -66,7 +66,11 @@ class ModelNode {
 
   // The answers of server `life` to a handshake that began at `sent`.
   Greeting Greet(TimePoint sent, unsigned life);
-  void ForgetScripts() { node_.ForgetScripts(); }
+  // Executes a command of UnusedProof.
+  Reply ExecuteProof(const std::vector<std::string>& words);
+  // Both empty the script cache: by SCRIPT FLUSH, or by Valkey's CONFIG SET.
+  void ForgetScripts();
+  void ResetLuaAsValkey();
 
   // Acts as a first client that declares the node a new installation.
   void Install(std::string_view fingerprint, milliseconds max_ttl);
@@ -124,6 +128,13 @@ class ModelNode {
   void EvictAll();
   // The address leads to another server, which is empty at first. The next call leads it back.
   void SwitchServers();
+  // The address leads for good to a server that has run for long, and has had no client. It was
+  // started empty, or from this node's last save.
+  void MoveToOldServer(Loss loss);
+  // The command by which an operator orders a quarantine.
+  void ForceQuarantine();
+  // Deletes each key, which the statistics do not show as a flush.
+  void DeleteAll();
   void DeleteLock(const std::string& key);
   void SetLock(std::string_view name, std::string_view value, milliseconds ttl);
 

@@ -21,6 +21,7 @@ class Schedule {
  private:
   void AddNodes(LuaRunner& lua);
   void AddClient();
+  std::string Membership() const;
   EngineOptions Options();
   ModelClient& AddIdleClient();
   void AddStranger();
@@ -168,7 +169,7 @@ void Schedule::AddNodes(LuaRunner& lua) {
   for (int i = 0; i < shape_.nodes; ++i) names_.push_back("n" + std::to_string(i));
   fingerprint_ = shape_.seats
                      ? MakeClusterFingerprint(shape_.nodes, 1, shape_.quorum, shape_.max_ttl, "sim")
-                     : MakeFingerprint(shape_.nodes, shape_.quorum, shape_.max_ttl, "sim");
+                     : MakeFingerprint(shape_.nodes, shape_.quorum, shape_.max_ttl, Membership());
   for (int i = 0; i < shape_.nodes; ++i) {
     const bool durable = random_.Chance(shape_.durable_percent);
     stage_.nodes.push_back(
@@ -180,6 +181,12 @@ void Schedule::AddNodes(LuaRunner& lua) {
     stage_.nodes.back()->Install(fingerprint_, shape_.max_ttl);
     if (shape_.scene == Scene::kReconfigured || guard_knows_replicas) stage_.nodes.back()->Save();
   }
+}
+
+// What the next client calls the set of nodes.
+std::string Schedule::Membership() const {
+  if (shape_.scene != Scene::kOwnAddresses) return "sim";
+  return "host" + std::to_string(clients_.size()) + ":6379";
 }
 
 EngineOptions Schedule::Options() {
@@ -194,6 +201,9 @@ EngineOptions Schedule::Options() {
       .fingerprint = fingerprint_,
       .trust_persistence = random_.Chance(80),
       .new_installation = shape_.scene == Scene::kStillNew || shape_.scene == Scene::kEvicted};
+  if (shape_.scene == Scene::kOwnAddresses) {
+    options.admission.fingerprint = MakeFingerprint(1, 1, max_ttl_, Membership());
+  }
   options.key_prefix = ModelNode::kKeyPrefix;
   options.owner = "client " + std::to_string(clients_.size());
   options.command_timeout = ModelLink::kCommandTimeout;
@@ -222,11 +232,13 @@ ModelClient& Schedule::AddIdleClient() {
   return *clients_.emplace_back(std::make_unique<ModelClient>(stage_, Options(), WallClock()));
 }
 
-// Adds a client with a smaller quorum.
+// Adds a client with a smaller quorum or, on a single server, with a longer max_ttl.
 void Schedule::AddStranger() {
   EngineOptions options = Options();
-  options.admission.quorum = 1;
-  options.admission.fingerprint = MakeFingerprint(shape_.nodes, 1, shape_.max_ttl, "sim");
+  AdmissionOptions& admission = options.admission;
+  admission.quorum = 1;
+  if (shape_.nodes == 1) admission.max_ttl *= 2;
+  admission.fingerprint = MakeFingerprint(shape_.nodes, 1, admission.max_ttl, Membership());
   clients_.push_back(std::make_unique<ModelClient>(stage_, options, WallClock()));
   AddUsers(*clients_.back());
 }

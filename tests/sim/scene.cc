@@ -170,6 +170,19 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       shape.users = 3;
       shape.trouble = milliseconds(2'500);
       return;
+    case Scene::kInit:
+      SetPlainNodes(shape);
+      shape.nodes = random.Chance(50) ? 1 : 3;
+      shape.quorum = QuorumSize(shape.nodes, 0);
+      shape.loss_before_init = static_cast<LossBeforeInit>(random.Below(kLossesBeforeInit));
+      shape.trouble = milliseconds(1'400);
+      return;
+    case Scene::kOwnAddresses:
+      SetPlainNodes(shape);
+      shape.nodes = shape.quorum = 1;
+      shape.stranger = random.Chance(50);
+      shape.trouble = milliseconds(1'000);
+      return;
     case Scene::kEvicted:
     case Scene::kStillNew:
       SetPlainNodes(shape);

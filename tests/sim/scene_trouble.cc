@@ -40,6 +40,16 @@ bool Trouble::PlayScene() {
     case Scene::kSwitchedBack:
       Repeat(milliseconds(1'200), [this] { SwitchServers(); });
       return true;
+    case Scene::kInit:
+      world_.After(UpTo(milliseconds(100)), [this] {
+        for (const auto& node : stage_.nodes) node->Save();
+      });
+      world_.After(milliseconds(150) + UpTo(milliseconds(300)), [this] { LoseLocksBeforeInit(); });
+      return true;
+    case Scene::kOwnAddresses:
+      // After a flush, the first client stores its address. A stranger would store its max_ttl too.
+      if (!stage_.shape.stranger) Repeat(milliseconds(800), [this] { FlushSoon(0); });
+      return true;
     case Scene::kEvicted:
     case Scene::kStillNew:
       Repeat(milliseconds(200), [this] { FlushSoon(AnyNode()); });

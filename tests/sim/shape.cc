@@ -121,6 +121,15 @@ void DrawHiddenLoss(std::uint64_t seed, Shape& shape) {
   SetScene(per_mille < 4 ? Scene::kEvicted : Scene::kSwitchedBack, random, shape);
 }
 
+// In a few runs, somebody runs init, or the clients spell a server's address differently.
+void DrawSetUp(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 41);
+  const int per_mille = random.Below(1'000);
+  if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 25) return;
+  shape = {.clients = 2, .users = 2};
+  SetScene(per_mille < 21 ? Scene::kInit : Scene::kOwnAddresses, random, shape);
+}
+
 }  // namespace
 
 Shape DrawShape(std::uint64_t seed, Random& random) {
@@ -133,6 +142,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawRepairs(seed, shape);
   DrawRefusals(seed, shape);
   DrawHiddenLoss(seed, shape);
+  DrawSetUp(seed, shape);
   return shape;
 }
 

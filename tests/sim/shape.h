@@ -44,6 +44,7 @@ struct Shape {
   milliseconds trouble{0};  // How long things go wrong, before there is time to come to rest.
   Line line = Line::kPlain;
   Successor successor = Successor::kPromoted;
+  LossBeforeInit loss_before_init = LossBeforeInit::kRestore;
   int reader_percent = 0;  // The share of calls that are readers.
   int permit_percent = 0;  // The share of calls for permits. The rest are writers.
   int permits = 0;         // The initial number of permits.

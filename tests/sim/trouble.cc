@@ -13,7 +13,7 @@ Trouble::Trouble(Stage& stage, ModelClients& clients, const std::set<int>& witho
   const Scene scene = stage_.shape.scene;
   if (stage_.shape.scripted()) return;
   const bool calm = scene == Scene::kQuorumFailsOver || scene == Scene::kMastersFailOver ||
-                    scene == Scene::kTokenForgotten;
+                    scene == Scene::kTokenForgotten || scene == Scene::kInit;
   Repeat(milliseconds(calm ? 800 : 150), [this] { TroubleAClient(); });
   if (stage_.shape.refusals != 0) RefuseAgain();
   const bool has_scene = PlayScene();

@@ -75,6 +75,10 @@ class Trouble {
   void ReplaceAQuorumByCopies();
   void StartAQuorumInThePast();
 
+  // init_trouble.cc
+  void LoseLocksBeforeInit();
+  void LoseLocks(int index, LossBeforeInit loss);
+
   Stage& stage_;
   World& world_;
   ModelClients& clients_;

@@ -25,6 +25,7 @@
 #include "holdfast/redis_errors.h"
 #include "holdfast/reply.h"
 #include "holdfast/subscription.h"
+#include "holdfast/sync/init.h"
 #include "lock/core/limits.h"
 #include "lock/core/nodes/server_info.h"
 #include "net/dialer.h"
@@ -224,6 +225,11 @@ absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
 }
 
 }  // namespace
+
+void RecordProof(ClientOptions options) {
+  options.connect_timeout = std::min(options.connect_timeout, options.command_timeout);
+  InitServers(std::move(options), {.only_examines = true}).IgnoreError();  // The client reports it.
+}
 
 std::vector<AddressFinding> CompareAddresses(const ClientOptions& options) {
   std::vector<NamedHost> hosts;

@@ -115,7 +115,7 @@ std::string MissingQueues(const Finding& finding) {
     if (finding.rights[i].queues.ok()) continue;
     absl::StrAppend(
         &text, "note: ", finding.nodes[i].node,
-        " votes, but waiters poll and are not served in order, because the user lacks the "
+        " grants locks, but waiters poll and are not served in order, because the user lacks the "
         "permissions for fair waiting (docs/operations.md, ACL permissions): ",
         Printable(std::string(finding.rights[i].queues.message())), "\n");
   }
@@ -239,6 +239,7 @@ std::vector<AddressFinding> CheckOtherServers(ClientOptions options,
 
 absl::StatusOr<Finding> Look(const CommonOptions& common) {
   ASSIGN_OR_RETURN(const auto options, MakeClientOptions(common));
+  RecordProof(options);
   ASSIGN_OR_RETURN(auto client, OpenBlockingClient(common, options));
   ASSIGN_OR_RETURN(auto nodes, client.Nodes());
   ASSIGN_OR_RETURN(auto votes, client.Probe());

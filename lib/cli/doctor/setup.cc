@@ -12,12 +12,15 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "base/time.h"
+#include "cli/common/admin_client.h"
 #include "cli/common/app.h"
 #include "cli/common/connect.h"
 #include "cli/common/context.h"
 #include "cli/common/exit_codes.h"
+#include "cli/common/job_log.h"
 #include "cli/common/report.h"
 #include "holdfast/nodes.h"
 #include "holdfast/sync/init.h"
@@ -52,9 +55,11 @@ std::size_t CountTaken(const std::vector<Outcome>& outcomes) {
 
 std::string OutcomesSummary(const std::vector<Outcome>& outcomes) {
   const std::size_t taken = CountTaken(outcomes);
-  std::string text =
-      absl::StrCat(taken, " of ", outcomes.size(),
-                   outcomes.size() == 1 ? " node has" : " nodes have", " this configuration");
+  if (outcomes.size() == 1) {
+    return taken == 1 ? "the server has this configuration"
+                      : "the server does not have this configuration: run this again";
+  }
+  std::string text = absl::StrCat(taken, " of ", outcomes.size(), " nodes have this configuration");
   if (taken == outcomes.size()) return text;
   for (const Outcome& outcome : outcomes) {
     if (!outcome.standing.configured) {
@@ -137,16 +142,37 @@ struct InitCommand {
   std::chrono::milliseconds wait = kWaitForever;
 };
 
+// Says until when the servers refuse jobs, although they grant locks.
+JobRefusal ReportJobRefusal(const CommonOptions& common, ClientOptions options) {
+  const bool declared_new = std::exchange(options.new_installation, false);
+  options.read_only = true;
+  const auto client = OpenBlockingClient(common, std::move(options));
+  if (!client.ok()) return {};
+
+  JobRefusal refusal = FindJobRefusal(*client);
+  if (declared_new && refusal.forgotten_up_to) {
+    PrintStderr(
+        "warning: --new-installation had no effect: it applies only to new servers, and only "
+        "before their first wait has ended");
+  }
+  if (!refusal.note.empty()) PrintStderr(std::string(absl::StripSuffix(refusal.note, "\n")));
+  return refusal;
+}
+
 CommandResult Init(const InitCommand& command) {
-  ASSIGN_OR_RETURN(auto client, MakeClientOptions(command.common));
-  client.observer = std::make_shared<Events>();  // Prints warnings about the servers.
+  ASSIGN_OR_RETURN(const auto options, MakeClientOptions(command.common));
+  ClientOptions observed = options;
+  observed.observer = std::make_shared<Events>();  // Prints warnings about the servers.
   const absl::Status status =
-      InitServers(std::move(client),
+      InitServers(std::move(observed),
                   {.wait = std::min(command.wait, kWaitForever), .on_progress = InitCountdown()});
   if (GetFailure(status)) return About("init", status);
   RETURN_IF_ERROR(BlameConfiguration(status, command.common));
-  const bool printed =
-      command.common.json ? PrintJson({{"ready", true}}) : Print("ready for locks\n");
+
+  const JobRefusal jobs = ReportJobRefusal(command.common, options);
+  Json json = {{"ready", true}};
+  if (jobs.forgotten_up_to) json["jobs_refused_up_to"] = InUtc(*jobs.forgotten_up_to);
+  const bool printed = command.common.json ? PrintJson(json) : Print("ready for locks\n");
   return printed ? kExitOk : kExitSystem;
 }
 
@@ -158,11 +184,13 @@ Command AddInit(CLI::App& app) {
   AddDuration(*sub, "-w,--wait", command->wait, "Wait at most this long (default: no limit)");
   AddCommonOptions(*sub, command->common);
   sub->footer(
-      "Exits with 0 when locks can be taken, and is safe to repeat. Run it before any other "
-      "client, "
-      "with the complete server list. If all servers prove that they are unused, their first wait "
-      "(--max-ttl) counts from their start. Otherwise it waits like any client.\n"
-      "After you move an address to another running server, let --max-ttl pass first.\n"
+      "Exits with 0 when locks can be taken. Run it when you set the servers up, with their "
+      "complete "
+      "list, before any client takes a lock. If all servers prove that they are unused, their "
+      "first "
+      "wait (--max-ttl) counts from their start. Otherwise it waits like any client.\n"
+      "Do not run it in every deploy: it cannot see that an address has moved to another unused "
+      "server, and would grant locks that are still held on the old one.\n"
       "Example:\n"
       "  holdfast init -w 2m");
   return {sub, [command] { return Init(*command); }};

@@ -12,21 +12,18 @@
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/status.h"
-#include "base/text.h"
 #include "holdfast/client.h"
-#include "holdfast/redis.h"
+#include "lock/admin/examination.h"
 #include "lock/client_state.h"
 #include "lock/core/failure.h"
 #include "lock/core/limits.h"
+#include "lock/core/nodes/admission.h"
 #include "lock/core/nodes/quorum.h"
-#include "lock/core/nodes/seats.h"
-#include "lock/core/scripts/scripts.h"
 #include "lock/voters.h"
 #include "net/async.h"
 #include "net/clock.h"
@@ -34,63 +31,24 @@
 namespace holdfast::admin {
 namespace {
 
-// The releases before kMarkerScript load their admit script: 1f7ebf5, 98848d2 and 1fa0ef6.
-constexpr std::string_view kScriptsOfReleases[] = {"4814067ab0a5434a357c0a7d49db1f041a215fcc",
-                                                   "80054cf877fd94d0cc80a1aab226a77312b400b9",
-                                                   "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
+using std::chrono::milliseconds;
 
-// Checks all of rule 14 but the script cache, which scripts cannot read.
-//   KEYS  the guard; keys in three slots, which make a sharded service refuse the call
-//   ARGV  '' to stamp the guard; or that stamp, to mark the server as unused
-// Returns {stamp}, or {'', why the server may have been used}.
-constexpr std::string_view kExamineServer = R"lua(
-local guard = redis.call('HMGET', KEYS[1], 'run_id', 'stamp')
-if guard[1] then
-  return {'', 'a client has already set it up'}
-end
-local info = redis.call('INFO')
-local function field(name)
-  return string.match(info, '\n' .. name .. ':(%-?%w+)') or ''
-end
-if (tonumber(field('redis_version')) or 0) < 7 then
-  return {'', 'it is older than Redis 7'}
-end
-if field('role') ~= 'master' or field('second_repl_offset') ~= '-1' then
-  return {'', 'it is or was a replica'}
-end
-if field('cluster_enabled') ~= '0' then
-  return {'', 'it may belong to a cluster'}
-end
-if field('pubsub_channels') ~= '0' and
-   redis.call('PUBSUB', 'NUMSUB', '__sentinel__:hello')[2] > 0 then
-  return {'', 'Sentinels watch it'}
-end
-local statistics = redis.call('INFO', 'commandstats')
-local function has_run(command)
-  return string.find(statistics, '\ncmdstat_' .. command .. ':calls=[1-9]')
-end
-if not has_run('info') or field('run_id') == '' then
-  return {'', 'it hides its command statistics or its run_id'}
-end
-for _, command in ipairs({'script|flush', 'config|resetstat', 'replicaof', 'slaveof', 'failover'}) do
-  if has_run(command) then
-    return {'', 'it has run ' .. string.upper((string.gsub(command, '|', ' ')))}
-  end
-end
+// How often the servers are examined or probed again, and progress is reported.
+constexpr std::chrono::seconds kInitPoll{1};
 
--- Concurrent calls share a stamp, so that they do not spoil each other's proof.
-local stamp = guard[2] or ''
-if string.match(stamp, '^%w+') ~= field('run_id') then
-  stamp = field('run_id') .. ':' .. table.concat(redis.call('TIME'), '.')
-  redis.call('HSET', KEYS[1], 'stamp', stamp)
-end
-if ARGV[1] == stamp then
-  redis.call('HSET', KEYS[1], 'unused', field('run_id'))
-elseif ARGV[1] ~= '' then
-  return {'', 'it lost data while it was examined'}
-end
-return {stamp}
-)lua";
+// Servers refuse a job that runs once per minute for half that period after they may have lost run
+// records. That ends just after a default quarantine, so the call waits a little longer for it.
+constexpr std::chrono::seconds kHalfMinute{30};
+constexpr std::chrono::seconds kLongestWaitForJobs{3};
+
+// Returns how long a job that runs once per minute is still refused.
+milliseconds MinutelyJobRefusal(const JobRecord& job) {
+  if (!job.forgotten_up_to) return milliseconds(0);
+  // The run gets its time from the caller's clock, which may be behind that of the servers.
+  const auto own_time = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+  const JobRecord::Time now = std::min(job.read_at, own_time);
+  return *job.forgotten_up_to + kHalfMinute + milliseconds(1) - now;
+}
 
 // One call. Its handlers run on one strand, and keep it alive.
 class InitRun : public std::enable_shared_from_this<InitRun> {
@@ -110,119 +68,113 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     });
     asio::post(strand_, [self = shared_from_this()] {
       if (!self->done_) return;
-      const absl::Status status = self->OpenServers();
-      status.ok() ? self->Examine(Step::kStamp) : self->Finish(status);
+      const absl::Status status = self->ReadSettings();
+      if (!status.ok()) return self->Finish(status);
+      self->Examine();
     });
   }
 
  private:
   using Statuses = std::vector<NodeStatus>;
-  // Each step starts when all servers have passed the previous one.
-  enum class Step { kStamp, kFindScripts, kMark };
-  struct Server {
-    std::string name;
-    Redis redis;
-    std::string stamp = {};
-  };
+  using Proof = core::UnusedProof;
 
-  AcquireOptions TestLock() const {
-    return {.ttl = std::min(AcquireOptions().ttl, settings_.max_ttl),
-            .wait = options_.wait,
-            .fair = false};
+  AcquireOptions TestLock(milliseconds wait) const {
+    return {.ttl = std::min(AcquireOptions().ttl, settings_.max_ttl), .wait = wait, .fair = false};
   }
 
-  // The proof needs plain connections, because those of a Client load the marker script.
-  absl::Status OpenServers() {
-    ClientOptions read = settings_;
-    RETURN_IF_ERROR(core::TakeUrlSettings(read));
-    ASSIGN_OR_RETURN(const auto voters, detail::ReadVoters(read));
-    RETURN_IF_ERROR(core::CheckAcquire(TestLock(), read.max_ttl));
-    if (read.read_only) {
-      return absl::InvalidArgumentError("init changes the servers: remove the option `read_only`");
-    }
-    if (!read.clusters.empty() || !read.sentinel_groups.empty() || read.connector) {
-      progress_.unproven =
-          "only servers outside clusters and Sentinel groups can prove to be unused";
-      return absl::OkStatus();
-    }
-    for (const Endpoint& node : voters.nodes) {
-      RedisOptions plain = {.server = node,
-                            .tls = read.tls,
-                            .client_name = read.client_name,
-                            .connect_timeout = read.connect_timeout,
-                            .command_timeout = read.command_timeout,
-                            .reconnect = NeverReconnect(),
-                            .credentials = read.credentials};
-      ASSIGN_OR_RETURN(Redis redis, Redis::Create(strand_, std::move(plain)));
-      servers_.push_back({node.name(), std::move(redis)});
-    }
-    return absl::OkStatus();
-  }
-
-  static Command CommandFor(Step step, const Server& server) {
-    if (step == Step::kFindScripts) {
-      return Command("SCRIPT", "EXISTS", core::kMarkerScript.sha1).AddAll(kScriptsOfReleases);
-    }
-    Command command("EVAL", kExamineServer, 1 + core::kWitnesses, core::kGuardKey);
-    for (const auto tag : core::kWitnessTags) command.Add(std::string("holdfast:").append(tag));
-    command.Add(server.stamp);
-    return command;
-  }
-
-  // Returns why the reply leaves doubt, or an empty text.
-  static std::string Read(Step step, const absl::StatusOr<Reply>& reply, Server& server) {
-    if (!reply.ok()) return absl::StrCat("it could not be examined: ", reply.status().message());
-    if (step == Step::kFindScripts) {
-      std::size_t absent = 0;
-      for (const Reply& cached : *reply) absent += cached.is_integer() && cached.integer() == 0;
-      return absent > std::size(kScriptsOfReleases) ? "" : "a client has used it since its start";
-    }
-    server.stamp = (*reply)[0].text();
-    if (!server.stamp.empty()) return "";
-    const std::string doubt = core::Printable((*reply)[1].text());
-    return doubt.empty() ? core::kUnknownAnswer : doubt;
-  }
-
-  void Examine(Step step) {
-    if (servers_.empty()) return Connect();
-    unanswered_ = servers_.size();
-    for (std::size_t i = 0; i < servers_.size(); ++i) {
-      servers_[i].redis.Execute(
-          CommandFor(step, servers_[i]),
-          [self = shared_from_this(), step, i](const absl::StatusOr<Reply>& reply) {
-            if (!self->servers_.empty()) self->OnExamined(step, reply, self->servers_[i]);
-          });
-    }
-  }
-
-  void OnExamined(Step step, const absl::StatusOr<Reply>& reply, Server& server) {
-    if (const std::string doubt = Read(step, reply, server); !doubt.empty()) {
-      progress_.unproven = server.name + ": " + doubt;
-      return Connect();
-    }
-    if (--unanswered_ > 0) return;
-    if (step == Step::kMark) return Connect();
-    Examine(step == Step::kStamp ? Step::kFindScripts : Step::kMark);
-  }
-
-  void CloseServers() {
-    for (const Server& server : std::exchange(servers_, {})) server.redis.Disconnect();
+  // Returns the part of `InitOptions::wait` that is left.
+  milliseconds TimeLeft() const {
+    if (options_.wait == kWaitForever || !waiting_since_) return options_.wait;
+    const auto waited = std::chrono::floor<milliseconds>(net::Now() - *waiting_since_);
+    return std::max(options_.wait - waited, milliseconds(0));
   }
 
   // Returns a handler that passes a result on to `step`, or ends the call with its error.
   template <class Result>
   std::function<void(absl::StatusOr<Result>)> Then(void (InitRun::*step)(Result&)) {
     return [self = shared_from_this(), step](absl::StatusOr<Result> result) {
-      result.ok() && self->done_ ? (*self.*step)(*result) : self->Finish(result.status());
+      if (!self->done_) return;
+      if (!result.ok()) return self->Finish(result.status());
+      std::invoke(step, *self, *result);
     };
   }
 
-  // Nodes() waits for all servers, so that a slow one is set up too.
-  void Connect() {
-    CloseServers();
-    client_ = Client::Create(strand_, settings_);
-    client_.ok() ? client_->Nodes(Then(&InitRun::Probe)) : Finish(client_.status());
+  void After(asio::steady_timer& timer, milliseconds pause, void (InitRun::*step)()) {
+    timer.expires_after(pause);
+    timer.async_wait([self = shared_from_this(), step](asio::error_code) {
+      if (self->done_) std::invoke(step, *self);
+    });
   }
+
+  // --- The proof ---
+
+  absl::Status ReadSettings() {
+    ClientOptions& read = examination_settings_;
+    read = settings_;
+    RETURN_IF_ERROR(core::TakeUrlSettings(read));
+    ASSIGN_OR_RETURN(auto voters, detail::ReadVoters(read));
+    RETURN_IF_ERROR(core::CheckAcquire(TestLock(options_.wait), read.max_ttl));
+    if (read.read_only) {
+      return absl::InvalidArgumentError("init changes the servers: remove the option `read_only`");
+    }
+    if (read.clusters.empty() && read.sentinel_groups.empty() && !read.connector) {
+      servers_ = std::move(voters.nodes);
+    }
+    return absl::OkStatus();
+  }
+
+  void Examine() {
+    if (servers_.empty()) {
+      return OnExamined({.state = Proof::State::kDoubted,
+                         .obstacle = "only servers outside clusters and Sentinel groups can prove "
+                                     "to be unused",
+                         .unavailable = {}});
+    }
+    const auto purpose = options_.only_examines ? Proof::Purpose::kRecord : Proof::Purpose::kUse;
+    examination_ = std::make_shared<Examination>(servers_, purpose);
+    const absl::Status started = examination_->Start(
+        strand_, examination_settings_, std::bind_front(&InitRun::OnExamined, shared_from_this()));
+    if (!started.ok()) Finish(started);
+  }
+
+  void OnExamined(const Examination::Result& result) {
+    if (options_.only_examines) return Finish(absl::OkStatus());
+    if (!waiting_since_) waiting_since_ = net::Now();
+    progress_.unproven = result.obstacle;
+    const bool may_succeed_later = result.state == Proof::State::kInterrupted;
+    if (!may_succeed_later || !IsWorthExaminingAgain(result.unavailable.size())) return Connect();
+
+    progress_.missing = result.unavailable;
+    if (options_.on_progress) options_.on_progress(progress_);
+    After(poll_timer_, std::min<milliseconds>(kInitPoll, TimeLeft()), &InitRun::Examine);
+  }
+
+  // Servers often start together with this call, and its client would spoil their proof.
+  bool IsWorthExaminingAgain(std::size_t unavailable) {
+    const milliseconds left = TimeLeft();
+    if (settings_.new_installation || left.count() == 0) return false;
+
+    const int count = static_cast<int>(servers_.size());
+    const int available = count - static_cast<int>(unavailable);
+    const bool has_quorum = available >= core::QuorumSize(count, settings_.tolerate_forgetful);
+    const milliseconds quarantine = settings_.max_ttl;
+    // The missing server may stay down, so leave the others time for a whole quarantine.
+    if (has_quorum && left > quarantine && examines_until_ == core::kNever) {
+      examines_until_ = net::Now() + std::min(quarantine, (left - quarantine) / 2);
+    }
+    return net::Now() < examines_until_;
+  }
+
+  // --- The wait for locks ---
+
+  void Connect() {
+    client_ = Client::Create(strand_, settings_);
+    if (!client_.ok()) return Finish(client_.status());
+    ReadNodes();
+  }
+
+  // Nodes() waits for all servers, so that a slow one is set up too.
+  void ReadNodes() { client_->Nodes(Then(&InitRun::Probe)); }
 
   void Probe(Statuses& nodes) {
     nodes_ = std::move(nodes);
@@ -230,17 +182,13 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   }
 
   void OnProbed(std::vector<NodeVote>& votes) {
-    if (options_.on_progress) Report(votes);
-    if (untested_groups_ == 0) AcquireTestLocks();
-    timer_.expires_after(std::chrono::seconds(1));
-    timer_.async_wait([self = shared_from_this()](asio::error_code) {
-      if (self->done_) self->client_->Nodes(self->Then(&InitRun::Probe));
-    });
+    Report(votes);
+    if (test_names_.empty()) AcquireTestLocks();
+    After(poll_timer_, kInitPoll, &InitRun::ReadNodes);
   }
 
   // Each group of seats needs a quorum.
   void Report(const std::vector<NodeVote>& votes) {
-    using std::chrono::milliseconds;
     const int size = static_cast<int>(nodes_.size()) / settings_.groups;
     milliseconds longest{0};
     std::vector<milliseconds> waits;
@@ -255,17 +203,29 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       waits.clear();
     }
     progress_.ready_in = longest < kWaitForever ? std::optional(longest) : std::nullopt;
-    if (longest.count() > 0) options_.on_progress(progress_);
+    ExplainFirstWait(progress_.missing);
+    if (longest.count() > 0 && options_.on_progress) options_.on_progress(progress_);
+  }
+
+  // The client's own explanation advises init.
+  void ExplainFirstWait(std::vector<NodeVote>& votes) const {
+    for (NodeVote& vote : votes) {
+      if (vote.cause != NodeCause::kFirstWait) continue;
+      vote.reason = core::FirstWaitText(nodes_.size(), progress_.ready_in.value_or(milliseconds(0)),
+                                        core::InitAdvice::kNone, settings_.setting_style);
+    }
   }
 
   // Takes one in each group of seats. Acquire knows which waits can never succeed.
   void AcquireTestLocks() {
     const detail::ClientState& state = detail::AdminCalls::StateOf(*client_);
-    while (untested_groups_ < state.group_count()) {
-      const std::string name = absl::StrCat("holdfast-probe:", net::RandomNumber());
-      if (state.GroupOf(name) != untested_groups_) continue;
-      ++untested_groups_;
-      client_->Acquire(name, TestLock(), Then(&InitRun::Release));
+    while (std::ssize(test_names_) < state.group_count()) {
+      std::string name = absl::StrCat("holdfast-probe:", net::RandomNumber());
+      if (state.GroupOf(name) == std::ssize(test_names_)) test_names_.push_back(std::move(name));
+    }
+    untested_groups_ = state.group_count();
+    for (const std::string& name : test_names_) {
+      client_->Acquire(name, TestLock(TimeLeft()), Then(&InitRun::Release));
     }
   }
 
@@ -273,30 +233,65 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     lock.Release([self = shared_from_this()](const absl::Status& status) {
       // A stalled process may outlast the test lock, which says nothing about the servers.
       if (!status.ok() && !IsLost(status)) return self->Finish(status);
-      if (--self->untested_groups_ == 0) self->Finish(absl::OkStatus());
+      if (--self->untested_groups_ == 0) self->InspectJobs();
     });
   }
 
+  // --- The wait for jobs, which never fails the call ---
+
+  void InspectJobs() {
+    if (!done_) return;
+    if (TimeLeft().count() == 0) return Succeed();
+    client_->InspectJob(test_names_.front(),
+                        std::bind_front(&InitRun::AwaitJobs, shared_from_this()));
+  }
+
+  void AwaitJobs(const absl::StatusOr<JobInspection>& inspection) {
+    if (!done_) return;
+    if (!inspection.ok()) return Succeed();
+    const milliseconds refusal = MinutelyJobRefusal(inspection->job);
+    if (refusal > kLongestWaitForJobs || refusal > TimeLeft()) return Succeed();
+    After(job_timer_, refusal, &InitRun::Succeed);
+  }
+
+  // --- The end ---
+
+  void Succeed() { Finish(absl::OkStatus()); }
+
   void Finish(const absl::Status& status) {
     if (!done_) return;
-    CloseServers();
-    timer_.cancel();
+    if (examination_) examination_->Cancel();
+    poll_timer_.cancel();
+    job_timer_.cancel();
     if (client_.ok()) client_->Close();
-    const std::optional<Failure> failure = GetFailure(status);
-    done_(failure ? core::MakeFailure("init", *failure) : status);
+
+    std::optional<Failure> failure = GetFailure(status);
+    if (!failure) return done_(status);
+    const bool is_first_wait = failure->summary == core::FirstWaitIn(failure->votes);
+    ExplainFirstWait(failure->votes);
+    if (is_first_wait) failure->summary = core::FirstWaitIn(failure->votes);
+    done_(core::MakeFailure("init", *failure));
   }
 
   const asio::any_io_executor strand_;
   const ClientOptions settings_;
   const InitOptions options_;
-  detail::Completion<absl::Status> done_;  // Empty after the end.
-  std::vector<Server> servers_;            // Empty after the examination.
-  std::size_t unanswered_ = 0;
+  detail::Completion<absl::Status> done_;         // Empty after the end.
+  std::optional<core::TimePoint> waiting_since_;  // The end of the first examination.
+  InitProgress progress_;
+
+  ClientOptions examination_settings_;  // With the settings from the URLs.
+  std::vector<Endpoint> servers_;       // Empty if they cannot prove to be unused.
+  std::shared_ptr<Examination> examination_;
+  core::TimePoint examines_until_ = core::kNever;
+
   absl::StatusOr<Client> client_;
   Statuses nodes_;
-  InitProgress progress_;
-  int untested_groups_ = 0;  // 0 until the test locks are requested.
-  asio::steady_timer timer_{strand_};
+  std::vector<std::string> test_names_;  // One for each group of seats, once they are requested.
+  int untested_groups_ = 0;
+
+  asio::steady_timer poll_timer_{strand_};
+  asio::steady_timer job_timer_{strand_};
   std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 };
 

@@ -372,6 +372,12 @@ void LuaNode::Load(const Script& script) {
   }
 }
 
+const Script* LuaNode::FindScript(std::string_view sha1) const {
+  const auto found = std::find_if(scripts_.begin(), scripts_.end(),
+                                  [sha1](const Script* script) { return script->sha1 == sha1; });
+  return found == scripts_.end() ? nullptr : *found;
+}
+
 void LuaNode::Eval(const Script& script, Words keys, Words arguments, std::int64_t now_us,
                    Reply& reply) {
   Load(script);
@@ -380,10 +386,8 @@ void LuaNode::Eval(const Script& script, Words keys, Words arguments, std::int64
 
 void LuaNode::EvalSha(std::string_view sha1, Words keys, Words arguments, std::int64_t now_us,
                       Reply& reply) {
-  const auto found = std::find_if(scripts_.begin(), scripts_.end(),
-                                  [sha1](const Script* script) { return script->sha1 == sha1; });
-  if (found != scripts_.end()) {
-    return lua_.Run(**found, keys, arguments, redis_, now_us, reply);
+  if (const Script* const script = FindScript(sha1)) {
+    return lua_.Run(*script, keys, arguments, redis_, now_us, reply);
   }
   reply.Clear();
   reply.AddText(Reply::kNone, ReplyType::kError, "NOSCRIPT No matching script. Please use EVAL.");

@@ -83,6 +83,8 @@ class LuaNode {
 
   void Load(const Script& script);
   void ForgetScripts() { scripts_.clear(); }
+  // Returns null unless the script is loaded.
+  const Script* FindScript(std::string_view sha1) const;
 
   void Eval(const Script& script, Words keys, Words arguments, std::int64_t now_us, Reply& reply);
   void EvalSha(std::string_view sha1, Words keys, Words arguments, std::int64_t now_us,

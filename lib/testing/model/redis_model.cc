@@ -57,6 +57,8 @@ void RedisModel::Flush() {
 
 void RedisModel::Restart() {
   flushes_ = evictions_ = 0;
+  loaded_keys_ = entries_.size();
+  other_commands_.clear();
   ChangeRunId();
 }
 
@@ -175,16 +177,30 @@ void RedisModel::Time(const Call& call) {
 // Only what the scripts look at.
 void RedisModel::Info(const Call& call) {
   const std::string_view section = call.argv.size() == 2 ? call.argv[1] : std::string_view();
+  std::string text;
+  const auto add = [&text](std::string_view name, std::string_view value) {
+    text.append(name).append(":").append(value).append("\r\n");
+  };
   if (section.empty() || section == "replication") {
-    const std::string replicas = followed_ ? "1" : "0";
-    return call.AnswerString("# Server\r\nrun_id:" + run_id_ +
-                             "\r\nevicted_keys:" + std::to_string(evictions_) +
-                             "\r\nrole:master\r\nconnected_slaves:" + replicas +
-                             "\r\nrepl_backlog_active:" + replicas + "\r\n");
+    text = "# Server\r\n";
+    add("redis_version", "7.0.15");
+    if (is_valkey_) add("valkey_version", "9.1.0");
+    add("run_id", run_id_);
+    add("rdb_last_load_keys_loaded", Digits(loaded_keys_).view());
+    add("evicted_keys", Digits(evictions_).view());
+    add("pubsub_channels", "0");
+    add("role", "master");
+    add("connected_slaves", followed_ ? "1" : "0");
+    add("second_repl_offset", "-1");
+    add("repl_backlog_active", followed_ ? "1" : "0");
+    add("cluster_enabled", "0");
+    return call.AnswerString(text);
   }
   if (section != "commandstats") NotModelled("this section of INFO");
-  std::string text = "# Commandstats\r\n";
-  if (flushes_ > 0) text += "cmdstat_flushall:calls=" + std::to_string(flushes_) + ",usec=1\r\n";
+  text = "# Commandstats\r\n";
+  add("cmdstat_info", "calls=1,usec=1");
+  if (flushes_ > 0) add("cmdstat_flushall", "calls=" + std::to_string(flushes_) + ",usec=1");
+  for (const std::string& name : other_commands_) add("cmdstat_" + name, "calls=1,usec=1");
   call.AnswerString(text);
 }
 

@@ -3,10 +3,12 @@
 #ifndef HOLDFAST_TESTING_MODEL_REDIS_MODEL_H_
 #define HOLDFAST_TESTING_MODEL_REDIS_MODEL_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <limits>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -65,6 +67,9 @@ class RedisModel {
   // Removes the key as a server does that lacks memory.
   void Evict(const std::string& key) { evictions_ += static_cast<int>(entries_.erase(key)); }
   bool evicted() const { return evictions_ > 0; }  // Since the server started.
+  // Lists a command that the model does not execute, such as "script|flush", in its statistics.
+  void CountCommand(std::string name) { other_commands_.insert(std::move(name)); }
+  void PoseAsValkey() { is_valkey_ = true; }
   void Restart();
   void RestartEmpty();
   // Restarts with older data.
@@ -147,6 +152,9 @@ class RedisModel {
   unsigned starts_ = 0;
   int flushes_ = 0;
   int evictions_ = 0;
+  std::size_t loaded_keys_ = 0;
+  std::set<std::string> other_commands_;
+  bool is_valkey_ = false;
   bool followed_ = false;
   bool tolerates_unknown_ = false;
   Publisher publisher_;

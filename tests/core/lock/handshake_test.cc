@@ -88,6 +88,17 @@ class HandshakeTest : public ::testing::Test, public Pipeline::Receiver {
   Handshake handshake_;
 };
 
+TEST_F(HandshakeTest, AReaderLoadsNoMarker) {
+  handshake_ = Handshake(/*loads_marker=*/false);
+  Start();
+  Receive("*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n");
+  ReceiveInfo();
+  Receive("-NOSCRIPT No matching script\r\n");
+  for (const Script* script : kHandshakeScripts) Receive(Bulk(script->sha1));
+  EXPECT_EQ(handshake_.state(), State::kDone);
+  EXPECT_EQ(pipeline_.StartWrite().find(kMarkerScript.text), std::string_view::npos);
+}
+
 TEST_F(HandshakeTest, TakesOneRoundTripIfTheServerHasTheScripts) {
   Start();
   EXPECT_THAT(Commands(), ElementsAre("['TIME']"));

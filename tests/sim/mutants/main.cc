@@ -79,7 +79,7 @@ std::uint64_t NextLike(std::uint64_t model, std::uint64_t seed) {
     return std::tuple(shape.scene, shape.line, shape.successor, shape.plot, shape.cast, shape.seats,
                       shape.clocks_step, shape.queues, shape.jobs, shape.in_step, shape.stranger,
                       shape.permit_percent, shape.shares(), shape.resizes, shape.handed_over,
-                      shape.refusals != 0, shape.trouble > shape.max_ttl);
+                      shape.refusals != 0, shape.loss_before_init, shape.trouble > shape.max_ttl);
   };
   const auto wanted = kind(ShapeOf(model));
   while (kind(ShapeOf(seed)) != wanted) ++seed;

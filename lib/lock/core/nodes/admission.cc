@@ -19,6 +19,9 @@ constexpr milliseconds kRefusedAgain{5'000};
 // How often the guards of the witnesses are read, to notice a new configuration.
 constexpr milliseconds kWitnessesAgain{5'000};
 
+// How often the guard of a node is read while init may shorten its quarantine.
+constexpr milliseconds kProvenAgain{1'000};
+
 // How often a durable node is admitted again, so that its guard records a new replica.
 constexpr milliseconds kDurableAgain{60'000};
 
@@ -216,6 +219,7 @@ Admission::Request Admission::Choose(int index, TimePoint now) const {
 TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
   if (node.cause == kUnusedCause) return node.sent + kGuardPoll;
+  if (node.has_proof) return node.sent + kProvenAgain;
   if (HasWitnesses()) return node.sent + kWitnessesAgain;
   if (node.greeting.durable && !IsSeat(index)) return node.sent + kDurableAgain;
   return RecordsPrefix() ? node.sent + kPrefixAgain : kNever;
@@ -359,6 +363,7 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   if (answer.size() > 10 && options_.key_prefix) {
     node.other_prefixes = OtherPrefixes(answer.at(10).text(), *options_.key_prefix);
   }
+  node.has_proof = answer.at(11).text() == "1";
   node.young = answer.at(4).text() == "1";
   node.config = answer.at(6).text();
   node.till_text = answer.at(7).text();

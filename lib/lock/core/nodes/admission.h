@@ -3,6 +3,7 @@
 #define HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -27,6 +28,17 @@ struct WitnessState {
 
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
+
+// What `holdfast init` can do about the first quarantine of new servers.
+enum class InitAdvice {
+  kShortensIt,
+  kComesTooLate,
+  kNone,  // The message is for init itself.
+};
+
+// Explains that `nodes` servers look new, and that a quorum of them votes after `wait`.
+std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
+                          SettingStyle style);
 
 // The standing of each node, and the next request to each node. The engine sends the requests,
 // one at a time for each node.

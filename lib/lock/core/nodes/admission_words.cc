@@ -69,7 +69,29 @@ std::string HowEmptied(std::string_view cause, const ServerInfo& info) {
          " has evicted keys for lack of memory, so it may have lost locks";
 }
 
+// Returns how to declare a new installation.
+std::string NewInstallationAdvice(SettingStyle style) {
+  std::string name = kNewInstallationName.In(style);
+  if (style != SettingStyle::kKeys) return name;
+  return name + " (beside `nodes` or `url` in the client's configuration)";
+}
+
 }  // namespace
+
+// Servers that all restarted without their data look the same, so the advice has a condition.
+std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
+                          SettingStyle style) {
+  std::string text = nodes == 1 ? "the server looks new, and grants locks in "
+                                : "the servers look new, and a quorum votes in ";
+  text += FormatDuration(wait) + ". On new servers this is a one-time safety wait";
+  if (advice == InitAdvice::kShortensIt) {
+    text += ". Run `holdfast init`, which counts it from their start";
+  } else if (advice == InitAdvice::kComesTooLate) {
+    text += " (next time, run `holdfast init` before any other client)";
+  }
+  return text + ". Skip it with " + NewInstallationAdvice(style) +
+         " only if no lock was ever taken on them, never after a restart";
+}
 
 // Returns why the handshake bars the node from voting, or an empty text.
 std::string Admission::BarOf(int index) const {
@@ -167,21 +189,23 @@ std::string Admission::FirstWait(TimePoint now) const {
     waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
   }
   std::ranges::sort(waits);
-  const std::string who = count() == 1 ? "the server looks new, and grants locks in "
-                                       : "the servers look new, and a quorum votes in ";
-  // Servers that all restarted without their data look the same, so the advice has a condition.
-  return who + FormatDuration(waits[options_.quorum - 1]) +
-         ". On new servers this is a one-time safety wait, which `holdfast init` can avoid if it "
-         "runs before any other client. Now, skip it with " +
-         kNewInstallationName.In(options_.setting_style) +
-         " only if no lock was ever taken on them, never after a restart";
+  const bool is_proven = std::ranges::all_of(nodes_, &Node::has_proof);
+  const InitAdvice advice = is_proven ? InitAdvice::kShortensIt : InitAdvice::kComesTooLate;
+  return FirstWaitText(nodes_.size(), waits[options_.quorum - 1], advice, options_.setting_style);
 }
 
-// Returns a hint on how to skip the quarantine at the nodes' first use.
+// Returns a hint on how to skip the quarantine at the nodes' first use, or why that has failed.
 std::string Admission::WayOut(int index) const {
-  if (!MayBeNew(index)) return "";
-  return ", or at once with " + kNewInstallationName.In(options_.setting_style) +
-         ": once, and only if no lock was ever taken here; never after a restart";
+  const Node& node = nodes_[index];
+  const SettingStyle style = options_.setting_style;
+  if (MayBeNew(index)) {
+    return ", or at once with " + NewInstallationAdvice(style) +
+           ": once, and only if no lock was ever taken here; never after a restart";
+  }
+  const bool only_looks_new =
+      node.cause == "forced" || !HowEmptied(node.cause, node.greeting.info).empty();
+  if (!options_.new_installation || !only_looks_new) return "";
+  return "; " + kNewInstallationName.In(style) + " has no effect on such a server";
 }
 
 std::string Admission::WhyShut(int index, TimePoint now) const {
@@ -193,6 +217,7 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
   const auto up = std::chrono::seconds(info.uptime_s) +
                   std::chrono::floor<std::chrono::seconds>(now - node.greeted);
   if (node.cause == "started") return "it started recently, and may have had locks before";
+  if (node.cause == "forced") return "an operator has put it into quarantine";
   if (node.cause == "setup") return "its configuration was changed";
   // A restarted master that had replicas cannot be told from a promoted replica.
   if (node.cause == "copy" || !info.promoted.empty()) {

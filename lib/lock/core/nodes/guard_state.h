@@ -104,6 +104,7 @@ struct GuardState {
   std::int64_t mark = 0;    // The largest counter that the node knows.
   bool young = false;       // Opened recently, without enough nodes with a history.
   bool hides_info = false;  // Its scripts do not see the INFO that the handshake saw.
+  bool has_proof = false;   // It is proven unused, so init can shorten its quarantine (rule 14).
   std::vector<std::string> other_prefixes;
 
   bool pending() const { return request != Request::kNone; }

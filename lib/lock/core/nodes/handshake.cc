@@ -119,6 +119,7 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
     AskForOneSlot(pipeline, HandshakeStep::kSlots, deadline);
   }
   PushCommand(pipeline, HandshakeStep::kReceipt, deadline, {"EVALSHA", kReceiptScript.sha1, "0"});
+  if (!loads_marker_) return;
   PushCommand(pipeline, HandshakeStep::kMarker, deadline, {"SCRIPT", "LOAD", kMarkerScript.text});
 }
 
@@ -136,9 +137,10 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
     Read(tag, reply);
   }
   if (state_ != State::kUnderWay) return state_;
-  if (tag == (has_scripts_ ? HandshakeStep::kMarker : HandshakeStep::kLastLoad)) {
+  const Tag first_trip_end = loads_marker_ ? HandshakeStep::kMarker : HandshakeStep::kReceipt;
+  if (tag == (has_scripts_ ? first_trip_end : HandshakeStep::kLastLoad)) {
     state_ = State::kDone;
-  } else if (tag == HandshakeStep::kMarker) {
+  } else if (tag == first_trip_end) {
     for (Tag load = HandshakeStep::kLoad; load <= HandshakeStep::kLastLoad; ++load) {
       PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", ScriptOf(load).text});
     }

@@ -76,6 +76,11 @@ class Handshake {
  public:
   enum class State { kUnderWay, kDone, kFailed };
 
+  Handshake() = default;
+  // Only a client that takes no locks may leave the marker out, which shows that the server has
+  // been used (rule 14).
+  explicit Handshake(bool loads_marker) : loads_marker_(loads_marker) {}
+
   // Appends the commands to `pipeline`, with tags that only this class knows. A `seat` is on a
   // server of a cluster, which is also asked for its cluster-node-timeout.
   void Start(const Endpoint& endpoint, std::string_view client_name, bool seat, Pipeline& pipeline,
@@ -102,6 +107,7 @@ class Handshake {
   NodeProblem ProblemAt(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);
 
+  bool loads_marker_ = true;
   State state_ = State::kUnderWay;
   TimePoint sent_;
   TimePoint deadline_;

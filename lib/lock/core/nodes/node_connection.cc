@@ -146,7 +146,7 @@ void NodeConnection::Connect(Endpoint endpoint) {
     OnStillConnecting({Vote::kDown, "still connecting to the master " + endpoint_.name()});
   }
   retry_at_once_ = false;
-  handshake_ = {};
+  handshake_ = Handshake(policy_.takes_locks);
   earlier_release_due_ = kLongAgo;
   LinkBase::Owner& owner = *this;
   link_ = io_.make_link(owner, tried_);

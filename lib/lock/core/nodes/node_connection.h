@@ -71,6 +71,8 @@ struct ConnectionPolicy {
   milliseconds identity_interval{30'000};
   // Stays connected to a replica if the host name has no further address. A replica never votes.
   bool reads_replicas = false;
+  // False for a client that only reads, which leaves a new server unused (rule 14).
+  bool takes_locks = true;
 };
 
 // Asks a locator for the node's server, connects, makes the handshake and transports commands.

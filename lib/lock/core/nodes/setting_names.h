@@ -27,8 +27,7 @@ inline constexpr SettingName kMaxTtlName = {"`max_ttl`", "`maxTtl`", "--max-ttl"
 inline constexpr SettingName kAutoExtendName = {"`auto_extend`", "automatic extension",
                                                 "`holdfast run`"};
 inline constexpr SettingName kNewInstallationName = {
-    "`new_installation`", "`newInstallation: true` (beside `nodes` in the client's configuration)",
-    "--new-installation"};
+    "`new_installation`", "`newInstallation: true`", "--new-installation"};
 inline constexpr SettingName kCaFileName = {"`tls.ca_file`", "`tls.caFile`",
                                             "tls.caFile in the file of --config"};
 inline constexpr SettingName kTlsServerName = {"`tls.server_name`", "`tls.serverName`",

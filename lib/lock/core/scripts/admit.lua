@@ -22,7 +22,7 @@
 --            address; or '')
 --            older ('1': this server's uptime shows that it was already running then)
 --            prefix (the client's key prefix as '=' and hexadecimal digits; '': do not record it)
--- Returns {'STATE', pass, left, hwm, young, now, config, till, cause, server, prefixes}:
+-- Returns {'STATE', pass, left, hwm, young, now, config, till, cause, server, prefixes, proven}:
 --   - pass: the value that a request for a grant must carry; '' while the node is shut
 --   - left: the time until the node can be opened (ms)
 --   - hwm: the largest counter written on this node
@@ -33,6 +33,7 @@
 --   - cause: why the node was last shut
 --   - server: the run_id that INFO shows to scripts; '' if they cannot call INFO
 --   - prefixes: the key prefixes in use, in the form of `prefix`, with spaces between them
+--   - proven: '1' if the guard has a proof by which init can shorten this quarantine, else '0'
 -- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
 -- leases last at most ttl (ms).
 -- A reader gets {'EMPTY'} from a node without a guard, or at the node's first use a state with the
@@ -51,7 +52,8 @@ local now = math.floor(now_us / 1000)
 
 local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'max_ttl', 'pass', 'till',
                          'young', 'hwm', 'floor', 'config', 'durable', 'copied', 'wall', 'cause',
-                         'new', 'checked', 'overlap', 'threads', 'lost', 'prefixes', 'unused')
+                         'new', 'checked', 'overlap', 'threads', 'lost', 'prefixes', 'unused',
+                         'proof')
 local known, installed, old_max_ttl = guard[1], guard[2], tonumber(guard[3]) or 0
 local pass, till, young = guard[4] or '', tonumber(guard[5]) or 0, tonumber(guard[6]) or 0
 local hwm, floor = tonumber(guard[7]) or 0, tonumber(guard[8]) or 0
@@ -60,6 +62,10 @@ local config, was_durable, was_copied = guard[9] or '', guard[10] ~= '0', guard[
 local wall, cause, mark = tonumber(guard[12]) or 0, guard[13] or '', guard[14] or ''
 -- Older clients leave these fields alone. They describe the server `checked`.
 local checked, old_overlap, had_threads = guard[15], tonumber(guard[16]), guard[17] == '1'
+-- examine.lua writes these fields if the server has had no lock since its start (rule 14).
+local unused, proof = guard[20], guard[21]
+-- An operator orders a quarantine by replacing the run_id (docs/operations.md, Quarantine).
+local is_forced = known == 'quarantine'
 
 -- A master without replicas drops the suffix of run_id:offset after a while, but is the same
 -- server.
@@ -117,6 +123,14 @@ if ARGV[17] == '1' and not installed then
          {'EMPTY'}
 end
 
+-- A proof knows nothing of the locks on another server that has answered at this address.
+if elsewhere then
+  if proof == run_id and pass == '' then
+    redis.call('HSET', KEYS[1], 'proof', '', 'unused', '')
+  end
+  unused, proof = nil, nil
+end
+
 -- Whether another server may have a copy of the data: a replica follows this one, or did lately.
 local is_copied = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
 local promoted = string.find(run_id, ':', 1, true)
@@ -160,7 +174,7 @@ if till < seen_till then
 end
 
 -- A guard that is present after a flush comes from a restored backup.
-local is_copy = known and known ~= run_id and (was_copied or flushed())
+local is_copy = known and known ~= run_id and (was_copied or is_forced or flushed())
 -- An empty server that is set up for replicas may be a promoted one that has lost its data since.
 if not known and needs_replicas then
   is_copy = true
@@ -183,6 +197,15 @@ local was_till = till
 local lost
 -- The latest time at which another server may have served in this one's place.
 local took_over = now
+
+-- Rule 14: init has proved that this server has had no lock since its start.
+local started = now - uptime * 1000
+local function count_from_start()
+  took_over = started
+  pass, till, cause = '', started + max_ttl, 'started'
+  lost = started + math.max(clock - now, 0)
+end
+
 if force and (installed and installed ~= fingerprint or others > 0) then
   -- Leases of the old configuration must expire first, however durable the node is. A new node has
   -- no such leases, but must wait too, because new nodes could form a quorum among themselves.
@@ -193,11 +216,8 @@ elseif not known then
   if is_first_use() then
     pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
     lost = 0
-  elseif guard[20] == run_id and not installed and not elsewhere then
-    -- Rule 14: init has proved that this server has had no lock since its start.
-    took_over = now - uptime * 1000
-    pass, till, cause = '', took_over + max_ttl, 'started'
-    lost = took_over + math.max(clock - now, 0)
+  elseif unused == run_id and not installed then
+    count_from_start()
   else
     pass, till, cause = '', now + max_ttl, why_empty()
     lost = math.max(now, clock)
@@ -221,6 +241,9 @@ elseif known ~= run_id then
     pass, till = '', math.max(shut_till, now - uptime * 1000 + max_ttl)
     young = math.min(young, now + longest)
     cause = is_copy and 'copy' or moved and 'moved' or 'restart'
+    if is_forced then
+      cause = 'forced'
+    end
     local earlier, of = string.match(guard[18] or '', '^(%d+):(%d+)$')
     lost = math.max(math.max(now, clock) - uptime * 1000, of == guard[5] and tonumber(earlier) or was_till)
   end
@@ -228,6 +251,10 @@ elseif pass == '' and (cause == 'empty' or cause == 'started') and is_first_use(
   -- An earlier client shut the empty node without knowing that this is the node's first use.
   pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
   lost = 0
+elseif pass == '' and cause == 'empty' and unused == string.format('%s:%.0f', run_id, till) and
+       started + max_ttl < till then
+  -- A health check has begun this quarantine, and init has used its recorded proof.
+  count_from_start()
 end
 
 -- F2: the last lease of the previous master begins when that master stops writing. Older clients
@@ -310,5 +337,6 @@ if pass == '' and waited ~= till_text then
   left = math.max(left, wall - clock)
 end
 local is_young = pass ~= '' and now < young
+local is_proven = pass == '' and cause == 'empty' and proof == run_id
 return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause, server,
-        table.concat(prefixes, ' ')}
+        table.concat(prefixes, ' '), is_proven and '1' or '0'}

@@ -20,6 +20,7 @@ extern const Script kInspectScript;
 extern const Script kFinaliseScript;
 extern const Script kAdmitScript;
 extern const Script kOpenScript;
+extern const Script kExamineScript;
 extern const Script kFireScript;
 extern const Script kWithdrawScript;
 extern const Script kEndedScript;
@@ -41,7 +42,8 @@ extern const Script kPurgeScript;
 // Returns 1. Its text has a hash of all scripts above (docs/internals/locks.md, Loading scripts).
 extern const Script kReceiptScript;
 
-// Rule 14: every client loads this script, and none runs it. Its text must never change.
+// Shows that a server has been used (rule 14): every client that can take locks loads this script,
+// and none runs it. Its text must never change.
 inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",
                                          "return 'holdfast'"};
 

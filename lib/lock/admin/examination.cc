@@ -1,0 +1,86 @@
+#include "lock/admin/examination.h"
+
+#include <utility>
+
+#include "base/status.h"
+#include "holdfast/command.h"
+#include "holdfast/redis_errors.h"
+#include "redis/core/errors.h"
+
+namespace holdfast::admin {
+namespace {
+
+std::vector<std::string> NamesOfServers(const std::vector<Endpoint>& servers) {
+  std::vector<std::string> names;
+  names.reserve(servers.size());
+  for (const Endpoint& server : servers) names.push_back(server.name());
+  return names;
+}
+
+// Whether the error ends by itself when the server has started.
+bool MayBeStarting(const absl::Status& error) {
+  if (const auto reply = GetRedisError(error)) return reply->code == "LOADING";
+  return IsUnreachable(error) && detail::CauseOf(error) == NodeCause::kOther;
+}
+
+}  // namespace
+
+Examination::Examination(std::vector<Endpoint> servers, core::UnusedProof::Purpose purpose)
+    : servers_(std::move(servers)), proof_(NamesOfServers(servers_), purpose) {}
+
+absl::Status Examination::Start(const asio::any_io_executor& strand, const ClientOptions& settings,
+                                Done done) {
+  for (const Endpoint& server : servers_) {
+    RedisOptions plain = {.server = server,
+                          .tls = settings.tls,
+                          .client_name = settings.client_name,
+                          .connect_timeout = settings.connect_timeout,
+                          .command_timeout = settings.command_timeout,
+                          .reconnect = NeverReconnect(),
+                          .credentials = settings.credentials};
+    ASSIGN_OR_RETURN(Redis connection, Redis::Create(strand, std::move(plain)));
+    connections_.push_back(std::move(connection));
+  }
+  done_ = std::move(done);
+  SendDueCommands();
+  return absl::OkStatus();
+}
+
+void Examination::Cancel() {
+  done_ = nullptr;
+  for (const Redis& connection : std::exchange(connections_, {})) connection.Disconnect();
+}
+
+void Examination::SendDueCommands() {
+  for (int server = 0; server < std::ssize(servers_); ++server) {
+    const auto words = proof_.TakeCommand(server);
+    if (!words) continue;
+    auto on_reply = [self = shared_from_this(), server](const absl::StatusOr<Reply>& reply) {
+      self->OnReply(server, reply);
+    };
+    connections_[server].Execute(Command(*words), std::move(on_reply));
+  }
+}
+
+void Examination::OnReply(int server, const absl::StatusOr<Reply>& reply) {
+  if (!done_) return;
+  if (reply.ok()) {
+    proof_.OnReply(server, *reply);
+  } else {
+    OnError(server, reply.status());
+  }
+  if (proof_.state() == core::UnusedProof::State::kUnderWay) return SendDueCommands();
+
+  const Done done = std::move(done_);
+  Cancel();
+  done({.state = proof_.state(), .obstacle = proof_.obstacle(), .unavailable = unavailable_});
+}
+
+void Examination::OnError(int server, const absl::Status& error) {
+  const std::string why(detail::WithoutDelivery(error).message());
+  if (!MayBeStarting(error)) return proof_.OnRefused(server, why);
+  proof_.OnUnavailable(server, why);
+  unavailable_.push_back({.node = servers_[server].name(), .vote = Vote::kDown, .reason = why});
+}
+
+}  // namespace holdfast::admin

@@ -1,0 +1,134 @@
+#include "lock/core/nodes/unused_proof.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string_view>
+
+#include "base/text.h"
+#include "lock/core/nodes/seats.h"
+#include "lock/core/scripts/scripts.h"
+
+namespace holdfast::core {
+namespace {
+
+// Each client that takes locks loads one of these scripts. The three builds of 0.1.0 have no
+// marker, but load their admit script.
+constexpr std::string_view kMarkers[] = {
+    kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
+    "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
+
+UnusedProof::Words FindMarkersCommand() {
+  UnusedProof::Words words = {"SCRIPT", "EXISTS"};
+  words.insert(words.end(), std::begin(kMarkers), std::end(kMarkers));
+  return words;
+}
+
+bool ShowsNoMarker(const holdfast::Reply& reply) {
+  std::size_t absent = 0;
+  for (const holdfast::Reply& cached : reply) {
+    if (cached.is_integer() && cached.integer() == 0) ++absent;
+  }
+  return absent == std::size(kMarkers);
+}
+
+}  // namespace
+
+UnusedProof::UnusedProof(const std::vector<std::string>& names, Purpose purpose)
+    : purpose_(purpose) {
+  for (const std::string& name : names) servers_.push_back({.name = name});
+}
+
+std::optional<UnusedProof::Words> UnusedProof::TakeCommand(int index) {
+  Server& server = servers_[index];
+  const bool has_ended = server.step == Step::kDone || server.step == Step::kUnavailable;
+  if (doubted_ || has_ended || server.awaits_reply) return std::nullopt;
+  if (server.step == Step::kWrite && !MayWrite()) return std::nullopt;
+
+  server.awaits_reply = true;
+  if (server.step == Step::kReadSetting) return Words{"CONFIG", "GET", "aof-use-rdb-preamble"};
+  if (server.step == Step::kFindMarker) return FindMarkersCommand();
+  if (server.step != Step::kWrite) return ExamineCommand("stamp", server);
+  return ExamineCommand(purpose_ == Purpose::kUse ? "use" : "record", server);
+}
+
+UnusedProof::Words UnusedProof::ExamineCommand(std::string_view action, const Server& server) {
+  Words words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnesses),
+                 std::string(kGuardKey)};
+  for (const std::string_view tag : kWitnessTags) words.push_back("holdfast:" + std::string(tag));
+  words.insert(words.end(), {std::string(action), server.stamp, server.preamble});
+  return words;
+}
+
+void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
+  Server& server = servers_[index];
+  server.awaits_reply = false;
+  if (server.step == Step::kReadSetting) {
+    server.preamble = reply[1].text();
+    server.step = Step::kStamp;
+    return;
+  }
+  if (server.step != Step::kFindMarker) return ReadExamination(server, reply);
+  // The marker may be that of a health check, which has recorded its proof since step 1.
+  server.step = ShowsNoMarker(reply) ? Step::kWrite : Step::kFindRecord;
+}
+
+void UnusedProof::ReadExamination(Server& server, const holdfast::Reply& reply) {
+  const holdfast::Reply result = reply[0];
+  const holdfast::Reply detail = reply[1];
+  if (result.text() == "PROVEN") {
+    server.step = server.step == Step::kWrite ? Step::kDone : Step::kWrite;
+  } else if (result.text() == "STAMPED" && server.step == Step::kStamp) {
+    server.stamp = detail.text();
+    server.step = Step::kFindMarker;
+  } else if (result.text() == "STAMPED" && server.step == Step::kFindRecord) {
+    Doubt(server, "a client has used it since its start");
+  } else if (result.text() == "DOUBT") {
+    Doubt(server, Printable(detail.text()));
+  } else {
+    Doubt(server, kUnknownAnswer);
+  }
+}
+
+void UnusedProof::OnUnavailable(int index, const std::string& why) {
+  Server& server = servers_[index];
+  server.awaits_reply = false;
+  server.step = Step::kUnavailable;
+  if (obstacle_.empty()) obstacle_ = server.name + ": it could not be examined: " + why;
+}
+
+void UnusedProof::OnRefused(int index, const std::string& why) {
+  // Many services refuse CONFIG, and the proof can do without the setting.
+  if (servers_[index].step == Step::kReadSetting) return OnReply(index, holdfast::Reply());
+  Doubt(servers_[index], "it could not be examined: " + why);
+}
+
+void UnusedProof::Doubt(const Server& server, const std::string& why) {
+  if (doubted_) return;
+  doubted_ = true;
+  obstacle_ = server.name + ": " + why;
+}
+
+UnusedProof::State UnusedProof::state() const {
+  if (doubted_) return State::kDoubted;
+  const bool awaits_reply = std::ranges::any_of(servers_, &Server::awaits_reply);
+  const bool has_to_write = IsAnyAt(Step::kWrite) && MayWrite();
+  if (awaits_reply || IsExamining() || has_to_write) return State::kUnderWay;
+  return IsAnyAt(Step::kUnavailable) ? State::kInterrupted : State::kProven;
+}
+
+bool UnusedProof::IsAnyAt(Step step) const {
+  return std::ranges::count(servers_, step, &Server::step) > 0;
+}
+
+bool UnusedProof::IsExamining() const {
+  return std::ranges::any_of(servers_,
+                             [](const Server& server) { return server.step < Step::kWrite; });
+}
+
+// An unused server beside a used one may have replaced a server on which locks are held.
+bool UnusedProof::MayWrite() const {
+  if (IsExamining()) return false;
+  return purpose_ == Purpose::kRecord || !IsAnyAt(Step::kUnavailable);
+}
+
+}  // namespace holdfast::core

@@ -1,0 +1,113 @@
+// Rule 14: the order of the steps that prove servers unused.
+#include "lock/core/nodes/unused_proof.h"
+
+#include "core/suite.h"
+
+namespace holdfast::core::unused_proof_test {
+namespace {
+
+using Purpose = UnusedProof::Purpose;
+using State = UnusedProof::State;
+
+constexpr std::string_view kStamped = "*2\r\n+STAMPED\r\n+s1\r\n";
+constexpr std::string_view kProven = "*1\r\n+PROVEN\r\n";
+constexpr std::string_view kNoMarker = "*4\r\n:0\r\n:0\r\n:0\r\n:0\r\n";
+constexpr std::string_view kMarker = "*4\r\n:1\r\n:0\r\n:0\r\n:0\r\n";
+
+// Returns the action and stamp of the server's next command, "markers", or "nothing".
+std::string Next(UnusedProof& proof, int server) {
+  const auto words = proof.TakeCommand(server);
+  if (!words) return "nothing";
+  if (words->front() == "CONFIG") {
+    proof.OnRefused(server, "unknown command");
+    return Next(proof, server);
+  }
+  if (words->front() == "SCRIPT") return "markers";
+  return words->end()[-3] + " " + words->end()[-2];
+}
+
+void Answer(UnusedProof& proof, int server, std::string_view bytes) {
+  ReplyReader reader({});
+  reader.Feed(bytes);
+  ASSERT_EQ(reader.Next(), ReplyReader::Result::kReply);
+  proof.OnReply(server, detail::ReplyAccess::Copy(reader.reply().root()));
+}
+
+void PassFirstTwoSteps(UnusedProof& proof, int server) {
+  EXPECT_EQ(Next(proof, server), "stamp ");
+  EXPECT_EQ(Next(proof, server), "nothing");
+  Answer(proof, server, kStamped);
+  EXPECT_EQ(Next(proof, server), "markers");
+  Answer(proof, server, kNoMarker);
+}
+
+TEST(UnusedProofTest, NothingIsWrittenBeforeAllServersHavePassed) {
+  UnusedProof proof({"a", "b"}, Purpose::kUse);
+  PassFirstTwoSteps(proof, 0);
+  EXPECT_EQ(Next(proof, 0), "nothing");
+  PassFirstTwoSteps(proof, 1);
+  for (const int server : {0, 1}) {
+    EXPECT_EQ(proof.state(), State::kUnderWay);
+    EXPECT_EQ(Next(proof, server), "use s1");
+    Answer(proof, server, kProven);
+  }
+  EXPECT_EQ(proof.state(), State::kProven);
+  EXPECT_EQ(Next(proof, 0), "nothing");
+}
+
+TEST(UnusedProofTest, AMarkerIsADoubtUnlessAProofWasRecordedMeanwhile) {
+  for (const std::string_view second_look : {kStamped, kProven}) {
+    UnusedProof proof({"a"}, Purpose::kUse);
+    Next(proof, 0);
+    Answer(proof, 0, kStamped);
+    Next(proof, 0);
+    Answer(proof, 0, kMarker);
+    EXPECT_EQ(Next(proof, 0), "stamp s1");
+    Answer(proof, 0, second_look);
+    EXPECT_EQ(Next(proof, 0), second_look == kProven ? "use s1" : "nothing");
+    EXPECT_EQ(proof.obstacle(),
+              second_look == kProven ? "" : "a: a client has used it since its start");
+  }
+}
+
+TEST(UnusedProofTest, OnlyARecordGoesOnWithoutAnUnavailableServer) {
+  for (const Purpose purpose : {Purpose::kUse, Purpose::kRecord}) {
+    UnusedProof proof({"a", "b"}, purpose);
+    Next(proof, 1);
+    proof.OnUnavailable(1, "down");
+    EXPECT_EQ(proof.state(), State::kUnderWay) << "the other server may have a doubt";
+    PassFirstTwoSteps(proof, 0);
+    EXPECT_EQ(Next(proof, 0), purpose == Purpose::kUse ? "nothing" : "record s1");
+    if (purpose == Purpose::kRecord) Answer(proof, 0, kProven);
+    EXPECT_EQ(proof.state(), State::kInterrupted);
+    EXPECT_EQ(proof.obstacle(), "b: it could not be examined: down");
+  }
+}
+
+TEST(UnusedProofTest, TheFirstDoubtEndsTheProof) {
+  UnusedProof proof({"a", "b", "c", "d"}, Purpose::kUse);
+  for (const int server : {0, 1, 2}) Next(proof, server);
+  proof.OnUnavailable(0, "down");
+  Answer(proof, 1, "*2\r\n+DOUBT\r\n+it is old\r\n");
+  proof.OnRefused(2, "NOPERM");
+  EXPECT_EQ(proof.state(), State::kDoubted);
+  EXPECT_EQ(proof.obstacle(), "b: it is old");
+  EXPECT_EQ(Next(proof, 3), "nothing");
+}
+
+TEST(UnusedProofTest, TheScriptGetsTheSetting) {
+  UnusedProof proof({"a"}, Purpose::kUse);
+  EXPECT_EQ(proof.TakeCommand(0)->front(), "CONFIG");
+  Answer(proof, 0, "*2\r\n+aof-use-rdb-preamble\r\n+yes\r\n");
+  EXPECT_EQ(proof.TakeCommand(0)->back(), "yes");
+}
+
+TEST(UnusedProofTest, AnUnknownAnswerProvesNothing) {
+  UnusedProof proof({"a"}, Purpose::kUse);
+  Next(proof, 0);
+  Answer(proof, 0, "+OK\r\n");
+  EXPECT_EQ(proof.state(), State::kDoubted);
+}
+
+}  // namespace
+}  // namespace holdfast::core::unused_proof_test

@@ -183,7 +183,6 @@ Reply ModelNode::ExecuteProof(const std::vector<std::string>& words) {
   const std::vector<std::string_view> views(words.begin(), words.end());
   const Words command = views;
   Reply reply;
-  if (command[0] == "CONFIG") return reply;  // The model has no settings.
   if (command[0] == "SCRIPT") {
     const std::size_t array = reply.AddArray(Reply::kNone);
     for (const std::string_view sha1 : command.subspan(2)) {

@@ -141,7 +141,7 @@ std::string JsonEscape(char32_t code) {
 constexpr std::pair<NodeCause, const char*> kHints[] = {
     {NodeCause::kReplica, "name the master instead of its replica"},
     {NodeCause::kNotSetUp,
-     "commands that only read set no server up: run holdfast init with the complete list of "
+     "read-only commands do not set servers up: run holdfast init with the complete list of "
      "servers. Add --new-installation only if no client has ever used any of them"},
     {NodeCause::kTooFewReplicas,
      "the master refuses writes because fewer replicas follow it than min-replicas-to-write "

@@ -1,6 +1,7 @@
 #include "cli/doctor/checks.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -227,7 +228,10 @@ absl::Status TryQueues(const BlockingRedis& redis, const std::string& tag) {
 }  // namespace
 
 void RecordProof(ClientOptions options) {
-  options.connect_timeout = std::min(options.connect_timeout, options.command_timeout);
+  // A silent server must not cost a health check its timeouts twice.
+  const std::chrono::milliseconds limit(1'000);
+  options.connect_timeout = std::min(options.connect_timeout, limit);
+  options.command_timeout = std::min(options.command_timeout, limit);
   InitServers(std::move(options), {.only_examines = true}).IgnoreError();  // The client reports it.
 }
 

@@ -124,8 +124,8 @@ class InitCountdown {
     }
     stalled_ = 0;
     if (counted_ == 0) {
-      PrintStderr("waiting until any earlier locks have expired: " +
-                  (progress.unproven.empty() ? "Redis started recently" : progress.unproven));
+      const std::string why = progress.unproven.empty() ? kStartedRecently : progress.unproven;
+      PrintStderr("waiting until any earlier locks have expired: " + why);
     }
     if (counted_++ % 5 != 0) return;
     PrintStderr("ready in " +
@@ -133,6 +133,10 @@ class InitCountdown {
   }
 
  private:
+  static constexpr char kStartedRecently[] =
+      "Redis started recently\n    if no lock was ever taken there, --new-installation skips this "
+      "wait, and lets all jobs run at once";
+
   int counted_ = 0;
   int stalled_ = 0;
 };
@@ -142,6 +146,20 @@ struct InitCommand {
   std::chrono::milliseconds wait = kWaitForever;
 };
 
+void WarnIfNotDeclaredNew(const BlockingClient& client, const JobRefusal& jobs) {
+  if (jobs.forgotten_up_to) {
+    return PrintStderr(
+        "warning: --new-installation had no effect: it applies only to new servers, and only "
+        "before their first wait has ended");
+  }
+  for (const NodeStatus& node : client.Nodes().value_or(std::vector<NodeStatus>())) {
+    if (node.ready) continue;
+    PrintStderr(absl::StrCat("warning: --new-installation had no effect on ", node.node, ": ",
+                             Printable(node.reason),
+                             "\n    if it is still starting, run this again"));
+  }
+}
+
 // Says until when the servers refuse jobs, although they grant locks.
 JobRefusal ReportJobRefusal(const CommonOptions& common, ClientOptions options) {
   const bool declared_new = std::exchange(options.new_installation, false);
@@ -150,11 +168,7 @@ JobRefusal ReportJobRefusal(const CommonOptions& common, ClientOptions options) 
   if (!client.ok()) return {};
 
   JobRefusal refusal = FindJobRefusal(*client);
-  if (declared_new && refusal.forgotten_up_to) {
-    PrintStderr(
-        "warning: --new-installation had no effect: it applies only to new servers, and only "
-        "before their first wait has ended");
-  }
+  if (declared_new) WarnIfNotDeclaredNew(*client, refusal);
   if (!refusal.note.empty()) PrintStderr(std::string(absl::StripSuffix(refusal.note, "\n")));
   return refusal;
 }
@@ -185,10 +199,8 @@ Command AddInit(CLI::App& app) {
   AddCommonOptions(*sub, command->common);
   sub->footer(
       "Exits with 0 when locks can be taken. Run it when you set the servers up, with their "
-      "complete "
-      "list, before any client takes a lock. If all servers prove that they are unused, their "
-      "first "
-      "wait (--max-ttl) counts from their start. Otherwise it waits like any client.\n"
+      "complete list, before any client takes a lock. If all servers prove that they are unused, "
+      "their first wait (--max-ttl) counts from their start. Otherwise it waits like any client.\n"
       "Do not run it in every deploy: it cannot see that an address has moved to another unused "
       "server, and would grant locks that are still held on the old one.\n"
       "Example:\n"

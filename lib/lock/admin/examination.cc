@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/strip.h"
 #include "base/status.h"
 #include "holdfast/command.h"
 #include "holdfast/redis_errors.h"
@@ -77,10 +78,11 @@ void Examination::OnReply(int server, const absl::StatusOr<Reply>& reply) {
 }
 
 void Examination::OnError(int server, const absl::Status& error) {
-  const std::string why(detail::WithoutDelivery(error).message());
+  const std::string name = servers_[server].name();
+  const std::string why(absl::StripPrefix(detail::WithoutDelivery(error).message(), name + ": "));
   if (!MayBeStarting(error)) return proof_.OnRefused(server, why);
   proof_.OnUnavailable(server, why);
-  unavailable_.push_back({.node = servers_[server].name(), .vote = Vote::kDown, .reason = why});
+  unavailable_.push_back({.node = name, .vote = Vote::kDown, .reason = why});
 }
 
 }  // namespace holdfast::admin

@@ -131,6 +131,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
                          .unavailable = {}});
     }
     const auto purpose = options_.only_examines ? Proof::Purpose::kRecord : Proof::Purpose::kUse;
+    examination_began_ = net::Now();
     examination_ = std::make_shared<Examination>(servers_, purpose);
     const absl::Status started = examination_->Start(
         strand_, examination_settings_, std::bind_front(&InitRun::OnExamined, shared_from_this()));
@@ -146,13 +147,15 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
     progress_.missing = result.unavailable;
     if (options_.on_progress) options_.on_progress(progress_);
-    After(poll_timer_, std::min<milliseconds>(kInitPoll, TimeLeft()), &InitRun::Examine);
+    After(poll_timer_, kInitPoll, &InitRun::Examine);
   }
 
   // Servers often start together with this call, and its client would spoil their proof.
   bool IsWorthExaminingAgain(std::size_t unavailable) {
+    const core::TimePoint now = net::Now();
     const milliseconds left = TimeLeft();
-    if (settings_.new_installation || left.count() == 0) return false;
+    const auto next_attempt = kInitPoll + (now - examination_began_);
+    if (settings_.new_installation || next_attempt > left) return false;
 
     const int count = static_cast<int>(servers_.size());
     const int available = count - static_cast<int>(unavailable);
@@ -160,9 +163,9 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     const milliseconds quarantine = settings_.max_ttl;
     // The missing server may stay down, so leave the others time for a whole quarantine.
     if (has_quorum && left > quarantine && examines_until_ == core::kNever) {
-      examines_until_ = net::Now() + std::min(quarantine, (left - quarantine) / 2);
+      examines_until_ = now + std::min(quarantine, (left - quarantine) / 2);
     }
-    return net::Now() < examines_until_;
+    return now + next_attempt < examines_until_;
   }
 
   // --- The wait for locks ---
@@ -283,6 +286,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   ClientOptions examination_settings_;  // With the settings from the URLs.
   std::vector<Endpoint> servers_;       // Empty if they cannot prove to be unused.
   std::shared_ptr<Examination> examination_;
+  core::TimePoint examination_began_;
   core::TimePoint examines_until_ = core::kNever;
 
   absl::StatusOr<Client> client_;

@@ -18,12 +18,8 @@ constexpr std::string_view kMarker = "*4\r\n:1\r\n:0\r\n:0\r\n:0\r\n";
 std::string Next(UnusedProof& proof, int server) {
   const auto words = proof.TakeCommand(server);
   if (!words) return "nothing";
-  if (words->front() == "CONFIG") {
-    proof.OnRefused(server, "unknown command");
-    return Next(proof, server);
-  }
   if (words->front() == "SCRIPT") return "markers";
-  return words->end()[-3] + " " + words->end()[-2];
+  return words->end()[-2] + " " + words->back();
 }
 
 void Answer(UnusedProof& proof, int server, std::string_view bytes) {
@@ -93,13 +89,6 @@ TEST(UnusedProofTest, TheFirstDoubtEndsTheProof) {
   EXPECT_EQ(proof.state(), State::kDoubted);
   EXPECT_EQ(proof.obstacle(), "b: it is old");
   EXPECT_EQ(Next(proof, 3), "nothing");
-}
-
-TEST(UnusedProofTest, TheScriptGetsTheSetting) {
-  UnusedProof proof({"a"}, Purpose::kUse);
-  EXPECT_EQ(proof.TakeCommand(0)->front(), "CONFIG");
-  Answer(proof, 0, "*2\r\n+aof-use-rdb-preamble\r\n+yes\r\n");
-  EXPECT_EQ(proof.TakeCommand(0)->back(), "yes");
 }
 
 TEST(UnusedProofTest, AnUnknownAnswerProvesNothing) {

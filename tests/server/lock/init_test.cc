@@ -206,6 +206,21 @@ TEST_F(InitTest, AServerThatStaysDownDoesNotStopAQuorum) {
   EXPECT_THAT(InitServers(options_, {.wait = kPatience}), IsOk());
 }
 
+TEST_F(InitTest, ServersThatAreMarkedAsNewDoNotWaitForAnother) {
+  const Nodes marked(2);
+  server_.Kill();
+  options_.nodes = {marked.urls()[0], marked.urls()[1], server_.url()};
+  EXPECT_THAT(InitServers(options_), IsOk());
+}
+
+TEST_F(InitTest, ARecordedProofIsVoidInALaterQuarantine) {
+  CheckHealth();
+  // As the first build of 0.1.0 begins one, which leaves the cause alone.
+  const std::int64_t later_ms = std::stoll(Guard("till")) + 1;
+  server_.Command({"HSET", "holdfast:guard", "till", std::to_string(later_ms)});
+  ExpectNoProof("already set it up");
+}
+
 TEST_F(InitTest, AJobThatRunsEachMinuteIsAcceptedAfterwards) {
   Use();
   // The guard as 30 s after the server's start, when its first quarantine has just ended.

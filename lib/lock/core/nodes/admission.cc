@@ -35,6 +35,9 @@ constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
 // guard. A node that is marked as new is "unused", and votes.
 constexpr std::string_view kUnusedCause = "unused";
 
+// The position of `proven` in the answer of admit.lua.
+constexpr std::size_t kProvenField = 11;
+
 }  // namespace
 
 Admission::Admission(AdmissionOptions options)
@@ -326,7 +329,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   } else if (kind == "STATE" && answer.size() >= 9 && IsCounter(answer.at(3).integer())) {
     Read(node, answer, now);
   } else if (kind == "EMPTY") {
-    return OnNoAnswer(index, NotSetUp(index), now);
+    return OnNoAnswer(index, NotSetUp(index, answer.at(1).text()), now);
   } else {
     return OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
   }
@@ -363,7 +366,7 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   if (answer.size() > 10 && options_.key_prefix) {
     node.other_prefixes = OtherPrefixes(answer.at(10).text(), *options_.key_prefix);
   }
-  node.has_proof = answer.at(11).text() == "1";
+  node.has_proof = answer.at(kProvenField).text() == "1";
   node.young = answer.at(4).text() == "1";
   node.config = answer.at(6).text();
   node.till_text = answer.at(7).text();

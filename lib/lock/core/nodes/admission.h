@@ -33,7 +33,7 @@ struct WitnessState {
 enum class InitAdvice {
   kShortensIt,
   kComesTooLate,
-  kNone,  // The message is for init itself.
+  kNone,  // The servers cannot prove to be unused, or the message is for init itself.
 };
 
 // Explains that `nodes` servers look new, and that a quorum of them votes after `wait`.
@@ -170,7 +170,7 @@ class Admission {
   void WriteAdmit(int node, bool install, std::int64_t unix_ms, TimePoint now,
                   ScriptCall& call) const;
   void WriteHistory(int node, ScriptCall& call) const;
-  NodeProblem NotSetUp(int node) const;
+  NodeProblem NotSetUp(int node, std::string_view cause) const;
   std::string WhyShut(int node, TimePoint now) const;
   bool MayBeNew(int node) const;
   std::string FirstWait(TimePoint now) const;

@@ -57,6 +57,8 @@ constexpr char kHiddenInfoWarning[] =
     "and fail-overs, after which a lock could have two holders: allow +info, connect without the "
     "proxy, or use three independent servers";
 
+constexpr char kForcedQuarantine[] = "an operator has put it into quarantine";
+
 // Returns what has emptied a running server, or an empty text. `cause` is from the admit script,
 // which has the later facts, but may be unable to call INFO.
 std::string HowEmptied(std::string_view cause, const ServerInfo& info) {
@@ -87,7 +89,7 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
   if (advice == InitAdvice::kShortensIt) {
     text += ". Run `holdfast init`, which counts it from their start";
   } else if (advice == InitAdvice::kComesTooLate) {
-    text += " (next time, run `holdfast init` before any other client)";
+    text += " (next time, run `holdfast init` before taking a lock)";
   }
   return text + ". Skip it with " + NewInstallationAdvice(style) +
          " only if no lock was ever taken on them, never after a restart";
@@ -171,8 +173,9 @@ bool Admission::MayBeNew(int index) const {
          !options_.new_installation && !used_;
 }
 
-NodeProblem Admission::NotSetUp(int index) const {
-  const std::string how = HowEmptied("empty", nodes_[index].greeting.info);
+NodeProblem Admission::NotSetUp(int index, std::string_view cause) const {
+  const std::string how =
+      cause == "forced" ? kForcedQuarantine : HowEmptied("empty", nodes_[index].greeting.info);
   if (how.empty()) {
     return {Vote::kQuarantined, "it is new, or lost its data, and is not set up yet",
             NodeCause::kNotSetUp};
@@ -189,8 +192,12 @@ std::string Admission::FirstWait(TimePoint now) const {
     waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
   }
   std::ranges::sort(waits);
-  const bool is_proven = std::ranges::all_of(nodes_, &Node::has_proof);
-  const InitAdvice advice = is_proven ? InitAdvice::kShortensIt : InitAdvice::kComesTooLate;
+  InitAdvice advice = InitAdvice::kComesTooLate;
+  if (std::ranges::all_of(nodes_, &Node::has_proof)) advice = InitAdvice::kShortensIt;
+  const auto cannot_be_proven = [](const Node& node) {
+    return node.greeting.info.cluster || node.greeting.group;
+  };
+  if (std::ranges::any_of(nodes_, cannot_be_proven)) advice = InitAdvice::kNone;
   return FirstWaitText(nodes_.size(), waits[options_.quorum - 1], advice, options_.setting_style);
 }
 
@@ -217,7 +224,7 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
   const auto up = std::chrono::seconds(info.uptime_s) +
                   std::chrono::floor<std::chrono::seconds>(now - node.greeted);
   if (node.cause == "started") return "it started recently, and may have had locks before";
-  if (node.cause == "forced") return "an operator has put it into quarantine";
+  if (node.cause == "forced") return kForcedQuarantine;
   if (node.cause == "setup") return "its configuration was changed";
   // A restarted master that had replicas cannot be told from a promoted replica.
   if (node.cause == "copy" || !info.promoted.empty()) {

@@ -45,7 +45,6 @@ std::optional<UnusedProof::Words> UnusedProof::TakeCommand(int index) {
   if (server.step == Step::kWrite && !MayWrite()) return std::nullopt;
 
   server.awaits_reply = true;
-  if (server.step == Step::kReadSetting) return Words{"CONFIG", "GET", "aof-use-rdb-preamble"};
   if (server.step == Step::kFindMarker) return FindMarkersCommand();
   if (server.step != Step::kWrite) return ExamineCommand("stamp", server);
   return ExamineCommand(purpose_ == Purpose::kUse ? "use" : "record", server);
@@ -55,18 +54,13 @@ UnusedProof::Words UnusedProof::ExamineCommand(std::string_view action, const Se
   Words words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnesses),
                  std::string(kGuardKey)};
   for (const std::string_view tag : kWitnessTags) words.push_back("holdfast:" + std::string(tag));
-  words.insert(words.end(), {std::string(action), server.stamp, server.preamble});
+  words.insert(words.end(), {std::string(action), server.stamp});
   return words;
 }
 
 void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
   Server& server = servers_[index];
   server.awaits_reply = false;
-  if (server.step == Step::kReadSetting) {
-    server.preamble = reply[1].text();
-    server.step = Step::kStamp;
-    return;
-  }
   if (server.step != Step::kFindMarker) return ReadExamination(server, reply);
   // The marker may be that of a health check, which has recorded its proof since step 1.
   server.step = ShowsNoMarker(reply) ? Step::kWrite : Step::kFindRecord;
@@ -97,8 +91,6 @@ void UnusedProof::OnUnavailable(int index, const std::string& why) {
 }
 
 void UnusedProof::OnRefused(int index, const std::string& why) {
-  // Many services refuse CONFIG, and the proof can do without the setting.
-  if (servers_[index].step == Step::kReadSetting) return OnReply(index, holdfast::Reply());
   Doubt(servers_[index], "it could not be examined: " + why);
 }
 

@@ -14,8 +14,7 @@ namespace holdfast::core {
 // One attempt at the proof. The caller sends its commands on connections that have made no
 // handshake, because a handshake loads the marker script. Each server goes through three steps:
 //
-//   1. examine.lua checks the server, and stamps its empty guard. CONFIG GET precedes it, because
-//      scripts cannot read settings.
+//   1. examine.lua checks the server, and stamps its empty guard.
 //   2. SCRIPT EXISTS shows that no client has loaded the marker.
 //   3. examine.lua checks again, and writes the result if the stamp remains.
 //
@@ -53,12 +52,11 @@ class UnusedProof {
 
  private:
   // In the order in which a server passes them.
-  enum class Step { kReadSetting, kStamp, kFindMarker, kFindRecord, kWrite, kDone, kUnavailable };
+  enum class Step { kStamp, kFindMarker, kFindRecord, kWrite, kDone, kUnavailable };
   struct Server {
     std::string name;
-    Step step = Step::kReadSetting;
+    Step step = Step::kStamp;
     bool awaits_reply = false;
-    std::string preamble = {};  // Its aof-use-rdb-preamble, if it shows that.
     std::string stamp = {};
   };
 

@@ -36,8 +36,9 @@
 --   - proven: '1' if the guard has a proof by which init can shorten this quarantine, else '0'
 -- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
 -- leases last at most ttl (ms).
--- A reader gets {'EMPTY'} from a node without a guard, or at the node's first use a state with the
--- cause 'unused' and a pass that grants nothing.
+-- A reader gets {'EMPTY'} from a node without a guard, and {'EMPTY', 'forced'} if an operator has ordered
+-- a quarantine there. At the node's first use, it gets a state with the cause 'unused' and a pass that
+-- grants nothing.
 local run_id, fingerprint, max_ttl = ARGV[1], ARGV[2], tonumber(ARGV[3])
 local uptime, trust, new = tonumber(ARGV[4]), ARGV[5] == '1', ARGV[6] == '1'
 local wiped, force, durable = ARGV[7] == '1', ARGV[8] == '1', ARGV[9]
@@ -119,13 +120,16 @@ local function why_empty()
 end
 
 if ARGV[17] == '1' and not installed then
+  if is_forced then
+    return {'EMPTY', 'forced'}
+  end
   return is_first_use() and {'STATE', 'none', 0, 0, '1', now, '', '0', 'unused', server} or
          {'EMPTY'}
 end
 
 -- A proof knows nothing of the locks on another server that has answered at this address.
 if elsewhere then
-  if proof == run_id and pass == '' then
+  if proof and proof ~= '' and pass == '' then
     redis.call('HSET', KEYS[1], 'proof', '', 'unused', '')
   end
   unused, proof = nil, nil
@@ -251,8 +255,7 @@ elseif pass == '' and (cause == 'empty' or cause == 'started') and is_first_use(
   -- An earlier client shut the empty node without knowing that this is the node's first use.
   pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
   lost = 0
-elseif pass == '' and cause == 'empty' and unused == string.format('%s:%.0f', run_id, till) and
-       started + max_ttl < till then
+elseif pass == '' and unused == string.format('%s:%.0f', run_id, till) and started + max_ttl < till then
   -- A health check has begun this quarantine, and init has used its recorded proof.
   count_from_start()
 end
@@ -337,6 +340,13 @@ if pass == '' and waited ~= till_text then
   left = math.max(left, wall - clock)
 end
 local is_young = pass ~= '' and now < young
-local is_proven = pass == '' and cause == 'empty' and proof == run_id
+
+-- A recorded proof is valid for the first quarantine alone, which its end identifies.
+local this_quarantine = run_id .. ':' .. till_text
+if proof == run_id and not installed and cause == 'empty' then
+  proof = this_quarantine
+  redis.call('HSET', KEYS[1], 'proof', proof)
+end
+local is_proven = pass == '' and proof == this_quarantine
 return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause, server,
         table.concat(prefixes, ' '), is_proven and '1' or '0'}

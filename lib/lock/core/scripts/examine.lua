@@ -4,25 +4,27 @@
 --   ARGV  action: 'stamp' for the first call. For the second, 'record' keeps the proof in the guard, and
 --           'use' lets admit.lua count the quarantine from the server's start.
 --         stamp: what the first call has answered, or ''
---         preamble: the server's aof-use-rdb-preamble, or '' if that is unknown
 -- Returns one of these answers:
 --   - {'STAMPED', stamp}: the server is unused, unless its script cache shows a client.
 --   - {'PROVEN'}: the server is unused.
 --   - {'DOUBT', why}: the server may have been used.
 local guard_key = KEYS[1]
-local action, given_stamp, preamble = ARGV[1], ARGV[2], ARGV[3]
+local action, given_stamp = ARGV[1], ARGV[2]
 
-local admitted_as, pass, cause, till, stamp, proof =
-  unpack(redis.call('HMGET', guard_key, 'run_id', 'pass', 'cause', 'till', 'stamp', 'proof'))
+local admitted_as, pass, cause, till, marked_as_new, stamp, proof =
+  unpack(redis.call('HMGET', guard_key, 'run_id', 'pass', 'cause', 'till', 'new', 'stamp', 'proof'))
 
-local ALREADY_SET_UP = {'DOUBT', 'a client has already set it up'}
 if admitted_as == 'quarantine' or cause == 'forced' then
   return {'DOUBT', 'an operator has put it into quarantine'}
 end
--- A recorded proof holds until the first quarantine ends, because no lock is granted before.
-local is_in_first_quarantine = pass == '' and cause == 'empty'
-if admitted_as and not (proof and is_in_first_quarantine) then
-  return ALREADY_SET_UP
+if cause == 'started' then
+  return {'DOUBT', 'it started recently'}
+end
+-- admit.lua ties a recorded proof to the first quarantine. It holds until that ends, because no lock is
+-- granted before.
+local proven_quarantine = admitted_as and pass == '' and admitted_as .. ':' .. (till or '')
+if admitted_as and not (proof and proof == proven_quarantine) then
+  return {'DOUBT', 'a client has already set it up'}
 end
 
 local info = redis.call('INFO')
@@ -47,10 +49,13 @@ local function has_run(...)
 end
 
 local run_id = field('run_id')
-local is_proven = proof == run_id
+local is_proven = proof == run_id or admitted_as == run_id
 local is_stamped = string.match(stamp or '', '^%w+') == run_id
-if admitted_as and not (admitted_as == run_id and is_proven) then
-  return ALREADY_SET_UP
+if admitted_as and admitted_as ~= run_id then
+  return {'DOUBT', 'it was restarted with its data'}
+end
+if marked_as_new == run_id then
+  return {'DOUBT', 'it is marked as new, and needs no proof'}
 end
 
 local function doubt_about_server()
@@ -78,11 +83,9 @@ local function doubt_about_data()
   if number('rdb_last_load_keys_loaded') + number('rdb_last_load_keys_expired') > 0 then
     return 'it loaded data at its start'
   end
-  -- Keys from an append-only file are not counted. With a preamble, a file that was loaded has a base.
-  -- Without one, any content may have been loaded, which only the call before the stamp can rule out.
-  local has_base = number('aof_base_size') > 0
-  local may_lack_base = preamble ~= 'yes' and number('aof_current_size') > 0
-  if not is_stamped and (has_base or may_lack_base) then
+  -- Keys from an append-only file are not counted, so any content may have been loaded. The stamp is
+  -- written to that file, so only the call before it can tell.
+  if not is_stamped and number('aof_current_size') > 0 then
     return 'it may have loaded data from its append-only file'
   end
   if number('evicted_keys') > 0 then
@@ -125,11 +128,9 @@ end
 if not is_proven and not (is_stamped and stamp == given_stamp) then
   return {'DOUBT', 'it lost data while it was examined'}
 end
-if action == 'record' then
+if action == 'use' then
+  redis.call('HSET', guard_key, 'unused', proven_quarantine or run_id)
+elseif not is_proven then
   redis.call('HSET', guard_key, 'proof', run_id)
-elseif admitted_as then
-  redis.call('HSET', guard_key, 'unused', run_id .. ':' .. till)
-else
-  redis.call('HSET', guard_key, 'unused', run_id)
 end
 return {'PROVEN'}

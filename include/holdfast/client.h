@@ -306,6 +306,8 @@ class Client {
   // later calls except GetStats, fail with kCancelled. Held locks stay valid, and can be extended
   // and released. Once the last Lock is released or destroyed, all connections are closed,
   // including the connections of redis(). The client then no longer keeps the executor busy.
+  // Time: if an acquire request is unanswered, they stay open until that request cannot take
+  //   the lock any more: for up to the command timeout plus 0.7 s from the request.
   void Close() const;
 
   using executor_type = asio::any_io_executor;

@@ -151,7 +151,8 @@ class Lock {
   // Signature: void(absl::Status). Completes when a quorum of nodes is free.
   // Errors:
   //   - IsLost: the lock was lost, released or detached before. If the client knows that already,
-  //     the call ends without waiting for a node.
+  //     the call ends without waiting for a node. If a connection breaks during the call, only a
+  //     break or a release by token is detected, not a deleted or evicted key.
   //   - IsNoQuorum: too few nodes could be reached. The nodes that were not reached release the
   //     lock when they are connected again, or keep it until its ttl is over.
   //   - IsMisconfigured, kPermissionDenied: too many nodes refuse this client.

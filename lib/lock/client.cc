@@ -102,6 +102,12 @@ void Client::Close() const {
   if (handle_->state().CheckProcess().ok()) handle_->state().Close();
 }
 
+void detail::AdminCalls::AwaitsLastRelease(const Client& client, Completion<bool> done) {
+  client.state().AwaitsLastRelease(std::move(done));
+}
+
+void detail::AdminCalls::SkipLastRelease(const Client& client) { client.state().SkipLastRelease(); }
+
 asio::any_io_executor Client::get_executor() const { return executor(); }
 
 detail::ClientState& Client::state() const { return handle_->state(); }

@@ -255,10 +255,27 @@ core::Leftover ClientState::Leftover() const {
   return most;
 }
 
+// Rule 4: an unanswered request can take a lock until its deadline. If the client were
+// gone by then, the name would stay blocked for a ttl.
+bool ClientState::IsLastReleasePending(core::TimePoint now) const {
+  if (skips_last_release_) return false;
+  return std::ranges::any_of(groups_, [now](const auto& group) {
+    return now < group->engine().last_release_due() + kKeysTime;
+  });
+}
+
+void ClientState::AwaitsLastRelease(Completion<bool> done) {
+  polls_->Call([self = shared_from_this(), done = std::move(done)]() mutable {
+    done(self->IsLastReleasePending(net::Now()));
+  });
+}
+
 void ClientState::Drain(core::TimePoint since) {
+  const core::TimePoint now = net::Now();
   const core::Leftover left = Leftover();
   const core::milliseconds time = left == core::Leftover::kLocks ? kLocksTime : kKeysTime;
-  if (left == core::Leftover::kNothing || net::Now() >= since + time) return CloseAll();
+  const bool awaits_leftover = left != core::Leftover::kNothing && now < since + time;
+  if (!awaits_leftover && !IsLastReleasePending(now)) return CloseAll();
   drain_timer_.expires_after(kDrainStep);
   drain_timer_.async_wait(
       [self = shared_from_this(), since](asio::error_code) { self->Drain(since); });

@@ -116,8 +116,12 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   void Reconnect();
 
   // Any thread. Cancels all waiting operations, gives releases some time to reach the nodes (on new
-  // connections if the old ones broke), and closes the connections.
+  // connections if the old ones broke), awaits the last release, and closes the connections.
   void Shutdown();
+
+  // Any thread. See AdminCalls.
+  void AwaitsLastRelease(Completion<bool> done);
+  void SkipLastRelease() { skips_last_release_ = true; }
 
   // Any thread. Cancels all acquisitions, also later ones. Shuts down when the last lock and the
   // last operation have ended.
@@ -153,6 +157,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
                                     const ConnectionOptions& connection) const;
   void ShareWitnesses();
   core::Leftover Leftover() const;
+  bool IsLastReleasePending(core::TimePoint now) const;
   void Drain(core::TimePoint since);
   void CloseAll();
 
@@ -174,6 +179,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   asio::steady_timer drain_timer_;
   std::atomic<int> pending_steps_ = 0;
   std::atomic<bool> close_called_ = false;
+  std::atomic<bool> skips_last_release_ = false;
   // kClosing: gets no further locks, and waits for the end of the last one.
   enum class Phase { kOpen, kClosing, kShuttingDown, kClosed } phase_ = Phase::kOpen;
 };

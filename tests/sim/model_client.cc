@@ -28,6 +28,15 @@ std::vector<AskedAlone> SeparateShares(const ScriptCall& call, std::size_t calls
   return each;
 }
 
+// The script release reads tombstones only if the call declares them.
+std::vector<std::string> DeclaredKeys(const ScriptCall& call) {
+  if (&call.script() != &kReleaseScript) return {};
+  const std::vector<std::string> words = WordsOf(call);
+  const auto keys = std::span(words).subspan(3, std::stoul(words.at(2)));
+  const auto declared = keys.subspan(KeysOfLocks(call, words));
+  return {declared.begin(), declared.end()};
+}
+
 }  // namespace
 
 ModelClient::ModelClient(Stage& stage, const EngineOptions& options, std::int64_t unix_us)
@@ -257,6 +266,7 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
                                              const ScriptCall& call) const {
   std::vector<Request> requests;
   const auto separate = IsShareCall(&call.script()) ? SeparateShares : Separate;
+  const std::vector<std::string> declared = DeclaredKeys(call);
   for (AskedAlone& asked : separate(call, tags.size())) {
     requests.push_back({.tag = tags[requests.size()],
                         .script = &call.script(),
@@ -266,7 +276,8 @@ std::vector<Request> ModelClient::RequestsOf(std::span<const Tag> tags,
                         .sent = world_.now(),
                         .deadline = world_.now() + ModelLink::kCommandTimeout + KeyWatch::kSlack,
                         .own = std::move(asked.own),
-                        .joined = !requests.empty()});
+                        .joined = !requests.empty(),
+                        .declared = declared});
     ShortenRetention(requests.back());
   }
   return requests;

@@ -125,7 +125,8 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   LuaNode& server = ServerOf(life);
   ++calls_;
   if (AnswersErrors()) return Error();
-  const std::vector<std::string_view> keys(request.keys.begin(), request.keys.end());
+  std::vector<std::string_view> keys(request.keys.begin(), request.keys.end());
+  keys.insert(keys.end(), request.declared.begin(), request.declared.end());
   const std::vector<std::string_view> arguments(request.arguments.begin(), request.arguments.end());
   const bool opens = request.script == &kOpenScript && &server == &node_ && IsClosed();
   const Before before = NoteBefore(request, server);
@@ -137,6 +138,7 @@ Reply ModelNode::Execute(const Request& request, bool connected, unsigned life) 
   }
   Check(request, reply.root(), connected, server);
   CheckRepair(request, reply.root(), before, server);
+  NoteRemoval(request, before, server);
   if (request.script == &kLeaveScript && reply.root().text().find(':') == kNonceDigits) {
     notices_.emplace_back(reply.root().text());
     // The client cannot hear this reply, just as it may miss a published notice.
@@ -160,6 +162,7 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
     keys.insert(keys.end(), request.keys.begin() + 1, request.keys.end());
     arguments.insert(arguments.end(), request.own.begin(), request.own.end());
   }
+  keys.insert(keys.end(), first.declared.begin(), first.declared.end());
   std::vector<Before> before;
   for (const Request& request : joined) before.push_back(NoteBefore(request, server));
   Reply reply;
@@ -175,6 +178,7 @@ std::vector<Reply> ModelNode::Execute(std::span<const Request> joined, bool conn
     AddCopy(replies[i], Reply::kNone, all.is_error() ? all : all.at(i));
     Check(joined[i], replies[i].root(), connected, server);
     CheckRepair(joined[i], replies[i].root(), before[i], server);
+    NoteRemoval(joined[i], before[i], server);
   }
   return replies;
 }

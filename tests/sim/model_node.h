@@ -41,6 +41,12 @@ class ModelNode {
     int slot = 0;  // Negative: only claimed.
   };
 
+  // A release that has deleted all keys of a lease.
+  struct Removal {
+    TimePoint when;
+    bool by_token = false;
+  };
+
   // A `durable` node keeps its data over a restart. A node with a `tag` stands for that seat of a
   // cluster, whichever server has the seat.
   ModelNode(Stage& stage, LuaRunner& lua, int index, bool durable, std::string tag = "");
@@ -149,6 +155,9 @@ class ModelNode {
 
   bool Holds(std::string_view name, std::string_view nonce, Role role);
 
+  // Whether the node has the record of this run of the job, but no end in it.
+  bool LacksEndOf(std::string_view nonce);
+
   // Views of what the node holds now.
   std::vector<Lock> locks();
   // Counts the places in all queues that have the present pass, and a client that listens.
@@ -165,9 +174,11 @@ class ModelNode {
   bool revived(std::string_view nonce) const { return revived_.contains(nonce); }
   // Whether this server has executed a release by token of that lease.
   bool revoked(const std::string& nonce) const { return revoked_.contains(nonce); }
+  // Null in runs without a breaker, and if the node has refused a command of a later release.
+  const Removal* RemovalOf(const std::string& nonce) const;
 
  private:
-  // What a server had before a repair.
+  // What a server had before a repair or a release.
   struct Before {
     std::set<std::pair<std::string, std::string>> holders;  // Keys and nonces.
     std::vector<std::int64_t> counters;                     // One for each name of the lease.
@@ -214,6 +225,7 @@ class ModelNode {
   std::int64_t CounterOn(LuaNode& server, std::string_view key) const;
   void CheckRepair(const Request& request, ReplyView reply, const Before& before, LuaNode& server);
   void CheckRepairedLease(const Request& request) const;
+  void NoteRemoval(const Request& request, const Before& before, LuaNode& server);
 
   Stage& stage_;
   World& world_;
@@ -247,6 +259,7 @@ class ModelNode {
   std::set<std::string> released_;                      // Nonces.
   std::set<std::string> repaired_;                      // Nonces.
   std::set<std::string> revoked_;                       // Nonces.
+  std::map<std::string, Removal> removals_;             // By nonce.
   // Nonces of deleted keys that came back with older data.
   std::set<std::string, std::less<>> revived_;
 };

@@ -1,4 +1,5 @@
 // What a node checks of the requests that reach it, and of its own answers.
+#include "jobs/mark_list.h"
 #include "model_node.h"
 
 namespace holdfast::core {
@@ -78,6 +79,13 @@ bool ModelNode::Holds(std::string_view name, std::string_view nonce, Role role) 
     return lock.key == key && lock.nonce == nonce && lock.slot == role.slot &&
            !(lock.shared && role.writes());
   });
+}
+
+bool ModelNode::LacksEndOf(std::string_view nonce) {
+  const std::string key = tag_ + std::string(kRunsPrefix) + std::string(kKeyPrefix) + "job";
+  const MarkList runs = MarkList::Parse(Ask({"GET", key}));
+  return std::ranges::any_of(
+      runs.lines(), [&](const MarkLine& run) { return run.nonce == nonce && run.ended.empty(); });
 }
 
 std::int64_t ModelNode::Knows(std::string_view name) {

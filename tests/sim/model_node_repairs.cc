@@ -5,6 +5,7 @@ namespace holdfast::core {
 
 ModelNode::Before ModelNode::NoteBefore(const Request& request, LuaNode& server) const {
   Before before;
+  if (request.releases() && stage_.breaker != nullptr) before.own = LocksOf(request, server);
   if (!request.repairs()) return before;
   for (const Lock& lock : LocksOn(server)) before.holders.emplace(lock.key, lock.nonce);
   for (std::size_t i = 2; i < request.keys.size(); i += 2) {
@@ -12,6 +13,21 @@ ModelNode::Before ModelNode::NoteBefore(const Request& request, LuaNode& server)
   }
   before.own = LocksOf(request, server);
   return before;
+}
+
+void ModelNode::NoteRemoval(const Request& request, const Before& before, LuaNode& server) {
+  if (!request.releases()) return;
+  const int names = static_cast<int>(request.keys.size() - 1) / 2;
+  if (refused_) {
+    removals_.erase(request.nonce());
+  } else if (before.own == names && LocksOf(request, server) == 0) {
+    removals_[request.nonce()] = {world_.now(), request.revokes()};
+  }
+}
+
+const ModelNode::Removal* ModelNode::RemovalOf(const std::string& nonce) const {
+  const auto found = removals_.find(nonce);
+  return found == removals_.end() ? nullptr : &found->second;
 }
 
 // An absent counter stands at the high-water mark.

@@ -207,6 +207,10 @@ void ModelUser::NextStep() {
   if (random_.Chance(50)) WriteToStore();
   if (lost_ && random_.Chance(50)) return Release();
   if (stage_.breaker != nullptr && !world_.healed() && random_.Chance(4)) SufferBreak();
+  if (stage_.shape.scene == Scene::kResetReleases && !world_.healed() && random_.Chance(70)) {
+    if (random_.Chance(50)) SufferBreak();
+    return After(UpTo(40), &ModelUser::ReleaseAcrossResets);
+  }
   if (stage_.shape.shares() && !broken_ && ChangesHands()) return;
   const bool bounded = options_.max_hold.count() > 0;
   const bool keep = options_.auto_extend &&
@@ -272,15 +276,17 @@ void ModelUser::Release() {
   if (over && !swept) client_.keys().LetExpire(engine().token(id_));
   if (stage_.shape.scene == Scene::kPowerCut && !over) SaveNodes();
   EndBelief();
+  NoteEndOfRun();
   if (random_.Chance(30)) {
     engine().Release(id_, nullptr, client_.now());
     return Pause(100);
   }
   // The engine reports a lost lock without asking any node.
   const auto call = client_.BeginCall(over ? milliseconds(0) : ModelLink::kCommandTimeout);
-  const auto done = [this, call, over, token = Token()](const auto& status) {
+  const auto done = [this, call, over, token = Token(), called = world_.now()](const auto& status) {
     client_.EndCall(call);
     Expect(!over || !status.ok(), Checker::kLiveness, "a loss is final");
+    if (!over) CheckReleaseResult(token.substr(0, kNonceDigits), called, status);
     if (status.ok()) {
       ++happenings_.released;
       stage_.released_names = names_;

@@ -46,6 +46,7 @@ class ModelUser final : public LeaseObserver {
   void RunJob();
   void RunOnWithoutLock();
   void EndJob();
+  void NoteEndOfRun();
   void ReleaseAnExtendingLock();
   void TakeOverAReleasedLock();
   void TakeOverAgain();
@@ -77,6 +78,8 @@ class ModelUser final : public LeaseObserver {
   void Downgrade();
   void PassOn();
   void SufferBreak();
+  void ReleaseAcrossResets();
+  void CheckReleaseResult(const std::string& nonce, TimePoint called, const absl::Status& result);
   std::string Token();
 
   bool OnValidity(TimePoint valid_until, TimePoint lost_at) override;

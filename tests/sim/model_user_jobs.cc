@@ -39,8 +39,13 @@ void ModelUser::RunOnWithoutLock() {
 
 void ModelUser::EndJob() {
   if (random_.Chance(30)) engine().SetHowEnded(id_, "ok");
+  NoteEndOfRun();
   engine().Release(id_, nullptr, client_.now());
   Pause(100);
+}
+
+void ModelUser::NoteEndOfRun() {
+  if (options_.firing) stage_.ended_runs.push_back({std::string(engine().token(id_)), &client_});
 }
 
 }  // namespace holdfast::core

@@ -100,6 +100,44 @@ void ModelUser::SufferBreak() {
   stage_.breaker->BreakLock(names_, Token());
 }
 
+// The connections break before or after the nodes have executed the release. Sometimes a break
+// comes too late, and finds the lock released.
+void ModelUser::ReleaseAcrossResets() {
+  const auto reset = [this, names = names_, token = Token()] {
+    if (world_.healed() || client_.dead()) return;
+    for (int node = 0; node < stage_.shape.nodes; ++node) {
+      ++happenings_.faults[Fault::kBrokenConnection];
+      client_.link(node).Break({Vote::kDown, "Connection reset by peer"});
+    }
+    if (random_.Chance(50)) stage_.breaker->BreakLock(names, token);
+  };
+  for (int node = 0; node < stage_.shape.nodes; ++node) {
+    client_.link(node).StallReplies(milliseconds(20));
+  }
+  world_.After(UpTo(20), reset);
+  Release();
+}
+
+// Rule 17: a release reports a break that its tombstones prove, and no loss that did not happen.
+void ModelUser::CheckReleaseResult(const std::string& nonce, TimePoint called,
+                                   const absl::Status& result) {
+  if (stage_.AnyNodeForgot()) return;
+  bool broken_everywhere = true;
+  bool released_everywhere = true;
+  for (const auto& node : stage_.nodes) {
+    const ModelNode::Removal* const removal = node->RemovalOf(nonce);
+    if (removal == nullptr) return;
+    const bool has_tombstone =
+        removal->by_token && world_.now() < removal->when + client_.max_ttl();
+    broken_everywhere = broken_everywhere && has_tombstone && removal->when < called;
+    released_everywhere = released_everywhere && !removal->by_token;
+  }
+  Expect(!broken_everywhere || !result.ok(), Checker::kLiveness,
+         "the release of a broken lock succeeded");
+  Expect(!released_everywhere || !IsLost(result), Checker::kLiveness,
+         "a release that deleted the lock reported it as lost");
+}
+
 std::string ModelUser::Token() {
   return std::string(engine().token(id_)) + (role_.writes() ? "" : TokenSuffix(role_.slot));
 }

@@ -48,6 +48,8 @@ struct Request {
   // shares a script call with the previous request.
   std::vector<std::string> own = {};
   bool joined = false;
+  // The keys that a release declares behind those of its locks, for the whole script call.
+  std::vector<std::string> declared = {};
 
   const std::string& nonce() const {
     return arguments.at(IsShareCall(script) ? kCommonShareArguments : 0);

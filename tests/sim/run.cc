@@ -31,6 +31,7 @@ class Schedule {
   std::int64_t WallClock();
   void ComeToRest();
   void CheckEnd();
+  void CheckOutcomes();
   void CountStats();
 
   World world_;
@@ -70,7 +71,9 @@ Schedule::Schedule(const Plan& plan, LuaRunner& lua, Happenings& happenings, std
   AddNodes(lua);
   for (int i = 0; i < shape_.clients; ++i) AddClient();
   if (shape_.scene == Scene::kTokenForgotten) AddIdleClient();
-  if (shape_.scene == Scene::kLongHolds) stage_.breaker = &AddIdleClient();
+  if (shape_.scene == Scene::kLongHolds || shape_.scene == Scene::kResetReleases) {
+    stage_.breaker = &AddIdleClient();
+  }
   if (shape_.stranger) AddStranger();
   if (shape_.scene == Scene::kWaitingLine) line_.emplace(stage_, clients_);
   if (shape_.scene == Scene::kRepairs) repairs_.emplace(stage_, clients_);
@@ -135,6 +138,7 @@ void Schedule::CheckEnd() {
     if (shape_.fair()) client->ExpectRest();
   }
   if (shape_.clocks_step) return;
+  CheckOutcomes();
   for (const auto& node : stage_.nodes) {
     stage_.findings.Expect(node->CountLivePlaces() == 0, Checker::kNothingLeft,
                            "an attempt has ended, and its client still has its place");
@@ -148,6 +152,17 @@ void Schedule::CheckEnd() {
   ++stage_.happenings.histories;
   const std::string wrong = stage_.history.Check();
   if (!wrong.empty()) stage_.findings.Add(Checker::kHistory, wrong);
+}
+
+// A quorum has recorded the start of each run, so it must learn of the end from a live client.
+void Schedule::CheckOutcomes() {
+  if (!shape_.fair() || shape_.scene == Scene::kOneServerTwice || stage_.AnyNodeForgot()) return;
+  for (const auto& ended : stage_.ended_runs) {
+    if (ended.client->dead()) continue;
+    const auto lacks_end = [&](const auto& node) { return node->LacksEndOf(ended.nonce); };
+    stage_.findings.Expect(std::ranges::count_if(stage_.nodes, lacks_end) < shape_.quorum,
+                           Checker::kFirings, "the outcome of a run was not recorded");
+  }
 }
 
 void Schedule::CountStats() {

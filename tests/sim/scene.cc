@@ -158,6 +158,11 @@ void SetScene(Scene scene, Random& random, Shape& shape) {
       return SetRepairs(random, shape);
     case Scene::kRefusals:
       return SetRefusals(random, shape);
+    case Scene::kResetReleases:
+      SetPlainNodes(shape);
+      if (random.Chance(50)) shape.nodes = shape.quorum = 1;
+      shape.trouble = milliseconds(1'500);
+      return;
     case Scene::kLongHolds:
       shape.quiet = false;
       shape.max_ttl = milliseconds(500);

@@ -26,6 +26,7 @@ enum class Scene {
   kMastersFailOver,  // Replicas replace the masters of most nodes, and the old masters go on.
   kRepairs,          // Holders lack nodes, and must gain them (repair_scene.h).
   kLongHolds,        // Amid all usual faults, locks are held for long, miss nodes, and are broken.
+  kResetReleases,    // Connections break during releases, often those of broken locks.
   kRefusals,         // Nodes refuse commands for a while, and callers wait (refusal_scene.h).
   kEvicted,          // Clients keep declaring all nodes new while nodes evict all their keys.
   kSwitchedBack,     // The only client's address moves between two servers that keep running.

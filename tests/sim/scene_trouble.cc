@@ -72,6 +72,8 @@ bool Trouble::PlayScene() {
     case Scene::kRepairs:
     case Scene::kRefusals:
       return true;
+    case Scene::kResetReleases:  // The users break their own connections.
+      return true;
     case Scene::kLongHolds:
       Repeat(milliseconds(250), [this] { BlockALink(); });
       return false;

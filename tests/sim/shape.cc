@@ -101,6 +101,13 @@ void DrawRepairs(std::uint64_t seed, Shape& shape) {
   shape.handed_over = shape.plot == Plot::kRollingRestart && !shape.jobs && random.Chance(40);
 }
 
+// In a few runs, the answers to releases are lost.
+void DrawResetReleases(std::uint64_t seed, Shape& shape) {
+  Random random(~seed * 41);
+  if (shape.scene != Scene::kNone || shape.stranger || !random.Chance(3)) return;
+  SetScene(Scene::kResetReleases, random, shape);
+}
+
 // In some runs, nodes refuse commands.
 void DrawRefusals(std::uint64_t seed, Shape& shape) {
   Random random(~seed * 19);
@@ -143,6 +150,7 @@ Shape DrawShape(std::uint64_t seed, Random& random) {
   DrawRefusals(seed, shape);
   DrawHiddenLoss(seed, shape);
   DrawSetUp(seed, shape);
+  DrawResetReleases(seed, shape);
   return shape;
 }
 

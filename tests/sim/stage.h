@@ -28,6 +28,12 @@ struct Stage {
     TimePoint broken = kNever;         // When a break had reached all nodes.
   };
 
+  // A run of a job whose lock has been released.
+  struct EndedRun {
+    std::string nonce;
+    const ModelClient* client = nullptr;
+  };
+
   World& world;
   const Shape& shape;
   Happenings& happenings;
@@ -44,8 +50,9 @@ struct Stage {
   std::vector<std::string> released_names = {};
   std::string released_token = {};
   std::set<std::int64_t> runs = {};  // The instants for which the job ran.
-  std::int64_t last_run = 0;         // The latest instant for which a run was attempted.
-  std::int64_t caught_up_to = 0;     // A new job may count as run up to then.
+  std::vector<EndedRun> ended_runs = {};
+  std::int64_t last_run = 0;      // The latest instant for which a run was attempted.
+  std::int64_t caught_up_to = 0;  // A new job may count as run up to then.
   // Nonces by which somebody else has tried to take over a lock since.
   std::set<std::string, std::less<>> taken_over = {};
   std::optional<int> held_up_node = {};      // The node whose open request is delayed.

@@ -9,6 +9,12 @@ Direction Other(Direction direction) {
   return direction == Direction::kToTarget ? Direction::kToClient : Direction::kToTarget;
 }
 
+// The server closes the connection when it has executed the requests.
+void Deliver(std::uint16_t port, const std::string& requests) {
+  TcpClient client(port);
+  if (client.AwaitConnected() && client.Send(requests + "QUIT\r\n")) client.ReceiveAll();
+}
+
 }  // namespace
 
 Proxy::Proxy(std::uint16_t target_port, ProxyFaults faults)
@@ -67,9 +73,18 @@ void Proxy::Forward(Link& link, Direction direction) {
     if (n > 0) stream.pending.assign(buffer.data(), static_cast<std::size_t>(n));
     stream.ended = n == 0 || (n < 0 && errno != EAGAIN);
   }
+  const bool may_reset = direction == Direction::kToTarget && !reset_at_.empty();
+  if (may_reset && stream.pending.find(reset_at_) != std::string::npos) return ResetAtRequest(link);
   Write(link, direction);
   if (stream.limit && stream.forwarded >= *stream.limit) return Close(link, faults_.reset);
   if (stream.ended && stream.pending.empty()) Close(link, false);
+}
+
+void Proxy::ResetAtRequest(Link& link) {
+  reset_at_.clear();
+  held_back_ = link.streams[IndexOf(Direction::kToTarget)].pending;
+  if (fate_ == Fate::kExecuted) Deliver(target_port_, held_back_);
+  Close(link, true);
 }
 
 void Proxy::Write(Link& link, Direction direction) {
@@ -127,6 +142,24 @@ void Proxy::CutAfter(Direction direction, std::size_t count) {
       stream.limit = stream.forwarded + count;
     }
   });
+}
+
+void Proxy::ResetAt(std::string text, Fate fate) {
+  Do([&] {
+    reset_at_ = std::move(text);
+    fate_ = fate;
+    held_back_.clear();
+  });
+}
+
+bool Proxy::has_reset() {
+  bool reset = false;
+  Do([&] { reset = !held_back_.empty(); });
+  return reset;
+}
+
+void Proxy::DeliverHeldBack() {
+  Do([this] { Deliver(target_port_, held_back_); });
 }
 
 void Proxy::Freeze() {

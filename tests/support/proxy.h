@@ -16,6 +16,9 @@ struct ProxyFaults {
   bool reset = false;  // Cut with a RST instead of a FIN.
 };
 
+// What becomes of the request at which a connection is reset.
+enum class Fate { kHeldBack, kExecuted };
+
 // Listens on a loopback port, on its own thread, and connects each client to the target. When one
 // side closes, the proxy delivers the remaining bytes and closes the other side. The methods are
 // thread-safe and return once they have taken effect.
@@ -30,6 +33,12 @@ class Proxy final : public LoopbackServer {
 
   // Cuts each open connection when `count` more bytes were forwarded; 0: at once.
   void CutAfter(Direction direction, std::size_t count);
+
+  // Resets the connection of the next request that contains `text`, which gets no reply.
+  void ResetAt(std::string text, Fate fate);
+  bool has_reset();
+  // Sends the request of Fate::kHeldBack to the target, and waits until it has been executed.
+  void DeliverHeldBack();
 
   // Forwards nothing, while connections stay open and the kernel still accepts new ones. The end of
   // a connection is not passed on either.
@@ -64,6 +73,7 @@ class Proxy final : public LoopbackServer {
   bool Accepts() const override { return !frozen_[0] || !frozen_[1]; }
   void Pump(Link& link);
   void Forward(Link& link, Direction direction);
+  void ResetAtRequest(Link& link);
   void Write(Link& link, Direction direction);
   short EventsOf(const Link& link, Direction from) const;
   void Close(Link& link, bool reset);
@@ -74,6 +84,9 @@ class Proxy final : public LoopbackServer {
   const std::uint16_t target_port_;
   const ProxyFaults faults_;
   std::list<Link> links_;
+  std::string reset_at_;  // Empty if no reset is pending.
+  Fate fate_ = Fate::kHeldBack;
+  std::string held_back_;
   int connections_ = 0;
   std::size_t bytes_[2] = {0, 0};
   bool frozen_[2] = {false, false};

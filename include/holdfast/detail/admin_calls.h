@@ -44,6 +44,11 @@ struct AdminCalls {
                       Completion<absl::Status> done);
   static void SyncJob(const BlockingClient& client, std::string_view name);
 
+  // After an unanswered acquire request, closing waits for a last release (rule 4). These tell
+  // whether it would wait now, and keep it from waiting.
+  static void AwaitsLastRelease(const Client& client, Completion<bool> done);
+  static void SkipLastRelease(const Client& client);
+
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);
   static ClientState& StateOf(const Client& client);

@@ -12,8 +12,8 @@
 namespace holdfast::cli {
 namespace {
 
-// Longer than the client takes to send its releases. The loop ends as soon as the client has closed
-// its connections.
+// Longer than the client takes to send its releases, once the deadlines of its requests have
+// passed. The loop ends as soon as the client has closed its connections.
 constexpr std::chrono::milliseconds kCloseBound{1'500};
 
 }  // namespace
@@ -44,7 +44,7 @@ CommandContext::~CommandContext() {
   client_.reset();
   signals_.Stop();
   io_.restart();
-  io_.run_for(kCloseBound);
+  io_.run_for(options_.command_timeout + kCloseBound);
 }
 
 }  // namespace holdfast::cli

@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "asio/steady_timer.hpp"
 #include "base/status.h"
 #include "base/text.h"
 #include "base/time.h"
@@ -25,6 +26,7 @@
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
 #include "cli/locks/keeper.h"
+#include "holdfast/detail/admin_calls.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 #include "nlohmann/json.hpp"
@@ -94,6 +96,28 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command) {
   return true;
 }
 
+// After an unanswered request, closing waits for a last release (rule 4). That would use up the ttl
+// between the token's output and the program's exit. So the program waits first, and extends the
+// lock meanwhile.
+void AwaitLastRelease(CommandContext& context, std::chrono::milliseconds ttl, Obtained& obtained) {
+  constexpr std::chrono::milliseconds kLongestPause{100};
+  asio::steady_timer timer(context.io());
+  const auto check = [&](auto done) {
+    detail::AdminCalls::AwaitsLastRelease(context.client(), done);
+  };
+  const auto pause = [&](auto done) { timer.async_wait(done); };
+  const auto extend = [&](auto done) { obtained.lock->Extend(ttl, done); };
+  context.signals().OnSignal([&obtained](int signal) { obtained.signal = signal; });
+  while (obtained.lock.ok() && obtained.signal == 0 && context.Await<bool>(check)) {
+    timer.expires_after(std::min(ttl / 4, kLongestPause));
+    context.Await<asio::error_code>(pause);
+    context.Await(extend).IgnoreError();  // Only the remaining validity matters.
+    Recheck(obtained.lock);
+  }
+  context.signals().OnSignal(nullptr);
+  if (obtained.signal != 0) obtained.lock = absl::CancelledError("interrupted");
+}
+
 // From now on the caller has the lock, so the program must not end by a signal, as if it had
 // failed.
 void HoldSignalsBack() {
@@ -134,6 +158,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
   Obtained obtained =
       AcquireInteractive(context, command.names, command.acquire,
                          command.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll);
+  if (keeper == nullptr) AwaitLastRelease(context, command.acquire.ttl, obtained);
   if (!obtained.lock.ok()) {
     const int code = ReportNotObtained(obtained, command.names, command.wait, command.common.json);
     // A shell's loop ends only if SIGINT ends the program. For other signals the exit code is
@@ -151,6 +176,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     keeper->Keep(context, *obtained.lock);
   } else {
     obtained.lock->Detach();
+    detail::AdminCalls::SkipLastRelease(context.client());
   }
   return kExitOk;
 }

@@ -36,7 +36,7 @@ TEST(AttemptsTest, ReleaseIsSentAgainOnTheNextConnection) {
   h.Absent(2);
   h.Advance(3s);
   EXPECT_EQ(h.Waiting(2), "release") << "the acquire may have been carried out after the first";
-  h.Deleted(2);
+  h.Absent(2);
   h.Advance(3s);
   EXPECT_EQ(h.Waiting(2), "release") << "and after the second, which was sent too early, too";
   h.Absent(2);

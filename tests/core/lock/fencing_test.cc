@@ -160,7 +160,7 @@ TEST(FencingTest, TokenOfALockTakenOverIsUnknown) {
   const LeaseId id = h.Attach(std::string(32, 'a'));
   EXPECT_THAT(h.engine()->fences(id), ElementsAre(0));
   h.Release(id);
-  EXPECT_EQ(h.At(0).arguments.at(2), "-60000");
+  EXPECT_THAT(h.At(0).arguments.at(2), StartsWith("-60000."));
 }
 
 }  // namespace

@@ -110,6 +110,42 @@ TEST_F(FiringTest, ARunThatAllowsOthersFreesTheLockWhenItBegins) {
   EXPECT_EQ(nodes_.engine()->leases_in_use(), 0U);
 }
 
+TEST_F(FiringTest, TheOutcomeIsRepeatedUntilItIsConfirmed) {
+  nodes_.Acquire(kJob);
+  for (int node = 0; node < 3; ++node) GrantFree(node);
+  nodes_.AnswerAll("FIRED");
+  nodes_.Release(nodes_.id());
+  nodes_.Down(0);
+  nodes_.Error(1, "OOM command not allowed when used memory > 'maxmemory'.");
+  nodes_.AnswerText(2, "NOTED");
+  nodes_.AnswerAll(EngineHarness::kDeleted);
+  nodes_.Up(0);
+  EXPECT_EQ(nodes_.Waiting(0), "ended release");
+  nodes_.AnswerText(0, "NOTED");
+  nodes_.Deleted(0);
+  EXPECT_EQ(nodes_.engine()->leftover(), Leftover::kKeys);
+  nodes_.Advance(500ms);
+  ASSERT_EQ(nodes_.Waiting(1), "ended");
+  EXPECT_EQ(nodes_.At(1).arguments.back(), "500") << "so long ago";
+  nodes_.AnswerText(1, "NOTED");
+  EXPECT_EQ(nodes_.engine()->leases_in_use(), 0U);
+}
+
+TEST_F(FiringTest, TheOutcomeOutlivesTheLockByAnHourButDelaysNoCloseAfterAFailedRelease) {
+  nodes_.Acquire(kJob);
+  for (int node = 0; node < 3; ++node) GrantFree(node);
+  nodes_.AnswerAll("FIRED");
+  for (int node = 0; node < 3; ++node) nodes_.Down(node);
+  nodes_.Release(nodes_.id());
+  nodes_.Advance(59min);
+  EXPECT_EQ(nodes_.engine()->leftover(), Leftover::kNothing);
+  nodes_.Up(0);
+  ASSERT_EQ(nodes_.Waiting(0), "ended");
+  nodes_.AnswerText(0, "NOTED");
+  nodes_.Advance(1min);
+  EXPECT_EQ(nodes_.engine()->leases_in_use(), 0U);
+}
+
 // Others wait for the job's lock, so the release is to hand it over.
 TEST_F(FiringTest, ARunThatAllowsOthersAndDoesNotStartTakesItsMarksBack) {
   AcquireOptions job = kJob;

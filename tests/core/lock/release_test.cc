@@ -82,6 +82,29 @@ TEST(ReleaseTest, WhoseAnswerWasLostIsNoLossOfTheLock) {
   EXPECT_TRUE(h.released()->ok()) << *h.released();
 }
 
+// Rule 17.
+TEST(ReleaseTest, WhoseAnswerWasLostReportsTheLossThatTombstonesProve) {
+  Connected h(3);
+  h.Release(h.Hold());
+  for (const int node : {0, 1}) h.Down(node);
+  h.Deleted(2);
+  for (const int node : {0, 1}) h.Up(node);
+  h.AnswerAll("REVOKED");
+  ASSERT_TRUE(h.released());
+  EXPECT_TRUE(IsLost(*h.released())) << *h.released();
+}
+
+TEST(ReleaseTest, ThatHasFoundItsLockIsNotLostByALaterBreak) {
+  Connected h(1);
+  h.Release(h.Hold());
+  h.AnswerText(0, ":-2");
+  h.Down(0);
+  h.Up(0);
+  h.AnswerText(0, "REVOKED");
+  ASSERT_TRUE(h.released());
+  EXPECT_TRUE(h.released()->ok()) << *h.released();
+}
+
 // After a fail-over the name leads to another server, which has the lock as well.
 TEST(ReleaseTest, IsRepeatedWhereTheServerHasBecomeAReplica) {
   Connected h(1);
@@ -398,6 +421,56 @@ TEST(CloseTest, EndsWhatIsWaitedForAndKeepsReleasing) {
     h.Deleted(node);
   }
   EXPECT_EQ(h.engine()->leftover(), Leftover::kNothing);
+}
+
+TEST(CloseTest, AwaitsTheLastReleaseAfterAnUnansweredAcquire) {
+  Connected h(1);
+  h.Acquire({.ttl = 10s});
+  h.Down(0);
+  EXPECT_EQ(h.engine()->last_release_due(), kLongAgo) << "not connected";
+  h.Advance(123ms);
+  h.Up(0);
+  h.Absent(0);
+  const TimePoint due = h.engine()->last_release_due();
+  ASSERT_GT(due, h.now());
+  while (h.now() <= due) {
+    EXPECT_EQ(h.engine()->last_release_due(), due);
+    h.Advance(1ms);
+    h.AnswerAll("ABSENT");
+  }
+  EXPECT_EQ(h.engine()->last_release_due(), kLongAgo);
+  EXPECT_EQ(h.engine()->rounds_in_use(), 0U);
+}
+
+TEST(CloseTest, AwaitsAnAcquireThatIsUnderWayOnlyIfItCanKeepOthersOut) {
+  Connected h(3);
+  h.Acquire({.ttl = 10s});
+  h.engine()->CancelAll(h.now());
+  h.Grant(0);
+  EXPECT_GT(h.engine()->last_release_due(), h.now());
+  h.Grant(1);
+  EXPECT_EQ(h.engine()->last_release_due(), kLongAgo);
+}
+
+TEST(CloseTest, DoesNotAwaitAnUnansweredAcquireThatHasArrived) {
+  Connected h(1);
+  h.Acquire({.ttl = 10s});
+  h.Down(0);
+  h.Up(0);
+  h.Deleted(0);
+  EXPECT_EQ(h.engine()->last_release_due(), kLongAgo);
+}
+
+TEST(CloseTest, DoesNotAwaitUnansweredRequestsThatCreateNoKeys) {
+  Connected h(1);
+  const LeaseId id = h.Hold();
+  h.Extend(id, 10s);
+  h.Release(id);
+  h.Down(0);
+  h.Up(0);
+  h.Absent(0);
+  EXPECT_EQ(h.engine()->last_release_due(), kLongAgo);
+  EXPECT_EQ(h.engine()->rounds_in_use(), 0U);
 }
 
 TEST(CloseTest, EndsWhatIsAskedForLater) {

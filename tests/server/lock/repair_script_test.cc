@@ -191,6 +191,19 @@ TEST_F(RepairScriptTest, OnlyAReleaseByTokenLeavesATombstone) {
   EXPECT_EQ(Repair(Writer(kBob)), "EXTENDED");
 }
 
+// Rule 17.
+TEST_F(RepairScriptTest, ATombstoneNamesTheFirstReleaserThatHasDeletedTheLock) {
+  const std::string tombstone = "holdfast:guard:revoked:" + kAlice;
+  node_.Release({"a"}, {"-200000.11"});
+  EXPECT_EQ(node_.Command({"GET", tombstone}), "");
+  for (const char* const fence : {"-200000.22", "-200000.33"}) {
+    node_.Command({"SET", "lock:a", kAlice + ":70:alice"});
+    node_.Release({"a"}, {fence});
+  }
+  node_.Release({"a"}, {"-200000.44"});
+  EXPECT_EQ(node_.Command({"GET", tombstone}), "22");
+}
+
 TEST_F(RepairScriptTest, NothingChangesWithoutThePassOrAfterTheDeadline) {
   const std::string before = node_.Everything();
   EXPECT_THAT(Repair({.pass = "1"}), StartsWith("SHUT"));

@@ -132,6 +132,7 @@ Answer ParseRelease(const Round&, ReplyView reply) {
   if (code == kDeleted) return answer::Released{true};
   if (code == kAwaited || code == kAwaitedInPart) return answer::Released{code == kAwaited, true};
   if (reply.text() == "ABSENT" || reply.text() == "FOREIGN") return answer::Released{false};
+  if (reply.text() == "REVOKED") return answer::Released{.had_lock = false, .revoked = true};
   if (reply.text().find(':') == kNonceDigits) return answer::Released{true, false, reply.text()};
   return kUnknown;
 }

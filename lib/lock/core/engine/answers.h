@@ -52,6 +52,7 @@ struct Released {
   bool had_lock;
   bool others_wait = false;  // The node has kept the lock, and awaits a release with a hand-over.
   std::string_view notification = {};  // The next holder is a caller of this client.
+  bool revoked = false;                // Somebody else has deleted the lock by its token.
 };
 // The job has run, is still running, or may have run before the node lost its data.
 struct EarlierRun {
@@ -77,7 +78,8 @@ Answer ParseRun(const Round& round, ReplyView reply);
 Answer ParseResize(const Round& round, ReplyView reply);
 Answer ParseExtend(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
-inline Answer ParseDrop(const Round&, ReplyView) { return answer::Released{true}; }
+// For an owed request that deletes no lock: any reply confirms it.
+inline Answer ParseConfirmation(const Round&, ReplyView) { return answer::Released{false}; }
 inline Answer ParseNothing(const Round&, ReplyView) { return answer::Ballot{Vote::kGranted}; }
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 

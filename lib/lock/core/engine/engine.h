@@ -163,6 +163,7 @@ class Engine {
   // The number of acquisitions, extensions and releases that have ended.
   std::uint64_t callbacks() const { return context_.callbacks; }
   Leftover leftover() const { return rounds_.leftover(); }
+  TimePoint last_release_due() const { return rounds_.last_release_due(); }
 
   int node_count() const { return context_.nodes(); }
   // Both are 0 if no operation is under way.

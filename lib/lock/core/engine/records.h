@@ -63,12 +63,14 @@ using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 // Where a lease may have left keys, and for how long. Rounds updates this with each request.
 struct Footprint {
   NodeSet may_have_keys;
-  NodeSet unanswered = {};                // Nodes that lost a connection during a request.
-  bool extended = false;                  // An extension was sent.
-  bool overtook = false;                  // Rule 16. Set by Acquirer, and never reset.
-  int rounds = 0;                         // Rounds that refer to the lease.
-  TimePoint unanswered_until = kLongAgo;  // An unanswered request may be executed until then.
-  TimePoint gone_by = kLongAgo;           // By then all keys have expired.
+  NodeSet unanswered = {};       // Nodes that lost a connection during a request.
+  NodeSet may_get_keys = {};     // Nodes where such a request may still create keys (rule 4).
+  bool extended = false;         // An extension was sent.
+  bool overtook = false;         // Rule 16. Set by Acquirer, and never reset.
+  bool release_overdue = false;  // A caller has waited for the release in vain.
+  int rounds = 0;                // Rounds that refer to the lease.
+  TimePoint may_get_keys_until = kLongAgo;  // No node executes a request for keys any later.
+  TimePoint gone_by = kLongAgo;             // By then all keys have expired.
 };
 
 // Written by Extensions.
@@ -159,6 +161,8 @@ class Lease {
   bool held() const { return state_.phase == Phase::kHeld; }
   bool attached() const { return state_.attached; }
   bool by_token() const { return state_.by_token; }
+  // Rule 17: tells the tombstones of this lease's own release by token from those of others.
+  std::uint64_t releaser_id() const { return releaser_id_; }
   bool unlocked() const { return state_.unlocked; }
   bool queued() const { return state_.queued; }
   TimePoint valid_until() const { return state_.valid_until; }
@@ -198,6 +202,7 @@ class Lease {
 
   State state_;
   std::uint32_t generation_ = 0;  // See LeaseId.
+  std::uint64_t releaser_id_ = 0;
   std::array<char, kNonceDigits> nonce_;
   Validity validity_;
 };
@@ -254,6 +259,8 @@ class Round : public RoundRequest {
   }
   // Whether a connected node has yet to answer a release.
   bool awaits_confirmation() const { return debt_.in_flight.any(); }
+  // Whether a connection has broken while a request of this round was unanswered.
+  bool has_lost_an_answer() const { return debt_.unanswered.any(); }
 
   bool used = false;
   Tag tag = 0;  // The number of its slot, by which the transport knows its requests.
@@ -279,15 +286,16 @@ class Round : public RoundRequest {
     TimePoint sent;                       // Read before the first byte was sent.
     SlotPtr<Lease> lease;
   };
-  // Rule 4: a release is repeated until each node has confirmed it.
+  // Rule 4: a release is repeated until each node has confirmed it. So is the outcome of a job.
   struct ReleaseDebt {
-    NodeSet owed;       // Nodes that must still confirm.
-    NodeSet confirmed;  // Nodes that have confirmed at least once.
-    NodeSet had_lock;   // Nodes that may have deleted the lock at an earlier request.
-    NodeSet in_flight;  // Nodes that have a request without an answer.
-    NodeSet final;      // Nodes that got the release when no older request could run any more.
-    NodeSet early;      // Nodes that got the release too early to hand the lock over.
-    NodeSet refused;    // Owing nodes that have answered with an error. See Rounds::OnRetryTimer().
+    NodeSet owed;        // Nodes that must still confirm.
+    NodeSet confirmed;   // Nodes that have confirmed at least once.
+    NodeSet had_lock;    // Nodes that have answered a request that they had the lock.
+    NodeSet unanswered;  // Nodes whose connection broke before the answer to a request.
+    NodeSet in_flight;   // Nodes that have a request without an answer.
+    NodeSet final;       // Nodes that got the release when no older request could run any more.
+    NodeSet early;       // Nodes that got the release too early to hand the lock over.
+    NodeSet refused;  // Owing nodes that have answered with an error. See Rounds::OnRetryTimer().
     bool requested = false;  // Each further request is a repetition.
     TimePoint refused_at;
   };

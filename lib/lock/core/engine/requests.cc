@@ -1,6 +1,8 @@
 // The comment at the top of each script lists its keys and arguments.
 #include "lock/core/engine/requests.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "base/assert.h"
 #include "base/text.h"
@@ -84,10 +86,15 @@ void DeclareWaits(const Recipient& to, ScriptCall& call) {
 }
 
 // R9: a lease that was taken over by its token has no fences. Its release leaves a tombstone, which
-// must outlast the repeats of the release and the holder's last repair: max_ttl each.
+// must outlast the repeats of the release and the holder's last repair: max_ttl each. For the
+// number that takes the place of a fence, see scripts/parts/revoke.lua.
 void WriteFences(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
-    call.Argument(lease.by_token() ? -2 * lease.ttl().count() : fence);
+    if (lease.by_token()) {
+      call.Argument(absl::StrCat("-", 2 * lease.ttl().count(), ".", lease.releaser_id()));
+    } else {
+      call.Argument(fence);
+    }
   }
 }
 
@@ -141,6 +148,11 @@ void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   }
 }
 
+// A release by token writes a tombstone (R9), and one that has lost an answer reads it (rule 17).
+bool UsesTombstone(const Round* release) {
+  return release->lease().by_token() || release->has_lost_an_answer();
+}
+
 void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteHead(rounds, to, call);
   for (const Round* round : rounds) {
@@ -153,9 +165,8 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     for (std::size_t i = 0; i < lease.keys.size(); ++i) call.Argument("polls");
   }
   DeclareWaits(to, call);
-  for (const Round* round : rounds) {
-    if (round->lease().by_token()) DeclareTombstone(round->lease(), to, call);
-  }
+  if (std::ranges::none_of(rounds, UsesTombstone)) return;
+  for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
 
 std::string WayText(const Round& release) {
@@ -219,7 +230,9 @@ void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 
 void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteWithdraw(rounds, to, call);
-  call.Argument(rounds.front()->lease().job->how_ended);
+  const Round& outcome = *rounds.front();
+  call.Argument(outcome.lease().job->how_ended);
+  call.Argument(std::chrono::floor<milliseconds>(to.now - outcome.sent()).count());
 }
 
 // Returns the argument that each script of scripts/parts/share_call.lua calls the time of a lease.
@@ -316,8 +329,8 @@ constexpr KindRow kKindRows[] = {
      Row::kAcquirer, Row::kConnected, Row::kWhileActive},
     {RequestKind::kMarkRun, kRunForm, kRunForm, ParseRun,  //
      Row::kAcquirer, Row::kVoters, Row::kWhileHeld},
-    {RequestKind::kEndRun, kEndedForm, kEndedForm, ParseNothing,  //
-     Row::kNobody, Row::kConnected, Row::kAlways},
+    {RequestKind::kEndRun, kEndedForm, kEndedForm, ParseConfirmation,  //
+     Row::kNobody, Row::kConnected, Row::kWhileOwed},
     {RequestKind::kAlign, kShareExtendForm, kShareExtendForm, ParseNothing,  //
      Row::kNobody, Row::kVoters, Row::kAlways},
     {RequestKind::kWant, kWantForm, kWantForm, ParseNothing,  //
@@ -330,8 +343,8 @@ constexpr KindRow kKindRows[] = {
      Row::kNobody, Row::kVoters, Row::kWhileHeld, Row::kProlongs, /*joined=*/true},
     {RequestKind::kRelease, kReleaseForm, kShareReleaseForm, ParseRelease,  //
      Row::kReleases, Row::kConnected, Row::kWhileOwed, Row::kDeletes, /*joined=*/true},
-    {RequestKind::kDrop, kLeaveForm, kLeaveForm, ParseDrop,  //
-     Row::kNobody, Row::kConnected, Row::kAlways, Row::kDeletes},
+    {RequestKind::kDrop, kLeaveForm, kLeaveForm, ParseConfirmation,  //
+     Row::kNobody, Row::kConnected, Row::kWhileOwed, Row::kDeletes},
     {RequestKind::kResize, kResizeForm, kResizeForm, ParseResize,  //
      Row::kQueries, Row::kExtenders, Row::kWhileActive},
     {RequestKind::kQuery, kQueryForm, kQueryForm, KeepReply,  //

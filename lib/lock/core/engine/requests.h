@@ -51,10 +51,11 @@ struct KindRow {
   // The nodes that may get the request. Extenders are the voters, and the quarantined nodes whose
   // extensions count.
   enum Audience : std::uint8_t { kVoters, kExtenders, kConnected };
-  // kCreates and kProlongs send a ttl and a deadline. kDeletes is repeated until it is confirmed.
+  // kCreates and kProlongs send a ttl and a deadline.
   enum Keys : std::uint8_t { kUntouched, kCreates, kProlongs, kDeletes };
   // How long a request is sent again after the node did not execute it, as after NOSCRIPT.
   // kWhileHeld continues after the decision, so that all nodes get the request, not only a quorum.
+  // kWhileOwed is also sent again after errors and broken connections, until it is confirmed.
   enum Resend : std::uint8_t { kWhileActive, kWhileHeld, kWhileOwed, kAlways };
   // The part whose Judge() decides the round. A round for kNobody runs in the background.
   enum Judge : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
@@ -70,6 +71,7 @@ struct KindRow {
   bool joined = false;  // See docs/internals/locks.md, Joined calls.
 
   bool sends_ttl() const { return keys == kCreates || keys == kProlongs; }
+  bool is_owed() const { return resend == kWhileOwed; }
 };
 
 extern const KindRow kKindRows[];

@@ -21,11 +21,32 @@ constexpr milliseconds kSplitInterval{1'000};
 // How long a release waits for nodes whose connections broke.
 constexpr milliseconds kReturnTime{1'000};
 
+// The run record of a job outlives its lock. For this long, the client tries to complete or
+// withdraw it.
+constexpr milliseconds kRunRecordTime = std::chrono::hours(1);
+
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
 
-// Returns until when a release is repeated. The mark of a job outlives its lock.
-TimePoint OwedUntil(const Lease& lease) {
-  return lease.footprint.gone_by + std::chrono::hours(lease.has_mark_to_undo() ? 1 : 0);
+bool IsOutcome(const Round& round) { return round.kind() == RequestKind::kEndRun; }
+
+// Whether the request can give a node a key or a queue entry that it did not have.
+bool CreatesKeys(const Round& round) {
+  return RowOf(round).keys == KindRow::kCreates || round.kind() == RequestKind::kRepair;
+}
+
+// Returns until when an owed request is repeated.
+TimePoint OwedUntil(const Round& round) {
+  if (IsOutcome(round)) return round.sent() + kRunRecordTime;
+  const Lease& lease = round.lease();
+  if (lease.has_mark_to_undo()) return lease.footprint.gone_by + kRunRecordTime;
+  return lease.footprint.gone_by;
+}
+
+// Rule 4: the last release follows as soon as no request of a broken connection can.
+TimePoint NextRetry(const Footprint& footprint, TimePoint now) {
+  const TimePoint regular = now + kReleaseRetry;
+  if (footprint.may_get_keys.none() || now > footprint.may_get_keys_until) return regular;
+  return std::min(regular, footprint.may_get_keys_until + milliseconds(1));
 }
 
 // Q4: a place outlives the keys of its attempt.
@@ -131,7 +152,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   const NodeSet wanted = context_.all_nodes() - round.skipped;
   const NodeSet needed = IsRelease(round) ? wanted & round.lease().footprint.may_have_keys : wanted;
-  if (keys == KindRow::kDeletes) round.debt_.owed = needed;
+  if (RowOf(round).is_owed()) round.debt_.owed = needed;
   const NodeSet reached = needed & AudienceOf(round, now);
   if (reached == wanted) return AddRequest(round, reached, false, now);
   // Rule 5: a node that is not connected, or not admitted, votes at once, so that no caller waits
@@ -170,19 +191,22 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   round.state_.pins += nodes.count();
   // A request that is sent again may need another script, or meet another server.
   round.state_.given_text.Assign(nodes, with_text);
-  if (row.keys == KindRow::kDeletes) {
-    if (std::exchange(round.debt_.requested, true)) SetResent(round, true);
+  if (row.is_owed()) {
+    const bool is_repetition = std::exchange(round.debt_.requested, true);
+    if (is_repetition && row.keys == KindRow::kDeletes) SetResent(round, true);
     round.debt_.in_flight |= nodes;
     round.debt_.early.Assign(nodes, false);
-    round.debt_.final.Assign(nodes, now > footprint.unanswered_until);
+    round.debt_.final.Assign(nodes, now > footprint.may_get_keys_until);
   }
   if (!row.sends_ttl()) return;
   if (row.keys == KindRow::kProlongs) footprint.extended = true;
   footprint.may_have_keys |= nodes;
+  footprint.gone_by = std::max(footprint.gone_by, round.deadline + round.ttl);
+  if (!CreatesKeys(round)) return;
   // A node may execute the request until the round's deadline, or a little later, because the
   // offset of the node's clock can be wrong by a round trip.
-  footprint.unanswered_until = std::max(footprint.unanswered_until, round.deadline + kReleaseRetry);
-  footprint.gone_by = std::max(footprint.gone_by, round.deadline + round.ttl);
+  footprint.may_get_keys_until =
+      std::max(footprint.may_get_keys_until, round.deadline + kReleaseRetry);
 }
 
 void Rounds::SetResent(const Round& release, bool resent) {
@@ -242,7 +266,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   if (!resent_.empty()) SetResent(round, false);
   const NodeSet owed = round.debt_.owed;
-  TimePoint owed_until = OwedUntil(lease);
+  TimePoint owed_until = OwedUntil(round);
   if (owed.any() && now >= owed_until && MayKeepPlace(lease, owed & round.debt_.refused)) {
     owed_until += kQueueTime;
     round.state_.overdue = true;
@@ -250,7 +274,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   if (owed.any() && now < owed_until) {
     // A node that is down needs no timer, because it gets the release when it is connected again.
     const bool repeats = ((owed & nodes_.connected()) - round.debt_.refused).any();
-    const TimePoint retry = repeats ? now + kReleaseRetry : kNever;
+    const TimePoint retry = repeats ? NextRetry(lease.footprint, now) : kNever;
     context_.SetTimer(Timer::kRound, round.tag, std::min(retry, owed_until));
     return {};
   }
@@ -277,8 +301,10 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   nodes_.backlogs().OnNoAnswer(node, now);
   outbox_.OnTextDone(round, node);
   round.debt_.in_flight.reset(node);
-  round.debt_.had_lock.set(node);
-  round.lease().footprint.unanswered.set(node);
+  round.debt_.unanswered.set(node);
+  Footprint& footprint = round.lease().footprint;
+  footprint.unanswered.set(node);
+  if (CreatesKeys(round)) footprint.may_get_keys.set(node);
   if (AwaitsReturn(round, node)) {
     AwaitReturn(round, now);
   } else {
@@ -297,6 +323,7 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   }
   if (round.active()) {
     round.state_.overdue = true;
+    if (IsRelease(round)) round.lease().footprint.release_overdue = true;
     CastUnanswered(round, now);
   }
   ResendOwed(round, now);
@@ -304,6 +331,10 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
 }
 
 void Rounds::ResendOwedTo(int node, TimePoint now) {
+  // Outcomes go first, because a run that has neither an end nor its lock is reported as unknown.
+  pool_.ForEach([&](Tag, Round& round) {
+    if (IsOutcome(round) && round.debt_.owed.test(node)) ResendOwed(round, now);
+  });
   pool_.ForEach([&](Tag, Round& round) {
     round.debt_.refused.reset(node);
     if (round.debt_.owed.test(node)) ResendOwed(round, now);
@@ -370,7 +401,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     // Rule 4: the node has executed nothing, so it needs no release.
     if (row.keys == KindRow::kCreates) round.lease().footprint.may_have_keys.reset(node);
   }
-  if (row.keys == KindRow::kDeletes) OnReleaseRefused(round, node, now);
+  if (row.is_owed()) OnReleaseRefused(round, node, now);
   // The node will be connected again, perhaps to the server that has the lock.
   if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
@@ -400,22 +431,31 @@ void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now)
 
 void Rounds::CountRelease(Round& round, int node, answer::Released released, TimePoint now) {
   Round::ReleaseDebt& debt = round.debt_;
-  // If the lock is gone at a second release, the first one may have deleted it.
-  if (released.had_lock) debt.had_lock.set(node);
+  Footprint& footprint = round.lease().footprint;
+  if (released.had_lock) {
+    debt.had_lock.set(node);
+    // An acquire request is sent only once (rule 5). Unless a repair has created the keys, they
+    // show that it has arrived.
+    if (!footprint.extended) footprint.may_get_keys.reset(node);
+  }
   if (debt.refused.test(node)) {
     debt.in_flight.set(node);  // This release needs no repetition.
     ResendOwedTo(node, now);
     debt.in_flight.reset(node);
   }
   if (released.others_wait) return AddRequest(round, NodeSet().set(node), false, now);
-  round.votes.Cast(node, debt.had_lock.test(node) ? Vote::kGranted : Vote::kAbsent);
+  // Rule 17: if the lock is gone at a repeated release, the unanswered one may have deleted it,
+  // unless a tombstone shows that somebody else did.
+  const bool may_have_deleted = debt.unanswered.test(node) && !released.revoked;
+  const bool was_held = debt.had_lock.test(node) || may_have_deleted;
+  round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
   if (debt.early.test(node)) {
     if (nodes_.admission().settled(node)) AddRequest(round, NodeSet().set(node), false, now);
     return;
   }
   // Requests of a broken connection may still be executed after this release. So the confirmation
   // is final only if the release was sent when no such request could follow.
-  const bool is_final = !round.lease().footprint.unanswered.test(node) || debt.final.test(node);
+  const bool is_final = !footprint.may_get_keys.test(node) || debt.final.test(node);
   if (is_final) debt.owed.reset(node);
   debt.confirmed.set(node);
 }
@@ -472,11 +512,41 @@ Leftover Rounds::leftover() const {
   Leftover most = Leftover::kNothing;
   pool_.ForEach([&](Tag, const Round& round) {
     const NodeSet left = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
-    if (round.state_.overdue || left.none()) return;
+    const bool overdue = round.state_.overdue || round.lease().footprint.release_overdue;
+    if (overdue || left.none()) return;
     const bool keeps_others_out = context_.nodes() - left.count() < context_.quorum();
     most = std::max(most, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
   });
   return most;
+}
+
+// Whether the round is a release that must be repeated on a node that is within reach.
+bool Rounds::OwesLastRelease(const Round& round) const {
+  // Rule 13: a node that has answered, and whose connection broke once more, is not down yet.
+  const NodeSet reachable = nodes_.connected() | (nodes_.reconnecting() & round.debt_.confirmed);
+  return (round.debt_.owed & round.lease().footprint.may_get_keys & reachable).any();
+}
+
+// Whether the round is an acquire that is still on its way to so many nodes that it could keep
+// other clients out. Its release follows it, but a proxy may drop that when the client disconnects.
+bool Rounds::IsAcquireUnderWay(const Round& round) const {
+  if (RowOf(round).keys != KindRow::kCreates) return false;
+  const Footprint& footprint = round.lease().footprint;
+  int silent = 0;
+  for (const int node : (footprint.may_have_keys & nodes_.connected()) - footprint.unanswered) {
+    const bool has_answered = round.votes.took[node].count() >= 0;
+    if (!has_answered) ++silent;
+  }
+  return round.votes.Blocks(silent);
+}
+
+TimePoint Rounds::last_release_due() const {
+  TimePoint last = kLongAgo;
+  pool_.ForEach([&](Tag, const Round& round) {
+    if (!OwesLastRelease(round) && !IsAcquireUnderWay(round)) return;
+    last = std::max(last, round.lease().footprint.may_get_keys_until);
+  });
+  return last;
 }
 
 bool Rounds::SendNext(TimePoint now) {

@@ -24,7 +24,7 @@
 namespace holdfast::core {
 
 // Whether released locks may still exist on nodes that were ever connected. Releases past their
-// deadline do not count.
+// deadline do not count. The unrecorded outcome of a job counts like its lock.
 enum class Leftover {
   kNothing,
   kKeys,   // On so few nodes that other clients can take the lock.
@@ -70,7 +70,7 @@ class Rounds {
   Freed Unpin(Round& round, TimePoint now);
   void JudgeLater(Round& round) { unjudged_.push_back(&Pin(round)); }
 
-  // Sends the node all releases that it has not confirmed.
+  // Sends the node all releases and outcomes of jobs that it has not confirmed.
   void ResendOwedTo(int node, TimePoint now);
   // Repeats one of the releases that the node has refused.
   void OnRetryTimer(int node, TimePoint now);
@@ -100,6 +100,9 @@ class Rounds {
   }
   std::size_t in_use() const { return pool_.in_use(); }
   Leftover leftover() const;
+  // Rule 4: a release is repeated while an unanswered request can create keys. Returns when the
+  // last such repetition to a connected node is due, or kLongAgo if none can be needed.
+  TimePoint last_release_due() const;
 
  private:
   void AwaitGate(Round& round);
@@ -114,6 +117,8 @@ class Rounds {
   bool MayResend(const Round& round, int node, TimePoint now) const;
   bool AwaitsReturn(const Round& round, int node) const;
   void AwaitReturn(Round& round, TimePoint now);
+  bool OwesLastRelease(const Round& round) const;
+  bool IsAcquireUnderWay(const Round& round) const;
   bool SendTo(int node, TimePoint now);
   void OnNotSent(Round& round, NodeSet nodes, TimePoint now);
 

@@ -5,7 +5,8 @@
 -- The way is '0' for a plain hand-over, 'keep' to give up only the places, or <ms>:<period>:<waited>. With that, the
 -- lock may be left to polling clients for <ms>. <period> is the start of the present period in µs. <waited> is 1 if
 -- the holder is known to have wanted the lock before then. A further :if-polled asks for evidence of such clients.
--- Answers as release does. If the next holder is of the same client, the answer may be its notification.
+-- Answers as release does with tombstones. If the next holder is of the same client, the answer may be its
+-- notification.
 -- include declared
 -- include node
 -- include successor
@@ -83,6 +84,13 @@ for n = 1, (last - 1) / 2 do
     answer = revoke(nonce, ARGV[6 + n], released == -1) or answer == -1 and released or answer
   elseif has_place then
     leave_queue(nonce .. place)
+  end
+end
+if way ~= 'keep' and type(answer) == 'string' then
+  -- include was_revoked
+  local first_fence = ARGV[7]
+  if was_revoked(nonce, first_fence) then
+    return 'REVOKED'
   end
 end
 return answer

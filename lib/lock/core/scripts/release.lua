@@ -7,7 +7,8 @@
 -- 'FOREIGN' (there, but not ours). Answers several with an array. (-1 is no counter, so that nothing
 -- takes it for a grant.) Answers -2 if others wait in the queue of a lock: then nothing is released, the
 -- lock is kept for a moment, and the caller is to hand it over (leave.lua). Answers -3 if, besides, not all
--- locks were ours.
+-- locks were ours. A call that declares tombstones gets 'REVOKED' in place of 'ABSENT' or 'FOREIGN' if another
+-- release by token has deleted the lock.
 
 local KEYS, ARGV = KEYS, ARGV
 
@@ -92,6 +93,13 @@ for l = 1, leases do
       -- What is no string is read as nothing.
       local there = held or not ended[lock] and redis.call('TYPE', lock).ok ~= 'none'
       answers[l] = there and 'FOREIGN' or 'ABSENT'
+      local declares_tombstones = #KEYS > last + 1
+      if declares_tombstones then
+        -- include was_revoked
+        if was_revoked(nonce, fence) then
+          answers[l] = 'REVOKED'
+        end
+      end
     end
 
     if not level and fence ~= '0' and fence ~= 'polls' then

@@ -1,6 +1,6 @@
 -- Releases the lease of a reader or a permit, or an attempt to get it, and its place in the queue. Hands the locks
 -- over. For the time of a lease, see confirm_limit().
--- Answers as release does. Keys and arguments: parts/share_call.lua.
+-- Answers as release does with tombstones. Keys and arguments: parts/share_call.lua.
 -- include node
 -- include successor
 
@@ -77,6 +77,13 @@ local function release(lease)
     end
     if open and (c or known.holders) then
       pcall(hand_over, lease.hint, retention)
+    end
+  end
+  if answer == 'ABSENT' then
+    -- include was_revoked
+    local first_fence = ARGV[lease.fences + 1]
+    if was_revoked(lease.nonce, first_fence) then
+      return 'REVOKED'
     end
   end
   return answer

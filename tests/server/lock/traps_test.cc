@@ -102,8 +102,9 @@ TEST(AcquireTrap, QuorumIsCountedOfAllNodesWhicheverAreUp) {
 // A retry reused the random value, so the first attempt's late release freed the lock.
 TEST(AcquireTrap, EachTryHasANonceOfItsOwn) {
   const Peers peers(AnswerTo("acquire", {.bytes = "", .close = true}, 3));
-  const auto lock =
-      peers.Connected().Acquire("a", {.wait = kPatience, .retry_delay = 20ms, .retry_jitter = 5ms});
+  // The end of the client waits for the unanswered tries, whose deadlines the ttl limits.
+  const auto lock = peers.Connected().Acquire(
+      "a", {.ttl = 2s, .wait = kPatience, .retry_delay = 20ms, .retry_jitter = 5ms});
   ASSERT_THAT(lock, IsOk());
   std::set<std::string> nonces;
   for (const Received& acquire : peers[0].Commands("acquire")) {

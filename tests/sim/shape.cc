@@ -130,7 +130,7 @@ void DrawHiddenLoss(std::uint64_t seed, Shape& shape) {
 
 // In a few runs, somebody runs init, or the clients spell a server's address differently.
 void DrawSetUp(std::uint64_t seed, Shape& shape) {
-  Random random(~seed * 41);
+  Random random(~seed * 43);
   const int per_mille = random.Below(1'000);
   if (shape.scene != Scene::kNone || shape.stranger || per_mille >= 25) return;
   shape = {.clients = 2, .users = 2};

@@ -1,6 +1,7 @@
 # A GitHub Actions workflow that deploys one pipeline at a time. The same command works in other CI systems.
 # The runner needs holdfast, access to the Redis servers, and their URLs in the secret HOLDFAST_NODES.
 # --owner shows waiting pipelines who holds the lock. exec lets holdfast receive and forward a cancellation.
+# With --signal-command-only, a cancellation goes to ./deploy.sh alone, and its current step ends under the lock.
 # Pipelines deploy in order of arrival, not of commits. If that matters, make ./deploy.sh refuse older commits.
 #
 # - The step fails with the script's status, or with 75 if the lock is still held after 30 minutes.
@@ -20,4 +21,4 @@ jobs:
           HOLDFAST_NODES: ${{ secrets.HOLDFAST_NODES }}
         run: |
           url="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
-          exec holdfast run --wait 30m --ttl 30s --owner "$url" deploy:production -- ./deploy.sh
+          exec holdfast run --wait 30m --ttl 30s --owner "$url" --signal-command-only deploy:production -- ./deploy.sh

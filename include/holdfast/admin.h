@@ -145,6 +145,12 @@ struct JobRecord {
     std::optional<Time> unattended_since = {};
   };
 
+  // A user's crontab has a job of this name, which belongs to a system file or to another user.
+  struct Conflict {
+    std::string user = {};
+    std::string host = {};  // Of the scheduler that reports the conflict.
+  };
+
   std::string name = {};
   std::vector<Run> runs = {};  // About the last 20 runs, the latest first.
   bool running = false;        // The latest run still holds the job's lock.
@@ -166,6 +172,7 @@ struct JobRecord {
   // These two outlast `runs` and `gaps`.
   std::optional<Time> last_failure = {};  // When the last failed run ended.
   std::optional<Time> last_unknown = {};  // The last scheduled time whose outcome is unknown.
+  std::optional<Conflict> conflict = {};
 };
 
 // A scheduler, as its last heartbeat describes it.

@@ -101,8 +101,9 @@ typedef struct holdfast_options {
   int64_t wait_ms;
   // 1, the default: the client extends the lock after each third of the ttl. 0: it does not.
   int64_t auto_extend;
-  // When automatic extension ends, so that a process that hangs loses its lock. At least the ttl,
-  // or 0 for no limit. Default: 1 hour, or the ttl if that is longer.
+  // When automatic extension ends, so that a process that hangs loses its lock. 0: no limit.
+  // It lowers the default ttl, and must not be shorter than a ttl that you have set.
+  // Default: 1 hour, or the ttl if that is longer.
   int64_t max_hold_ms;
   // 1, the default: waiting callers are served in order of arrival. 0: this caller polls.
   int64_t fair;

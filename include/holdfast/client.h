@@ -342,7 +342,7 @@ class Client {
   const asio::any_io_executor& executor() const;
   std::uint64_t NextCallId() const;
   static void Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t call_id);
-  void StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& options,
+  void StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& given,
                     detail::Completion<absl::StatusOr<Lock>> done) const;
   void StartResize(std::string name, int max_holders, detail::Completion<absl::Status> done) const;
   void StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const;

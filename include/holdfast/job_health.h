@@ -84,6 +84,7 @@ struct JobProblem {
     kNoJobs,        // The nodes know no job at all. `job` is empty.
     kUnattended,    // See JobRecord::Schedule::unattended_since. Never for a paused job.
     kStuck,         // Three later times have become due during the run in progress.
+    kConflict,      // See JobRecord::conflict.
   };
 
   Kind kind = Kind::kFailed;
@@ -93,7 +94,7 @@ struct JobProblem {
 };
 
 // "failed", "missed", "unknown", "overdue", "blocked", "unreadable", "unregistered", "not_found",
-// "no_jobs", "unattended" or "stuck".
+// "no_jobs", "unattended", "stuck" or "conflict".
 const char* JobProblemName(JobProblem::Kind kind);
 
 // Returns the problems of one job. A healthy job has none.

@@ -353,9 +353,9 @@ struct AcquireOptions {
   // lock is released or lost, or has been held for `max_hold`. A failed extension is tried again
   // while there is time. Extensions also repair the lock on nodes that lack it, as after a restart.
   //
-  // `max_hold` requires `auto_extend`, and is at least the ttl; 0 means no limit. The last
-  // automatic extension does not go beyond `max_hold`. Then the lock expires and is lost, unless
-  // Extend is called.
+  // `max_hold` requires `auto_extend`; 0 means no limit. It lowers a `ttl` that has its default
+  // value, and must not be shorter than any other. The last automatic extension does not go beyond
+  // `max_hold`. Then the lock expires and is lost, unless Extend is called.
   bool auto_extend = false;
   std::chrono::milliseconds max_hold{0};
 
@@ -377,8 +377,33 @@ struct AcquireOptions {
   // Permits exclude readers and writers of the same name. See also holdfast/semaphore.h.
   // Limits: at most kMaxPermits; one name; not with `shared` or `firing`.
   int max_holders = 0;
+
+  // A `wait` below kWaitForever outlasts a refused certificate, which may be replaced meanwhile.
+  // With this option it ends at once, as an endless wait does, unless the client has reached the
+  // server before. Use it for a long default wait that your user has not chosen.
+  bool ends_at_refused_certificate = false;
 };
 static_assert(std::is_trivially_destructible_v<AcquireOptions>);
+
+namespace detail {
+
+inline constexpr std::chrono::milliseconds kShortestTtl{10};
+
+// Returns the ttl of a lock with this `max_hold`, for a caller that has not set one.
+constexpr std::chrono::milliseconds DefaultTtlWithin(std::chrono::milliseconds default_ttl,
+                                                     std::chrono::milliseconds max_hold) {
+  if (max_hold.count() <= 0 || max_hold >= default_ttl) return default_ttl;
+  return max_hold < kShortestTtl ? kShortestTtl : max_hold;
+}
+
+// The same for options that do not record whether `ttl` was set: its default value counts as unset.
+constexpr std::chrono::milliseconds TtlWithin(
+    std::chrono::milliseconds ttl, std::chrono::milliseconds max_hold,
+    std::chrono::milliseconds default_ttl = AcquireOptions{}.ttl) {
+  return ttl == default_ttl ? DefaultTtlWithin(ttl, max_hold) : ttl;
+}
+
+}  // namespace detail
 
 }  // namespace holdfast
 

@@ -43,9 +43,13 @@ class LockAttempts {
  public:
   LockAttempts() = default;
   LockAttempts(core::milliseconds wait, bool detects_outage)
-      : deadline_(net::Now() + wait), once_(wait.count() == 0), detects_outage_(detects_outage) {}
+      : deadline_(net::Now() + wait),
+        once_(wait.count() == 0),
+        endless_(wait == kWaitForever),
+        detects_outage_(detects_outage) {}
 
   core::TimePoint deadline() const { return deadline_; }
+  bool is_endless() const { return endless_; }
   // Why the lock was not acquired. OK before the first refusal.
   const absl::Status& refusal() const { return refusal_; }
   // Whether the last attempt has found too few nodes.
@@ -69,9 +73,9 @@ class LockAttempts {
   void OnRefused(const absl::Status& refusal, bool connecting) {
     // "Held" is kept, because the last attempt may be too short to find the holder again.
     if (!IsHeldByOther(refusal_) || IsHeldByOther(refusal)) refusal_ = refusal;
-    // A refused certificate ends each wait at once, so further attempts would have no pauses.
+    // A refused certificate ends an endless wait. Further attempts would have no pauses.
     const Failure failure = GetFailure(refusal).value_or(Failure());
-    if (IsNoQuorum(refusal) &&
+    if (endless_ && IsNoQuorum(refusal) &&
         std::ranges::any_of(failure.votes, detail::IsAboutCertificate, &NodeVote::cause)) {
       deadline_ = std::min(deadline_, net::Now());
     }
@@ -91,6 +95,7 @@ class LockAttempts {
 
   core::TimePoint deadline_;
   bool once_ = false;
+  bool endless_ = false;
   bool detects_outage_ = false;
   absl::Status refusal_;
   bool probes_next_ = true;
@@ -220,7 +225,8 @@ class Computation : public std::enable_shared_from_this<Computation> {
          .retry_delay = kRetryDelay,
          .retry_jitter = kRetryJitter,
          .auto_extend = true,
-         .max_hold = options_.max_hold},
+         .max_hold = options_.max_hold,
+         .ends_at_refused_certificate = attempts_.is_endless()},
         asio::bind_cancellation_slot(cancel_.slot(), Then(&Computation::OnLock)));
   }
 

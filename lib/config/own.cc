@@ -112,6 +112,7 @@ void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milli
   if (options.max_hold.count() == 0) return;
   const ConfigValue& hold = *part->Find("maxHold");
   if (!extends) reader.Report(hold, "bounds automatic extension, which is off: set autoExtend");
+  if (!part->Has("ttl")) options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
   const auto ttl = std::min(options.ttl, reader.overrides().max_ttl.value_or(max_ttl));
   if (options.max_hold < ttl) reader.Report(hold, "shorter than the ttl");
 }

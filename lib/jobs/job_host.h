@@ -16,8 +16,9 @@ struct JobAttempt {
   std::uint64_t id = 0;
   std::string job = {};
   JobTime planned{};
-  milliseconds wait{0};  // For AcquireOptions::wait.
-  bool late = false;     // The run catches up on a missed time.
+  milliseconds wait{0};   // For AcquireOptions::wait.
+  bool late = false;      // The run catches up on a missed time.
+  std::string user = {};  // As JobSpec::user. Several users may have a job of this name.
 };
 
 // No function of these two classes may call the scheduler before it returns.

@@ -26,6 +26,7 @@ struct JobSpec {
   Missed missed = Missed::kLatest;
   Unknown unknown = Unknown::kSkip;
   std::string origin = {};  // As in JobRecord::Schedule.
+  std::string user = {};    // J19: the user whose crontab has the job. Empty for a system file.
 };
 
 // Advances `settled` over the times that have outcomes, and returns the first time that has none.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "base/text.h"
@@ -56,6 +57,22 @@ void FitIntoField(std::string& text, std::string_view separators = "\n") {
 
 constexpr std::size_t kLongestOrigin = 300;
 
+// Returns an origin without its line number.
+std::string_view FileOfOrigin(std::string_view origin) {
+  return origin.substr(0, origin.rfind(':'));
+}
+
+// Reads "<hash>=<user>:<hash>=<user>". The name of a user has no colon.
+std::map<std::uint64_t, std::string> ParseConflicts(const std::string& text) {
+  std::map<std::uint64_t, std::string> conflicts;
+  for (const absl::string_view entry : absl::StrSplit(text, ':')) {
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(entry, absl::MaxSplits('=', 1));
+    if (const auto hash = ParseNumber<std::uint64_t>(parts.first)) conflicts[*hash] = parts.second;
+  }
+  return conflicts;
+}
+
 auto RankOfRun(const StartedRun& started) {
   const JobRecord::Run& run = started.run;
   return std::tie(run.ended, run.began, run.overlaps, run.fence, started.nonce, run.outcome,
@@ -94,14 +111,31 @@ std::optional<SchedulerBeat> SchedulerBeat::Parse(std::string_view line) {
                         count(7), ParseJobTime(fields[0])},
                        ParseJobTime(fields[8]),
                        fields[9],
-                       fields[10] == "1"};
+                       fields[10] == "1",
+                       ParseConflicts(fields.size() > 11 ? fields[11] : "")};
 }
 
 std::string SchedulerBeat::Text() const {
   return absl::StrCat(UnixMs(scheduler.seen), "\t", id, "\t", scheduler.host, "\t", scheduler.pid,
                       "\t", scheduler.version, "\t", scheduler.file, "\t", scheduler.jobs, "\t",
                       scheduler.standing_by, "\t", UnixMs(loaded), "\t", sample, "\t",
-                      stopped ? 1 : 0);
+                      stopped ? 1 : 0, conflicts.empty() ? "" : "\t",
+                      absl::StrJoin(conflicts, ":", absl::PairFormatter("=")));
+}
+
+// Version 1.0.0 records no user, and removes that line. But a spool file is named after its user.
+std::string JobSponsor::User() const {
+  if (!recorded_user.empty()) return recorded_user;
+  const std::string_view file = FileOfOrigin(origin);
+  if (file.find(kSpoolFolder) == file.npos) return "";
+  return std::string(file.substr(file.rfind('/') + 1));
+}
+
+bool JobSponsor::HasOwner(const std::string& user, std::string_view place) const {
+  if (User() == user) return true;
+  // The path does not show the user of a link to a spool file, or of a file with another name.
+  const std::string own_origin = Printable(place, kLongestOrigin);
+  return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(own_origin);
 }
 
 bool ServesTime(JobTime planned, JobTime time) {
@@ -145,6 +179,8 @@ void JobState::ParseLine(std::string_view line) {
     if (const auto beat = SchedulerBeat::Parse(rest.second)) {
       sponsor_ = {number(0), at(1), rest.first, *beat};
     }
+  } else if (is("owner:", 1)) {
+    sponsor_.recorded_user = fields[0];
   } else if (is("run:", 8)) {
     const auto ended = number(4) != 0 ? std::optional(at(4)) : std::nullopt;
     const auto fence = static_cast<std::uint64_t>(number(2));
@@ -179,6 +215,8 @@ std::string JobState::Text() const {
   if (sponsor_.number > 0) {
     absl::StrAppend(&text, "sponsor:", sponsor_.number, ":", UnixMs(sponsor_.since), ":",
                     sponsor_.origin, "\t", sponsor_.heartbeat.Text(), "\n");
+    const std::string& user = sponsor_.recorded_user;
+    if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
   }
   for (const auto& [planned, started] : runs_) {
     const JobRecord::Run& run = started.run;
@@ -211,8 +249,10 @@ void JobState::Merge(JobState other) {
   trimmed_unknown_ = unknown;
 }
 
-void JobState::Sponsor(const SchedulerBeat& heartbeat, std::string_view origin) {
-  sponsor_ = {sponsor_.number + 1, schedule_.since, Printable(origin, kLongestOrigin), heartbeat};
+void JobState::Sponsor(const SchedulerBeat& heartbeat, std::string_view origin, std::string user) {
+  FitIntoField(user);
+  sponsor_ = {sponsor_.number + 1, schedule_.since, Printable(origin, kLongestOrigin), heartbeat,
+              std::move(user)};
 }
 
 void JobState::Note(StartedRun started) {

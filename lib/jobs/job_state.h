@@ -98,7 +98,12 @@ struct SchedulerBeat {
   JobTime loaded{};  // Its last start or reload that the records of all its jobs show. May be zero.
   std::string sample = {};  // Hashes of some of its jobs' names, separated by blanks.
   bool stopped = false;
+  // J19: the users who have a job whose name belongs to somebody else, by the hash of that name.
+  std::map<std::uint64_t, std::string> conflicts = {};
 };
+
+// The path of a user's crontab contains this text.
+inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 
 // J15: the scheduler whose heartbeat stands for all that have a job's schedule.
 struct JobSponsor {
@@ -106,8 +111,17 @@ struct JobSponsor {
   JobTime since{};  // That of the schedule.
   std::string origin = {};
   SchedulerBeat heartbeat = {};  // When it became the sponsor.
+  // J19: the user whose crontab has the job. Empty for a system file, and from earlier releases.
+  std::string recorded_user = {};
 
-  auto rank() const { return std::tie(number, heartbeat.id, heartbeat.loaded, since); }
+  // Returns the user who owns the job, or "" for a system file.
+  std::string User() const;
+  // Whether a job of `user` that is defined at `place` has the same owner.
+  bool HasOwner(const std::string& user, std::string_view place) const;
+
+  auto rank() const {
+    return std::tie(number, heartbeat.id, heartbeat.loaded, since, recorded_user);
+  }
 };
 
 // Scheduled times are whole seconds. A run for any other time was started by a timer or by hand.
@@ -136,7 +150,7 @@ class JobState {
   void Note(const JobSchedule& schedule, JobTime settled);
   void Note(const JobReset& reset);
   // Makes this scheduler the sponsor of the present schedule.
-  void Sponsor(const SchedulerBeat& heartbeat, std::string_view origin);
+  void Sponsor(const SchedulerBeat& heartbeat, std::string_view origin, std::string user = "");
   void List(JobTime loaded) { listed_ = std::max(listed_, loaded); }
   void Settle(JobTime time) { settled_ = std::max(settled_, time); }
 

@@ -107,6 +107,22 @@ std::optional<JobVacancy> Roster::VacancyOf(const JobState& state) const {
   return vacancy;
 }
 
+bool Roster::StillHasJob(const JobSponsor& sponsor) const {
+  const auto found = beats_.find(sponsor.heartbeat.id);
+  if (found == beats_.end()) return false;
+  return IsAlive(found->second) && found->second.loaded <= sponsor.heartbeat.loaded;
+}
+
+std::optional<JobRecord::Conflict> Roster::ConflictOf(std::string_view job) const {
+  const std::uint64_t hash = HashOfJob(job);
+  for (const auto& [id, beat] : beats_) {
+    const auto conflict = beat.conflicts.find(hash);
+    if (conflict == beat.conflicts.end() || !IsAlive(beat)) continue;
+    return JobRecord::Conflict{.user = conflict->second, .host = beat.scheduler.host};
+  }
+  return std::nullopt;
+}
+
 JobTime Roster::DroppedBy(const SchedulerBeat& sponsor, JobTime listed, const JobVacancy& vacancy,
                           bool any_host) const {
   JobTime load{};

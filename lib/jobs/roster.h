@@ -45,6 +45,10 @@ class Roster {
   std::vector<SchedulerRecord> Schedulers() const;
   // `state` must have been read after the roster.
   std::optional<JobVacancy> VacancyOf(const JobState& state) const;
+  // Whether the sponsor is alive, and has not loaded its jobs again.
+  bool StillHasJob(const JobSponsor& sponsor) const;
+  // J19: returns what a live scheduler reports about two owners of this name.
+  std::optional<JobRecord::Conflict> ConflictOf(std::string_view job) const;
 
  private:
   bool IsAlive(const SchedulerBeat& beat) const;

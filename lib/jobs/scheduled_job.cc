@@ -34,9 +34,10 @@ std::string ScheduleText(const std::string& times) {
 
 }  // namespace
 
-void ScheduledJob::Define(JobSpec spec, JobTime start) {
+void ScheduledJob::Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals) {
   if (spec_.name.empty()) added_by_reload_ = fleet_.self.loaded != JobTime();
   spec_ = std::move(spec);
+  rivals_ = std::move(rivals);
   start_ = start;
   work_.retry_at = {};
 }
@@ -59,6 +60,9 @@ ScheduledJob::Turn ScheduledJob::Decide(const JobNodes& nodes) {
   const JobTime agreed = std::min(now, nodes.Clock() + kJobClockSlack);
   start_ = std::min(start_, agreed);
   if (!arrived_ && !Arrive(now)) return {now + kRosterPoll};
+  ChooseOwnersSpec();
+  if (MustYield(nodes)) return Yield();
+  TakeName(agreed);
   if (std::exchange(stands_by_, false) && !IsInForce() && IsAbandoned(nodes)) {
     Notify("the schedulers of the stored schedule are gone, so this host replaces it", false);
     start_ = agreed;
@@ -96,6 +100,74 @@ bool ScheduledJob::Arrive(JobTime now) {
   return true;
 }
 
+// Whether the stored schedule is known to come from another user, or from another kind of file.
+bool ScheduledJob::HasOtherOwner() const {
+  const JobSponsor* const sponsor = state_.sponsor();
+  return sponsor != nullptr && !sponsor->HasOwner(spec_.user, spec_.origin);
+}
+
+// J19: among the crontabs of one folder, the owner keeps the name, also after a restart.
+void ScheduledJob::ChooseOwnersSpec() {
+  if (spec_.user.empty() || !HasOtherOwner()) return;
+  const auto owners = std::ranges::find(rivals_, state_.sponsor()->User(), &JobSpec::user);
+  if (owners != rivals_.end()) std::swap(spec_, *owners);
+}
+
+// J19: a user's crontab gets no name that a system file or another user may still have.
+bool ScheduledJob::MustYield(const JobNodes& nodes) {
+  if (spec_.user.empty()) return false;
+  const bool is_switched_off = state_.schedule().times.empty();
+  if (state_.sponsor() == nullptr) {
+    // Version 0.1.0 leaves no sign of the owner. An equal schedule most likely is this very job.
+    return !is_switched_off && !IsInForce() && !IsAbandoned(nodes);
+  }
+  if (!HasOtherOwner()) return false;
+  const JobVacancy vacancy = fleet_.roster.VacancyOf(state_).value_or(JobVacancy());
+  const bool is_dropped = vacancy.dropped && vacancy.certain;
+  return !is_dropped && !(is_switched_off && vacancy.abandoned);
+}
+
+// Leaves the record as it is. Even `listed` would hide that the owner has dropped the job (J17).
+ScheduledJob::Turn ScheduledJob::Yield() {
+  yields_ = true;
+  stands_by_ = true;
+  listed_ = fleet_.self.loaded;
+  reported_ = state_.settled();
+  closing_.reset();
+  const JobSponsor* const sponsor = state_.sponsor();
+  const bool has_origin = sponsor != nullptr && !sponsor->origin.empty();
+  Notify(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
+                      "belongs to ", has_origin ? sponsor->origin : "another scheduler's job",
+                      ". Give it its own # holdfast: name="),
+         false);
+  return {};
+}
+
+// J19: prepares for a change of the owner, if there is one. Register() and Attend() complete it.
+void ScheduledJob::TakeName(JobTime now) {
+  const bool has_yielded = std::exchange(yields_, false);
+  const JobSponsor* const sponsor = state_.sponsor();
+  if (spec_.user.empty()) {
+    if (!HasOtherOwner()) return;
+    if (sponsor->recorded_user.empty()) displaced_ = *sponsor;
+    Notify(absl::StrCat("the job displaces that of the same name at ", sponsor->origin), false);
+    return;
+  }
+  const bool is_freed = HasOtherOwner() || (has_yielded && sponsor == nullptr && !IsInForce());
+  if (!is_freed) return;
+  // The former owner's job is retired first, so that the user's job owes none of its times.
+  start_ = now;
+  const JobSchedule retired = {state_.schedule().number + 1, start_ - milliseconds(1)};
+  state_.Note(retired, state_.settled());
+}
+
+std::string ScheduledJob::ConflictingUser() const {
+  if (yields_) return spec_.user;
+  if (!rivals_.empty()) return rivals_.front().user;
+  if (displaced_ && fleet_.roster.StillHasJob(*displaced_)) return displaced_->User();
+  return "";
+}
+
 // J15, J17. Returns whether the record has changed.
 bool ScheduledJob::Attend(const JobNodes& nodes) {
   const JobTime loaded = fleet_.self.loaded;
@@ -105,12 +177,12 @@ bool ScheduledJob::Attend(const JobNodes& nodes) {
   }
   const JobSponsor* const sponsor = state_.sponsor();
   const bool succeeds =
-      IsInForce() && (sponsor == nullptr || sponsor->heartbeat.loaded < loaded ||
+      IsInForce() && (sponsor == nullptr || HasOtherOwner() || sponsor->heartbeat.loaded < loaded ||
                       (sponsor->heartbeat.id != fleet_.self.id && fleet_.roster.VacancyOf(state_)));
   if (succeeds) {
     SchedulerBeat self = fleet_.self;
     self.scheduler.seen = nodes.Clock();
-    state_.Sponsor(self, spec_.origin);
+    state_.Sponsor(self, spec_.origin, spec_.user);
   }
   const bool changed = succeeds || state_.listed() < loaded;
   state_.List(loaded);
@@ -170,8 +242,10 @@ ScheduledJob::Turn ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime
 ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
   const std::optional<JobGap> closed = std::exchange(closing_, std::nullopt);
   const JobSchedule stored = state_.schedule();
+  // J19: a system file displaces a user's crontab, whichever was loaded first.
+  const bool displaces = HasOtherOwner();
   // J7: the schedule that was deployed last is in force.
-  if (stored.number > 0 && stored.since >= start_) {
+  if (stored.number > 0 && stored.since >= start_ && !displaces) {
     stands_by_ = true;
     reported_ = state_.settled();
     Notify(absl::StrCat("standing by: another schedule was registered at ",
@@ -195,6 +269,12 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
     // Earlier releases leave no schedule. A run for a scheduled time shows that there was one.
     const JobTime last = std::max(state_.Decided(), nodes.MarkedUpTo());
     if (last != JobTime() && !IsClockReading(last)) settled = std::min(last, start_);
+  }
+  if (displaces) {
+    // An earlier release may have replaced this schedule. The times since then are still owed.
+    settled = std::max(settled, state_.settled());
+    // That release stands by only for a schedule that is newer than its own.
+    start_ = std::max(start_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
   state_.Note(JobSchedule{stored.number + 1, start_, spec_.delay, spec_.times}, settled);
@@ -284,7 +364,7 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
                                        kShortestAttempt, kLongestAttempt);
   const bool late = due < std::max(start_ - seconds(1), now - kCatchUpAfter);
   attempt_ = {id, now};
-  listener_.StartAttempt({id, spec_.name, work_.time, wait, late});
+  listener_.StartAttempt({id, spec_.name, work_.time, wait, late, spec_.user});
 }
 
 // J4: the wait for the lock may have taken long.

@@ -34,8 +34,8 @@ class ScheduledJob {
   ScheduledJob(JobHost& host, JobListener& listener, const JobFleet& fleet)
       : host_(host), listener_(listener), fleet_(fleet) {}
 
-  // `start` is when the scheduler got this definition (J6).
-  void Define(JobSpec spec, JobTime start);
+  // `start` is when the scheduler got this definition (J6). See SchedulerCore::Put for `rivals`.
+  void Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals);
   // The job was removed, and may be defined again.
   void Leave() {
     arrived_ = false;
@@ -43,6 +43,8 @@ class ScheduledJob {
   }
   const JobSpec& spec() const { return spec_; }
   bool stands_by() const { return stands_by_; }
+  // J19: returns a user who has a job of this name without owning the name, or "".
+  std::string ConflictingUser() const;
   // Whether the record on a quorum shows the scheduler's last load.
   bool is_listed() const { return listed_ == fleet_.self.loaded; }
 
@@ -80,6 +82,11 @@ class ScheduledJob {
   Turn DecideWithQuorum(const JobNodes& nodes, JobTime now);
   bool IsInForce() const;
   bool Arrive(JobTime now);
+  bool HasOtherOwner() const;
+  void ChooseOwnersSpec();
+  bool MustYield(const JobNodes& nodes);
+  Turn Yield();
+  void TakeName(JobTime now);
   bool Attend(const JobNodes& nodes);
   bool IsAbandoned(const JobNodes& nodes);
   Turn Register(const JobNodes& nodes);
@@ -97,6 +104,10 @@ class ScheduledJob {
   JobListener& listener_;
   const JobFleet& fleet_;
   JobSpec spec_;
+  // J19: one name, and several owners.
+  std::vector<JobSpec> rivals_;          // The jobs of other users that this scheduler has too.
+  std::optional<JobSponsor> displaced_;  // An earlier release, which reports no conflict itself.
+  bool yields_ = false;                  // `spec_` does not own the name.
   JobTime start_{};
   JobTime first_read_ = kJobNever;
   JobTime listed_{};

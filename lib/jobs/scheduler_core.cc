@@ -15,6 +15,9 @@ constexpr std::size_t kMostStarting = 32;
 constexpr milliseconds kLongestTick{10'000};
 constexpr milliseconds kDegradedTick{1'000};
 constexpr std::size_t kLongestFileName = 300;
+// All heartbeats share one key. Further conflicts are reported once these are resolved.
+constexpr std::size_t kMostReportedConflicts = 20;
+constexpr std::size_t kLongestUserName = 32;
 constexpr milliseconds kSaveAgainAfter{200};
 // On a lossy network, the quorum comes and goes with each sync.
 constexpr milliseconds kOutageNoticePause{10'000};
@@ -28,13 +31,13 @@ void SchedulerCore::Introduce(std::string id, SchedulerRecord self) {
   jobs_changed_ = true;
 }
 
-void SchedulerCore::Put(JobSpec spec, JobTime start) {
+void SchedulerCore::Put(JobSpec spec, JobTime start, std::vector<JobSpec> rivals) {
   Entry& entry = entries_.try_emplace(spec.name, Entry{{host_, listener_, fleet_}}).first->second;
   // The timers refer to the name.
   Schedule(entry, kJobNever);
   entry.removed = false;
   jobs_changed_ = true;
-  entry.tracker.Define(std::move(spec), start);
+  entry.tracker.Define(std::move(spec), start, std::move(rivals));
   SyncSoon(entry);
 }
 
@@ -142,6 +145,9 @@ void SchedulerCore::SendHeartbeat() {
   own.loaded = published_;
   for (const auto& [name, entry] : entries_) {
     own.scheduler.standing_by += entry.tracker.stands_by() ? 1 : 0;
+    const std::string user = entry.tracker.ConflictingUser();
+    if (entry.removed || user.empty() || own.conflicts.size() == kMostReportedConflicts) continue;
+    own.conflicts[HashOfJob(name)] = Printable(user, kLongestUserName);
   }
   beating_ = true;
   ++syncing_;
@@ -192,7 +198,10 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   if (std::exchange(entry.outdated, false)) return SyncSoon(entry);
   if (EraseIfDone(entry) || entry.removed) return;
   if (stopped_) return;
+  const std::string conflicting_user = entry.tracker.ConflictingUser();
   ScheduledJob::Turn turn = entry.tracker.Decide(result.nodes);
+  // J19: the heartbeat reports conflicts to the health check.
+  if (entry.tracker.ConflictingUser() != conflicting_user) beat_at_ = {};
   if (turn.wants_attempt && HasSlot()) {
     attempts_[++last_attempt_] = {&entry};
     ++entry.attempts;

@@ -37,7 +37,9 @@ class SchedulerCore {
   void SetIncomplete(bool incomplete) { incomplete_ = incomplete; }
 
   // Adds a job, or replaces its definition. Runs in progress continue, also after Remove().
-  void Put(JobSpec spec, JobTime start);
+  // `rivals` are jobs of the same name in the crontabs of other users. If the name belongs to one
+  // of these users, that job takes the place of `spec`, unless `spec` is from a system file (J19).
+  void Put(JobSpec spec, JobTime start, std::vector<JobSpec> rivals = {});
   void Remove(const std::string& name);
   // Starts nothing more. The ends of the runs in progress are still recorded.
   void Stop() { stopped_ = true; }

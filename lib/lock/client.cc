@@ -123,8 +123,10 @@ void Client::Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint
       [call_id](core::Engine& engine, core::TimePoint now) { engine.Cancel(call_id, now); });
 }
 
-void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& options,
+void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& given,
                           detail::Completion<absl::StatusOr<Lock>> done) const {
+  AcquireOptions options = given;
+  options.ttl = detail::TtlWithin(given.ttl, given.max_hold);
   absl::Status status = core::CheckNames(names.list());
   if (status.ok()) {
     const ClientOptions& client = handle_->state().options();

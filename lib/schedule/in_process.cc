@@ -276,9 +276,9 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   void Update(const std::string& job) {
     if (!scheduler_) return;
     const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
-    entry
-        ? scheduler_->Put(job, entry->times, entry->options, entry->added, jobs().options().source)
-        : scheduler_->Remove(job);
+    entry ? scheduler_->Put(SpecOf(job, entry->times, entry->options, jobs().options().source),
+                            entry->added)
+          : scheduler_->Remove(job);
   }
 
   void StartAttempt(const core::JobAttempt& attempt) override {

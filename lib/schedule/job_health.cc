@@ -130,6 +130,16 @@ std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job, std::chrono::mi
                                  ". End it, and give the job a timeout or a longer interval")};
 }
 
+std::optional<JobProblem> ProblemOfOwners(const JobRecord& job) {
+  if (!job.conflict) return std::nullopt;
+  return JobProblem{
+      ProblemKind::kConflict, job.name,
+      absl::StrCat("the crontab of ", job.conflict->user, " has a job of this name, which belongs ",
+                   "to a system file or another user (reported by ", job.conflict->host,
+                   "). Give that job its own name. If the owner's job is gone, retire it (holdfast "
+                   "jobs retire)")};
+}
+
 std::optional<JobProblem> ProblemOfAbsence(const JobRecord& job, const JobCheckOptions& options) {
   if (!job.schedule && options.scheduled.contains(job.name)) {
     return JobProblem{ProblemKind::kUnregistered, job.name,
@@ -198,7 +208,7 @@ bool IsRetiredJob(const JobRecord& job) {
 const char* JobProblemName(JobProblem::Kind kind) {
   constexpr std::array kNames = {"failed",  "missed",     "unknown",      "overdue",
                                  "blocked", "unreadable", "unregistered", "not_found",
-                                 "no_jobs", "unattended", "stuck"};
+                                 "no_jobs", "unattended", "stuck",        "conflict"};
   return kNames.at(static_cast<std::size_t>(kind));
 }
 
@@ -208,6 +218,7 @@ std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& op
     if (problem) problems.push_back(*std::move(problem));
   };
   add(ProblemOfAbsence(job, options));
+  add(ProblemOfOwners(job));
   if (IsRetiredJob(job)) return problems;
   add(ProblemOfOutcome(job));
   add(ProblemOfSchedule(job, options.overdue_after));

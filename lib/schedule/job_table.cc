@@ -19,8 +19,9 @@ absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
   status.Update(core::CheckRange("spread", options.spread, kNone, kDay));
   status.Update(core::CheckRange("retry_delay", options.retry_delay, kNone, kDay));
   status.Update(core::CheckNumber("retries", options.retries, 0, kMostJobRetries));
-  status.Update(core::CheckAcquire(
-      {.ttl = options.ttl, .auto_extend = true, .max_hold = options.max_run}, kDay));
+  const std::chrono::milliseconds ttl = TtlWithin(options.ttl, options.max_run);
+  status.Update(
+      core::CheckAcquire({.ttl = ttl, .auto_extend = true, .max_hold = options.max_run}, kDay));
   return status;
 }
 

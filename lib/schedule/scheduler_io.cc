@@ -26,6 +26,18 @@ core::JobTime UnixNow() {
   return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
 }
 
+core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
+                     const JobOptions& options, const std::string& origin) {
+  return {.name = name,
+          .times = times ? admin::StoredTimes(*times) : "",
+          .after = times ? admin::NextTimeOf(*times) : nullptr,
+          .delay = DelayOf(name, options.spread),
+          .overlap = options.overlap,
+          .missed = options.missed,
+          .unknown = options.unknown,
+          .origin = origin};
+}
+
 SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
                          core::JobListener& listener, std::size_t max_running)
     : strand_(strand), scheduler_(*this, listener, {.max_running = max_running}), timer_(strand) {
@@ -52,12 +64,8 @@ void SchedulerIo::Introduce(const std::string& file) {
   Wake();
 }
 
-void SchedulerIo::Put(const std::string& name, const std::optional<CronTimes>& times,
-                      const JobOptions& options, core::JobTime start, const std::string& origin) {
-  scheduler_.Put(
-      {name, times ? admin::StoredTimes(*times) : "", times ? admin::NextTimeOf(*times) : nullptr,
-       DelayOf(name, options.spread), options.overlap, options.missed, options.unknown, origin},
-      start);
+void SchedulerIo::Put(core::JobSpec spec, core::JobTime start, std::vector<core::JobSpec> rivals) {
+  scheduler_.Put(std::move(spec), start, std::move(rivals));
   Wake();
 }
 

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "holdfast/client.h"
 #include "holdfast/cron.h"
@@ -28,6 +29,10 @@ std::chrono::seconds DelayOf(std::string_view job, std::chrono::seconds spread);
 
 core::JobTime UnixNow();
 
+// Without `times`, the job is disabled.
+core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
+                     const JobOptions& options, const std::string& origin);
+
 // For `strand` only, on which the listener is called, too. The client may run on the same
 // loop or on another. Before the destruction, call Stop(), and run the loop until idle().
 class SchedulerIo final : private core::JobHost {
@@ -41,9 +46,8 @@ class SchedulerIo final : private core::JobHost {
 
   void Introduce(const std::string& file);
   void SetIncomplete(bool incomplete) { scheduler_.SetIncomplete(incomplete); }
-  // Without `times`, the job is disabled. The scheduler describes all these functions.
-  void Put(const std::string& name, const std::optional<CronTimes>& times,
-           const JobOptions& options, core::JobTime start, const std::string& origin);
+  // The scheduler describes all these functions.
+  void Put(core::JobSpec spec, core::JobTime start, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
   // `on_idle` is called once, when idle() has become true. It may destroy the scheduler.
   void Stop(std::function<void()> on_idle = nullptr);

@@ -162,6 +162,13 @@ TEST_F(CInterfaceTest, CancelledWaitEndsAndLeavesNoLock) {
   EXPECT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}}), Is(HOLDFAST_OK));
 }
 
+TEST_F(CInterfaceTest, MaxHoldLowersOnlyATtlThatIsNotSet) {
+  EXPECT_THAT(Acquire({"a"}, {{&O::ttl_ms, 10'000}, {&O::max_hold_ms, 5'000}}),
+              Says(HOLDFAST_INVALID_ARGUMENT, "max_hold"));
+  ASSERT_THAT(Acquire({"a"}, {{&O::wait_ms, 20'000}, {&O::max_hold_ms, 5'000}}), Is(HOLDFAST_OK));
+  EXPECT_LE(holdfast_valid_ms(client_, lock_), 5'000);
+}
+
 TEST_F(CInterfaceTest, RenewsUntilMaxHoldAndReportsOnlyTheLostReader) {
   ASSERT_THAT(Start("a", 1, {{&O::shared, 1}}), Is(HOLDFAST_OK));
   const holdfast_lock other = lock_;

@@ -58,7 +58,7 @@ TEST_F(DeployTest, AReloadChangesTheJobsAndLeavesARunningOneAlone) {
 
 TEST_F(DeployTest, JobsShowsTheSchedulerAndARestartRetiresWhatItDrops) {
   Process& host = Schedule(kAwaitGo);
-  ASSERT_TRUE(Logs(host, "started (command: /bin/sh "));
+  ASSERT_TRUE(Logs(host, "started (command: sh at "));
   ASSERT_TRUE(Eventually([&] { return Count(Run({"jobs"}).out, " skipped") > 0; }));
   EXPECT_THAT(Run({"jobs"}).out,
               ContainsRegex("s ago .* running for .*@every 1s +UTC .*/jobs.yaml:1\n.* active"));

@@ -150,6 +150,7 @@ TEST_F(JobSettingsTest, MaxHoldCountsOverAllTriesAndIsNoLoss) {
   EXPECT_EQ(FirstResult(), "max hold");
   EXPECT_THAT(RunLine("false", "maxHold: 1m, retries: 1, retryDelay: 2m").err,
               HasSubstr("is not retried, because maxHold leaves no time"));
+  EXPECT_EQ(RunLine("true", "maxHold: 5s").exit_status, 0);
 }
 
 TEST_F(JobSettingsTest, ADisabledJobDoesNotRun) {

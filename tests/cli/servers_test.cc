@@ -65,6 +65,31 @@ TEST(ManagedServices, UnverifiableCertificateNeedsTheUnsafeSetting) {
   EXPECT_EQ(RunAlone({"doctor", "--nodes", node.tls_url()}, {variable}).exit_status, 0);
 }
 
+TEST(ManagedServices, WaitsOfAChosenLengthOutlastAPlaceholderCertificate) {
+  const TempDir dir;
+  RedisServer node(WithCertificateFor("placeholder.example", dir));
+  const CertificateAuthority authority;
+  const CertificateFiles real = WriteTo(dir, "real", authority.Issue({.ips = {"127.0.0.1"}}));
+  const Words env = {absl::StrCat("HOLDFAST_NODES=", node.tls_url(),
+                                  "?ssl_ca_certs=", authority.WriteTo(dir, "real-ca.pem"))};
+  EXPECT_EQ(RunAlone({"run", "--once-per", "1d", "a", "--", "true"}, env).exit_status, 69);
+  EXPECT_EQ(RunAlone({"wait", "a"}, env).exit_status, 69);
+  std::vector<std::unique_ptr<Process>> waiters;
+  for (const std::string words : {"run -w 1h a -- true", "run -w 1h --once-per 2s b -- true",
+                                  "acquire -w 1h c", "wait -w 1h d", "init -w 1h"}) {
+    const Words shell = {"sh", "-c", "exec \"$0\" " + words + " 2>&1", HOLDFAST_PROGRAM};
+    waiters.push_back(std::make_unique<Process>(shell, env));
+  }
+  for (const auto& waiter : waiters) ASSERT_TRUE(waiter->WaitForOutput("waiting")) << waiter->out();
+  ASSERT_EQ(
+      node.Command({"CONFIG", "SET", "tls-cert-file", real.certificate, "tls-key-file", real.key}),
+      "OK");
+  for (const auto& waiter : waiters) {
+    const Finished end = waiter->Wait();
+    EXPECT_EQ(end.exit_status, 0) << end;
+  }
+}
+
 // As on Azure Managed Redis.
 TEST(ManagedServices, ClusterThatAnnouncesAddressesHasTheCertificateOfItsSeed) {
   const TempDir dir;

@@ -72,7 +72,7 @@ TEST(ConfigErrorsTest, EachKindOfValueIsChecked) {
       {"nodes: [[redis://a]]", "must be a map of keys and values"},
       {"tls: true", "tls: must be a map of keys and values"},
       {"lock: {maxHold: 1m}", "maxHold: bounds automatic extension"},
-      {"lock: {autoExtend: true, maxHold: 1s}", "maxHold: shorter than the ttl"},
+      {"lock: {autoExtend: true, ttl: 10s, maxHold: 1s}", "maxHold: shorter than the ttl"},
       {"atomize: {channel: ''}", "channel: the lock's name is empty"},
       {"cache: {url: 'redis://a', reconnect: never}", "reconnect: must be a duration"},
   };

@@ -96,6 +96,11 @@ atomize: {channel: orders, ttl: 2s, wait: 500, maxHold: 10s, retryDelay: 20, ret
   EXPECT_EQ(config.atomize.retry_jitter, 10ms);
 }
 
+TEST(ConfigOwnTest, MaxHoldLowersATtlThatIsNotSet) {
+  EXPECT_EQ(MustParse("lock: {autoExtend: true, maxHold: 3s}").lock.ttl, 3s);
+  EXPECT_EQ(MustParse("atomize: {maxHold: 3s}").atomize.ttl, 3s);
+}
+
 TEST(ConfigOwnTest, QueuesAndGivingWayCanBeTurnedOff) {
   const AcquireOptions polls = MustParse("lock: {fair: false}\n").lock;
   EXPECT_FALSE(polls.fair);

@@ -22,6 +22,9 @@ async function realServers(t) {
 }
 
 const BEHAVIOURS = {
+  async 'maxHold lowers the default ttl'(one) {
+    await one.using('a', { maxHold: 5000, wait }, (lock) => assert.ok(lock.validFor <= 5000));
+  },
   async 'holders exclude each other, and fencing tokens rise'(one, other) {
     await one.ready();
     const lock = await one.tryAcquire(['a', 'b'], { signal: undefined });

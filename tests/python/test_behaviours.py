@@ -37,6 +37,11 @@ def locks(servers):
         yield client
 
 
+def test_max_hold_lowers_the_default_ttl(locks):
+    with locks.lock("a", max_hold=5, wait=30) as lock:
+        assert lock.remaining <= 5
+
+
 def test_acquire_and_release_on_one_object(locks, servers):
     request, other = locks.lock(["a", "b"]), servers.client().lock("a", wait=0.5)
     first = request.acquire()

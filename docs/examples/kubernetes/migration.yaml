@@ -2,6 +2,7 @@
 # Every pod runs ./migrate, so it must skip applied migrations. It may take longer than the TTL.
 #
 # - If it fails, or the wait ends (status 75), Kubernetes restarts the init container.
+# - A stopping pod forwards SIGTERM to ./migrate alone, and keeps the lock until its children have exited too.
 # - If the host crashes, the next pod migrates within 30 s.
 # - Without a majority of the Redis servers, new pods cannot start, and a running migration is stopped.
 #   Use transactions: stopping ./migrate does not always cancel a statement that the database is executing.
@@ -20,7 +21,7 @@ spec:
       initContainers:
         - name: migrate
           image: registry.example.com/shop:1.0
-          command: [holdfast, run, --wait, 15m, --ttl, 30s, "shop:migrate", --, ./migrate]
+          command: [holdfast, run, --wait, 15m, --ttl, 30s, --signal-command-only, "shop:migrate", --, ./migrate]
           envFrom:
             - secretRef: {name: holdfast}
       containers:

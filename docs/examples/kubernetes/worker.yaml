@@ -3,7 +3,8 @@
 # Do not probe the worker: a liveness probe would restart the standby, and a readiness probe would block rollouts.
 # If late writes would do harm, check HOLDFAST_FENCE (docs/guarantees.md#fencing-tokens).
 #
-# - A stopping pod forwards SIGTERM, and keeps the lock until the worker exits or Kubernetes kills it after 60 s.
+# - A stopping pod forwards SIGTERM to the worker alone, so that its children can finish their tasks. It keeps the lock
+#   until all of them have exited, or Kubernetes kills them after 60 s.
 # - The standby takes over immediately if the worker crashes, and within 30 s if its host does.
 # - A pod that loses a majority of the Redis servers stops its worker (SIGKILL after 5 s), and becomes a standby.
 apiVersion: apps/v1
@@ -22,6 +23,6 @@ spec:
       containers:
         - name: worker
           image: registry.example.com/shop:1.0
-          command: [holdfast, elect, --ttl, 30s, --grace, 5s, "shop:worker", --, ./worker]
+          command: [holdfast, elect, --ttl, 30s, --grace, 5s, --signal-command-only, "shop:worker", --, ./worker]
           envFrom:
             - secretRef: {name: holdfast}

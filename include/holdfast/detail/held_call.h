@@ -105,7 +105,7 @@ struct Decoration {
 
 template <class Limits>
 AcquireOptions ToAcquire(const Limits& limits) {
-  return {.ttl = limits.ttl,
+  return {.ttl = TtlWithin(limits.ttl, limits.max_hold, Limits{}.ttl),
           .wait = limits.wait,
           .retry_delay = limits.retry_delay,
           .retry_jitter = limits.retry_jitter,

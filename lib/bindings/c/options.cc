@@ -80,10 +80,17 @@ absl::StatusOr<Firing> FiringOf(const holdfast_options& given) {
       .waits_for_quarantine = unknown == Unknown::kRun && given.wait_ms == HOLDFAST_DEFAULT};
 }
 
+// Whether the configuration has left the ttl as it is without the key `ttl`.
+bool HasDefaultTtl(const AcquireOptions& configured, milliseconds max_ttl) {
+  const milliseconds usual = std::min(AcquireOptions().ttl, max_ttl);
+  return configured.ttl == detail::DefaultTtlWithin(usual, configured.max_hold);
+}
+
 }  // namespace
 
 absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
-                                                const AcquireOptions& configured) {
+                                                const AcquireOptions& configured,
+                                                milliseconds max_ttl) {
   ASSIGN_OR_RETURN(const holdfast_options complete, InThisVersion(given));
   given = &complete;
   Fields fields;
@@ -91,6 +98,7 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
   if (given->once_at_ms != HOLDFAST_DEFAULT || given->once_per_ms != HOLDFAST_DEFAULT) {
     ASSIGN_OR_RETURN(options.firing, FiringOf(*given));
     options.wait = RunOnceOptions{}.wait;
+    options.ends_at_refused_certificate = given->wait_ms == HOLDFAST_DEFAULT;
   } else if (given->overlap != HOLDFAST_DEFAULT) {
     return absl::InvalidArgumentError("overlap is for jobs: set once_at_ms or once_per_ms, too");
   } else if (given->unknown > HOLDFAST_UNKNOWN_SKIP) {  // A shorter initializer list leaves 0.
@@ -109,6 +117,12 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
   options.max_hold = options.auto_extend ? std::max(options.max_hold, options.ttl) : milliseconds();
   fields.Read("max_hold_ms", given->max_hold_ms, options.max_hold);
   if (!fields.status.ok()) return fields.status;
+  if (given->max_hold_ms == HOLDFAST_DEFAULT) return options;
+  if (given->ttl_ms == HOLDFAST_DEFAULT && HasDefaultTtl(configured, max_ttl)) {
+    options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
+  }
+  // The client would take a ttl that was set to 10 s for the default, and lower it.
+  RETURN_IF_ERROR(core::CheckMaxHold(options));
   return options;
 }
 

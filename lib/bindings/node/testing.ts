@@ -100,8 +100,9 @@ export class FakeServers {
   };
 
   #acquire(names: string[], fields: Float64Array, tell: Tell, token?: string) {
-    const [ttl = Math.min(10_000, this.maxTtl), wait, autoExtend = 1, maxHold = 3_600_000, , shared,
+    const [givenTtl, wait, autoExtend = 1, maxHold = 3_600_000, , shared,
       permits, at, per, overlap = SKIP] = Array.from(fields, (n) => (n < 0 ? undefined : n));
+    const ttl = givenTtl ?? Math.min(10_000, this.maxTtl, Math.max(maxHold || Infinity, 10));
     demand(names.length > 0 && names.length <= 16 && !names.includes(''), 'give 1 to 16 names');
     this.#checkTtl(ttl);
     const capacity = shared || overlap === ALLOW ? Infinity : permits ?? 1;

@@ -79,6 +79,8 @@ void VisitFields(Order& order, Options& options, Visitor& visit) {
   visit("on_lost", order.settings.on_lost);
   visit("grace", order.settings.grace);
   visit("on_failure", order.settings.on_failure);
+  visit("signal_command_only", order.settings.signal_command_only);
+  visit("origin", order.origin);
   visit("retries", order.retries);
   visit("retry_delay", order.retry_delay);
   visit("channel", order.channel);

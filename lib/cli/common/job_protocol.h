@@ -27,11 +27,13 @@ struct JobSettings {
   std::string on_lost = {};              // As `run --on-lost`. Empty: the default.
   std::optional<std::chrono::milliseconds> grace = {};  // As `run --grace`.
   std::vector<std::string> on_failure = {};             // A command, or nothing.
+  bool signal_command_only = false;                     // As `run --signal-command-only`.
 };
 
 // What `holdfast schedule` and `holdfast jobs run` pass to the `holdfast run` that they start.
 struct JobOrder {
   JobSettings settings = {};
+  std::string origin = {};  // The job's file and line.
   int retries = 0;
   std::chrono::milliseconds retry_delay{0};
   int channel = -1;  // The socket to the scheduler. There is none for `jobs run`.

@@ -90,6 +90,31 @@ std::string WithStepsUpTo(int size, const std::string& field) {
   return absl::StrJoin(items, ",");
 }
 
+// Whether a word among the times is rather a program, or an assignment before one.
+bool IsLikeCommand(const std::string& word) {
+  if (absl::StrContains(word, '=')) return true;
+  if (word.find_first_of("0123456789*?@,-") == 0 || word == "L" || word == "H") return false;
+  return !CronTimes::Parse(absl::StrCat("0 0 ", word, " * *")).ok() &&
+         !CronTimes::Parse(absl::StrCat("0 0 * ", word, " *")).ok() &&
+         !CronTimes::Parse(absl::StrCat("0 0 * * ", word)).ok();
+}
+
+// The `error` quotes the times. If a field is missing, they include the start of the command, whose
+// arguments and variables may be secrets. So this returns the error of the text up to the program.
+absl::Status WithoutArgumentsIn(const std::string& times, const absl::Status& error) {
+  std::vector<std::string> words = absl::StrSplit(times, absl::ByAnyChar(" \t"), absl::SkipEmpty());
+  const auto program = std::ranges::find_if(words, IsLikeCommand);
+  if (program == words.end()) return error;
+  if (const std::size_t sign = program->find('='); sign != program->npos) {
+    *program = program->substr(0, sign) + "=...";
+  } else if (std::all_of(program + 1, words.end(), [](const auto& word) { return word == "*"; })) {
+    return error;
+  }
+  const absl::Status shorter =
+      CronTimes::Parse(absl::StrJoin(words.begin(), program + 1, " ")).status();
+  return shorter.ok() ? core::InvalidArgument("other text must not follow the schedule") : shorter;
+}
+
 }  // namespace
 
 std::string_view WithoutBlanks(std::string_view text) {
@@ -169,7 +194,7 @@ absl::StatusOr<JobTimes> ReadTimes(const std::string& text, const std::string& z
   const absl::StatusOr<CronTimes> strict = CronTimes::Parse(text, zone);
   if (strict.ok()) return JobTimes{*strict};
   std::vector<std::string> fields = absl::StrSplit(text, absl::ByAnyChar(" \t"), absl::SkipEmpty());
-  if (fields.size() != kTimeFields) return strict.status();
+  if (fields.size() != kTimeFields) return WithoutArgumentsIn(text, strict.status());
   // The servers store the rewritten text, which all releases can read.
   constexpr int kSizes[kTimeFields] = {60, 24, 31, 12, 7};
   for (int i = 0; i < kTimeFields; ++i) fields[i] = WithStepsUpTo(kSizes[i], fields[i]);
@@ -182,7 +207,9 @@ absl::StatusOr<JobTimes> ReadTimes(const std::string& text, const std::string& z
   // If the day of month and the other fields are valid apart, they only never coincide.
   const auto days = CronTimes::Parse(absl::StrCat("0 0 ", fields[2], " * *"), zone);
   fields[2] = "*";
-  if (!days.ok() || !CronTimes::Parse(absl::StrJoin(fields, " ")).ok()) return strict.status();
+  if (!days.ok() || !CronTimes::Parse(absl::StrJoin(fields, " ")).ok()) {
+    return WithoutArgumentsIn(text, strict.status());
+  }
   return JobTimes{*days, true, absl::StrCat("\"", text, "\" never comes, so the job is disabled")};
 }
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/status.h"
+#include "base/text.h"
 #include "cli/common/process.h"
 #include "config/tree.h"
 #include "net/system.h"
@@ -22,9 +23,10 @@ namespace {
 
 std::string StampOf(const std::string& path) {
   struct stat info {};
-  if (stat(path.c_str(), &info) != 0) return "";
+  struct stat link {};
+  if (stat(path.c_str(), &info) != 0 || lstat(path.c_str(), &link) != 0) return "";
   return absl::StrCat(info.st_ino, " ", info.st_size, " ", info.st_ctim.tv_sec, " ",
-                      info.st_ctim.tv_nsec);
+                      info.st_ctim.tv_nsec, " ", link.st_uid);
 }
 
 std::filesystem::path FullPath(const std::string& path) {
@@ -35,6 +37,34 @@ std::filesystem::path FullPath(const std::string& path) {
 std::filesystem::path TargetOf(const std::string& path) {
   std::error_code ignored;
   return std::filesystem::canonical(path, ignored);
+}
+
+// Whoever can write a folder can replace its files, unless the sticky bit protects them.
+bool OthersCanReplaceFilesIn(const std::filesystem::path& folder) {
+  struct stat info {};
+  if (stat(folder.c_str(), &info) != 0) return false;
+  const bool is_open = (info.st_mode & (S_IWGRP | S_IWOTH)) != 0 && (info.st_mode & S_ISVTX) == 0;
+  return is_open || info.st_uid != 0;
+}
+
+// Returns how a user other than root can change the file, and the remedy, or "".
+std::string HowOthersWrite(const std::string& path) {
+  if (const std::string link = LinkOfOtherUser(path); !link.empty()) {
+    return absl::StrCat("the link ", link, " belongs to another user; use chown -h root");
+  }
+  struct stat info {};
+  if (stat(path.c_str(), &info) != 0) return "";
+  // Kubernetes mounts a ConfigMap read-only, in a folder with the mode 777.
+  if (access(path.c_str(), W_OK) != 0 && errno == EROFS) return "";
+  if ((info.st_mode & (S_IWGRP | S_IWOTH)) != 0) return "run chmod go-w on it";
+  if (!SpoolUser(path).empty()) return "";  // Its jobs run as its owner.
+  if (info.st_uid != 0) return "it belongs to another user; chown it to root";
+  for (const std::filesystem::path& each : {FullPath(path), TargetOf(path)}) {
+    if (!OthersCanReplaceFilesIn(each.parent_path())) continue;
+    return absl::StrCat("move it out of ", each.parent_path().string(),
+                        ", or let only root write that folder");
+  }
+  return "";
 }
 
 std::string WithNames(const std::string& text, const std::map<int, std::string>& names) {
@@ -121,7 +151,7 @@ absl::StatusOr<FileStamps> StampsAt(const std::string& path) {
 
 std::string SpoolUser(const std::string& path) {
   for (const std::filesystem::path& each : {FullPath(path), TargetOf(path)}) {
-    if (!absl::StrContains(each.string(), "/spool/cron/")) continue;
+    if (!absl::StrContains(each.string(), core::ToAbsl(core::kSpoolFolder))) continue;
     // Root may install the crontab of any user. Others cannot choose one by the file's name.
     struct stat info {};
     if (stat(path.c_str(), &info) != 0 || info.st_uid == 0) return each.filename();
@@ -139,6 +169,26 @@ std::string WhyIgnored(const std::string& path) {
   const auto is_allowed = [](char c) { return absl::ascii_isalnum(c) || c == '_' || c == '-'; };
   return std::ranges::all_of(name, is_allowed) ? ""
                                                : "its name may have only letters, digits, _ and -";
+}
+
+std::string LinkOfOtherUser(const std::string& path) {
+  constexpr int kMostLinks = 40;  // Linux follows no more.
+  std::filesystem::path link = path;
+  for (int followed = 0; followed < kMostLinks; ++followed) {
+    struct stat info {};
+    if (lstat(link.c_str(), &info) != 0 || !S_ISLNK(info.st_mode)) break;
+    if (info.st_uid != 0 && info.st_uid != geteuid()) return link;
+    std::error_code ignored;
+    link = link.parent_path() / std::filesystem::read_symlink(link, ignored);
+  }
+  return "";
+}
+
+std::string WritersWarning(const std::string& path) {
+  if (geteuid() != 0 || IsFolder(path)) return "";
+  const std::string how = HowOthersWrite(path);
+  if (how.empty()) return "";
+  return absl::StrCat(path, ": others can write this file, and so run commands by it: ", how);
 }
 
 JobsFormat CrontabFormatAt(const std::string& path, bool in_folder) {

@@ -23,6 +23,13 @@ std::string SpoolUser(const std::string& path);
 // Returns why cron does not read this file of a folder, or "".
 std::string WhyIgnored(const std::string& path);
 
+// Returns a symbolic link of another user that `path` is or leads to, or "".
+std::string LinkOfOtherUser(const std::string& path);
+
+// Returns a warning if this process is root, and another user can change what it reads from this
+// file. Otherwise, and for a folder, the result is "".
+std::string WritersWarning(const std::string& path);
+
 // Returns the format in which cron reads a crontab at this path, or kAuto.
 JobsFormat CrontabFormatAt(const std::string& path, bool in_folder);
 

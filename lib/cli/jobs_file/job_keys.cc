@@ -225,6 +225,15 @@ void ReportKey(const ConfigValue& map, const char* key, const std::string& why,
   reader.Report(own != nullptr ? *own : map, own != nullptr ? why : absl::StrCat(key, ": ", why));
 }
 
+// Returns the TTL that the job's lock gets, unless the configuration sets one.
+milliseconds TtlOfJob(const ConfigValue& map, const JobOptions& options) {
+  if (options.ttl.count() > 0) return options.ttl;
+  // A small number without a unit is most likely meant as seconds, and must stay an error.
+  const ConfigValue* const max_hold = map.Find("maxHold");
+  if (max_hold != nullptr && config::WholeNumber(*max_hold)) return AcquireOptions().ttl;
+  return detail::DefaultTtlWithin(AcquireOptions().ttl, options.max_run);
+}
+
 void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& reader) {
   if (const absl::Status name = core::CheckName(map.key); !name.ok()) {
     reader.Report(map, config::MessageOf(name));
@@ -236,7 +245,7 @@ void CheckJobEntry(const ConfigValue& map, const JobEntry& entry, ConfigReader& 
     reader.Report(map, "needs its times, either cron: \"30 2 * * *\" or every: 10m");
   }
   if (entry.shell.empty()) ReportKey(map, "shell", "must be a program, such as /bin/bash", reader);
-  const milliseconds ttl = entry.options.ttl.count() > 0 ? entry.options.ttl : AcquireOptions().ttl;
+  const milliseconds ttl = TtlOfJob(map, entry.options);
   if (entry.options.max_run.count() > 0 && entry.options.max_run < ttl) {
     ReportKey(map, "maxHold", "must be at least the ttl, " + core::FormatDuration(ttl), reader);
   }
@@ -340,6 +349,7 @@ config::Table SettingKeys(JobEntry& entry, milliseconds max_ttl, BareNumbers bar
       {"onLost", ToChoice<std::string>(settings.on_lost,
                                        {{"term", "term"}, {"kill", "kill"}, {"ignore", "ignore"}})},
       {"grace", ToDuration(settings.grace, {zero, kOneDay})},
+      {"signalCommandOnly", &settings.signal_command_only},
       {"enabled", &entry.enabled},
       {"onFailure", ToCommand(entry.on_failure)},
   };

@@ -154,6 +154,7 @@ void PlaceJobs(const std::string& path, std::vector<Job>& jobs, ConfigReader& re
   const std::string owner = SpoolUser(path);
   for (Job& job : jobs) {
     job.file = path;
+    job.spool_user = owner;
     if (job.settings.user.empty()) job.settings.user = owner;
     if (owner.empty() || owner == "root" || job.settings.user == owner) continue;
     reader.Report(
@@ -197,38 +198,42 @@ absl::Status CheckWriters(const std::string& path) {
   return config::ConfigError(path, "the file belongs to another user; chown it to root");
 }
 
-absl::Status NameIsTaken(const Job& job, const Job& owner) {
-  return config::ConfigError(
-      job.file,
-      absl::StrCat(job.has_generated_name ? "the command" : "name:", " is given twice (also in ",
-                   owner.file, ":", owner.line,
-                   "), so this job does not run; give it its own # holdfast: name="),
-      job.line);
+absl::Status NameIsTaken(const Job& job, const Job& owner, const char* effect) {
+  return config::ConfigError(job.file,
+                             absl::StrCat(job.has_generated_name ? "the command" : "name:",
+                                          " is given twice (also in ", owner.file, ":", owner.line,
+                                          "), so ", effect, "; give it its own # holdfast: name="),
+                             job.line);
 }
 
 // A name must not depend on other files, so a collision is an error. The name stays with the file
 // that had it, or else goes to the first. The other file keeps its previous jobs, if it had any.
+// The jobs of different users all stay, because only the servers know who owns a name (J19).
 void RefuseTakenNames(JobsFile& folder, const std::vector<Job>& previous) {
+  using UserAndName = std::pair<std::string, std::string>;
+  const auto key_of = [](const Job& job) { return UserAndName(job.spool_user, job.name); };
   std::map<std::string, std::set<std::string>> had;  // The previous names, by file.
   for (const Job& job : previous) had[job.file].insert(job.name);
-  std::map<std::string, const Job*> owners;
+  std::map<UserAndName, const Job*> owners;
   for (const Job& job : folder.jobs) {
-    if (!owners.contains(job.name) || had[job.file].contains(job.name)) owners[job.name] = &job;
+    const Job*& owner = owners[key_of(job)];
+    if (owner == nullptr || had[job.file].contains(job.name)) owner = &job;
   }
   for (const Job& job : folder.jobs) {
-    const Job& owner = *owners[job.name];
-    if (&owner != &job) folder.errors[job.file].Update(NameIsTaken(job, owner));
+    const Job& owner = *owners[key_of(job)];
+    if (&owner == &job) continue;
+    folder.errors[job.file].Update(NameIsTaken(job, owner, "this job does not run"));
   }
   std::vector<Job> jobs;
-  std::set<std::string> names;
+  std::set<UserAndName> names;
   for (const Job& job : folder.jobs) {
     const bool keeps_previous = folder.errors.contains(job.file) && !had[job.file].empty();
-    if (keeps_previous || owners[job.name] != &job) continue;
-    names.insert(job.name);
+    if (keeps_previous || owners[key_of(job)] != &job) continue;
+    names.insert(key_of(job));
     jobs.push_back(job);
   }
   for (const Job& job : previous) {
-    if (folder.errors.contains(job.file) && !names.contains(job.name)) jobs.push_back(job);
+    if (folder.errors.contains(job.file) && !names.contains(key_of(job))) jobs.push_back(job);
   }
   folder.jobs = std::move(jobs);
 }
@@ -238,6 +243,12 @@ absl::StatusOr<JobsFile> ReadJobsFolder(const FileStamps& files, JobsFormat form
   JobsFile folder;
   for (const auto& entry : files) {
     const std::string& path = entry.first;
+    if (const std::string link = LinkOfOtherUser(path); !link.empty()) {
+      folder.warnings.push_back(absl::StrCat(
+          path, ": ignored, because ", link == path ? "this link" : "the link " + link,
+          " belongs to another user, who can point it at any file; use chown -h root"));
+      continue;
+    }
     if (const std::string why = WhyIgnored(path); !why.empty()) {
       folder.warnings.push_back(absl::StrCat(path, ": ignored, as by cron: ", why));
       continue;
@@ -262,6 +273,20 @@ absl::StatusOr<JobsFile> ReadJobsFolder(const FileStamps& files, JobsFormat form
 }
 
 }  // namespace
+
+absl::Status CheckOneOwner(const std::vector<Job>& jobs, const std::string& name) {
+  std::map<std::string_view, const Job*> by_name;
+  for (const Job& job : jobs) {
+    if (!name.empty() && job.name != name) continue;
+    const auto [first, is_new] = by_name.emplace(job.name, &job);
+    if (!is_new) return NameIsTaken(job, *first->second, "only one of these jobs runs");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FirstError(const JobsFile& file) {
+  return file.errors.empty() ? CheckOneOwner(file.jobs) : file.errors.begin()->second;
+}
 
 void AddJobsFormat(CLI::App& app, JobsFormat& format) {
   const auto choose = [&format](const std::string& word) {

@@ -27,14 +27,16 @@ struct Job {
   std::string file = {};
   int line = 0;
   bool has_generated_name = false;
+  std::string spool_user = {};  // The user whose crontab has the job. Empty for a system file.
 };
 
 // By path: a text that changes whenever the file does.
 using FileStamps = std::map<std::string, std::string>;
 
 struct JobsFile {
-  std::string zone = "UTC";                         // The default of the jobs.
-  std::vector<Job> jobs = {};                       // In the order of the file.
+  std::string zone = "UTC";  // The default of the jobs.
+  // In the order of the file. Jobs with different `spool_user` may have the same name.
+  std::vector<Job> jobs = {};
   std::vector<std::string> warnings = {};           // Each begins with the file and the line.
   std::map<std::string, absl::Status> errors = {};  // By path: a folder's files that are unusable.
   FileStamps stamps = {};                           // From before the reading.
@@ -52,6 +54,12 @@ inline constexpr char kUsualJobsFile[] = "/etc/holdfast-jobs.yaml";
 absl::StatusOr<JobsFile> ReadJobs(const std::string& path, JobsFormat format,
                                   std::chrono::milliseconds max_ttl,
                                   const std::vector<Job>& previous = {});
+
+// Returns an error if the files of two owners have a job called `name`, or any name in common.
+absl::Status CheckOneOwner(const std::vector<Job>& jobs, const std::string& name = "");
+
+// Returns the first error of a folder that a scheduler loads nevertheless, or OK.
+absl::Status FirstError(const JobsFile& file);
 
 // Adds --format.
 void AddJobsFormat(CLI::App& app, JobsFormat& format);

@@ -116,9 +116,10 @@ class FreeWait {
     context_.RunUntil([&] { return *found || signal_ != 0 || *over_; });
     Failure failure = {.kind = Failure::Kind::kMisconfigured,
                        .summary = "this client can never read the lock"};
+    const bool awaits_certificate = has_read_ || command_.wait < kWaitForever;
     for (const NodeStatus& node : found->value_or(std::vector<NodeStatus>())) {
       const bool may_pass = patient && node.cause == NodeCause::kReplica;
-      const bool untrusted = !has_read_ && detail::IsAboutCertificate(node.cause);
+      const bool untrusted = !awaits_certificate && detail::IsAboutCertificate(node.cause);
       if (untrusted) failure.kind = Failure::Kind::kNoQuorum;
       const bool barred =
           untrusted || node.vote == Vote::kDenied || (node.vote == Vote::kRefused && !may_pass);

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -56,7 +57,18 @@ void DieWith(pid_t parent) {
   if (getppid() != parent) _exit(kExitSystem);  // The parent died before prctl().
 }
 
+// With root's terminal as its controlling one, another user could type into root's shell. setsid()
+// is not possible here, because the command leads its process group.
+void LeaveTerminal() {
+  const net::UniqueFd terminal(open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+  // Without /dev, a standard stream still leads to the terminal.
+  for (const int fd : {terminal.get(), STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (isatty(fd) != 0) ioctl(fd, TIOCNOTTY);
+  }
+}
+
 bool BecomeUser(const Identity& identity) {
+  LeaveTerminal();
   close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);  // Inherited files are not for others.
   return setgroups(identity.groups.size(), identity.groups.data()) == 0 &&
          setgid(identity.group) == 0 && setuid(identity.user) == 0;
@@ -132,15 +144,21 @@ absl::Status CheckProgram(const ChildPlan& plan, const std::string& program) {
   return CannotExecute(program, error, cause);
 }
 
+std::string WithoutArguments(const std::string& program) {
+  const std::size_t end = program.find_first_of("= \t\n");
+  if (end == program.npos || access(program.c_str(), F_OK) == 0) return program;
+  return program.substr(0, end) + (program[end] == '=' ? "=..." : " ...");
+}
+
 absl::Status CannotExecute(const std::string& program, int error, std::string cause) {
   if (cause.empty()) {
     // A whole command line in one word, as sh -c takes it.
-    const bool for_shell = error == ENOENT && program.find(' ') != program.npos;
+    const bool for_shell = error == ENOENT && program.find_first_of(" =") != program.npos;
     cause = absl::StrCat(ErrnoText(error), for_shell ? "; for shell syntax: -- sh -c '...'" : "");
   }
-  return WithExitCode(
-      absl::NotFoundError(absl::StrCat("cannot execute '", Printable(program), "': ", cause)),
-      error == ENOENT ? kExitNotFound : kExitCannotExecute);
+  return WithExitCode(absl::NotFoundError(absl::StrCat(
+                          "cannot execute '", Printable(WithoutArguments(program)), "': ", cause)),
+                      error == ENOENT ? kExitNotFound : kExitCannotExecute);
 }
 
 absl::Status CannotEnter(const std::string& dir, int error) {

@@ -43,6 +43,10 @@ struct ChildPlan {
 // does.
 absl::Status CheckProgram(const ChildPlan& plan, const std::string& program);
 
+// Returns the first word of a command for messages and for the servers. By mistake, that word may
+// be a whole line or an assignment, whose rest may be a secret and is left out.
+std::string WithoutArguments(const std::string& program);
+
 // `cause` replaces the text of the errno.
 absl::Status CannotExecute(const std::string& program, int error, std::string cause = "");
 absl::Status CannotEnter(const std::string& dir, int error);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -153,8 +154,46 @@ bool FollowCd(const std::string& dir, ChildPlan& plan) {
   return !plan.identity || access(plan.dir.c_str(), X_OK) == 0 || errno != EACCES;
 }
 
+std::string FileNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+bool AssignsVariable(absl::string_view word) {
+  const std::size_t sign = word.find('=');
+  const auto is_of_name = [](char c) { return absl::ascii_isalnum(c) || c == '_'; };
+  return sign != word.npos && std::ranges::all_of(word.substr(0, sign), is_of_name);
+}
+
+// Whether OutlineOf() may take a part of a value or of a here-document for a command. It does not
+// know that quotes can nest.
+bool MayHideText(const std::string& line) {
+  if (absl::StrContains(line, "<<") || absl::StrContains(line, "$'")) return true;
+  const bool substitutes = absl::StrContains(line, "$(") || absl::StrContains(line, "${") ||
+                           absl::StrContains(line, '`');
+  return substitutes && absl::StrContains(line, '"');
+}
+
+// Returns the first program of a shell line after any assignments and preparations, or "".
+std::string FirstProgramIn(const std::string& line) {
+  constexpr std::string_view kPreparingWords[] = {"cd", ".", "source", "export", "set", "umask"};
+  const std::string outline = OutlineOf(line);
+  for (const absl::string_view command : absl::StrSplit(outline, absl::ByAnyChar(";&|\n"))) {
+    for (const auto word : absl::StrSplit(command, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
+      if (AssignsVariable(word) || word == "exec") continue;
+      const auto start = static_cast<std::size_t>(word.data() - outline.data());
+      const std::string program = line.substr(start, word.size());
+      if (std::ranges::count(kPreparingWords, program) > 0) break;
+      const auto is_plain = [](char c) {
+        return absl::ascii_isalnum(c) || absl::StrContains("_./+-~", c);
+      };
+      const bool is_certain = std::ranges::all_of(program, is_plain) && !program.starts_with('-') &&
+                              !MayHideText(line.substr(0, start));
+      return is_certain ? program : "";
+    }
+  }
+  return "";
+}
+
 absl::Status CheckShellLine(ChildPlan plan) {
-  const std::string shell = plan.command.front().substr(plan.command.front().rfind('/') + 1);
+  const std::string shell = FileNameOf(plan.command.front());
   // bash takes functions and settings from variables.
   if (!absl::StrContains(" sh dash ash bash ", " " + shell + " ") || plan.Variable("BASH_ENV")) {
     return absl::OkStatus();
@@ -189,6 +228,11 @@ absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSet
     plan.command.front() = "/bin/sh";
   }
   return plan;
+}
+
+std::string ProgramNameOf(const std::vector<std::string>& command, bool is_shell_line) {
+  const std::string program = is_shell_line ? FirstProgramIn(command.back()) : "";
+  return FileNameOf(program.empty() ? WithoutArguments(command.front()) : program);
 }
 
 absl::Status CheckDirectory(const ChildPlan& plan) {

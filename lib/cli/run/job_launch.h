@@ -15,6 +15,10 @@ namespace holdfast::cli {
 // Errors: the user does not exist, or this process may not become that user.
 absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSettings& settings);
 
+// Returns the file name of the program that a command runs, and never an argument or the value of a
+// variable. For a shell line that leaves any doubt, it is the name of the shell.
+std::string ProgramNameOf(const std::vector<std::string>& command, bool is_shell_line);
+
 absl::Status CheckDirectory(const ChildPlan& plan);
 
 // J10: returns an error if the start would certainly fail, because the directory or the program is

@@ -8,7 +8,6 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "base/status.h"
 #include "base/text.h"
@@ -19,7 +18,6 @@
 #include "cli/common/obtain.h"
 #include "cli/common/process.h"
 #include "cli/common/report.h"
-#include "cli/common/secrets.h"
 #include "cli/run/child.h"
 #include "cli/run/held_run.h"
 #include "cli/run/job_launch.h"
@@ -175,6 +173,11 @@ absl::Status JoinScheduledRun(RunCommand& run) {
   if (run.max_hold.count() > 0) {
     PrintStderr("warning: --max-hold has no effect within the job's own run; set its maxHold");
   }
+  if (run.signal_command_only) {
+    PrintStderr(
+        "warning: --signal-command-only has no effect within the job's own run; remove it, and set "
+        "the job's signalCommandOnly");
+  }
   unsetenv(kRunVariable);  // A further call by the command is a repeat, as under cron.
   execvp(run.command.front().c_str(), PointersTo(run.command).data());
   return CannotExecute(run.command.front(), errno);
@@ -305,7 +308,9 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
     if (order_.failed_before) LogStart();
     if (++tries_ == 1 && is_scheduled()) SendJobMessage(order_.channel, JobMessage::Of(started_));
   };
-  RunResult result = hold.Run(plan, {.timeout = order_.settings.timeout, .on_started = on_started});
+  RunResult result = hold.Run(plan, {.signal_command_only = run_.signal_command_only,
+                                     .timeout = order_.settings.timeout,
+                                     .on_started = on_started});
   took_ = TimeSince(began_);
   return result;
 }
@@ -318,9 +323,9 @@ void OnceRun::LogStart() {
     text = absl::StrCat("started again (try ", tries_ + 1, " of ", order_.retries + 1, ")");
   }
   if (!order_.repeated.empty()) text += ", to repeat that of " + order_.repeated;
-  const std::string command = HideSecrets(
-      order_.settings.is_shell_line ? run_.command.back() : absl::StrJoin(run_.command, " "),
-      Secrecy::kMessage);
+  // The rest of a command may have passwords, and no masking finds them all.
+  const std::string command = absl::StrCat(
+      ProgramNameOf(run_.command, order_.settings.is_shell_line), " at ", order_.origin);
   absl::StrAppend(&text, " (command: ", core::Printable(command), ")");
   log_->WriteOfRun("start", name(), started_.run.planned, text,
                    {{"try", tries_ + 1},

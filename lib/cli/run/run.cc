@@ -103,6 +103,8 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   }
   absl::Status status = context.Open(run.common, is_first_start);
   run.acquire = context.lock_defaults();
+  const milliseconds default_ttl = std::min(AcquireOptions().ttl, context.max_ttl());
+  run.acquire.ttl = detail::TtlWithin(run.acquire.ttl, run.max_hold, default_ttl);
   run.wait.SetTimes(run.acquire);
   if (status.ok() && run.wait.ttl) {
     status = CheckTtl(run.acquire.ttl, context.max_ttl(),
@@ -123,7 +125,9 @@ RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
   ChildPlan plan = {.command = run.command, .default_signals = DefaultSignals(context, run)};
   DescribeLock(run, *obtained.lock, plan);
   HeldRun hold(context, *std::move(obtained.lock), PolicyFor(run));
-  RunResult result = hold.Run(plan, {run.is_leader ? Leftovers::kStop : Leftovers::kKeep});
+  RunResult result =
+      hold.Run(plan, {.leftovers = run.is_leader ? Leftovers::kStop : Leftovers::kKeep,
+                      .signal_command_only = run.signal_command_only});
   hold.Release(result);
   if (!result.status.ok()) ReportError(result.status, result.ending.exit_code, run.common.json);
   return result;
@@ -133,6 +137,7 @@ void TakeOrder(RunCommand& run) {
   const JobOrder& order = *run.order;
   if (!order.settings.on_lost.empty()) run.on_lost = ParseOnLost(order.settings.on_lost);
   run.grace = order.settings.grace.value_or(run.grace);
+  run.signal_command_only = order.settings.signal_command_only;
   run.common.json = order.json;
   fcntl(order.channel, F_SETFD, FD_CLOEXEC);
   if (order.open_files > 0) LimitOpenFiles(order.open_files);
@@ -146,7 +151,7 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   if (!checked.ok()) return ReportError(checked, run.common.json);
   // A closed pipe must not end the program before it has released the lock.
   run.default_sigpipe = signal(SIGPIPE, SIG_IGN) == SIG_DFL;
-  run.common.job = run.command.front();
+  run.common.job = WithoutArguments(run.command.front());
   std::optional<JobLog> log;
   if (run.order) {
     TakeOrder(run);
@@ -168,8 +173,8 @@ ExitStatus RunUnderLock(RunCommand& run, const std::string& name) {
   }
 }
 
-// Adds --on-lost and --grace.
-void AddLossOptions(CLI::App& app, RunCommand& run) {
+// Adds --on-lost, --grace and --signal-command-only.
+void AddStopOptions(CLI::App& app, RunCommand& run) {
   app.add_option_function<std::string>(
          "--on-lost", [&run](const std::string& text) { run.on_lost = ParseOnLost(text); },
          "If the lock is lost: term (SIGTERM, then SIGKILL; the default), kill (SIGKILL) or ignore")
@@ -177,6 +182,9 @@ void AddLossOptions(CLI::App& app, RunCommand& run) {
   AddDuration(
       app, "--grace", run.grace,
       "Time between SIGTERM and SIGKILL (default: 2s, or a quarter of the TTL if that is shorter)");
+  app.add_flag("--signal-command-only", run.signal_command_only,
+               "Forward signals to the command alone, and keep the lock until all its processes "
+               "have ended. A lost lock still stops them all");
 }
 
 Overlap ParseOverlap(const std::string& text) {
@@ -234,10 +242,12 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddNames(*sub, run->names)->required(false);  // CheckRun() knows more of the way out.
   AddWaitOptions(*sub, run->wait);
   AddSharing(*sub, run->wait.sharing);
-  AddDuration(*sub, "--ttl", run->wait.ttl, "TTL of the lock, which run extends (default: 10s)");
+  AddDuration(
+      *sub, "--ttl", run->wait.ttl,
+      "TTL of the lock, which run extends (default: 10s, or --max-hold if that is shorter)");
   AddDuration(*sub, "--max-hold", run->max_hold, "Treat the lock as lost after this time");
   AddOnceOptions(*sub, *run);
-  AddLossOptions(*sub, *run);
+  AddStopOptions(*sub, *run);
   AddCommonOptions(*sub, run->common);
   run->common.takes_locks = true;
   sub->allow_extras();
@@ -269,7 +279,7 @@ Command AddElect(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddDuration(*sub, "--ttl", run->wait.ttl,
               "TTL of the lock. If the leader dies, another host takes over within this time "
               "(default: 10s)");
-  AddLossOptions(*sub, *run);
+  AddStopOptions(*sub, *run);
   sub->add_flag("--verbose", run->wait.verbose,
                 "Report what happens to the lock and to the servers");
   AddCommonOptions(*sub, run->common);

@@ -35,6 +35,7 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   if (run.catch_up_to) firing.catch_up_to = in_ms(*run.catch_up_to);
   if (!run.wait.once && !run.wait.wait) {
     options.wait = run.once_at ? kStandBy : firing.apart;
+    options.ends_at_refused_certificate = true;
     firing.waits_for_quarantine = true;
   }
   options.firing = firing;

@@ -27,6 +27,7 @@ struct RunCommand {
   OnLost on_lost = OnLost::kTerm;
   std::chrono::milliseconds grace{-1};  // Negative if it is not given.
   std::chrono::milliseconds max_hold{};
+  bool signal_command_only = false;
   std::chrono::milliseconds retry_delay = AcquireOptions{}.retry_delay;
   bool gives_way = true;  // See AcquireOptions::gives_way.
   // For `elect`: no process of the command outlives the lock, and a loss is followed by a new wait.

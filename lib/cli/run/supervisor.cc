@@ -38,6 +38,9 @@ constexpr std::chrono::milliseconds kLongestBeat{500};
 // A process that still lives so long after SIGKILL is reported. It may wait for a disk.
 constexpr std::chrono::seconds kTimeToDie{1};
 
+// Processes that end this soon after the command's first one are not worth a message.
+constexpr std::chrono::seconds kQuietWaitForRest{1};
+
 }  // namespace
 
 Supervisor::Supervisor(CommandContext& context, Lock& lock, const LossPolicy& policy,
@@ -52,6 +55,7 @@ Supervisor::Supervisor(CommandContext& context, Lock& lock, const LossPolicy& po
 
 RunResult Supervisor::Run(const ChildPlan& plan, const RunLimits& limits) {
   leftovers_ = limits.leftovers;
+  signal_command_only_ = limits.signal_command_only;
   context_.signals().OnSignal(
       [self = shared_from_this()](int signal) { self->OnSignal(signal, false); });
   context_.signals().Catch({SIGCHLD, SIGTSTP, SIGCONT});
@@ -137,7 +141,7 @@ void Supervisor::OnSignal(int signal, bool by_watchdog) {
   // A command that still runs may take these as a request to reload, or to dump its state.
   const bool may_interrupt = signal == SIGHUP || signal == SIGQUIT;
   if (interrupts || (may_interrupt && (ending_ || stopping_))) interrupted_ = true;
-  if (interrupts || may_interrupt) leftovers_ = Leftovers::kStop;
+  if (interrupts || may_interrupt) stop_requested_ = true;
   if (ended_) return;
   if (watchdog_gone_) return KillWithoutWatchdog();
   if (signal == SIGCHLD) return watchdog_->Wake();
@@ -145,12 +149,26 @@ void Supervisor::OnSignal(int signal, bool by_watchdog) {
   PassOn(signal);
 }
 
-// Other signals than these two would kill helper processes that do not expect them.
 void Supervisor::PassOn(int signal) {
   using Kind = WatchdogOrder::Kind;
   passed_on_.insert(signal);
-  Order({signal == SIGTERM || signal == SIGINT ? Kind::kSignalAll : Kind::kSignalGroup, signal});
-  const std::string refusal = RefusalText(descendants_.List());
+  const bool terminates = signal == SIGTERM || signal == SIGINT;
+  const bool to_command_only = signal_command_only_ && signal != SIGTSTP;
+  if (to_command_only) {
+    Order({Kind::kSignalCommand, signal});
+    // A suspended process handles no signal.
+    if (terminates) Order({Kind::kSignalCommand, SIGCONT});
+    if (awaits_rest_) report_rest_at_ = net::Now();
+  } else {
+    // Other signals than these two would kill helper processes that do not expect them.
+    Order({terminates ? Kind::kSignalAll : Kind::kSignalGroup, signal});
+  }
+  std::vector<Descendant> receivers = descendants_.List();
+  if (to_command_only) {
+    std::erase_if(receivers,
+                  [this](const Descendant& each) { return each.pid != watchdog_->group(); });
+  }
+  const std::string refusal = RefusalText(std::move(receivers));
   if (refusal.empty()) return;
   PrintStderr(absl::StrCat("cannot pass SIG", sigabbrev_np(signal), " on: ", refusal,
                            "; the lock is kept until the command ends"));
@@ -166,11 +184,18 @@ void Supervisor::OnCommandEnded(const ExitStatus& ending) {
                            (terminal_.was_lent() && ending.exit_code == kExitSignal + SIGINT);
   is_final_ = by_itself;
   if (interrupted) interrupted_ = true;
-  if (!interrupted && !stopping_ && leftovers_ == Leftovers::kKeep) {
+  const bool was_asked = interrupted || stop_requested_;
+  if (!was_asked && !stopping_ && leftovers_ == Leftovers::kKeep) {
     ended_ = true;
     return;
   }
   const auto now = net::Now();
+  if (signal_command_only_ && was_asked && !stopping_ && !timed_out_) {
+    // The deadlines of the lease and of the timeout stay in force.
+    awaits_rest_ = true;
+    report_rest_at_ = now + kQuietWaitForRest;
+    return;
+  }
   // Many programs take a second SIGTERM as a request to skip their cleanup.
   own_deadlines_ = {passed_on_.contains(SIGTERM) ? core::kNever : now, now + policy_.grace};
   Watch(deadlines_);
@@ -187,6 +212,19 @@ void Supervisor::SayWhatRemains() {
   }
   PrintStderr(absl::StrCat(Printable(lock_.name()),
                            ": the lock is kept until all of the command has ended: ", why));
+}
+
+void Supervisor::SayWhatIsAwaited() {
+  report_rest_at_ = core::kNever;
+  std::vector<Descendant> rest = descendants_.List();
+  // The list includes the watchdog.
+  std::erase_if(
+      rest, [](const Descendant& each) { return each.zombie || each.program == kWatchdogName; });
+  if (rest.empty() || stopping_ || timed_out_) return;
+  PrintStderr(absl::StrCat(
+      Printable(lock_.name()), ": the command has ended, and the lock is kept for its ",
+      ProcessesText(rest),
+      ". With --signal-command-only, no signal is forwarded there; use kill if need be"));
 }
 
 // Returns whether the program ends by the signal that ended the command, so that a shell's loop
@@ -258,7 +296,7 @@ void Supervisor::OnLost() {
 void Supervisor::OnWatchdogGone() {
   if (ended_ || std::exchange(watchdog_gone_, true)) return;
   if (!stopping_) report_.RecordWatchdogGone();
-  if (!ending_) stopping_ = true;
+  if (!HasWorkEnded()) stopping_ = true;
   own_deadlines_.kill_at = net::Now();
   KillWithoutWatchdog();
   RecordRefusal();
@@ -282,6 +320,7 @@ void Supervisor::Tick() {
     ReadWatchdog();
     if (!ended_) SayWhatRemains();
   }
+  if (net::Now() >= report_rest_at_) SayWhatIsAwaited();
   beat_.expires_after(std::min(policy_.ttl / 8, kLongestBeat));
   beat_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (!error && !self->ended_) self->Tick();
@@ -317,12 +356,12 @@ void Supervisor::OnReport(const WatchdogReport& report) {
   if (report.kind == Kind::kTerm || report.kind == Kind::kKill) {
     OnDeadline(report.kind == Kind::kKill);
   }
-  if (report.kind == Kind::kRefused && !ending_ && !RecordTimeout()) OnRefused();
+  if (report.kind == Kind::kRefused && !HasWorkEnded() && !RecordTimeout()) OnRefused();
 }
 
 void Supervisor::OnDeadline(bool kills) {
-  if (stopping_ || (!ending_ && RecordTimeout())) return;
-  if (ending_) {
+  if (stopping_ || (!HasWorkEnded() && RecordTimeout())) return;
+  if (HasWorkEnded()) {
     if (kills) {
       PrintStderr(absl::StrCat(Printable(lock_.name()),
                                ": killing the processes that the command left ",

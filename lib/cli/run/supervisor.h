@@ -80,6 +80,8 @@ enum class Leftovers { kKeep, kStop };
 
 struct RunLimits {
   Leftovers leftovers = Leftovers::kKeep;
+  // Signals go to the command's first process. After a request to stop, the others are awaited.
+  bool signal_command_only = false;
   std::chrono::milliseconds timeout{0};   // Then SIGTERM, and SIGKILL after the grace. 0: none.
   std::function<void()> on_started = {};  // Called after a successful exec.
 };
@@ -113,6 +115,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void OnReport(const WatchdogReport& report);
   void OnCommandSuspended(int signal);
   void OnCommandEnded(const ExitStatus& ending);
+  bool HasWorkEnded() const { return ending_ && !awaits_rest_; }
   void OnDeadline(bool kills);
   void OnRefused();
   void OnWatchdogGone();
@@ -123,6 +126,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   bool RecordTimeout();
   bool RecordRefusal();
   void SayWhatRemains();
+  void SayWhatIsAwaited();
   bool EndsUsToo(int signal) const;
   Deadlines LeaseDeadlines() const;
   void Watch(const Deadlines& deadlines);
@@ -145,11 +149,15 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   // Those of the timeout, and then of the processes that outlive the command's first one.
   Deadlines own_deadlines_;
   Leftovers leftovers_ = Leftovers::kKeep;
-  std::optional<ExitStatus> ending_;  // How the command's first process has ended.
-  std::set<int> passed_on_;           // Signals to the program that were sent to the command.
+  std::optional<ExitStatus> ending_;               // How the command's first process has ended.
+  core::TimePoint report_rest_at_ = core::kNever;  // When to name the processes that are awaited.
+  std::set<int> passed_on_;  // Signals to the program that were sent to the command.
   SignalDeduplicator deduplicator_;
   std::string refusal_;  // Which processes could not be signalled; may be empty.
   Refusal refusal_told_ = Refusal::kNone;
+  bool signal_command_only_ = false;
+  bool stop_requested_ = false;  // A signal has come that may have asked the command to end.
+  bool awaits_rest_ = false;     // The first process has ended, and the others finish their work.
   bool remains_told_ = false;
   bool votes_missing_ = false;  // The running extension will say why the lock is lost.
   bool stopping_ = false;       // The command was signalled because of a loss.

@@ -95,6 +95,9 @@ class WatchdogProcess {
     switch (order.kind) {
       case WatchdogOrder::Kind::kWatch:
         return Watch(order.deadlines);
+      case WatchdogOrder::Kind::kSignalCommand:
+        if (!command_ended_) kill(command_, order.signal);
+        return;
       case WatchdogOrder::Kind::kSignalGroup:
         if (group_ != 0) kill(-group_, order.signal);
         return;
@@ -268,7 +271,7 @@ void BeWatchdog(int socket, Child& child, const Deadlines& deadlines) {
   // Signals to the wrapper's group must not reach the watchdog. It stays in the session, because
   // the command needs the terminal.
   setpgid(0, 0);
-  prctl(PR_SET_NAME, "lock-watchdog");  // `pkill -KILL holdfast` must not match it.
+  prctl(PR_SET_NAME, kWatchdogName);
   const Descendants descendants;
   sigset_t taken;
   sigemptyset(&taken);

@@ -16,6 +16,9 @@
 
 namespace holdfast::cli {
 
+// The name of the watchdog's process. `pkill -KILL holdfast` must not match it.
+inline constexpr char kWatchdogName[] = "lock-watchdog";
+
 // When the command and its descendants get SIGTERM and SIGKILL.
 struct Deadlines {
   core::TimePoint term_at = core::kNever;
@@ -24,7 +27,7 @@ struct Deadlines {
 
 // A message to the watchdog. If the socket closes without a goodbye, the watchdog kills at once.
 struct WatchdogOrder {
-  enum class Kind { kWatch, kSignalGroup, kSignalAll, kGoodbye };
+  enum class Kind { kWatch, kSignalCommand, kSignalGroup, kSignalAll, kGoodbye };
   Kind kind = Kind::kWatch;
   int signal = 0;
   Deadlines deadlines = {};

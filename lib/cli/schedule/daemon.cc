@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -65,10 +67,32 @@ auto AccessOf(const ClientOptions& options) {
                     options.tolerate_forgetful, FieldsOf(options.tls));
 }
 
-const Job* FindJob(const std::vector<Job>& sorted, const std::string& name) {
-  const auto found = std::partition_point(sorted.begin(), sorted.end(),
+// Returns the jobs of this name. There are several if the crontabs of different users have one.
+std::span<const Job> JobsNamed(const std::vector<Job>& sorted, const std::string& name) {
+  const auto first = std::partition_point(sorted.begin(), sorted.end(),
                                           [&name](const Job& job) { return job.name < name; });
-  return found != sorted.end() && found->name == name ? &*found : nullptr;
+  const auto end =
+      std::find_if(first, sorted.end(), [&name](const Job& job) { return job.name != name; });
+  return {first, end};
+}
+
+// J19: a system file gets a name before any user. If nobody owns it yet, root's crontab is next.
+bool HasPrecedence(const Job& a, const Job& b) {
+  const auto rank = [](const Job& job) {
+    const bool is_of_user = !job.spool_user.empty();
+    const bool is_disabled = !job.enabled;
+    const bool is_unprivileged = job.spool_user != "root";
+    return std::tuple(std::string_view(job.name), is_of_user, is_disabled, is_unprivileged,
+                      std::string_view(job.spool_user));
+  };
+  return rank(a) < rank(b);
+}
+
+core::JobSpec SpecOfJob(const Job& job) {
+  const auto times = job.enabled ? std::optional(job.times) : std::nullopt;
+  core::JobSpec spec = detail::SpecOf(job.name, times, job.options, OriginOf(job));
+  spec.user = job.spool_user;
+  return spec;
 }
 
 const char* GapEvent(JobRecord::Gap::Kind kind) {
@@ -175,6 +199,9 @@ void SchedulerDaemon::Announce(const char* event, const std::string& lead, const
                           "; holdfast schedule --check shows when they are due"),
              {{"jobs", file.jobs.size()}, {"zone", file.zone}});
   for (const std::string& warning : file.warnings) OnNotice("", "warning: " + warning);
+  if (const std::string warning = WritersWarning(options_.file); !warning.empty()) {
+    OnNotice("", "warning: " + warning);
+  }
   for (const auto& [path, error] : file.errors) {
     log_.Write("reload_failed", "",
                absl::StrCat("a file has an error, and keeps its previous jobs, if any: ",
@@ -193,16 +220,24 @@ void SchedulerDaemon::Announce(const char* event, const std::string& lead, const
 }
 
 void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
-  std::sort(jobs.begin(), jobs.end(), [](const Job& a, const Job& b) { return a.name < b.name; });
+  std::sort(jobs.begin(), jobs.end(), HasPrecedence);
   for (const Job& old : jobs_) {
-    if (FindJob(jobs, old.name) != nullptr) continue;
+    if (!JobsNamed(jobs, old.name).empty()) continue;
     scheduler_.Remove(old.name);
     OnNotice(old.name, "removed from the file, so this host no longer runs it");
   }
   jobs_ = std::move(jobs);
   for (const Job& job : jobs_) {
-    scheduler_.Put(job.name, job.enabled ? std::optional(job.times) : std::nullopt, job.options,
-                   start, OriginOf(job));
+    const std::span<const Job> namesakes = JobsNamed(jobs_, job.name);
+    if (&job != &namesakes.front()) continue;
+    std::vector<core::JobSpec> rivals;
+    for (const Job& rival : namesakes.subspan(1)) {
+      rivals.push_back(SpecOfJob(rival));
+      OnNotice(job.name, absl::StrCat("conflict: the jobs at ", OriginOf(job), " and ",
+                                      OriginOf(rival), " have the same name, so only its owner's ",
+                                      "job runs. Give the other its own # holdfast: name="));
+    }
+    scheduler_.Put(SpecOfJob(job), start, std::move(rivals));
   }
   malloc_trim(0);  // Parsing a large file takes much more memory than its jobs.
 }
@@ -269,7 +304,8 @@ void SchedulerDaemon::Stop() {
 
 // The scheduler starts no attempt for a job that was removed.
 void SchedulerDaemon::StartAttempt(const core::JobAttempt& attempt) {
-  attempts_.Start(*FindJob(jobs_, attempt.job), attempt);
+  const std::span<const Job> namesakes = JobsNamed(jobs_, attempt.job);
+  attempts_.Start(*std::ranges::find(namesakes, attempt.user, &Job::spool_user), attempt);
 }
 
 void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {

@@ -194,6 +194,9 @@ CommandResult RunNow(const JobsCommand& command) {
   auto jobs = ReadJobs(command.file, command.format, std::chrono::hours(24));
   if (!jobs.ok()) return WithExitCode(jobs.status(), kExitConfig);
   WarnAboutJobsFile(*jobs);
+  if (const absl::Status owner = CheckOneOwner(jobs->jobs, command.name); !owner.ok()) {
+    return WithExitCode(owner, kExitConfig);
+  }
   Arguments names;
   for (const Job& job : jobs->jobs) {
     names.push_back(job.name);
@@ -291,7 +294,9 @@ absl::StatusOr<JobsByName> ReadOptionalJobs(const JobsCommand& command) {
   JobsByName jobs;
   if (LacksUsualJobsFile(command)) return jobs;
   ASSIGN_OR_RETURN(auto read, ReadJobs(command.file, command.format, std::chrono::hours(24)));
-  if (command.check && !read.errors.empty()) return read.errors.begin()->second;
+  if (command.check) {
+    RETURN_IF_ERROR(FirstError(read));
+  }
   WarnAboutJobsFile(read);
   for (Job& job : read.jobs) jobs.emplace(job.name, std::move(job));
   return jobs;

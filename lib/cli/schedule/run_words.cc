@@ -39,6 +39,7 @@ std::vector<std::string> WordsFor(const Job& job, JobRecord::Time planned,
 std::vector<std::string> EnvironmentFor(const Job& job, JobOrder order,
                                         const CommonOptions& common) {
   order.settings = job.settings;
+  order.origin = OriginOf(job);
   order.retries = job.options.retries;
   order.retry_delay = job.options.retry_delay;
   order.json = common.json;

@@ -112,7 +112,8 @@ nlohmann::ordered_json PreviewAsJson(const Job& job, sys_seconds now) {
           {"retry_delay_ms", options.retry_delay.count()},
           {"on_lost", settings.on_lost.empty() ? "term" : settings.on_lost},
           {"grace_ms", settings.grace ? Json(settings.grace->count()) : Json()},
-          {"on_failure", settings.on_failure.empty() ? Json() : Json(settings.on_failure)}};
+          {"on_failure", settings.on_failure.empty() ? Json() : Json(settings.on_failure)},
+          {"signal_command_only", settings.signal_command_only}};
 }
 
 // Prints job by job, because a tree of all jobs would take several times their memory.
@@ -168,6 +169,7 @@ std::vector<std::string> ChangedSettings(const Job& job) {
   add_time("retryDelay", options.retry_delay, usual.retry_delay);
   add("onLost", settings.on_lost);
   if (settings.grace) add_time("grace", *settings.grace, milliseconds(-1));
+  if (settings.signal_command_only) add("signalCommandOnly", "true");
   return words;
 }
 
@@ -243,7 +245,12 @@ int CheckJobsFile(const ScheduleCommand& command) {
       ReadJobs(command.file, command.format, ConfiguredMaxTtl(command.common));
   if (!jobs.ok()) return ReportError(jobs.status(), kExitConfig, json);
   for (const std::string& warning : jobs->warnings) PrintStderr("warning: " + warning);
-  if (!jobs->errors.empty()) return ReportError(jobs->errors.begin()->second, kExitConfig, json);
+  if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
+    PrintStderr("warning: " + warning);
+  }
+  if (const absl::Status error = FirstError(*jobs); !error.ok()) {
+    return ReportError(error, kExitConfig, json);
+  }
   if (command.write_names) return NameJobsInFile(*jobs, json);
   return PrintJobsFile(*jobs, json) ? kExitOk : kExitSystem;
 }

@@ -122,6 +122,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   }
   if (state.last_success() != core::JobTime()) job.last_success = state.last_success();
   AddLastTroubles(state, job);
+  job.conflict = roster.ConflictOf(name);
   if (!state.schedule().times.empty()) {
     AddSchedule(state, roster, job);
   } else if (state.schedule().number > 0) {

@@ -30,14 +30,6 @@ absl::Status CheckText(const std::string& what, const std::string& text, std::si
   return absl::OkStatus();
 }
 
-absl::Status CheckMaxHold(const AcquireOptions& options) {
-  if (options.max_hold == milliseconds(0)) return absl::OkStatus();
-  if (!options.auto_extend) {
-    return InvalidArgument("max_hold bounds automatic extension, which is not switched on");
-  }
-  return CheckRange("max_hold", options.max_hold, options.ttl, kWaitForever);
-}
-
 absl::Status CheckFiring(const Firing& firing) {
   if (firing.instant.time_since_epoch().count() <= 0) {
     return InvalidArgument("the instant of the job is missing, or before 1970");
@@ -182,6 +174,14 @@ absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl, SettingStyle style
 
 absl::Status CheckPermits(int max_holders) {
   return CheckNumber("max_holders", max_holders, 1, kMaxPermits);
+}
+
+absl::Status CheckMaxHold(const AcquireOptions& options) {
+  if (options.max_hold == milliseconds(0)) return absl::OkStatus();
+  if (!options.auto_extend) {
+    return InvalidArgument("max_hold bounds automatic extension, which is not switched on");
+  }
+  return CheckRange("max_hold", options.max_hold, options.ttl, kWaitForever);
 }
 
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style) {

@@ -21,7 +21,7 @@ inline constexpr std::size_t kMaxOwnerBytes = 256;
 inline constexpr std::size_t kMaxLabelBytes = 100;
 inline constexpr std::size_t kMaxOutcomeBytes = 64;
 inline constexpr std::size_t kNonceDigits = 32;
-inline constexpr milliseconds kMinTtl{10};
+inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 
 // Returns what nodes can store of a text that says how a job ended.
 std::string OutcomeText(std::string_view how);
@@ -32,6 +32,7 @@ absl::Status CheckToken(std::string_view token);
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl,
                       SettingStyle style = SettingStyle::kMembers);
 absl::Status CheckPermits(int max_holders);
+absl::Status CheckMaxHold(const AcquireOptions& options);
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
                           SettingStyle style = SettingStyle::kMembers);
 // Checks all options except the URLs, which are checked when they are parsed.

@@ -24,5 +24,14 @@ TEST(JobScenesTest, ForgottenRunsAreRepeatedOnce) {
   }
 }
 
+TEST(JobScenesTest, ASystemFileKeepsItsJobAgainstAUser) {
+  LuaRunner lua;
+  for (std::uint64_t seed = 0; seed < 12; ++seed) {
+    Director director(seed, lua, nullptr);
+    director.Owners();
+    EXPECT_EQ(director.world.finding(), "") << seed;
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::core::job_sim

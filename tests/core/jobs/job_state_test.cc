@@ -164,5 +164,18 @@ TEST(MarkListTest, ResetKeepsThePause) {
   EXPECT_EQ(list.Latest(), JobTime());
 }
 
+TEST(JobOwnerTest, TheOwnerSurvivesAReleaseThatRemovesItsLine) {
+  JobState state;
+  state.Note(JobSchedule{1, JobTime(1s), 0ms, "UTC @daily"}, JobTime(1s));
+  state.Sponsor({.id = "a"}, "/etc/link-to-a-crontab:3", "alice");
+  const std::string text = state.Text();
+  EXPECT_EQ(JobState::Parse(text).sponsor()->User(), "alice");
+  JobState stripped = JobState::Parse(text.substr(0, text.find("owner:")));
+  EXPECT_TRUE(stripped.sponsor()->HasOwner("alice", "/etc/link-to-a-crontab:4"));
+  EXPECT_FALSE(stripped.sponsor()->HasOwner("bob", "/var/spool/cron/bob:1"));
+  stripped.Merge(state);
+  EXPECT_EQ(stripped.Text(), text);
+}
+
 }  // namespace
 }  // namespace holdfast::core::job_state_test

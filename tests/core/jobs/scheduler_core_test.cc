@@ -423,5 +423,64 @@ TEST_F(SchedulerCoreTest, CommandWithoutAQuorumFails) {
   EXPECT_FALSE(Record().pause().paused);
 }
 
+TEST_F(SchedulerCoreTest, AUserGetsAnotherUsersNameOnlyOnceThatJobIsDropped) {
+  AddJob();
+  Host& alice = stage_.StartSpoolHost("alice", "UTC all");
+  Until(T(1) + 1s);
+  const Host& bob = stage_.StartSpoolHost("bob", "UTC even");
+  Until(T(2) + 1s);
+  // An outage of the owner's scheduler frees nothing.
+  stage_.Kill(alice.process);
+  Until(T(12) + 1s);
+  EXPECT_EQ(Record().schedule().times, "UTC all");
+  EXPECT_EQ(stage_.ConflictingUser(), "bob");
+  Host& back = stage_.StartSpoolHost("alice", "UTC all");
+  Until(T(13) + 1s);
+  EXPECT_THAT(bob.started_attempts, ::testing::IsEmpty());
+  back.Tell([](SchedulerCore& board) { board.Remove("job0"); });
+  Until(T(16) + 1s);
+  EXPECT_EQ(Record().sponsor()->User(), "bob");
+  EXPECT_EQ(bob.started_attempts.back().planned, T(16));
+  EXPECT_EQ(stage_.ConflictingUser(), "");
+}
+
+TEST_F(SchedulerCoreTest, RetiringFreesTheNameOfAJobWhoseSchedulersAreGone) {
+  AddJob();
+  Register();
+  const Host& alice = stage_.StartSpoolHost("alice", "UTC all");
+  Until(T(3) + 1s);
+  EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
+  EXPECT_EQ(Order(JobChange::kRetire), true);
+  Until(T(5) + 1s);
+  EXPECT_TRUE(stage_.job().HasRun(T(5)));
+  EXPECT_FALSE(stage_.job().HasRun(T(3)));
+}
+
+TEST_F(SchedulerCoreTest, AUserCannotEnableADisabledJobOfASystemFile) {
+  AddJob();
+  Host& system = stage_.StartHost();
+  Until(T(1) + 1s);
+  stage_.Deploy("");
+  system.Load();
+  const Host& alice = stage_.StartSpoolHost("alice", "UTC all");
+  Until(T(9) + 1s);
+  EXPECT_EQ(Record().schedule().times, "");
+  EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
+}
+
+// Version 1.0.0 knows no owners, and only its origin shows the user.
+TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser) {
+  AddJob().Owe(Owed::kPunctualRun, world_.now());
+  stage_.StartHost();
+  Until(T(2) - 100ms);
+  JobState record = Record();
+  record.Note(JobSchedule{record.schedule().number + 1, world_.now()}, world_.now());
+  record.Sponsor({.id = "old", .loaded = world_.now()}, "/var/spool/cron/crontabs/alice:2");
+  SetOnAll("holdfast:job:job0", record.Text());
+  Until(T(3) + 4s);
+  EXPECT_EQ(Record().schedule().times, "UTC all");
+  EXPECT_GT(Record().schedule().since, record.schedule().since);
+}
+
 }  // namespace
 }  // namespace holdfast::core::job_sim

@@ -49,5 +49,17 @@ TEST(MessagesTest, WaitOutlastsARotationOfCertificates) {
   EXPECT_FALSE(h.done());
 }
 
+TEST(MessagesTest, WaitOfAChosenLengthOutlastsARefusedCertificate) {
+  for (const bool is_default : {false, true}) {
+    EngineHarness h(1);
+    h.engine()->OnNodeDown(0, {Vote::kError, "refused", NodeCause::kUnknownAuthority}, h.now());
+    h.Acquire({.wait = 1min, .ends_at_refused_certificate = is_default});
+    h.Advance(50s);
+    EXPECT_EQ(h.done(), is_default);
+    h.Advance(11s);
+    EXPECT_TRUE(IsNoQuorum(h.status())) << h.status();
+  }
+}
+
 }  // namespace
 }  // namespace holdfast::core::messages_test

@@ -205,6 +205,16 @@ TEST_F(AtomizeTest, LossReplacesNoError) {
   EXPECT_THROW(static_cast<void>(raise()), std::out_of_range);
 }
 
+TEST_F(AtomizeTest, MaxHoldLowersOnlyTheDefaultTtl) {
+  const auto valid_for = [](const Held& held) { EXPECT_LE(held.valid_for(), 4s); };
+  EXPECT_THAT(Atomize(client_, {.max_hold = 4s}, valid_for)(), IsOk());
+  EXPECT_THAT(Atomize(client_, {.ttl = 6s, .max_hold = 4s}, valid_for)(),
+              StatusIs(absl::StatusCode::kInvalidArgument));
+  const auto lock = client_.Acquire("plain", {.wait = kLong, .auto_extend = true, .max_hold = 4s});
+  ASSERT_THAT(lock, IsOk());
+  EXPECT_LE(lock->valid_for(), 4s);
+}
+
 TEST_F(AtomizeTest, MaxHoldIsALossThatTheFunctionCanSee) {
   const auto overdue = Atomize(client_, {.ttl = 500ms, .max_hold = 1s}, [](const Held& held) {
     EXPECT_TRUE(Eventually([&] { return held.lost().stop_requested(); }));

@@ -174,6 +174,7 @@ void Director::Canary() {
 
 // J17: a job that was dropped owes nothing when it returns. After an outage, it catches up.
 void Director::Dropped() {
+  if (Chance(35)) return Owners();
   Ledger& ledger = Set(Missed::kAll);
   Host& host = StartHost();
   Until(T(1) + 2s);
@@ -196,6 +197,32 @@ void Director::Dropped() {
   if (!is_canary && world.Record("job0").OutcomeEnd(T(3)) != JobTime()) {
     world.Fail("a time gets an outcome although the job was dropped");
   }
+}
+
+// J19: a user's crontab has the name of a system file's job, and is loaded before or after it.
+void Director::Owners() {
+  constexpr std::array kUsersTimes = {"UTC all", "UTC odd", ""};
+  Ledger& ledger = Set(AnyMissed());
+  const bool user_is_first = Chance(50);
+  if (!user_is_first) StartHosts(2);
+  Wait(1s, 2s);
+  const std::string times = kUsersTimes[Below(3)];
+  Host& spool = StartSpoolHost("alice", times);
+  Until(T(1) + 2s);
+  if (user_is_first) StartHosts(2);
+  Wait(1s, 2s);
+  ledger.Owe(Owed::kPunctualRun, world.now());
+  if (!user_is_first && !spool.started_attempts.empty()) world.Fail("a user takes a system's job");
+  spool.started_attempts.clear();
+  Until(T(2) + 2s);
+  spool.LoadCrontab("alice", times);
+  Until(T(4) + 2s);
+  if (!spool.started_attempts.empty()) world.Fail("a displaced job is started");
+  if (ConflictingUser() != "alice") world.Fail("a conflict is not reported");
+  spool.Stop();
+  Wait(1s, 2s);
+  if (!ConflictingUser().empty()) world.Fail("a conflict outlasts its cause");
+  Finish();
 }
 
 // J6, J18: a host's own timer starts the job before its registration, and during an outage.

@@ -35,6 +35,7 @@ class Director : public Stage {
   void Brink();
   void Canary();
   void Dropped();
+  void Owners();
   void CronHost();
 
   // For the end of any scene.

@@ -21,6 +21,17 @@ void Host::Load() {
   WakeIn(0ms);
 }
 
+void Host::LoadCrontab(const std::string& user, const std::string& times) {
+  world_.Say(process.name, "loads the crontab of ", user, ": ", times);
+  JobSpec spec = stage_.job().spec;
+  spec.times = times;
+  spec.after = TimesOf(times, stage_.period);
+  spec.origin = absl::StrCat("/var/spool/cron/", user, ":1");
+  spec.user = user;
+  scheduler_.Put(std::move(spec), Now());
+  WakeIn(0ms);
+}
+
 void Host::Tell(const std::function<void(SchedulerCore&)>& change) {
   change(scheduler_);
   WakeIn(0ms);
@@ -66,6 +77,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
   if (++attempts_ > stage_.max_running && stage_.max_running > 0) {
     world_.Fail(process.name + " exceeds max_running");
   }
+  started_attempts.push_back(attempt);
   Ledger& job = stage_.job(attempt.job);
   const std::uint64_t id = attempt.id;
   AttemptPlan plan = {attempt.planned, attempt.wait};
@@ -152,6 +164,23 @@ Host& Stage::StartHost() {
   Host& host = hosts.emplace_back(*this, NewProcess("host"));
   host.Load();
   return host;
+}
+
+Host& Stage::StartSpoolHost(const std::string& user, const std::string& times) {
+  job().deploys = true;
+  const std::string usual_file = std::exchange(file, "spool of " + user);
+  Host& host = hosts.emplace_back(*this, NewProcess("host"));
+  file = usual_file;
+  host.LoadCrontab(user, times);
+  return host;
+}
+
+std::string Stage::ConflictingUser() {
+  const auto roster = std::make_shared<Roster>();
+  world.Send(NewProcess("check"), HeartbeatQuery(""),
+             [roster](const QueryResult& result) { *roster = Roster(result); });
+  world.RunUntil(world.now() + 500ms);
+  return roster->ConflictOf(job().spec.name).value_or(JobRecord::Conflict()).user;
 }
 
 Process& Stage::StartReleasedHost() {

@@ -16,6 +16,9 @@ class Host : JobHost, JobListener {
 
   // Takes the jobs as they are deployed now.
   void Load();
+  // Takes a job from the crontab of `user` that has the name of the first job. Empty `times`
+  // disable it.
+  void LoadCrontab(const std::string& user, const std::string& times);
   // Changes the board, as SchedulerIo does.
   void Tell(const std::function<void(SchedulerCore&)>& change);
   void EndAttempt(std::uint64_t id, bool failed_start = false);
@@ -26,6 +29,7 @@ class Host : JobHost, JobListener {
   Process& process;
   std::size_t calm_syncs = 0;  // Since the end of the faults.
   std::vector<std::string> notices;
+  std::vector<JobAttempt> started_attempts;
   std::vector<std::pair<JobGap, std::string>> gaps;  // With their details.
 
  private:
@@ -77,6 +81,10 @@ class Stage {
   void Call(Ledger& job, AttemptPlan plan, bool released = false);
   // An operator changes the first job. The last release can only pause and resume.
   void Command(JobChange change, bool released = false);
+  // Starts a scheduler of a spool folder. See Host::LoadCrontab.
+  Host& StartSpoolHost(const std::string& user, const std::string& times);
+  // Returns the user whom the health check names in a conflict about the first job, or "".
+  std::string ConflictingUser();
 
   World world;
   milliseconds period = 10s;

@@ -30,10 +30,11 @@ class _Claim:
         self.names = set(map(os.fsdecode, names))
         self.job = names[0] if max(given.once_at_ms, given.once_per_ms) >= 0 else None
         self.at, self.apart = option("once_at_ms", time.time() * 1000), given.once_per_ms / 2
-        self.ttl = option("ttl_ms", min(10_000, max_ttl))
+        max_hold = option("max_hold_ms", 3.6e6) or math.inf
+        self.ttl = option("ttl_ms", min(10_000, max_ttl, max(max_hold, 10)))
         skips = self.job and given.overlap <= OVERLAP["skip"]
         self.wait = 0 if skips else option("wait_ms", 10_000 if self.job else 0)
-        self.lifetime = option("max_hold_ms", 3.6e6) or math.inf if given.auto_extend else self.ttl
+        self.lifetime = max_hold if given.auto_extend else self.ttl
         shares = given.shared == 1 or given.overlap == OVERLAP["allow"]
         self.capacity = math.inf if shares else option("max_holders", 1)
         self.fence, self.slot, self.ends = 0, int(given.max_holders > 0), 0.0

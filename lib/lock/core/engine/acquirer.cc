@@ -352,9 +352,13 @@ void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
 bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   if (call.votes.RefusesLimit()) return true;
   if (call.failed_as == Failure::Kind::kOther) return true;  // Permission denied.
+  const AcquireOptions& options = *call.options;
+  const NodeTable::Patience patience = {
+      .for_fail_over = now < call.started + kFailOver,
+      .for_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
   return (call.failed_as == Failure::Kind::kMisconfigured ||
           call.failed_as == Failure::Kind::kNoQuorum) &&
-         call.votes.Blocks(nodes_.CountRefusing(now < call.started + kFailOver));
+         call.votes.Blocks(nodes_.CountRefusing(patience));
 }
 
 // Returns false if there must be no further attempt.

@@ -339,13 +339,14 @@ void NodeTable::CountNodes(Stats& stats, TimePoint now) const {
   }
 }
 
-int NodeTable::CountRefusing(bool patient) const {
+int NodeTable::CountRefusing(Patience patience) const {
   int refusing = 0;
   for (int node = 0; node < context_.nodes(); ++node) {
     const NodeProblem& problem = nodes_[node].problem;
-    const bool may_pass = patient && problem.cause == NodeCause::kReplica;
+    const bool may_pass = patience.for_fail_over && problem.cause == NodeCause::kReplica;
     // After a connection has worked, the certificates are probably being rotated.
-    const bool untrusted = !returning_.test(node) && detail::IsAboutCertificate(problem.cause);
+    const bool awaits_certificate = patience.for_certificate || returning_.test(node);
+    const bool untrusted = !awaits_certificate && detail::IsAboutCertificate(problem.cause);
     const bool refused = untrusted || (problem.vote == Vote::kRefused && !may_pass);
     const bool refuses = connected_.test(node) ? admission_.standing(node) == Standing::kRefused ||
                                                      lacking_.test(node)

@@ -177,9 +177,13 @@ class NodeTable {
   std::vector<NodeStatus> Statuses(TimePoint now) const;
   // Sets the members of `stats` that are about nodes.
   void CountNodes(Stats& stats, TimePoint now) const;
-  // Counts the nodes that refuse this client or its login for good. If `patient`, a server that may
-  // be in the middle of a fail-over does not count.
-  int CountRefusing(bool patient) const;
+  // The troubles of a node that a caller is willing to wait out.
+  struct Patience {
+    bool for_fail_over = false;    // The server is a replica.
+    bool for_certificate = false;  // The TLS handshake has never succeeded.
+  };
+  // Counts the nodes that refuse this client or its login for good.
+  int CountRefusing(Patience patience) const;
 
   // `queues`: the request asks for a place in a queue.
   Recipient PrepareRequest(int node, bool queues, TimePoint now);

@@ -97,6 +97,8 @@ Table ServerAndSectionRows(ClientOptions& locks, PasswordTable& passwords) {
           {"cluster", &Skip}};
 }
 
+bool SetsTtl(const ConfigValue* section) { return section != nullptr && section->Has("ttl"); }
+
 // Reads the members that AcquireOptions and AtomizeOptions have in common, and `more`.
 template <class Options>
 void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milliseconds max_ttl,
@@ -112,7 +114,7 @@ void ReadTimes(const ConfigValue* part, ConfigReader& reader, std::chrono::milli
   if (options.max_hold.count() == 0) return;
   const ConfigValue& hold = *part->Find("maxHold");
   if (!extends) reader.Report(hold, "bounds automatic extension, which is off: set autoExtend");
-  if (!part->Has("ttl")) options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
+  if (!SetsTtl(part)) options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
   const auto ttl = std::min(options.ttl, reader.overrides().max_ttl.value_or(max_ttl));
   if (options.max_hold < ttl) reader.Report(hold, "shorter than the ttl");
 }
@@ -273,6 +275,8 @@ void ReadOwn(const ConfigValue& file, ConfigReader& reader, Config& config) {
   reader.Read(file.Find("program"), "program",
               {{"ttl", WithUnit({"ttl", &program.ttl, core::kMinTtl.count(), longest})},
                {"wait", WithUnit({"wait", &program.wait, 0, kWaitForever.count()})}});
+  config.sets_lock_ttl = SetsTtl(file.Find("lock"));
+  config.sets_program_ttl = SetsTtl(file.Find("program"));
   ReadData(file, reader, config, passwords);
   config.locks.credentials = ProviderOf(std::move(passwords));
   UseDefaultPassword(PasswordKeys().Read(file, reader, false), config.locks);

@@ -501,6 +501,7 @@ void ReadAlova(const ConfigValue& file, ConfigReader& reader, Config& config) {
   config.cache.prefix.insert(0, io_prefix);
   lock.max_attempts = retries + 1;  // alova's -1 and our 0 both mean an unlimited number.
   atomize.ttl = lock.ttl;
+  config.sets_lock_ttl = file.Has("redlockTTL");
   UseForAll(redis, file, reader, config.locks);
   if (redis.sentinel) {
     config.locks.sentinel_groups.front().database = locks.database;

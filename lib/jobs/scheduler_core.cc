@@ -145,10 +145,9 @@ void SchedulerCore::SendHeartbeat() {
   own.loaded = published_;
   for (const auto& [name, entry] : entries_) {
     own.scheduler.standing_by += entry.tracker.stands_by() ? 1 : 0;
-    const std::string user = entry.tracker.ConflictingUser();
-    if (entry.removed || user.empty() || own.conflicts.size() == kMostReportedConflicts) continue;
-    own.conflicts[HashOfJob(name)] = Printable(user, kLongestUserName);
   }
+  reported_conflicts_ = Conflicts();
+  own.conflicts = reported_conflicts_;
   beating_ = true;
   ++syncing_;
   host_.Send(0, HeartbeatQuery(options_.key_prefix, &own), [this](const QueryResult& result) {
@@ -157,7 +156,21 @@ void SchedulerCore::SendHeartbeat() {
     fleet_.roster = Roster(result);
     fleet_.known_since =
         fleet_.roster.known() ? std::min(fleet_.known_since, host_.Now()) : kJobNever;
+    // The other heartbeats may show that a displaced scheduler is gone (J19).
+    if (Conflicts() != reported_conflicts_) beat_at_ = {};
   });
+}
+
+// Returns SchedulerBeat::conflicts.
+std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
+  std::map<std::uint64_t, std::string> conflicts;
+  for (const auto& [name, entry] : entries_) {
+    const std::string user = entry.tracker.ConflictingUser();
+    if (entry.removed || user.empty()) continue;
+    conflicts[HashOfJob(name)] = Printable(user, kLongestUserName);
+    if (conflicts.size() == kMostReportedConflicts) break;
+  }
+  return conflicts;
 }
 
 void SchedulerCore::Sweep() {

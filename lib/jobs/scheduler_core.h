@@ -84,6 +84,7 @@ class SchedulerCore {
   void NoteLoad();
   JobTime Beat(JobTime now);
   void SendHeartbeat();
+  std::map<std::uint64_t, std::string> Conflicts() const;
   void Sweep();
   void Sync(Entry& entry, bool for_slot);
   void OnSynced(Entry& entry, const JobSyncResult& result);
@@ -109,6 +110,7 @@ class SchedulerCore {
   JobFleet fleet_;
   JobTime published_{};  // SchedulerBeat::loaded.
   JobTime beat_at_{};
+  std::map<std::uint64_t, std::string> reported_conflicts_;
   bool jobs_changed_ = false;  // Since the last Advance().
   bool incomplete_ = false;
   bool beating_ = false;

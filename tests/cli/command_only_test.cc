@@ -74,6 +74,20 @@ TEST_F(CommandOnlyTest, AJobHasTheSameSetting) {
   ExpectTheTaskIsAwaited(host);
 }
 
+TEST_F(CommandOnlyTest, TheProgramOfAShellLineIsTheCommand) {
+  folder_.Write("parent", "echo $A $(cat /proc/$PPID/comm)\n");
+  const std::pair<std::string, std::string> outputs[] = {
+      {"sh parent", "lock-watchdog\n"},
+      {"cd . && A='a b' sh parent 2>&1 # comment", "a b lock-watchdog\n"},
+      {"exec sh parent", "lock-watchdog\n"},
+      {"sh parent; echo more", "sh\nmore\n"},
+      {"echo builtin", "builtin\n"}};
+  for (const auto& [line, output] : outputs) {
+    WriteJobs("job: {every: 1h, signalCommandOnly: true, command: \"" + line + "\"}");
+    EXPECT_EQ(RunJobNow().out, output) << line;
+  }
+}
+
 TEST_F(CommandOnlyTest, ATimeoutStillStopsAllOfAJob) {
   folder_.Write("crontab",
                 "# holdfast: name=job timeout=2s grace=500ms signalCommandOnly=true\n"

@@ -183,7 +183,7 @@ TEST(ConfigEnvironmentTest, AFileIsValidatedTogetherWithWhatOverridesIt) {
       {"atomize: {ttl: 2m}\nmaxTtl: 1m", {{"HOLDFAST_MAX_TTL", "5m"}}},
       {"program: {ttl: 2m}", {{"--max-ttl", "5m"}, {"HOLDFAST_MAX_TTL", "1m"}}},
       {"redlockTTL: 120000", {{"HOLDFAST_MAX_TTL", "5m"}}},
-      {"atomize: {maxHold: 4s}", {{"HOLDFAST_MAX_TTL", "3s"}}},
+      {"atomize: {ttl: 5s, maxHold: 4s}", {{"HOLDFAST_MAX_TTL", "3s"}}},
       {"nodes: [redis://a]\ntolerateForgetful: 1", {{"HOLDFAST_NODES", "redis://a,redis://b"}}},
       {"cluster: [redis://a]\ntolerateForgetful: 3", {{"--seats", "7"}}},
       {"cache: {commandTimeout: 1s}", {{"HOLDFAST_CACHE", "redis://a"}}}};

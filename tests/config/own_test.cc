@@ -99,6 +99,8 @@ atomize: {channel: orders, ttl: 2s, wait: 500, maxHold: 10s, retryDelay: 20, ret
 TEST(ConfigOwnTest, MaxHoldLowersATtlThatIsNotSet) {
   EXPECT_EQ(MustParse("lock: {autoExtend: true, maxHold: 3s}").lock.ttl, 3s);
   EXPECT_EQ(MustParse("atomize: {maxHold: 3s}").atomize.ttl, 3s);
+  EXPECT_FALSE(MustParse("lock: {wait: 3s}").sets_lock_ttl);
+  EXPECT_TRUE(MustParse("lock: {ttl: 10s}").sets_lock_ttl);
 }
 
 TEST(ConfigOwnTest, QueuesAndGivingWayCanBeTurnedOff) {

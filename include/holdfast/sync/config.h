@@ -33,6 +33,11 @@ struct Config {
 
   // Settings of the file that have no effect here: "FILE:LINE: 'lazyConnect' has no effect".
   std::vector<std::string> notices = {};
+
+  // Whether the file sets `lock.ttl` and `program.ttl`. Otherwise, the program and the C library
+  // lower them to a caller's shorter limit of the hold time.
+  bool sets_lock_ttl = false;
+  bool sets_program_ttl = false;
 };
 
 // The tool that a file belongs to.

@@ -71,7 +71,7 @@ absl::Status Locks::Open(Config config, Caller program, bool asks_password) {
   const auto ask = std::bind_front(&Locks::AskPassword, shared_from_this());
   if (asks_password) config.locks.credentials = ask;  // Close() ends this cycle of owners.
   configured_ = config.lock;
-  max_ttl_ = config.locks.max_ttl;
+  has_configured_ttl_ = config.sets_lock_ttl;
   notices_.assign(config.notices.begin(), config.notices.end());
   config.locks.setting_style = SettingStyle::kKeys;
   config.locks.prefix_check.setting = "`keyPrefix` in a configuration of Holdfast's own format";
@@ -129,7 +129,8 @@ void Locks::GivePassword(std::uint64_t tag, absl::StatusOr<Credentials> answer) 
 
 absl::StatusOr<holdfast_lock> Locks::Acquire(Names names, const char* token, const char* label,
                                              const holdfast_options* given, Caller caller) {
-  ASSIGN_OR_RETURN(const AcquireOptions options, ToAcquireOptions(given, configured_, max_ttl_));
+  ASSIGN_OR_RETURN(const AcquireOptions options,
+                   ToAcquireOptions(given, configured_, has_configured_ttl_));
   const auto call = std::make_shared<Call>();
   call->caller = std::move(caller);
   if (label != nullptr) call->label = label;

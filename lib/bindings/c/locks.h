@@ -32,7 +32,7 @@ inline constexpr std::int64_t kLargest = 1LL << 42;
 // `given` may be null. `configured` is the `lock` section of the configuration.
 absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
                                                 const AcquireOptions& configured,
-                                                std::chrono::milliseconds max_ttl);
+                                                bool has_configured_ttl);
 
 // Writes a line for each change, and none for a state that lasts.
 class Log : public Observer {
@@ -146,7 +146,7 @@ class Locks final : public std::enable_shared_from_this<Locks>, private Log {
 
   const int fork_generation_ = net::ForkGeneration();
   AcquireOptions configured_;
-  std::chrono::milliseconds max_ttl_{0};
+  bool has_configured_ttl_ = false;
   std::optional<Client> client_;                  // Only used on the client's thread.
   std::optional<asio::steady_timer> drop_timer_;  // Likewise.
   Caller program_;                                // Has the queue of holdfast_open_with, if any.

@@ -80,17 +80,11 @@ absl::StatusOr<Firing> FiringOf(const holdfast_options& given) {
       .waits_for_quarantine = unknown == Unknown::kRun && given.wait_ms == HOLDFAST_DEFAULT};
 }
 
-// Whether the configuration has left the ttl as it is without the key `ttl`.
-bool HasDefaultTtl(const AcquireOptions& configured, milliseconds max_ttl) {
-  const milliseconds usual = std::min(AcquireOptions().ttl, max_ttl);
-  return configured.ttl == detail::DefaultTtlWithin(usual, configured.max_hold);
-}
-
 }  // namespace
 
 absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
                                                 const AcquireOptions& configured,
-                                                milliseconds max_ttl) {
+                                                bool has_configured_ttl) {
   ASSIGN_OR_RETURN(const holdfast_options complete, InThisVersion(given));
   given = &complete;
   Fields fields;
@@ -118,7 +112,7 @@ absl::StatusOr<AcquireOptions> ToAcquireOptions(const holdfast_options* given,
   fields.Read("max_hold_ms", given->max_hold_ms, options.max_hold);
   if (!fields.status.ok()) return fields.status;
   if (given->max_hold_ms == HOLDFAST_DEFAULT) return options;
-  if (given->ttl_ms == HOLDFAST_DEFAULT && HasDefaultTtl(configured, max_ttl)) {
+  if (given->ttl_ms == HOLDFAST_DEFAULT && !has_configured_ttl) {
     options.ttl = detail::DefaultTtlWithin(options.ttl, options.max_hold);
   }
   // The client would take a ttl that was set to 10 s for the default, and lower it.

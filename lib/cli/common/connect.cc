@@ -69,15 +69,15 @@ config::Sources SourcesOf(const CommonOptions& options) {
   return sources;
 }
 
-// Returns the default file's times for `run` and `acquire`, which apply to any servers.
-AcquireOptions DefaultTimes(const CommonOptions& options, const config::MergedConfig& merged) {
+// Returns the default file, whose times for `run` and `acquire` apply to any servers.
+Config FileOfTimes(const CommonOptions& options, const config::MergedConfig& merged) {
   const std::vector<std::string> files = DefaultFiles();
-  if (files.empty()) return merged.config.program;
+  if (files.empty()) return merged.config;
   const auto file = config::LoadConfigFile(files.front(), merged.file.format,
                                            config::Overrides::All(merged.config.locks.max_ttl));
-  if (file.ok()) return file->config.program;
+  if (file.ok()) return file->config;
   Warn(options, Printable(std::string(file.status().message())));
-  return merged.config.program;
+  return merged.config;
 }
 
 // A file that names no server must not move the locks to localhost if a default file names servers.
@@ -183,7 +183,8 @@ absl::StatusOr<Settings> ReadSettings(const CommonOptions& options) {
   PrefetchPasswords(client);
   FollowLogins(LoginFileOf(sources, *merged), client);
   const bool has_file = !sources.Text(setting::kConfig).empty();
-  return Settings{client, has_file ? merged->config.program : DefaultTimes(options, *merged)};
+  const Config times = has_file ? merged->config : FileOfTimes(options, *merged);
+  return Settings{client, times.program, times.sets_program_ttl};
 }
 
 std::chrono::milliseconds ConfiguredMaxTtl(const CommonOptions& options) {

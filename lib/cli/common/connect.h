@@ -16,7 +16,8 @@ namespace holdfast::cli {
 
 struct Settings {
   ClientOptions client;
-  AcquireOptions lock;  // The ttl and the wait of locks for which no flags give them.
+  AcquireOptions lock;    // The ttl and the wait of locks for which no flags give them.
+  bool sets_ttl = false;  // That ttl is from a file, and not the default.
 };
 
 // Joins the flags, the variables and the file. An error names the flag, the variable or the file

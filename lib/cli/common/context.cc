@@ -26,6 +26,7 @@ absl::Status CommandContext::Open(const CommonOptions& options, bool is_first_st
 absl::Status CommandContext::Open(const CommonOptions& options, Settings settings,
                                   bool is_first_start) {
   lock_ = settings.lock;
+  has_configured_ttl_ = settings.sets_ttl;
   if (!is_first_start) settings.client.new_installation = false;
   settings.client.observer = events_;
   ASSIGN_OR_RETURN(client_, OpenClient(io_.get_executor(), options, settings.client));

@@ -142,6 +142,7 @@ class CommandContext {
   const std::string& owner() const { return options_.owner; }
   // The ttl and the wait of locks for which no flags give them.
   const AcquireOptions& lock_defaults() const { return lock_; }
+  bool has_configured_ttl() const { return has_configured_ttl_; }
 
   // Runs the loop until `done()` returns true.
   void RunUntil(const std::function<bool()>& done);
@@ -161,6 +162,7 @@ class CommandContext {
   const std::shared_ptr<Events> events_;
   std::optional<Client> client_;
   AcquireOptions lock_;
+  bool has_configured_ttl_ = false;
   ClientOptions options_;
 };
 

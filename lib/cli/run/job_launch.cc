@@ -171,38 +171,64 @@ bool MayHideText(const std::string& line) {
   return substitutes && absl::StrContains(line, '"');
 }
 
-// Returns the first program of a shell line after any assignments and preparations, or "".
-std::string FirstProgramIn(const std::string& line) {
+// The word of a shell line that names its first program, after any assignments and preparations.
+struct ProgramWord {
+  std::string text = {};  // Empty if there is none, or if in doubt.
+  std::size_t start = 0;
+  bool ends_line = false;        // No other command follows.
+  bool may_be_function = false;  // The line has read a script before.
+};
+
+ProgramWord FirstProgramIn(const std::string& line) {
   constexpr std::string_view kPreparingWords[] = {"cd", ".", "source", "export", "set", "umask"};
-  const std::string outline = OutlineOf(line);
-  for (const absl::string_view command : absl::StrSplit(outline, absl::ByAnyChar(";&|\n"))) {
+  constexpr char kSeparators[] = ";&|\n";
+  const std::string outline(absl::StripTrailingAsciiWhitespace(OutlineOf(line)));
+  bool has_read_script = false;
+  for (const absl::string_view command : absl::StrSplit(outline, absl::ByAnyChar(kSeparators))) {
     for (const auto word : absl::StrSplit(command, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
       if (AssignsVariable(word) || word == "exec") continue;
       const auto start = static_cast<std::size_t>(word.data() - outline.data());
-      const std::string program = line.substr(start, word.size());
-      if (std::ranges::count(kPreparingWords, program) > 0) break;
-      const auto is_plain = [](char c) {
-        return absl::ascii_isalnum(c) || absl::StrContains("_./+-~", c);
-      };
-      const bool is_certain = std::ranges::all_of(program, is_plain) && !program.starts_with('-') &&
-                              !MayHideText(line.substr(0, start));
-      return is_certain ? program : "";
+      if (MayHideText(line.substr(0, start))) return {};
+      const std::string text = line.substr(start, word.size());
+      has_read_script = has_read_script || text == "." || text == "source";
+      if (std::ranges::count(kPreparingWords, text) > 0) break;
+      return {.text = text,
+              .start = start,
+              .ends_line = outline.find_first_of(kSeparators, start) == outline.npos,
+              .may_be_function = has_read_script};
     }
   }
-  return "";
+  return {};
+}
+
+// Whether the shell takes the word as it is, except for a leading ~.
+bool IsPlainProgram(const std::string& word) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("_./+-~", c);
+  };
+  return !word.empty() && !word.starts_with('-') && std::ranges::all_of(word, is_plain);
+}
+
+// Whether this file knows the syntax and the builtins of the plan's shell.
+bool HasKnownShell(const ChildPlan& plan) {
+  const std::string shell = FileNameOf(plan.command.front());
+  // bash takes functions and settings from variables.
+  return absl::StrContains(" sh dash ash bash ", " " + shell + " ") && !plan.Variable("BASH_ENV");
+}
+
+bool IsFunction(const std::string& word, const ChildPlan& plan) {
+  return plan.Variable("BASH_FUNC_" + word + "%%").has_value();
+}
+
+bool IsWordOfShells(const std::string& word) {
+  return absl::StrContains(kWordsOfShells, " " + word + " ");
 }
 
 absl::Status CheckShellLine(ChildPlan plan) {
-  const std::string shell = FileNameOf(plan.command.front());
-  // bash takes functions and settings from variables.
-  if (!absl::StrContains(" sh dash ash bash ", " " + shell + " ") || plan.Variable("BASH_ENV")) {
-    return absl::OkStatus();
-  }
+  if (!HasKnownShell(plan)) return absl::OkStatus();
   for (const std::vector<std::string>& words : NeededCommands(plan)) {
-    if (words.empty() || words[0].empty() || plan.Variable("BASH_FUNC_" + words[0] + "%%")) break;
-    if (!absl::StrContains(kWordsOfShells, " " + words[0] + " ")) {
-      return CheckProgram(plan, words[0]);
-    }
+    if (words.empty() || words[0].empty() || IsFunction(words[0], plan)) break;
+    if (!IsWordOfShells(words[0])) return CheckProgram(plan, words[0]);
     if (words[0] != "cd" || words.size() < 2 || !FollowCd(words[1], plan)) break;
     RETURN_IF_ERROR(CheckDirectory(plan));
   }
@@ -231,8 +257,21 @@ absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSet
 }
 
 std::string ProgramNameOf(const std::vector<std::string>& command, bool is_shell_line) {
-  const std::string program = is_shell_line ? FirstProgramIn(command.back()) : "";
-  return FileNameOf(program.empty() ? WithoutArguments(command.front()) : program);
+  const std::string program = is_shell_line ? FirstProgramIn(command.back()).text : "";
+  return FileNameOf(IsPlainProgram(program) ? program : WithoutArguments(command.front()));
+}
+
+void ReplaceShellByProgram(ChildPlan& plan) {
+  std::string& line = plan.command.back();
+  const ProgramWord program = FirstProgramIn(line);
+  if (!HasKnownShell(plan) || !program.ends_line || !IsPlainProgram(program.text)) return;
+  const bool is_path = absl::StrContains(program.text, '/');
+  const bool may_need_shell =
+      program.may_be_function || IsWordOfShells(program.text) || IsFunction(program.text, plan);
+  const bool has_exec = absl::StrContains(line.substr(0, program.start), "exec ") ||
+                        absl::StrContains(line.substr(0, program.start), "exec\t");
+  if (has_exec || (may_need_shell && !is_path)) return;
+  line.insert(program.start, "exec ");
 }
 
 absl::Status CheckDirectory(const ChildPlan& plan) {

@@ -19,6 +19,10 @@ absl::StatusOr<ChildPlan> PlanFor(std::vector<std::string> command, const JobSet
 // variable. For a shell line that leaves any doubt, it is the name of the shell.
 std::string ProgramNameOf(const std::vector<std::string>& command, bool is_shell_line);
 
+// A shell forwards no signal to the program that it waits for. So if the plan's shell line ends
+// with its only program, this puts `exec` before that. A line that leaves any doubt stays as it is.
+void ReplaceShellByProgram(ChildPlan& plan);
+
 absl::Status CheckDirectory(const ChildPlan& plan);
 
 // J10: returns an error if the start would certainly fail, because the directory or the program is

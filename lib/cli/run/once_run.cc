@@ -257,6 +257,7 @@ ExitStatus OnceRun::RunHolding(HeldRun& hold, ChildPlan plan) {
   started_.run.may_repeat = hold.lock().may_repeat();
   started_.run.owner = context_.owner();
   DescribeLock(run_, hold.lock(), plan);
+  if (run_.signal_command_only && order_.settings.is_shell_line) ReplaceShellByProgram(plan);
   if (run_.order) {
     plan.environment.emplace_back(kRunVariable, InUtc(started_.run.planned) + " " + name());
   }

@@ -103,8 +103,9 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
   }
   absl::Status status = context.Open(run.common, is_first_start);
   run.acquire = context.lock_defaults();
-  const milliseconds default_ttl = std::min(AcquireOptions().ttl, context.max_ttl());
-  run.acquire.ttl = detail::TtlWithin(run.acquire.ttl, run.max_hold, default_ttl);
+  if (!context.has_configured_ttl()) {
+    run.acquire.ttl = detail::DefaultTtlWithin(run.acquire.ttl, run.max_hold);
+  }
   run.wait.SetTimes(run.acquire);
   if (status.ok() && run.wait.ttl) {
     status = CheckTtl(run.acquire.ttl, context.max_ttl(),
@@ -184,7 +185,7 @@ void AddStopOptions(CLI::App& app, RunCommand& run) {
       "Time between SIGTERM and SIGKILL (default: 2s, or a quarter of the TTL if that is shorter)");
   app.add_flag("--signal-command-only", run.signal_command_only,
                "Forward signals to the command alone, and keep the lock until all its processes "
-               "have ended. A lost lock still stops them all");
+               "have ended");
 }
 
 Overlap ParseOverlap(const std::string& text) {
@@ -242,9 +243,7 @@ Command AddRun(CLI::App& app, const std::vector<std::string>& behind_mark) {
   AddNames(*sub, run->names)->required(false);  // CheckRun() knows more of the way out.
   AddWaitOptions(*sub, run->wait);
   AddSharing(*sub, run->wait.sharing);
-  AddDuration(
-      *sub, "--ttl", run->wait.ttl,
-      "TTL of the lock, which run extends (default: 10s, or --max-hold if that is shorter)");
+  AddDuration(*sub, "--ttl", run->wait.ttl, "TTL of the lock, which run extends (default: 10s)");
   AddDuration(*sub, "--max-hold", run->max_hold, "Treat the lock as lost after this time");
   AddOnceOptions(*sub, *run);
   AddStopOptions(*sub, *run);

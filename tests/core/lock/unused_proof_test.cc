@@ -23,7 +23,7 @@ std::string Next(UnusedProof& proof, int server) {
 }
 
 void Answer(UnusedProof& proof, int server, std::string_view bytes) {
-  ReplyReader reader({});
+  ReplyReader reader(ReplyLimits{});
   reader.Feed(bytes);
   ASSERT_EQ(reader.Next(), ReplyReader::Result::kReply);
   proof.OnReply(server, detail::ReplyAccess::Copy(reader.reply().root()));

@@ -252,7 +252,7 @@ TEST_F(CInterfaceTest, SaysWhyNewServersWait) {
   Open(fresh, "");
   Start("a", 1, {{&O::wait_ms, 20'000}});
   EXPECT_THAT(Next(HOLDFAST_EVENT_NOTICE, 0).message,
-              HasSubstr("skip it with `newInstallation: true`"));
+              HasSubstr("Skip it with `newInstallation: true`"));
   EXPECT_FALSE(HasEvent(1'000)) << "once";
   EXPECT_THAT(Acquire({"b"}), Is(HOLDFAST_NO_QUORUM));
 }

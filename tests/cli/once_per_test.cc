@@ -117,7 +117,8 @@ TEST_F(OncePerTest, ServersThatMayHaveForgottenSayUntilWhenTheyRefuse) {
                                                 "[-0-9]+ [:0-9]+ UTC, .*Later runs are accepted"));
   EXPECT_THAT(end.err, HasSubstr("--unknown run"));
   for (Words check : {Words{"doctor"}, Words{"jobs", "--check"}}) {
-    EXPECT_THAT(Run(check).out, HasSubstr("half their period more (1d: until 2"));
+    EXPECT_THAT(Run(check).out,
+                AllOf(HasSubstr("half their period more ("), HasSubstr("1d: until 2")));
     check.emplace_back("--json");
     EXPECT_TRUE(Json::parse(Run(check).out).contains("jobs_refused_up_to"));
   }

@@ -2,7 +2,7 @@
 import re
 
 from pages import Block, Checks, Wrong
-from world import World
+from world import World, write
 
 # Their commands say in the file `log` what they ran under.
 CHECKS = Checks({
@@ -12,6 +12,8 @@ CHECKS = Checks({
         "[ \"$(cat log)\" = 'report under report, which 1 has' ]",
     "holdfast run --cluster redis://a:7000,redis://b:7000 nightly-report -- sleep 5":
         "[ \"$(cat log)\" = 'sleep 5 under nightly-report' ]",
+    "LOCKED=deploy exec holdfast run":
+        "! holdfast inspect -q deploy",
     "holdfast acquire -nq --keep $$ deploy":
         "! holdfast inspect -q deploy",
     "redis-cli HSET holdfast:guard new":
@@ -26,7 +28,9 @@ CHECKS = Checks({
 
 
 def run_text(world: World, block: Block, text: str, env: dict[str, str] | None = None) -> None:
-    end = world.run(["bash", "-exc", text + "\n" + CHECKS.of(block)], env)
+    script = world.scratch / "block.sh"  # A block may restart its own script.
+    write(script, text + "\n" + CHECKS.of(block))
+    end = world.run(["bash", "-ex", str(script)], env)
     if end.returncode:
         raise Wrong(f"the commands end with {end.returncode}. Correct them, or give them what they "
                     f"need in tests/docs:\n{end.stdout}")

@@ -296,7 +296,8 @@ class Round : public RoundRequest {
     NodeSet final;       // Nodes that got the release when no older request could run any more.
     NodeSet early;       // Nodes that got the release too early to hand the lock over.
     NodeSet refused;  // Owing nodes that have answered with an error. See Rounds::OnRetryTimer().
-    bool requested = false;  // Each further request is a repetition.
+    bool requested = false;    // Each further request is a repetition.
+    bool sent_singly = false;  // The last call had no other release that could cause a denial.
     TimePoint refused_at;
   };
 

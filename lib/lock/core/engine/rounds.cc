@@ -391,7 +391,8 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     problem = LackOf(error);
   }
   if (IsRefusedForKeys(error)) {
-    if (row.joined && !round.alone.test(node)) {
+    const bool is_own_denial = round.debt_.sent_singly && problem.vote == Vote::kDenied;
+    if (row.joined && !round.alone.test(node) && !is_own_denial) {
       round.alone.set(node);
       if (resends && MaySplit(node, now)) return AddRequest(round, this_node, false, now);
       problem.vote = Vote::kError;  // Another request may have caused the error.
@@ -551,6 +552,10 @@ TimePoint Rounds::last_release_due() const {
 
 bool Rounds::SendNext(TimePoint now) {
   if (!outbox_.Next()) return false;
+  if (IsRelease(*outbox_.rounds().front())) {
+    const bool is_single = outbox_.rounds().size() == 1;
+    for (Round* const round : outbox_.rounds()) round->debt_.sent_singly = is_single;
+  }
   NodeSet not_sent;
   for (const int node : outbox_.nodes()) {
     if (!SendTo(node, now)) not_sent.set(node);

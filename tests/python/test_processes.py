@@ -1,6 +1,7 @@
 """Signals, exits, forks and gevent."""
 import shutil
 import signal
+import subprocess
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -320,3 +321,26 @@ def test_exit_waits_for_background_releases(spawn, server, ending):
     child.finish()
     node.process.send_signal(signal.SIGCONT)
     assert not node.redis.exists("lock:a", "lock:b", "lock:c")
+
+
+def test_a_dropped_client_awaits_an_unanswered_request_only_at_exit(spawn, server):
+    node = server()
+    child = spawn("""
+        import gc
+        locks = holdfast.Client({"nodes": [os.environ["NODE"]], "commandTimeout": "20s"})
+        locks.ready()
+        os.kill(int(os.environ["SERVER"]), signal.SIGSTOP)
+        try:
+            locks.lock(name, ttl=30, wait=0.2).acquire()
+        except holdfast.Error:
+            pass
+        start = time.monotonic()
+        del locks
+        gc.collect()
+        print("dropped in", time.monotonic() - start)
+    """, NODE=node.url, SERVER=str(node.process.pid))
+    assert float(child.expect("dropped in")) < 5
+    with pytest.raises(subprocess.TimeoutExpired):
+        child.process.wait(0.5)
+    node.process.send_signal(signal.SIGCONT)
+    child.finish()

@@ -20,7 +20,7 @@ from ._arguments import Time, encode, log, milliseconds
 from ._errors import (AlreadyRunError, CancelledError, DeadlockError, Error, HeldError, LostError,
                       OtherError, UndecidedError)
 from ._native import DONE, LOST, NOTICE, OVERLAP, WAIT_FOREVER, Options, library
-from ._session import Result, Session, sessions, tags
+from ._session import Result, Session, await_dropped_clients, sessions, tags
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 _live_locks: set[Lock] = set()  # Also those being acquired. They keep their sessions alive.
@@ -347,6 +347,7 @@ def _end_locks(interpreter_ends: bool) -> None:
         session.dispatch()
         session.closed = True  # From now on, daemon threads get no more locks.
         session.free.detach()
+    await_dropped_clients()
     for done, lock in _releasing.copy().items():
         with suppress(Error):  # It is logged.
             done.wait(5 if lock._session.pid == os.getpid() else 0)

@@ -1,6 +1,7 @@
 """A client of the C interface, and its events: the layer that the fake replaces."""
 from __future__ import annotations
 
+import _thread
 import asyncio
 import ctypes
 import itertools
@@ -21,6 +22,8 @@ from ._native import (DONE, LOCK_EVENTS, NOTICE, PASSWORD, TOKEN_SIZE, Event, Op
 Password = Callable[[str], str]
 sessions: weakref.WeakSet[Session] = weakref.WeakSet()  # Those of real servers.
 tags = itertools.count(1)
+_freeing: dict[_thread.LockType, int] = {}  # A held mutex and the pid for each _free() under way.
+_FINALIZER_PATIENCE = 0.1  # Seconds.
 
 
 class LockEvent(NamedTuple):
@@ -51,7 +54,7 @@ class Session:
         weakref.finalize(self.queue, lib.holdfast_queue_free, self.queue.value).atexit = False
         check(lib.holdfast_open_with(text, path, self.queue, bool(password),
                                      ctypes.byref(self.handle)))
-        self.free = weakref.finalize(self, lib.holdfast_free, self.handle)
+        self.free = weakref.finalize(self, _free, self.handle, self.queue)
         self.free.atexit = False
         self.invoke("listen", self.queue if self._listener else None)
         sessions.add(self)
@@ -117,6 +120,33 @@ class Session:
             self.invoke("give_password", tag, encode("its result", password(server)), False)
         except BaseException as error:  # Also sys.exit, which would end this thread in silence.
             self.invoke("give_password", tag, b"the password function failed: %a" % error, True)
+
+
+def _free(handle: ctypes.c_void_p, queue: ctypes.c_void_p) -> None:
+    """Frees a dropped client. That can take seconds, and a finalizer may run in an event loop."""
+    def free(_queue_to_keep_alive: ctypes.c_void_p) -> None:
+        library(blocking=True).holdfast_free(handle)
+        del _freeing[under_way]
+        under_way.release()
+
+    under_way = _thread.allocate_lock()
+    under_way.acquire()
+    _freeing[under_way] = os.getpid()
+    try:
+        # `threading` takes mutexes, which the code that a finalizer interrupts may hold.
+        _thread.start_new_thread(free, (queue,))
+    except RuntimeError:  # Python starts no thread while it exits.
+        free(queue)
+    if under_way.acquire(timeout=_FINALIZER_PATIENCE):
+        under_way.release()
+
+
+def await_dropped_clients() -> None:
+    """Waits until the clients that this process has dropped have sent their last releases."""
+    for under_way, pid in _freeing.copy().items():
+        if pid == os.getpid():
+            under_way.acquire()
+            under_way.release()
 
 
 def _spawn(function: Callable[..., None], *arguments: object) -> None:

@@ -102,11 +102,21 @@ void Client::Close() const {
   if (handle_->state().CheckProcess().ok()) handle_->state().Close();
 }
 
-void detail::AdminCalls::AwaitsLastRelease(const Client& client, Completion<bool> done) {
-  client.state().AwaitsLastRelease(std::move(done));
+detail::ClosingWatch::ClosingWatch(const Client& client)
+    : state_(AdminCalls::StateOf(client).weak_from_this()) {}
+
+bool detail::ClosingWatch::is_closed() const {
+  const auto state = state_.lock();
+  return state == nullptr || state->is_closed();
 }
 
-void detail::AdminCalls::SkipLastRelease(const Client& client) { client.state().SkipLastRelease(); }
+bool detail::ClosingWatch::awaits_last_release() const {
+  return !is_closed() && state_.lock()->IsLastReleasePending(net::Now());
+}
+
+void detail::ClosingWatch::SkipLastRelease() const {
+  if (const auto state = state_.lock()) state->SkipLastRelease();
+}
 
 asio::any_io_executor Client::get_executor() const { return executor(); }
 

@@ -25,6 +25,9 @@ constexpr core::milliseconds kKeysTime{200};
 constexpr core::milliseconds kLocksTime{1'000};
 constexpr core::milliseconds kDrainStep{1};
 
+// Rule 4: how long a client that shuts down waits for the reply to its last release.
+constexpr core::milliseconds kLastReplyTime{200};
+
 // The command timeout finds out that a node has vanished, but only if commands are sent. This
 // option does so for idle connections.
 constexpr core::milliseconds kKeepAlive{30'000};
@@ -260,13 +263,7 @@ core::Leftover ClientState::Leftover() const {
 bool ClientState::IsLastReleasePending(core::TimePoint now) const {
   if (skips_last_release_) return false;
   return std::ranges::any_of(groups_, [now](const auto& group) {
-    return now < group->engine().last_release_due() + kKeysTime;
-  });
-}
-
-void ClientState::AwaitsLastRelease(Completion<bool> done) {
-  polls_->Call([self = shared_from_this(), done = std::move(done)]() mutable {
-    done(self->IsLastReleasePending(net::Now()));
+    return now < group->engine().last_release_due() + kLastReplyTime;
   });
 }
 

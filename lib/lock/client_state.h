@@ -119,8 +119,9 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // connections if the old ones broke), awaits the last release, and closes the connections.
   void Shutdown();
 
-  // Any thread. See AdminCalls.
-  void AwaitsLastRelease(Completion<bool> done);
+  // On the strand. See ClosingWatch.
+  bool is_closed() const { return phase_ == Phase::kClosed; }
+  bool IsLastReleasePending(core::TimePoint now) const;
   void SkipLastRelease() { skips_last_release_ = true; }
 
   // Any thread. Cancels all acquisitions, also later ones. Shuts down when the last lock and the
@@ -157,7 +158,6 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
                                     const ConnectionOptions& connection) const;
   void ShareWitnesses();
   core::Leftover Leftover() const;
-  bool IsLastReleasePending(core::TimePoint now) const;
   void Drain(core::TimePoint since);
   void CloseAll();
 
@@ -179,7 +179,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   asio::steady_timer drain_timer_;
   std::atomic<int> pending_steps_ = 0;
   std::atomic<bool> close_called_ = false;
-  std::atomic<bool> skips_last_release_ = false;
+  bool skips_last_release_ = false;
   // kClosing: gets no further locks, and waits for the end of the last one.
   enum class Phase { kOpen, kClosing, kShuttingDown, kClosed } phase_ = Phase::kOpen;
 };

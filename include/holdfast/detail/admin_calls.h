@@ -2,6 +2,7 @@
 #ifndef HOLDFAST_DETAIL_ADMIN_CALLS_H_
 #define HOLDFAST_DETAIL_ADMIN_CALLS_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -44,11 +45,6 @@ struct AdminCalls {
                       Completion<absl::Status> done);
   static void SyncJob(const BlockingClient& client, std::string_view name);
 
-  // After an unanswered acquire request, closing waits for a last release (rule 4). These tell
-  // whether it would wait now, and keep it from waiting.
-  static void AwaitsLastRelease(const Client& client, Completion<bool> done);
-  static void SkipLastRelease(const Client& client);
-
   // For the scheduler, which sends requests from a loop of its own.
   static const Client& Async(const BlockingClient& client);
   static ClientState& StateOf(const Client& client);
@@ -57,6 +53,22 @@ struct AdminCalls {
   // permits and the queues of these locks, as far as the nodes answer.
   static void Purge(const BlockingClient& client, const std::string& key_prefix,
                     const std::vector<std::string>& names);
+};
+
+// Follows a client through its closing, which outlasts the Client objects. Use it only on the
+// single thread that runs the client's executor.
+class ClosingWatch {
+ public:
+  explicit ClosingWatch(const Client& client);
+
+  bool is_closed() const;
+  // After an unanswered acquire request, closing waits for a last release (rule 4). These tell
+  // whether it would wait now, and keep it from waiting.
+  bool awaits_last_release() const;
+  void SkipLastRelease() const;
+
+ private:
+  std::weak_ptr<ClientState> state_;
 };
 
 }  // namespace holdfast::detail

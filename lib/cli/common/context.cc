@@ -1,8 +1,12 @@
 #include "cli/common/context.h"
 
+#include <signal.h>
+
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "base/status.h"
@@ -15,6 +19,10 @@ namespace {
 // Longer than the client takes to send its releases, once the deadlines of its requests have
 // passed. The loop ends as soon as the client has closed its connections.
 constexpr std::chrono::milliseconds kCloseBound{1'500};
+
+bool AsksToExit(int signal) {
+  return signal == SIGINT || signal == SIGTERM || signal == SIGHUP || signal == SIGQUIT;
+}
 
 }  // namespace
 
@@ -30,6 +38,8 @@ absl::Status CommandContext::Open(const CommonOptions& options, Settings setting
   if (!is_first_start) settings.client.new_installation = false;
   settings.client.observer = events_;
   ASSIGN_OR_RETURN(client_, OpenClient(io_.get_executor(), options, settings.client));
+  std::erase_if(watches_, std::mem_fn(&detail::ClosingWatch::is_closed));
+  watches_.emplace_back(*client_);
   options_ = std::move(settings.client);
   return absl::OkStatus();
 }
@@ -40,12 +50,35 @@ void CommandContext::RunUntil(const std::function<bool()>& done) {
   }
 }
 
+bool CommandContext::AwaitsLastRelease() const {
+  return std::ranges::any_of(watches_, &detail::ClosingWatch::awaits_last_release);
+}
+
+void CommandContext::SkipLastRelease() {
+  for (const detail::ClosingWatch& watch : watches_) watch.SkipLastRelease();
+}
+
+void CommandContext::RunUntilClosed(std::chrono::steady_clock::time_point deadline) {
+  io_.restart();
+  while (!std::ranges::all_of(watches_, &detail::ClosingWatch::is_closed)) {
+    if (io_.run_one_until(deadline) == 0) return;
+  }
+}
+
 CommandContext::~CommandContext() {
+  const auto start = std::chrono::steady_clock::now();
+  const auto deadline = start + options_.command_timeout + kCloseBound;
   events_->OnClosing();
+  signals_.OnSignal([this](int signal) {
+    if (AsksToExit(signal)) SkipLastRelease();
+  });
   client_.reset();
+  RunUntilClosed(start + kSilentWait);
+  if (AwaitsLastRelease()) events_->OnLongWaitForLastRelease();
+  RunUntilClosed(deadline);
   signals_.Stop();
   io_.restart();
-  io_.run_for(options_.command_timeout + kCloseBound);
+  io_.run_until(deadline);
 }
 
 }  // namespace holdfast::cli

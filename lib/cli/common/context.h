@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
@@ -20,6 +21,7 @@
 #include "cli/common/report.h"
 #include "cli/common/signals.h"
 #include "holdfast/client.h"
+#include "holdfast/detail/admin_calls.h"
 #include "holdfast/observer.h"
 #include "holdfast/options.h"
 
@@ -46,6 +48,14 @@ class Events final : public Observer {
 
   // Closing the client disconnects all nodes, which must not read like an outage.
   void OnClosing() { is_closing_ = true; }
+
+  // Says once why the program waits. It is hidden like a warning.
+  void OnLongWaitForLastRelease() {
+    if (std::exchange(has_explained_wait_, true) || (!warns_ && !prints_all_)) return;
+    PrintStderr(
+        "waiting to undo a request that got no answer, because it could still take the lock; "
+        "Ctrl-C or SIGTERM ends the wait");
+  }
 
   // Returns why the last attempt to take a lock failed; OK before the first attempt.
   const absl::Status& refusal() const { return refusal_; }
@@ -112,12 +122,17 @@ class Events final : public Observer {
   bool prints_all_ = false;
   bool warns_ = true;
   bool is_closing_ = false;
+  bool has_explained_wait_ = false;
   absl::Status refusal_;
   std::function<void(const absl::Status&)> on_extension_;
   std::map<std::string, Standing> standings_;
 };
 
+// How long the program waits for a last release before it says so.
+inline constexpr std::chrono::milliseconds kSilentWait{1'000};
+
 // The context must outlive its locks. The destructor gives the client a moment to send releases.
+// After an unanswered acquire request it waits for the last release (rule 4), or for a signal.
 class CommandContext {
  public:
   CommandContext() : signals_(io_), events_(std::make_shared<Events>()) {}
@@ -144,6 +159,10 @@ class CommandContext {
   const AcquireOptions& lock_defaults() const { return lock_; }
   bool has_configured_ttl() const { return has_configured_ttl_; }
 
+  // Whether the destructor would wait for a last release now.
+  bool AwaitsLastRelease() const;
+  void SkipLastRelease();
+
   // Runs the loop until `done()` returns true.
   void RunUntil(const std::function<bool()>& done);
 
@@ -157,10 +176,13 @@ class CommandContext {
   }
 
  private:
+  void RunUntilClosed(std::chrono::steady_clock::time_point deadline);
+
   asio::io_context io_;
   Signals signals_;
   const std::shared_ptr<Events> events_;
   std::optional<Client> client_;
+  std::vector<detail::ClosingWatch> watches_;  // Of the client, and of those that it has replaced.
   AcquireOptions lock_;
   bool has_configured_ttl_ = false;
   ClientOptions options_;

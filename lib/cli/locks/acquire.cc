@@ -26,7 +26,6 @@
 #include "cli/common/obtain.h"
 #include "cli/common/report.h"
 #include "cli/locks/keeper.h"
-#include "holdfast/detail/admin_calls.h"
 #include "holdfast/lock.h"
 #include "holdfast/options.h"
 #include "nlohmann/json.hpp"
@@ -102,13 +101,17 @@ bool PrintLock(const Lock& lock, const AcquireCommand& command) {
 void AwaitLastRelease(CommandContext& context, std::chrono::milliseconds ttl, Obtained& obtained) {
   constexpr std::chrono::milliseconds kLongestPause{100};
   asio::steady_timer timer(context.io());
-  const auto check = [&](auto done) {
-    detail::AdminCalls::AwaitsLastRelease(context.client(), done);
-  };
+  const auto silent_until = std::chrono::steady_clock::now() + kSilentWait;
   const auto pause = [&](auto done) { timer.async_wait(done); };
   const auto extend = [&](auto done) { obtained.lock->Extend(ttl, done); };
-  context.signals().OnSignal([&obtained](int signal) { obtained.signal = signal; });
-  while (obtained.lock.ok() && obtained.signal == 0 && context.Await<bool>(check)) {
+  context.signals().OnSignal([&](int signal) {
+    obtained.signal = signal;
+    context.SkipLastRelease();
+  });
+  while (obtained.lock.ok() && obtained.signal == 0 && context.AwaitsLastRelease()) {
+    if (std::chrono::steady_clock::now() >= silent_until) {
+      context.events().OnLongWaitForLastRelease();
+    }
     timer.expires_after(std::min(ttl / 4, kLongestPause));
     context.Await<asio::error_code>(pause);
     context.Await(extend).IgnoreError();  // Only the remaining validity matters.
@@ -176,7 +179,7 @@ ExitStatus AcquireHere(AcquireCommand& command, Keeper* keeper) {
     keeper->Keep(context, *obtained.lock);
   } else {
     obtained.lock->Detach();
-    detail::AdminCalls::SkipLastRelease(context.client());
+    context.SkipLastRelease();
   }
   return kExitOk;
 }

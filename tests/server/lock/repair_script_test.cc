@@ -192,7 +192,7 @@ TEST_F(RepairScriptTest, OnlyAReleaseByTokenLeavesATombstone) {
 }
 
 // Rule 17.
-TEST_F(RepairScriptTest, ATombstoneNamesTheFirstReleaserThatHasDeletedTheLock) {
+TEST_F(RepairScriptTest, ATombstoneNamesEachReleaserThatHasDeletedAKey) {
   const std::string tombstone = "holdfast:guard:revoked:" + kAlice;
   node_.Release({"a"}, {"-200000.11"});
   EXPECT_EQ(node_.Command({"GET", tombstone}), "");
@@ -201,7 +201,7 @@ TEST_F(RepairScriptTest, ATombstoneNamesTheFirstReleaserThatHasDeletedTheLock) {
     node_.Release({"a"}, {fence});
   }
   node_.Release({"a"}, {"-200000.44"});
-  EXPECT_EQ(node_.Command({"GET", tombstone}), "22");
+  EXPECT_EQ(node_.Command({"GET", tombstone}), "22 33");
 }
 
 TEST_F(RepairScriptTest, NothingChangesWithoutThePassOrAfterTheDeadline) {

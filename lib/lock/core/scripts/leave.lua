@@ -11,11 +11,11 @@
 -- include node
 -- include successor
 
-local nonce, retention, pass, hint, place, way = unpack(ARGV)
+local nonce, retention, pass, hint, place, way, first_fence = unpack(ARGV)
 local has_place = #place > 17
 
 if last == 3 and way == '0' and pass ~= '' and pass == guard[1] then
-  local value, mine = redis.pcall('GET', lock), nonce .. ':' .. ARGV[7] .. ':'
+  local value, mine = redis.pcall('GET', lock), nonce .. ':' .. first_fence .. ':'
   if type(value) == 'string' and string.sub(value, 1, #mine) == mine then
     local done, untold = pass_on('$', hint, retention, 0, function(next_nonce, ttl, owner)
       redis.call('SET', lock, next_nonce .. ':' .. hint .. ':' .. owner, 'PX', ttl)
@@ -66,6 +66,7 @@ local function release(fence)
   local c = ours and string.match(held, '^%d+', 34)
 
   -- The release itself must not fail for the counter, or for the queue.
+  -- A release by token sends -<ms>.<releaser>, which is meant to read as a negative number: it raises no counter.
   if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
     pcall(write_counter, fence, retention)
   end
@@ -76,8 +77,9 @@ local function release(fence)
   return ours and -1 or held and 'FOREIGN' or 'ABSENT'
 end
 
+local key_count = (last - 1) / 2
 local answer = way == 'keep' and 'ABSENT' or -1
-for n = 1, (last - 1) / 2 do
+for n = 1, key_count do
   turn_to(n)
   if way ~= 'keep' then
     local released = release(ARGV[6 + n])
@@ -87,9 +89,9 @@ for n = 1, (last - 1) / 2 do
   end
 end
 if way ~= 'keep' and type(answer) == 'string' then
+  -- Brings was_revoked(). Defining a function takes time, so only this rare branch does it.
   -- include was_revoked
-  local first_fence = ARGV[7]
-  if was_revoked(nonce, first_fence) then
+  if was_revoked(nonce, first_fence, key_count) then
     return 'REVOKED'
   end
 end

@@ -26,6 +26,8 @@ local count = (last - 1) / 2
 local retention = ARGV[2]
 local leases = #ARGV - 1 - count
 local names = count / leases
+local waits_index = last + 1
+local declares_tombstones = #KEYS > waits_index
 local answers, locks, ended, deleted, behind, awaited, whole = {}, {}, {}, {}, {}, {}, {}
 
 for n = 1, count do
@@ -93,10 +95,10 @@ for l = 1, leases do
       -- What is no string is read as nothing.
       local there = held or not ended[lock] and redis.call('TYPE', lock).ok ~= 'none'
       answers[l] = there and 'FOREIGN' or 'ABSENT'
-      local declares_tombstones = #KEYS > last + 1
       if declares_tombstones then
+        -- Brings was_revoked(). Defining a function takes time, so only this rare branch does it.
         -- include was_revoked
-        if was_revoked(nonce, fence) then
+        if was_revoked(nonce, fence, names) then
           answers[l] = 'REVOKED'
         end
       end
@@ -139,6 +141,7 @@ end
 for _, one in ipairs(behind) do
   local counter, fence, nonce, l, ours = unpack(one)
   answers[l] = revoke(nonce, fence, ours) or answers[l]
+  -- A release by token sends -<ms>.<releaser>, which is meant to read as a negative number: it raises no counter.
   pcall(raise_counter, counter, tonumber(fence))
 end
 return leases > 1 and answers or answers[1]

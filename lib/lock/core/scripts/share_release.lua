@@ -69,6 +69,7 @@ local function release(lease)
     end
 
     -- The steps below use pcall, because their failure must not fail the release.
+    -- A release by token sends -<ms>.<releaser>, which is meant to read as a negative number: it raises no counter.
     if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
       pcall(write_counter, fence, retention)
     end
@@ -80,9 +81,11 @@ local function release(lease)
     end
   end
   if answer == 'ABSENT' then
+    -- Brings was_revoked(). Defining a function takes time, so only this rare branch does it.
     -- include was_revoked
-    local first_fence = ARGV[lease.fences + 1]
-    if was_revoked(lease.nonce, first_fence) then
+    local first_fence_index = lease.fences + 1
+    local first_fence = ARGV[first_fence_index]
+    if was_revoked(lease.nonce, first_fence, names) then
       return 'REVOKED'
     end
   end

@@ -251,7 +251,8 @@ enum class Overlap : std::uint8_t {
   kQueue,  // The new run waits for the previous run to end, for up to `AcquireOptions::wait`.
   // The runs overlap. The job's lock is held only until a run begins, and is then free for the next
   // run. So there is no lock to lose: Lock::lost() fires when `AcquireOptions::max_hold` is over or
-  // the Lock is released, and Lock::Extend does nothing.
+  // the Lock is released, and Lock::Extend does nothing. Lock::Release waits until the outcome is
+  // recorded, for no longer than any release, and succeeds even if it is not.
   kAllow,
 };
 

@@ -104,10 +104,30 @@ TEST_F(FiringTest, ARunThatAllowsOthersFreesTheLockWhenItBegins) {
   EXPECT_EQ(nodes_.Waiting(0), "") << "there is nothing to extend";
   nodes_.engine()->SetHowEnded(nodes_.id(), "ok");
   nodes_.Release(nodes_.id());
-  EXPECT_TRUE(nodes_.released()->ok()) << *nodes_.released();
   EXPECT_EQ(nodes_.Waiting(0), "ended");
-  nodes_.AnswerAll("NOTED");
+  nodes_.AnswerText(0, "NOTED");
+  ASSERT_FALSE(nodes_.released()) << "one node is no quorum";
+  nodes_.AnswerText(1, "NOTED");
+  ASSERT_TRUE(nodes_.released());
+  EXPECT_TRUE(nodes_.released()->ok()) << *nodes_.released();
+  nodes_.AnswerText(2, "NOTED");
   EXPECT_EQ(nodes_.engine()->leases_in_use(), 0U);
+}
+
+TEST_F(FiringTest, ARunThatAllowsOthersWaitsASecondForNodesToRecordItsOutcome) {
+  AcquireOptions job = kJob;
+  job.firing->overlap = Overlap::kAllow;
+  nodes_.Acquire(job);
+  for (int node = 0; node < 3; ++node) GrantFree(node);
+  nodes_.AnswerAll("FIRED");
+  nodes_.AnswerAll(EngineHarness::kDeleted);
+  for (int node = 0; node < 3; ++node) nodes_.Down(node);
+  nodes_.Release(nodes_.id());
+  nodes_.Advance(999ms);
+  ASSERT_FALSE(nodes_.released());
+  nodes_.Advance(1ms);
+  ASSERT_TRUE(nodes_.released());
+  EXPECT_TRUE(nodes_.released()->ok()) << "there is no lock that could stay taken";
 }
 
 TEST_F(FiringTest, TheOutcomeIsRepeatedUntilItIsConfirmed) {

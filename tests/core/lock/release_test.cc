@@ -94,6 +94,23 @@ TEST(ReleaseTest, WhoseAnswerWasLostReportsTheLossThatTombstonesProve) {
   EXPECT_TRUE(IsLost(*h.released())) << *h.released();
 }
 
+TEST(ReleaseTest, RemembersAMissingKeyUnlessAnUnansweredRequestMayHaveDeletedIt) {
+  for (const bool is_first_request : {true, false}) {
+    Connected h(1);
+    h.Release(h.Hold());
+    if (!is_first_request) {
+      h.Down(0);
+      h.Up(0);
+    }
+    h.AnswerText(0, ":-3");
+    h.Down(0);
+    h.Up(0);
+    h.Absent(0);
+    ASSERT_TRUE(h.released());
+    EXPECT_EQ(IsLost(*h.released()), is_first_request) << *h.released();
+  }
+}
+
 TEST(ReleaseTest, ThatHasFoundItsLockIsNotLostByALaterBreak) {
   Connected h(1);
   h.Release(h.Hold());

@@ -119,6 +119,27 @@ TEST_F(LostAnswerTest, AnAttachedLockTellsItsOwnTombstoneFromThatOfABreak) {
   }
 }
 
+TEST_F(LostAnswerTest, AReleaseByTokenIsNotLostByTheReleaseOfAnotherName) {
+  for (const bool shared : {false, true}) {
+    const std::vector<std::string> names = {"a", "b"};
+    const std::string token =
+        other_.Acquire(names, {.ttl = 30s, .shared = shared}).value().Detach();
+    ASSERT_THAT(other_.Attach("a", token).value().Release(), IsOk());
+    BlockingLock lock = Connect().Attach("b", token).value();
+    ASSERT_THAT(lock.Extend(30s), IsOk());
+    EXPECT_THAT(ReleaseAcrossReset(lock, Fate::kExecuted), IsOk());
+    EXPECT_FALSE(IsHeld("b"));
+  }
+}
+
+TEST_F(LostAnswerTest, TheOutcomeOfAnOverlappingRunIsRecordedWhenItsReleaseReturns) {
+  BlockingLock lock = StartJob(Connect(), "job", Overlap::kAllow);
+  lock.SetOutcome("the outcome");
+  proxy_.ResetAt("the outcome", Fate::kHeldBack);
+  EXPECT_THAT(lock.Release(), IsOk());
+  EXPECT_EQ(LastRunOf("job").outcome, "the outcome");
+}
+
 TEST_F(LostAnswerTest, AnOutcomeIsSentAgain) {
   const BlockingClient client = Connect();
   BlockingLock lock = StartJob(client, "job");

@@ -130,7 +130,7 @@ std::vector<NodeVote> InWords(const Votes& votes, std::span<const std::string> n
     if (vote == Vote::kPending) reason = "no answer yet when the others had decided";
     NodeVote& cast = words.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
     cast.cause = votes.cause(node);
-    if (votes.took[node].count() >= 0) cast.round_trip = votes.took[node];
+    if (votes.has_answered(node)) cast.round_trip = votes.took[node];
   }
   return words;
 }

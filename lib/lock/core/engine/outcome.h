@@ -20,6 +20,8 @@ struct Votes : Tally {
   // Sets all nodes to kPending.
   void Reset(int nodes, int quorum);
 
+  bool has_answered(int node) const { return took[node].count() >= 0; }
+
   // The holder of the lock, for the nodes that refused.
   std::vector<NodeView> views;
   std::array<nanoseconds, kMaxNodes> took;  // The time until the answer; negative without one.

@@ -291,6 +291,7 @@ class Round : public RoundRequest {
     NodeSet owed;        // Nodes that must still confirm.
     NodeSet confirmed;   // Nodes that have confirmed at least once.
     NodeSet had_lock;    // Nodes that have answered a request that they had the lock.
+    NodeSet lacked_key;  // Nodes that lacked a key before any request can have deleted it.
     NodeSet unanswered;  // Nodes whose connection broke before the answer to a request.
     NodeSet in_flight;   // Nodes that have a request without an answer.
     NodeSet final;       // Nodes that got the release when no older request could run any more.

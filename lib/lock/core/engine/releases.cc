@@ -23,8 +23,9 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   leases_.End(lease);
   extensions_.Cancel(lease, now);
   if (lease.job != nullptr && !lease.job->mark_to_undo) {
-    Round& outcome = rounds_.New(RequestKind::kEndRun, lease, context_.Deadline(now));
-    rounds_.StartInBackground(outcome, footprint.may_have_keys, now);
+    // A run that holds no lock has no release for its caller to wait for.
+    const bool awaits_outcome = !lost && lease.unlocked();
+    RecordOutcome(lease, awaits_outcome ? std::exchange(done, nullptr) : nullptr, now);
   }
   if (!lost && (!done || lease.unlocked())) report_.Released(lease, status);
   // Rule 7: the release of a lost lock does not wait for any node. The keys of an expired lock are
@@ -79,6 +80,14 @@ void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
   rounds_.Start(round, now);
 }
 
+void Releases::RecordOutcome(Lease& lease, StatusDone done, TimePoint now) {
+  Round& round = rounds_.New(RequestKind::kEndRun, lease, context_.Deadline(now));
+  if (!done) return rounds_.StartInBackground(round, lease.footprint.may_have_keys, now);
+  round.done = std::move(done);
+  round.skipped = context_.all_nodes() - lease.footprint.may_have_keys;
+  rounds_.Start(round, now);
+}
+
 // All nodes get the same hint and period, so they agree on the next counter, and leave the lock to
 // polling clients at the same time. Most releases name no period, which saves the nodes work.
 void Releases::PlanHandOver(Round& release, TimePoint now) {
@@ -106,6 +115,7 @@ void Releases::Count(Round& round, int node, answer::Released released, TimePoin
 // nodes did not have it that there was no quorum. Otherwise the release also succeeds if a quorum
 // is free, without waiting for nodes whose connections broke.
 void Releases::Judge(Round& round, TimePoint now) {
+  if (round.kind() == RequestKind::kEndRun) return JudgeOutcome(round);
   const Tally& tally = round.votes;
   const bool was_lost = tally.Blocks(tally.count(Vote::kAbsent));
   const bool is_free = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent) >= tally.quorum();
@@ -115,6 +125,16 @@ void Releases::Judge(Round& round, TimePoint now) {
   if (status.ok()) report_.ReleaseTook(now - round.sent());
   report_.Released(round.lease(), status);
   rounds_.Complete(round, std::move(status));
+}
+
+// The caller waits until a quorum has the outcome of its run. The call succeeds even without one,
+// because no lock stays taken, and the outcome is repeated in the background.
+void Releases::JudgeOutcome(Round& round) {
+  const Tally& tally = round.votes;
+  const int confirmed = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent);
+  const NodeSet pending = tally.nodes_with(Vote::kPending) - round.skipped;
+  if (confirmed < tally.quorum() && pending.any()) return;
+  rounds_.Complete(round, absl::OkStatus());
 }
 
 }  // namespace holdfast::core

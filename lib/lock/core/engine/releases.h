@@ -32,6 +32,9 @@ class Releases {
   void Judge(Round& round, TimePoint now);
 
  private:
+  // Tells the nodes how the run of a job has ended, in the background if `done` is null.
+  void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
+  void JudgeOutcome(Round& round);
   void PlanHandOver(Round& release, TimePoint now);
 
   Context& context_;

@@ -330,7 +330,7 @@ constexpr KindRow kKindRows[] = {
     {RequestKind::kMarkRun, kRunForm, kRunForm, ParseRun,  //
      Row::kAcquirer, Row::kVoters, Row::kWhileHeld},
     {RequestKind::kEndRun, kEndedForm, kEndedForm, ParseConfirmation,  //
-     Row::kNobody, Row::kConnected, Row::kWhileOwed},
+     Row::kReleases, Row::kConnected, Row::kWhileOwed},
     {RequestKind::kAlign, kShareExtendForm, kShareExtendForm, ParseNothing,  //
      Row::kNobody, Row::kVoters, Row::kAlways},
     {RequestKind::kWant, kWantForm, kWantForm, ParseNothing,  //

@@ -42,7 +42,8 @@ TimePoint OwedUntil(const Round& round) {
   return lease.footprint.gone_by;
 }
 
-// Rule 4: the last release follows as soon as no request of a broken connection can.
+// Returns when a release is sent again. The last one is sent as soon as no request of a broken
+// connection can be executed any more (rule 4).
 TimePoint NextRetry(const Footprint& footprint, TimePoint now) {
   const TimePoint regular = now + kReleaseRetry;
   if (footprint.may_get_keys.none() || now > footprint.may_get_keys_until) return regular;
@@ -99,10 +100,11 @@ void Rounds::Start(Round& round, TimePoint now) {
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   // An automatic extension is retried anyway. Sent late, its ttl would exceed max_hold.
   if (nodes_.reconnecting().none() || round.automatic) return false;
-  // Releases and queues have their own ways to wait. The other two continue an attempt, which is
-  // repeated as a whole.
-  constexpr RequestKind kAtOnce[] = {RequestKind::kRelease, RequestKind::kWait,
-                                     RequestKind::kFinalise, RequestKind::kMarkRun};
+  // Releases, outcomes and queues have their own ways to wait. The other two continue an attempt,
+  // which is repeated as a whole.
+  constexpr RequestKind kAtOnce[] = {RequestKind::kRelease, RequestKind::kEndRun,
+                                     RequestKind::kWait, RequestKind::kFinalise,
+                                     RequestKind::kMarkRun};
   if (std::ranges::count(kAtOnce, round.kind()) > 0) return false;
   const NodeSet audience = AudienceOf(round, now);
   return audience.count() < context_.quorum() &&
@@ -164,7 +166,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
       CastProblem(round, node, now);
     }
   }
-  if (IsRelease(round)) AwaitReturn(round, now);
+  if (RowOf(round).is_owed()) AwaitReturn(round, now);
   // An attempt that is lost already is not sent, because the nodes would have to release it again.
   const bool in_vain =
       keys == KindRow::kCreates && !round.probe && round.votes.verdict() == Verdict::kLost;
@@ -438,6 +440,8 @@ void Rounds::CountRelease(Round& round, int node, answer::Released released, Tim
     // An acquire request is sent only once (rule 5). Unless a repair has created the keys, they
     // show that it has arrived.
     if (!footprint.extended) footprint.may_get_keys.reset(node);
+  } else if (!debt.unanswered.test(node)) {
+    debt.lacked_key.set(node);
   }
   if (debt.refused.test(node)) {
     debt.in_flight.set(node);  // This release needs no repetition.
@@ -446,8 +450,9 @@ void Rounds::CountRelease(Round& round, int node, answer::Released released, Tim
   }
   if (released.others_wait) return AddRequest(round, NodeSet().set(node), false, now);
   // Rule 17: if the lock is gone at a repeated release, the unanswered one may have deleted it,
-  // unless a tombstone shows that somebody else did.
-  const bool may_have_deleted = debt.unanswered.test(node) && !released.revoked;
+  // unless a tombstone or an earlier answer proves the loss.
+  const bool is_loss_proven = released.revoked || debt.lacked_key.test(node);
+  const bool may_have_deleted = debt.unanswered.test(node) && !is_loss_proven;
   const bool was_held = debt.had_lock.test(node) || may_have_deleted;
   round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
   if (debt.early.test(node)) {
@@ -535,8 +540,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
   const Footprint& footprint = round.lease().footprint;
   int silent = 0;
   for (const int node : (footprint.may_have_keys & nodes_.connected()) - footprint.unanswered) {
-    const bool has_answered = round.votes.took[node].count() >= 0;
-    if (!has_answered) ++silent;
+    if (!round.votes.has_answered(node)) ++silent;
   }
   return round.votes.Blocks(silent);
 }

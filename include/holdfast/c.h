@@ -72,7 +72,8 @@ holdfast_error* holdfast_open_file(const char* path, holdfast_client** client);
 // Cancels all waiting calls, releases all locks, and ends the client's thread. Finish the work
 // under the locks first. When this function returns, all events are in their queues, including
 // HOLDFAST_EVENT_LOST for each lock that was held. Later acquires fail with HOLDFAST_CANCELLED.
-// Time: a round trip, or about a second if servers do not answer.
+// Time: a round trip, or about a second if servers do not answer. After an unanswered acquire
+// request, up to `commandTimeout` plus 0.7 s.
 void holdfast_close(holdfast_client* client);
 // Closes the client if it is open, and frees it. Accepts NULL.
 void holdfast_free(holdfast_client* client);

@@ -54,8 +54,9 @@ class ClientHandle;
 // Lifetime: a Client or a Lock keeps the context of its executor busy until Close(), and must not
 //   outlive the context. When the last copy and the last Lock are destroyed, waiting operations are
 //   cancelled and the connections are closed. Releases that are under way get 200 ms before that,
-//   or up to 1 s if a lock would stay taken otherwise. If the context is stopped or destroyed
-//   earlier, locks are not released, and expire with their ttl.
+//   or up to 1 s if a lock would stay taken otherwise. An unanswered acquire request gets longer:
+//   see Close(). If the context is stopped or destroyed earlier, locks are not released, and expire
+//   with their ttl.
 // fork(2): in the child, operations of the parent's client fail with kFailedPrecondition. The child
 //   must create its own client. So that the child inherits no lock, fork() waits for Holdfast's
 //   calls of OpenSSL (5 s at most, after which the child cannot use TLS) and DNS look-ups (1 s).

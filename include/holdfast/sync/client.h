@@ -95,7 +95,8 @@ class BlockingLock {
 //   except Attach, redis() and Close, which do not block.
 // Destruction: the destructor of the last copy or BlockingLock waits for releases that are under
 //   way, for 200 ms, or for up to 1 s if a lock would stay taken otherwise. Locks that are not
-//   released by then expire with their ttl.
+//   released by then expire with their ttl. After an unanswered acquire request, it waits for up to
+//   the command timeout plus 0.7 s.
 class BlockingClient {
  public:
   BlockingClient(const BlockingClient&) = default;

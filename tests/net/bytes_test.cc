@@ -48,15 +48,18 @@ TEST(Bytes, RepliesCutAnywhereAreReadTheSame) {
 TEST(Bytes, ConnectionClosedAnywhereEndsEachCallWithAReason) {
   const std::size_t bytes = BytesOfAConversation();
   for (std::size_t close = 0; close < bytes; ++close) {
-    FakePeer peer({}, {.close_at = close, .first_connection_only = true});
+    std::optional<FakePeer> peer;
+    peer.emplace(nullptr, StreamFaults{.close_at = close, .first_connection_only = true});
+    const BlockingClient client = ClientOf(*peer);
     const auto took = TimeOf([&] {
-      for (const absl::Status& end : Converse(ClientOf(peer))) {
+      for (const absl::Status& end : Converse(client)) {
         if (end.ok() || IsHeld(end)) continue;
         EXPECT_TRUE(IsNoQuorum(end)) << "closed at " << close << ": " << end;
-        EXPECT_THAT(std::string(end.message()), ::testing::HasSubstr(peer.peer().address()));
+        EXPECT_THAT(std::string(end.message()), ::testing::HasSubstr(peer->peer().address()));
       }
     });
     EXPECT_THAT(took, Lt(kCommandTimeout / 2)) << "closed at " << close;
+    peer.reset();  // While it is connected, closing outwaits an unanswered acquire request.
   }
 }
 

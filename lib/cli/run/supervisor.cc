@@ -190,7 +190,7 @@ void Supervisor::OnCommandEnded(const ExitStatus& ending) {
     return;
   }
   const auto now = net::Now();
-  if (signal_command_only_ && was_asked && !stopping_ && !timed_out_) {
+  if (signal_command_only_ && HasEndedOnRequest(ending) && !stopping_ && !timed_out_) {
     // The deadlines of the lease and of the timeout stay in force.
     awaits_rest_ = true;
     report_rest_at_ = now + kQuietWaitForRest;
@@ -200,6 +200,16 @@ void Supervisor::OnCommandEnded(const ExitStatus& ending) {
   own_deadlines_ = {passed_on_.contains(SIGTERM) ? core::kNever : now, now + policy_.grace};
   Watch(deadlines_);
   if (RecordRefusal()) SayWhatRemains();
+}
+
+// A command that has survived SIGHUP or SIGQUIT took it as a request to reload, or to dump its
+// state. If it ends later, it may have crashed, and nothing would end its other processes.
+bool Supervisor::HasEndedOnRequest(const ExitStatus& ending) const {
+  if (passed_on_.contains(SIGTERM) || passed_on_.contains(SIGINT)) return true;
+  const bool is_ctrl_c = terminal_.was_lent() && ending.exit_code == kExitSignal + SIGINT;
+  if (is_ctrl_c) return true;
+  const bool died_of_hup_or_quit = ending.signal == SIGHUP || ending.signal == SIGQUIT;
+  return died_of_hup_or_quit && passed_on_.contains(ending.signal);
 }
 
 void Supervisor::SayWhatRemains() {

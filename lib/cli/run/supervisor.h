@@ -115,6 +115,7 @@ class Supervisor : public std::enable_shared_from_this<Supervisor> {
   void OnReport(const WatchdogReport& report);
   void OnCommandSuspended(int signal);
   void OnCommandEnded(const ExitStatus& ending);
+  bool HasEndedOnRequest(const ExitStatus& ending) const;
   bool HasWorkEnded() const { return ending_ && !awaits_rest_; }
   void OnDeadline(bool kills);
   void OnRefused();

@@ -55,7 +55,29 @@ TEST_P(CommandOnlyTableTest, AnOrphanedTaskOutlastsTheGraceUnderTheLock) {
 
 INSTANTIATE_TEST_SUITE_P(All, CommandOnlyTableTest,
                          ::testing::Combine(::testing::Values("run", "elect", "run --once-per 2s"),
-                                            ::testing::Values(SIGTERM, SIGINT, SIGHUP)));
+                                            ::testing::Values(SIGTERM, SIGINT)));
+
+TEST_F(CommandOnlyTest, TheTaskIsAwaitedIfTheCommandDiesOfSighup) {
+  folder_.Write("service", "sh task &\nwait\n");
+  Process& holder = StartService("elect --grace 10ms");
+  holder.Signal(SIGHUP);
+  ASSERT_TRUE(Logs(holder, "the lock is kept for its process"));
+  Go();
+  EXPECT_THAT(holder.Wait().out, AllOf(HasSubstr("task is done"), Not(HasSubstr("signalled"))));
+}
+
+TEST_F(CommandOnlyTest, ACrashAfterAReloadStopsTheTaskAndFreesTheLock) {
+  folder_.Write("service",
+                "trap 'echo reloaded' HUP\nsh task &\n"
+                "until [ -e crash ]; do sleep 0.05; done\nkill -KILL $$\n");
+  Process& holder = StartService("elect");
+  holder.Signal(SIGHUP);
+  ASSERT_TRUE(Logs(holder, "reloaded"));
+  folder_.Write("crash", "");
+  ASSERT_TRUE(Logs(holder, "task was signalled"));
+  EXPECT_EQ(holder.Wait().exit_status, 128 + SIGKILL);
+  EXPECT_EQ(server_.Command({"EXISTS", "lock:job"}), "0");
+}
 
 TEST_F(CommandOnlyTest, ALostLockStopsTheTaskThatIsAwaited) {
   Process& holder = StartService("elect --ttl 4s");
@@ -80,12 +102,31 @@ TEST_F(CommandOnlyTest, TheProgramOfAShellLineIsTheCommand) {
       {"sh parent", "lock-watchdog\n"},
       {"cd . && A='a b' sh parent 2>&1 # comment", "a b lock-watchdog\n"},
       {"exec sh parent", "lock-watchdog\n"},
+      {"$BIN/sh parent", "lock-watchdog\n"},
+      {"${BIN}/sh parent", "lock-watchdog\n"},
+      {"\\\"$BIN\\\"/sh parent", "lock-watchdog\n"},
       {"sh parent; echo more", "sh\nmore\n"},
       {"echo builtin", "builtin\n"}};
+  env_.push_back("BIN=/bin");
   for (const auto& [line, output] : outputs) {
     WriteJobs("job: {every: 1h, signalCommandOnly: true, command: \"" + line + "\"}");
     EXPECT_EQ(RunJobNow().out, output) << line;
   }
+}
+
+TEST_F(CommandOnlyTest, ALineThatGetsNoExecIsReported) {
+  constexpr char kWarning[] = "jobs.yaml:1: with signalCommandOnly, a stop reaches only the shell";
+  const auto warnings_about = [this](const std::string& command) {
+    WriteJobs("job: {cron: '@yearly', signalCommandOnly: true, command: " + command + "}");
+    return Run({"schedule", "--check", "jobs.yaml"}).err;
+  };
+  for (const std::string command : {"[work]", "work", "$HOME/work", "'prepare; exec work'"}) {
+    EXPECT_EQ(warnings_about(command), "") << command;
+  }
+  for (const std::string command : {"$WORK", "'prepare; work'", "'work | logger'"}) {
+    EXPECT_THAT(warnings_about(command), HasSubstr(kWarning)) << command;
+  }
+  EXPECT_TRUE(Logs(StartHost(), kWarning));
 }
 
 TEST_F(CommandOnlyTest, ATimeoutStillStopsAllOfAJob) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "absl/strings/str_split.h"
 #include "base/status.h"
 #include "base/text.h"
+#include "cli/common/shell_line.h"
 #include "cli/jobs_file/crontab.h"
 #include "cli/jobs_file/crontab_line.h"
 #include "cli/jobs_file/files.h"
@@ -164,6 +166,27 @@ void PlaceJobs(const std::string& path, std::vector<Job>& jobs, ConfigReader& re
   }
 }
 
+// Whether the command is a shell line that has no `exec`, and will get none when it starts.
+bool ShellStaysMainProcess(const Job& job) {
+  const std::string& line = job.command.back();
+  if (!job.settings.is_shell_line || MentionsExec(line)) return false;
+  const auto has_variable = [&job](const std::string& name) {
+    const auto is_named = [&name](const auto& variable) { return variable.first == name; };
+    return std::ranges::any_of(job.settings.env, is_named) || std::getenv(name.c_str()) != nullptr;
+  };
+  return !CanAddExec(FirstProgramIn(line), {job.command.front(), has_variable});
+}
+
+void WarnOfSignalledShells(JobsFile& file) {
+  for (const Job& job : file.jobs) {
+    if (!job.settings.signal_command_only || !ShellStaysMainProcess(job)) continue;
+    file.warnings.push_back(absl::StrCat(
+        job.file, ":", job.line,
+        ": with signalCommandOnly, a stop reaches only the shell of this command, which does not "
+        "forward it; put exec before the program that should receive it"));
+  }
+}
+
 absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat format,
                                       milliseconds max_ttl, bool in_folder) {
   ASSIGN_OR_RETURN(const std::string text, ReadJobsText(path));
@@ -182,6 +205,7 @@ absl::StatusOr<JobsFile> ReadJobsFile(const std::string& path, JobsFormat format
   PlaceJobs(path, file.jobs, reader);
   if (!reader.status().ok()) return reader.status();
   file.warnings = reader.notices();
+  WarnOfSignalledShells(file);
   return file;
 }
 

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -17,18 +16,11 @@
 #include "base/status.h"
 #include "cli/common/exit_codes.h"
 #include "cli/common/report.h"
+#include "cli/common/shell_line.h"
 #include "net/system.h"
 
 namespace holdfast::cli {
 namespace {
-
-// The keywords and builtins of sh, dash, ash and bash.
-constexpr char kWordsOfShells[] =
-    " . alias bg bind break builtin caller case cd chdir command compgen complete compopt continue "
-    "coproc declare dirs disown do done echo elif else enable esac eval exec exit export false fc "
-    "fg fi for function getopts hash help history if in jobs kill let local logout mapfile popd "
-    "printf pushd pwd read readarray readonly return select set shift shopt source suspend test "
-    "then time times trap true type typeset ulimit umask unalias unset until wait while ";
 
 absl::Status CannotStart(const std::string& why) {
   return WithExitCode(absl::FailedPreconditionError(why), kExitCannotExecute);
@@ -76,32 +68,6 @@ void AddMissingUserVariables(ChildPlan& plan) {
   add("HOME", user != nullptr ? user->pw_dir : "/");
   add("LOGNAME", name);
   add("USER", name);
-}
-
-// Returns the line without its comment, and with _ for each character that separates no commands
-// because it is quoted, in brackets or part of a redirection.
-std::string OutlineOf(const std::string& line) {
-  std::string outline;
-  char quote = 0;
-  int depth = 0;
-  for (std::size_t at = 0; at < line.size(); ++at) {
-    const char c = line[at], before = at > 0 ? line[at - 1] : ' ';
-    if (c == '\\' && quote != '\'') {
-      outline += '_';
-      ++at;
-    } else if (quote != 0) {
-      if (c == quote) quote = 0;
-    } else if (absl::StrContains("'\"`", c)) {
-      quote = c;
-    } else if (c == '#' && absl::ascii_isblank(before)) {
-      return line.find('\n', at) == line.npos ? outline : "";
-    } else if (absl::StrContains("({})", c)) {
-      depth += c == '(' || c == '{' ? 1 : -1;
-    }
-    const bool redirects = c == '&' && (before == '>' || before == '<' || line[at + 1] == '>');
-    outline += quote != 0 || depth > 0 || redirects ? '_' : c;
-  }
-  return quote == 0 && depth == 0 ? outline : "";
 }
 
 // Returns what the shell makes of a word with quotes, a leading ~ or a leading variable, or "" if
@@ -156,78 +122,17 @@ bool FollowCd(const std::string& dir, ChildPlan& plan) {
 
 std::string FileNameOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
-bool AssignsVariable(absl::string_view word) {
-  const std::size_t sign = word.find('=');
-  const auto is_of_name = [](char c) { return absl::ascii_isalnum(c) || c == '_'; };
-  return sign != word.npos && std::ranges::all_of(word.substr(0, sign), is_of_name);
-}
-
-// Whether OutlineOf() may take a part of a value or of a here-document for a command. It does not
-// know that quotes can nest.
-bool MayHideText(const std::string& line) {
-  if (absl::StrContains(line, "<<") || absl::StrContains(line, "$'")) return true;
-  const bool substitutes = absl::StrContains(line, "$(") || absl::StrContains(line, "${") ||
-                           absl::StrContains(line, '`');
-  return substitutes && absl::StrContains(line, '"');
-}
-
-// The word of a shell line that names its first program, after any assignments and preparations.
-struct ProgramWord {
-  std::string text = {};  // Empty if there is none, or if in doubt.
-  std::size_t start = 0;
-  bool ends_line = false;        // No other command follows.
-  bool may_be_function = false;  // The line has read a script before.
-};
-
-ProgramWord FirstProgramIn(const std::string& line) {
-  constexpr std::string_view kPreparingWords[] = {"cd", ".", "source", "export", "set", "umask"};
-  constexpr char kSeparators[] = ";&|\n";
-  const std::string outline(absl::StripTrailingAsciiWhitespace(OutlineOf(line)));
-  bool has_read_script = false;
-  for (const absl::string_view command : absl::StrSplit(outline, absl::ByAnyChar(kSeparators))) {
-    for (const auto word : absl::StrSplit(command, absl::ByAnyChar(" \t"), absl::SkipEmpty())) {
-      if (AssignsVariable(word) || word == "exec") continue;
-      const auto start = static_cast<std::size_t>(word.data() - outline.data());
-      if (MayHideText(line.substr(0, start))) return {};
-      const std::string text = line.substr(start, word.size());
-      has_read_script = has_read_script || text == "." || text == "source";
-      if (std::ranges::count(kPreparingWords, text) > 0) break;
-      return {.text = text,
-              .start = start,
-              .ends_line = outline.find_first_of(kSeparators, start) == outline.npos,
-              .may_be_function = has_read_script};
-    }
-  }
-  return {};
-}
-
-// Whether the shell takes the word as it is, except for a leading ~.
-bool IsPlainProgram(const std::string& word) {
-  const auto is_plain = [](char c) {
-    return absl::ascii_isalnum(c) || absl::StrContains("_./+-~", c);
-  };
-  return !word.empty() && !word.starts_with('-') && std::ranges::all_of(word, is_plain);
-}
-
-// Whether this file knows the syntax and the builtins of the plan's shell.
-bool HasKnownShell(const ChildPlan& plan) {
-  const std::string shell = FileNameOf(plan.command.front());
-  // bash takes functions and settings from variables.
-  return absl::StrContains(" sh dash ash bash ", " " + shell + " ") && !plan.Variable("BASH_ENV");
-}
-
-bool IsFunction(const std::string& word, const ChildPlan& plan) {
-  return plan.Variable("BASH_FUNC_" + word + "%%").has_value();
-}
-
-bool IsWordOfShells(const std::string& word) {
-  return absl::StrContains(kWordsOfShells, " " + word + " ");
+Shell ShellOf(const ChildPlan& plan) {
+  return {.path = plan.command.front(), .has_variable = [&plan](const std::string& name) {
+            return plan.Variable(name).has_value();
+          }};
 }
 
 absl::Status CheckShellLine(ChildPlan plan) {
-  if (!HasKnownShell(plan)) return absl::OkStatus();
+  const Shell shell = ShellOf(plan);
+  if (!shell.IsKnown()) return absl::OkStatus();
   for (const std::vector<std::string>& words : NeededCommands(plan)) {
-    if (words.empty() || words[0].empty() || IsFunction(words[0], plan)) break;
+    if (words.empty() || words[0].empty() || shell.HasFunction(words[0])) break;
     if (!IsWordOfShells(words[0])) return CheckProgram(plan, words[0]);
     if (words[0] != "cd" || words.size() < 2 || !FollowCd(words[1], plan)) break;
     RETURN_IF_ERROR(CheckDirectory(plan));
@@ -264,14 +169,7 @@ std::string ProgramNameOf(const std::vector<std::string>& command, bool is_shell
 void ReplaceShellByProgram(ChildPlan& plan) {
   std::string& line = plan.command.back();
   const ProgramWord program = FirstProgramIn(line);
-  if (!HasKnownShell(plan) || !program.ends_line || !IsPlainProgram(program.text)) return;
-  const bool is_path = absl::StrContains(program.text, '/');
-  const bool may_need_shell =
-      program.may_be_function || IsWordOfShells(program.text) || IsFunction(program.text, plan);
-  const bool has_exec = absl::StrContains(line.substr(0, program.start), "exec ") ||
-                        absl::StrContains(line.substr(0, program.start), "exec\t");
-  if (has_exec || (may_need_shell && !is_path)) return;
-  line.insert(program.start, "exec ");
+  if (CanAddExec(program, ShellOf(plan))) line.insert(program.start, "exec ");
 }
 
 absl::Status CheckDirectory(const ChildPlan& plan) {

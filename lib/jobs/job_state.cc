@@ -104,7 +104,10 @@ JobRecord::Gap JobGap::InWords() const {
 
 std::optional<SchedulerBeat> SchedulerBeat::Parse(std::string_view line) {
   const std::vector<std::string> fields = absl::StrSplit(ToAbsl(line), '\t');
-  if (fields.size() < 11) return std::nullopt;
+  // The fields before this one are required. It is absent if there are no conflicts.
+  constexpr std::size_t kConflictsField = 11;
+  if (fields.size() < kConflictsField) return std::nullopt;
+  const std::string conflicts = fields.size() > kConflictsField ? fields[kConflictsField] : "";
   const auto count = [&](int i) { return static_cast<std::size_t>(StoredNumber(fields[i])); };
   return SchedulerBeat{fields[1],
                        {fields[2], StoredNumber(fields[3]), fields[4], fields[5], count(6),
@@ -112,7 +115,7 @@ std::optional<SchedulerBeat> SchedulerBeat::Parse(std::string_view line) {
                        ParseJobTime(fields[8]),
                        fields[9],
                        fields[10] == "1",
-                       ParseConflicts(fields.size() > 11 ? fields[11] : "")};
+                       ParseConflicts(conflicts)};
 }
 
 std::string SchedulerBeat::Text() const {

@@ -32,6 +32,12 @@ std::string ScheduleText(const std::string& times) {
   return absl::StrCat("\"", times.substr(blank + 1), "\" in ", times.substr(0, blank));
 }
 
+// J19: a system file, whose user is "", outranks all crontabs, and root's outranks the others.
+bool Outranks(const std::string& user, const std::string& other) {
+  if (other.empty()) return false;
+  return user.empty() || (user == "root" && other != "root");
+}
+
 }  // namespace
 
 void ScheduledJob::Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals) {
@@ -39,6 +45,7 @@ void ScheduledJob::Define(JobSpec spec, JobTime start, std::vector<JobSpec> riva
   spec_ = std::move(spec);
   rivals_ = std::move(rivals);
   start_ = start;
+  retired_ = false;
   work_.retry_at = {};
 }
 
@@ -62,7 +69,16 @@ ScheduledJob::Turn ScheduledJob::Decide(const JobNodes& nodes) {
   if (!arrived_ && !Arrive(now)) return {now + kRosterPoll};
   ChooseOwnersSpec();
   if (MustYield(nodes)) return Yield();
-  TakeName(agreed);
+  // J19: a retired job does not take its name back before its next load.
+  if (retired_ && HasOtherOwner()) return LeaveRecordAlone();
+  retired_ = false;  // Register() sets it again while the stored schedule is off.
+  if (OutranksOwner()) {
+    DisplaceOwner();
+  } else {
+    SucceedFormerOwner(agreed);
+  }
+  yields_ = false;
+  yielded_to_.reset();
   if (std::exchange(stands_by_, false) && !IsInForce() && IsAbandoned(nodes)) {
     Notify("the schedulers of the stored schedule are gone, so this host replaces it", false);
     start_ = agreed;
@@ -106,20 +122,25 @@ bool ScheduledJob::HasOtherOwner() const {
   return sponsor != nullptr && !sponsor->HasOwner(spec_.user, spec_.origin);
 }
 
-// J19: among the crontabs of one folder, the owner keeps the name, also after a restart.
+bool ScheduledJob::OutranksOwner() const {
+  return HasOtherOwner() && Outranks(spec_.user, state_.sponsor()->User());
+}
+
+// J19: among the crontabs of unprivileged users, the owner keeps the name, also after a restart.
 void ScheduledJob::ChooseOwnersSpec() {
-  if (spec_.user.empty() || !HasOtherOwner()) return;
+  if (!HasOtherOwner() || OutranksOwner()) return;
   const auto owners = std::ranges::find(rivals_, state_.sponsor()->User(), &JobSpec::user);
   if (owners != rivals_.end()) std::swap(spec_, *owners);
 }
 
 // J19: a user's crontab gets no name that a system file or another user may still have.
 bool ScheduledJob::MustYield(const JobNodes& nodes) {
-  if (spec_.user.empty()) return false;
+  if (spec_.user.empty() || OutranksOwner()) return false;
   const bool is_switched_off = state_.schedule().times.empty();
   if (state_.sponsor() == nullptr) {
+    if (is_switched_off) return OwnerMayMissRetirement(nodes);
     // Version 0.1.0 leaves no sign of the owner. An equal schedule most likely is this very job.
-    return !is_switched_off && !IsInForce() && !IsAbandoned(nodes);
+    return !IsInForce() && !IsAbandoned(nodes);
   }
   if (!HasOtherOwner()) return false;
   const JobVacancy vacancy = fleet_.roster.VacancyOf(state_).value_or(JobVacancy());
@@ -127,33 +148,47 @@ bool ScheduledJob::MustYield(const JobNodes& nodes) {
   return !is_dropped && !(is_switched_off && vacancy.abandoned);
 }
 
-// Leaves the record as it is. Even `listed` would hide that the owner has dropped the job (J17).
+// A scheduler that finds a user's job in the record, and never saw the retirement before it, would
+// displace that job. So a live owner gets the time to sync.
+bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
+  if (!yielded_to_ || !fleet_.roster.StillHasJob(*yielded_to_)) return false;
+  const auto jobs = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
+  return nodes.Clock() < state_.schedule().since + kSuccessionTime + jobs * kSweepSpacing;
+}
+
 ScheduledJob::Turn ScheduledJob::Yield() {
   yields_ = true;
+  if (state_.sponsor() != nullptr) yielded_to_ = *state_.sponsor();
+  const bool has_origin = yielded_to_ && !yielded_to_->origin.empty();
+  Notify(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
+                      "belongs to ", has_origin ? yielded_to_->origin : "another scheduler's job",
+                      ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
+                      "holdfast jobs retire ", spec_.name),
+         false);
+  return LeaveRecordAlone();
+}
+
+// Even a change of `listed` would hide that the owner has dropped the job (J17).
+ScheduledJob::Turn ScheduledJob::LeaveRecordAlone() {
   stands_by_ = true;
   listed_ = fleet_.self.loaded;
   reported_ = state_.settled();
   closing_.reset();
-  const JobSponsor* const sponsor = state_.sponsor();
-  const bool has_origin = sponsor != nullptr && !sponsor->origin.empty();
-  Notify(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
-                      "belongs to ", has_origin ? sponsor->origin : "another scheduler's job",
-                      ". Give it its own # holdfast: name="),
-         false);
   return {};
 }
 
-// J19: prepares for a change of the owner, if there is one. Register() and Attend() complete it.
-void ScheduledJob::TakeName(JobTime now) {
-  const bool has_yielded = std::exchange(yields_, false);
-  const JobSponsor* const sponsor = state_.sponsor();
-  if (spec_.user.empty()) {
-    if (!HasOtherOwner()) return;
-    if (sponsor->recorded_user.empty()) displaced_ = *sponsor;
-    Notify(absl::StrCat("the job displaces that of the same name at ", sponsor->origin), false);
-    return;
-  }
-  const bool is_freed = HasOtherOwner() || (has_yielded && sponsor == nullptr && !IsInForce());
+// J19: begins to take the name from a user of lower rank. Register() and Attend() complete that.
+void ScheduledJob::DisplaceOwner() {
+  const JobSponsor& owner = *state_.sponsor();
+  if (owner.recorded_user.empty()) displaced_ = owner;
+  Notify(absl::StrCat("the job displaces that of the same name at ", owner.origin), false);
+}
+
+// J19: if another owner has given the name up, begins to take it for a user's job.
+void ScheduledJob::SucceedFormerOwner(JobTime now) {
+  if (spec_.user.empty()) return;
+  const bool has_no_owner = state_.sponsor() == nullptr;
+  const bool is_freed = HasOtherOwner() || (yields_ && has_no_owner && !IsInForce());
   if (!is_freed) return;
   // The former owner's job is retired first, so that the user's job owes none of its times.
   start_ = now;
@@ -242,11 +277,12 @@ ScheduledJob::Turn ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime
 ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
   const std::optional<JobGap> closed = std::exchange(closing_, std::nullopt);
   const JobSchedule stored = state_.schedule();
-  // J19: a system file displaces a user's crontab, whichever was loaded first.
-  const bool displaces = HasOtherOwner();
+  // J19: the higher rank wins, whichever job was loaded first.
+  const bool displaces = OutranksOwner();
   // J7: the schedule that was deployed last is in force.
   if (stored.number > 0 && stored.since >= start_ && !displaces) {
     stands_by_ = true;
+    retired_ = stored.times.empty();
     reported_ = state_.settled();
     Notify(absl::StrCat("standing by: another schedule was registered at ",
                         JobTimeText(stored.since), " (", ScheduleText(stored.times),

@@ -83,10 +83,14 @@ class ScheduledJob {
   bool IsInForce() const;
   bool Arrive(JobTime now);
   bool HasOtherOwner() const;
+  bool OutranksOwner() const;
   void ChooseOwnersSpec();
   bool MustYield(const JobNodes& nodes);
+  bool OwnerMayMissRetirement(const JobNodes& nodes) const;
   Turn Yield();
-  void TakeName(JobTime now);
+  Turn LeaveRecordAlone();
+  void DisplaceOwner();
+  void SucceedFormerOwner(JobTime now);
   bool Attend(const JobNodes& nodes);
   bool IsAbandoned(const JobNodes& nodes);
   Turn Register(const JobNodes& nodes);
@@ -105,9 +109,11 @@ class ScheduledJob {
   const JobFleet& fleet_;
   JobSpec spec_;
   // J19: one name, and several owners.
-  std::vector<JobSpec> rivals_;          // The jobs of other users that this scheduler has too.
-  std::optional<JobSponsor> displaced_;  // An earlier release, which reports no conflict itself.
-  bool yields_ = false;                  // `spec_` does not own the name.
+  std::vector<JobSpec> rivals_;           // The jobs of other users that this scheduler has too.
+  std::optional<JobSponsor> displaced_;   // An earlier release, which reports no conflict itself.
+  bool yields_ = false;                   // `spec_` does not own the name.
+  std::optional<JobSponsor> yielded_to_;  // The last known owner, while `yields_`.
+  bool retired_ = false;  // Since its last load, the job was retired, or disabled by another host.
   JobTime start_{};
   JobTime first_read_ = kJobNever;
   JobTime listed_{};

@@ -4,6 +4,7 @@
 #include <signal.h>
 
 #include <algorithm>
+#include <cassert>
 #include <chrono>
 #include <optional>
 #include <span>
@@ -76,13 +77,13 @@ std::span<const Job> JobsNamed(const std::vector<Job>& sorted, const std::string
   return {first, end};
 }
 
-// J19: a system file gets a name before any user. If nobody owns it yet, root's crontab is next.
+// J19: a system file gets a name first, then root's crontab, and then the other users.
 bool HasPrecedence(const Job& a, const Job& b) {
   const auto rank = [](const Job& job) {
     const bool is_of_user = !job.spool_user.empty();
-    const bool is_disabled = !job.enabled;
     const bool is_unprivileged = job.spool_user != "root";
-    return std::tuple(std::string_view(job.name), is_of_user, is_disabled, is_unprivileged,
+    const bool is_disabled = !job.enabled;
+    return std::tuple(std::string_view(job.name), is_of_user, is_unprivileged, is_disabled,
                       std::string_view(job.spool_user));
   };
   return rank(a) < rank(b);
@@ -302,10 +303,12 @@ void SchedulerDaemon::Stop() {
   });
 }
 
-// The scheduler starts no attempt for a job that was removed.
 void SchedulerDaemon::StartAttempt(const core::JobAttempt& attempt) {
   const std::span<const Job> namesakes = JobsNamed(jobs_, attempt.job);
-  attempts_.Start(*std::ranges::find(namesakes, attempt.user, &Job::spool_user), attempt);
+  const auto job = std::ranges::find(namesakes, attempt.user, &Job::spool_user);
+  // The scheduler starts no attempt for a job that was removed.
+  assert(job != namesakes.end());
+  attempts_.Start(*job, attempt);
 }
 
 void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Run& run) {

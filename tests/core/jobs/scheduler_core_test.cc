@@ -456,6 +456,41 @@ TEST_F(SchedulerCoreTest, RetiringFreesTheNameOfAJobWhoseSchedulersAreGone) {
   EXPECT_FALSE(stage_.job().HasRun(T(3)));
 }
 
+TEST_F(SchedulerCoreTest, RootsCrontabDisplacesOtherUsersAndYieldsToASystemFile) {
+  AddJob();
+  Host& alice = stage_.StartSpoolHost("alice", "UTC all");
+  Until(T(1) + 1s);
+  Host& root = stage_.StartSpoolHost("root", "UTC all");
+  alice.started_attempts.clear();
+  Until(T(3) + 1s);
+  EXPECT_EQ(Record().sponsor()->User(), "root");
+  EXPECT_THAT(root.started_attempts, ::testing::SizeIs(2));
+  EXPECT_EQ(stage_.ConflictingUser(), "alice");
+  stage_.StartHost();
+  Until(T(5) + 1s);
+  EXPECT_EQ(Record().sponsor()->User(), "");
+  EXPECT_THAT(root.started_attempts, ::testing::SizeIs(2));
+  EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
+}
+
+TEST_F(SchedulerCoreTest, ARetiredJobDisplacesNoUserBeforeItsNextLoad) {
+  AddJob();
+  Host& system = stage_.StartHost();
+  Until(T(1) + 1s);
+  Host& alice = stage_.StartSpoolHost("alice", "UTC all");
+  Until(T(2) + 1s);
+  EXPECT_EQ(Order(JobChange::kRetire), true);
+  alice.LoadCrontab("alice", "UTC all");  // So this scheduler sees the retirement first.
+  system.started_attempts.clear();
+  Until(T(10) + 1s);
+  EXPECT_EQ(Record().sponsor()->User(), "alice");
+  EXPECT_THAT(system.started_attempts, ::testing::IsEmpty());
+  EXPECT_EQ(stage_.ConflictingUser(), "");
+  system.Load();
+  Until(T(11) + 1s);
+  EXPECT_THAT(system.started_attempts, ::testing::SizeIs(1));
+}
+
 TEST_F(SchedulerCoreTest, AUserCannotEnableADisabledJobOfASystemFile) {
   AddJob();
   Host& system = stage_.StartHost();

@@ -44,6 +44,7 @@ TEST_F(JobSecretsTest, AMistakenCommandIsNotQuoted) {
 TEST_F(JobSecretsTest, WrongTimesDoNotQuoteTheCommand) {
   for (const std::string text :
        {"0 2 * * A=sesame mysql x", "0 2 * mysql -psesame x", "@every A=sesame mysql",
+        "* * * 7z -psesame x", "* * 99 -psesame x y",
         "jobs: {a: {cron: '0 2 * * * mysql -psesame', command: x}}"}) {
     const Finished end = Run({"schedule", folder_.Write("file", text + "\n")});
     EXPECT_EQ(end.exit_status, 78) << end;
@@ -120,6 +121,47 @@ TEST_F(JobOwnersTest, InANewFolderRootComesBeforeOtherUsers) {
   EXPECT_TRUE(Eventually([&] { return CheckFindsConflict(); }));
 }
 
+TEST_F(JobOwnersTest, RootsCrontabDisplacesAUserOfTheSameFolder) {
+  WriteCrontab("nobody");
+  Process& host = StartOn(kSpool);
+  ASSERT_TRUE(Logs(host, "ran as nobody"));
+  WriteCrontab("root");
+  host.Signal(SIGHUP);
+  EXPECT_TRUE(Logs(host, "ran as root"));
+  EXPECT_TRUE(Eventually([&] { return CheckFindsConflict(); }));
+}
+
+TEST_F(JobOwnersTest, RootIsWarnedOfEachFolderAndLinkOnTheWay) {
+  std::filesystem::create_directories(folder_.File("top/cron.d"));
+  folder_.Write("top/cron.d/jobs", "@daily root true\n");
+  folder_.Write("top/cron.d/.yaml", "jobs: {job: {every: 1h, command: 'true'}}\n");
+  const std::string top = folder_.File("top");
+  const std::string link = folder_.File("link");
+  std::filesystem::create_symlink("top", link);
+  for (const std::string path : {"link/cron.d", "link/cron.d/.yaml"}) {
+    chmod(top.c_str(), 0777);
+    EXPECT_THAT(WarningsAbout(path), HasSubstr("/top, or let only root write that folder"));
+    chmod(top.c_str(), 01777);
+    EXPECT_EQ(WarningsAbout(path), "");
+    ASSERT_EQ(lchown(link.c_str(), nobody_, 0), 0);
+    EXPECT_THAT(WarningsAbout(path),
+                AllOf(HasSubstr("/link belongs to another user"), Not(HasSubstr("ignored"))));
+    ASSERT_EQ(lchown(link.c_str(), 0, 0), 0);
+  }
+}
+
+TEST_F(JobOwnersTest, AnEntryThatLeadsThroughAFolderLinkOfAnotherUserIsSkipped) {
+  folder_.Write("dangerous", "@daily root reboot\n");
+  const std::string link = folder_.File("link");
+  std::filesystem::create_symlink(".", link);
+  std::filesystem::create_symlink("../link/dangerous", folder_.File("cron.d/entry"));
+  EXPECT_THAT(Run({"schedule", "--check", "cron.d"}).out, HasSubstr("reboot"));
+  ASSERT_EQ(lchown(link.c_str(), nobody_, 0), 0);
+  const Finished end = Run({"schedule", "--check", "cron.d"});
+  EXPECT_THAT(end.out, Not(HasSubstr("reboot")));
+  EXPECT_THAT(end.err, HasSubstr("/link belongs to another user"));
+}
+
 TEST_F(JobOwnersTest, RootIsWarnedOfAFileThatOthersCanChange) {
   WriteJob("true");
   const std::string file = folder_.File("jobs.yaml");
@@ -131,6 +173,7 @@ TEST_F(JobOwnersTest, RootIsWarnedOfAFileThatOthersCanChange) {
   ASSERT_EQ(chown(file.c_str(), nobody_, 0), 0);
   EXPECT_THAT(WarningsAbout(file), HasSubstr("chown it to root"));
   chmod(file.c_str(), 0664);
+  EXPECT_THAT(RunJobNow().err, HasSubstr("chmod go-w"));
   EXPECT_TRUE(Logs(StartHost(), "chmod go-w"));
 }
 

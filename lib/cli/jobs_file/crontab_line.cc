@@ -90,24 +90,33 @@ std::string WithStepsUpTo(int size, const std::string& field) {
   return absl::StrJoin(items, ",");
 }
 
-// Whether a word among the times is rather a program, or an assignment before one.
-bool IsLikeCommand(const std::string& word) {
-  if (absl::StrContains(word, '=')) return true;
-  if (word.find_first_of("0123456789*?@,-") == 0 || word == "L" || word == "H") return false;
-  return !CronTimes::Parse(absl::StrCat("0 0 ", word, " * *")).ok() &&
-         !CronTimes::Parse(absl::StrCat("0 0 * ", word, " *")).ok() &&
-         !CronTimes::Parse(absl::StrCat("0 0 * * ", word)).ok();
+// Whether the word is a nickname such as @daily, or is valid as one of the five time fields.
+bool IsValidAmongTimes(const std::string& word) {
+  if (absl::StrContains(word, '=')) return false;
+  if (word.starts_with('@')) return true;
+  for (int field = 0; field < kTimeFields; ++field) {
+    std::vector<std::string> fields(kTimeFields, "*");
+    fields[field] = word;
+    if (CronTimes::Parse(absl::StrJoin(fields, " ")).ok()) return true;
+  }
+  return false;
+}
+
+// Also accepts numbers that are out of range, and the signs of Quartz and Jenkins.
+bool IsLikeTime(const std::string& word) {
+  return IsValidAmongTimes(word) || IsTimeField(word) || word == "L" || word == "H";
 }
 
 // The `error` quotes the times. If a field is missing, they include the start of the command, whose
-// arguments and variables may be secrets. So this returns the error of the text up to the program.
+// arguments and variables may be secrets. So this returns the error of the text up to the first
+// invalid word, which may be the program, unless only times follow.
 absl::Status WithoutArgumentsIn(const std::string& times, const absl::Status& error) {
   std::vector<std::string> words = absl::StrSplit(times, absl::ByAnyChar(" \t"), absl::SkipEmpty());
-  const auto program = std::ranges::find_if(words, IsLikeCommand);
-  if (program == words.end()) return error;
+  if (std::ranges::all_of(words, IsLikeTime)) return error;
+  const auto program = std::ranges::find_if_not(words, IsValidAmongTimes);
   if (const std::size_t sign = program->find('='); sign != program->npos) {
     *program = program->substr(0, sign) + "=...";
-  } else if (std::all_of(program + 1, words.end(), [](const auto& word) { return word == "*"; })) {
+  } else if (std::all_of(program + 1, words.end(), IsValidAmongTimes)) {
     return error;
   }
   const absl::Status shorter =

@@ -6,7 +6,9 @@
 #include <sys/xattr.h>
 
 #include <algorithm>
+#include <deque>
 #include <filesystem>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -39,32 +41,67 @@ std::filesystem::path TargetOf(const std::string& path) {
   return std::filesystem::canonical(path, ignored);
 }
 
-// Whoever can write a folder can replace its files, unless the sticky bit protects them.
-bool OthersCanReplaceFilesIn(const std::filesystem::path& folder) {
-  struct stat info {};
-  if (stat(folder.c_str(), &info) != 0) return false;
-  const bool is_open = (info.st_mode & (S_IWGRP | S_IWOTH)) != 0 && (info.st_mode & S_ISVTX) == 0;
-  return is_open || info.st_uid != 0;
+// Returns the folders, symbolic links and file that the kernel visits to open `path`, in order.
+std::vector<std::filesystem::path> StepsTo(const std::filesystem::path& path) {
+  constexpr int kMostLinks = 40;  // Linux follows no more.
+  std::error_code error;
+  const std::filesystem::path full = std::filesystem::absolute(path, error);
+  std::deque<std::filesystem::path> names(full.begin(), full.end());
+  std::vector<std::filesystem::path> steps;
+  std::filesystem::path reached;  // It contains no link.
+  int links = 0;
+  while (!names.empty() && links < kMostLinks) {
+    const std::filesystem::path step = (reached / names.front()).lexically_normal();
+    names.pop_front();
+    steps.push_back(step);
+    if (std::filesystem::is_symlink(step, error)) {
+      const std::filesystem::path target = std::filesystem::read_symlink(step, error);
+      names.insert(names.begin(), target.begin(), target.end());
+      ++links;
+    } else {
+      reached = step;
+    }
+  }
+  return steps;
 }
 
-// Returns how a user other than root can change the file, and the remedy, or "".
+bool IsLinkOfOtherUser(const std::filesystem::path& path) {
+  struct stat info {};
+  if (lstat(path.c_str(), &info) != 0 || !S_ISLNK(info.st_mode)) return false;
+  return info.st_uid != 0 && info.st_uid != geteuid();
+}
+
+// Kubernetes mounts a ConfigMap read-only, in a folder with the mode 777.
+bool IsMountedReadOnly(const std::filesystem::path& path) {
+  return access(path.c_str(), W_OK) != 0 && errno == EROFS;
+}
+
+// In a folder with the sticky bit, such as /tmp, users can replace only their own files.
+bool ModeLetsOthersWrite(mode_t mode) {
+  const bool is_sticky_folder = S_ISDIR(mode) && (mode & S_ISVTX) != 0;
+  return (mode & (S_IWGRP | S_IWOTH)) != 0 && !is_sticky_folder;
+}
+
+bool IsFolderThatOthersWrite(const std::filesystem::path& path) {
+  struct stat info {};
+  if (lstat(path.c_str(), &info) != 0 || !S_ISDIR(info.st_mode)) return false;
+  return (ModeLetsOthersWrite(info.st_mode) || info.st_uid != 0) && !IsMountedReadOnly(path);
+}
+
+// Returns how a user other than root can change the file or folder, and the remedy, or "".
 std::string HowOthersWrite(const std::string& path) {
-  if (const std::string link = LinkOfOtherUser(path); !link.empty()) {
-    return absl::StrCat("the link ", link, " belongs to another user; use chown -h root");
+  const std::vector<std::filesystem::path> steps = StepsTo(path);
+  if (const auto link = std::ranges::find_if(steps, IsLinkOfOtherUser); link != steps.end()) {
+    return absl::StrCat("the link ", link->string(), " belongs to another user; use chown -h root");
   }
   struct stat info {};
-  if (stat(path.c_str(), &info) != 0) return "";
-  // Kubernetes mounts a ConfigMap read-only, in a folder with the mode 777.
-  if (access(path.c_str(), W_OK) != 0 && errno == EROFS) return "";
-  if ((info.st_mode & (S_IWGRP | S_IWOTH)) != 0) return "run chmod go-w on it";
+  if (stat(path.c_str(), &info) != 0 || IsMountedReadOnly(path)) return "";
+  if (ModeLetsOthersWrite(info.st_mode)) return "run chmod go-w on it";
   if (!SpoolUser(path).empty()) return "";  // Its jobs run as its owner.
   if (info.st_uid != 0) return "it belongs to another user; chown it to root";
-  for (const std::filesystem::path& each : {FullPath(path), TargetOf(path)}) {
-    if (!OthersCanReplaceFilesIn(each.parent_path())) continue;
-    return absl::StrCat("move it out of ", each.parent_path().string(),
-                        ", or let only root write that folder");
-  }
-  return "";
+  const auto folder = std::ranges::find_if(steps, IsFolderThatOthersWrite);
+  if (folder == steps.end()) return "";
+  return absl::StrCat("move it out of ", folder->string(), ", or let only root write that folder");
 }
 
 std::string WithNames(const std::string& text, const std::map<int, std::string>& names) {
@@ -172,23 +209,21 @@ std::string WhyIgnored(const std::string& path) {
 }
 
 std::string LinkOfOtherUser(const std::string& path) {
-  constexpr int kMostLinks = 40;  // Linux follows no more.
-  std::filesystem::path link = path;
-  for (int followed = 0; followed < kMostLinks; ++followed) {
-    struct stat info {};
-    if (lstat(link.c_str(), &info) != 0 || !S_ISLNK(info.st_mode)) break;
-    if (info.st_uid != 0 && info.st_uid != geteuid()) return link;
-    std::error_code ignored;
-    link = link.parent_path() / std::filesystem::read_symlink(link, ignored);
-  }
-  return "";
+  if (IsLinkOfOtherUser(path)) return path;
+  const std::filesystem::path entry = path;
+  const std::vector<std::filesystem::path> steps =
+      StepsTo(TargetOf(entry.parent_path()) / entry.filename());
+  const auto link = std::ranges::find_if(steps, IsLinkOfOtherUser);
+  return link == steps.end() ? "" : link->string();
 }
 
 std::string WritersWarning(const std::string& path) {
-  if (geteuid() != 0 || IsFolder(path)) return "";
+  if (geteuid() != 0) return "";
   const std::string how = HowOthersWrite(path);
   if (how.empty()) return "";
-  return absl::StrCat(path, ": others can write this file, and so run commands by it: ", how);
+  const char* const threat = IsFolder(path) ? "change which files this folder has"
+                                            : "write this file, and so run commands by it";
+  return absl::StrCat(path, ": others can ", threat, ": ", how);
 }
 
 JobsFormat CrontabFormatAt(const std::string& path, bool in_folder) {

@@ -23,11 +23,12 @@ std::string SpoolUser(const std::string& path);
 // Returns why cron does not read this file of a folder, or "".
 std::string WhyIgnored(const std::string& path);
 
-// Returns a symbolic link of another user that `path` is or leads to, or "".
+// Returns a symbolic link of another user that this entry of a folder is or leads through, or "".
+// The path of the folder itself is left to WritersWarning().
 std::string LinkOfOtherUser(const std::string& path);
 
 // Returns a warning if this process is root, and another user can change what it reads from this
-// file. Otherwise, and for a folder, the result is "".
+// file or folder. Otherwise the result is "".
 std::string WritersWarning(const std::string& path);
 
 // Returns the format in which cron reads a crontab at this path, or kAuto.

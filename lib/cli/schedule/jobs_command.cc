@@ -23,6 +23,7 @@
 #include "cli/common/job_log.h"
 #include "cli/common/report.h"
 #include "cli/common/usage.h"
+#include "cli/jobs_file/files.h"
 #include "cli/schedule/run_words.h"
 #include "lock/core/limits.h"
 #include "nlohmann/json.hpp"
@@ -194,6 +195,9 @@ CommandResult RunNow(const JobsCommand& command) {
   auto jobs = ReadJobs(command.file, command.format, std::chrono::hours(24));
   if (!jobs.ok()) return WithExitCode(jobs.status(), kExitConfig);
   WarnAboutJobsFile(*jobs);
+  if (const std::string warning = WritersWarning(command.file); !warning.empty()) {
+    PrintStderr("warning: " + warning);
+  }
   if (const absl::Status owner = CheckOneOwner(jobs->jobs, command.name); !owner.ok()) {
     return WithExitCode(owner, kExitConfig);
   }

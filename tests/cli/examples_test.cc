@@ -146,6 +146,18 @@ TEST_F(ExampleTest, DeployLocksHoweverItIsStarted) {
   }
 }
 
+TEST_F(ExampleTest, DeployEndsAfterTheStepInWhichItIsInterrupted) {
+  const std::string script = WriteAdapted("deploy.sh");
+  const Words env = {PathWithProgram(), "HOLDFAST_CONFIG=" + dir_.File("holdfast.yaml"),
+                     "HOLDFAST_NODES="};
+  // The script's shell gets the signal, as from --signal-command-only, and the step survives.
+  Write("build.sh", "#!/bin/sh\nsleep 0.1\nkill -INT $PPID\nsleep 0.1\necho built\n");
+  Write("upload.sh", "#!/bin/sh\necho uploaded\n");
+  const Finished end = Process({"bash", script}, env).Wait();
+  EXPECT_EQ(end.exit_status, 130) << end;
+  EXPECT_EQ(end.out, "built\n");
+}
+
 TEST_F(ExampleTest, LeaderMovesWhenItsHolderIsKilled) {
   const std::string command = ValueIn("leader.service", "ExecStart");
   const std::string variable = ValueIn("leader.service", "Environment");

@@ -276,9 +276,12 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   void Update(const std::string& job) {
     if (!scheduler_) return;
     const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
-    entry ? scheduler_->Put(SpecOf(job, entry->times, entry->options, jobs().options().source),
-                            entry->added)
-          : scheduler_->Remove(job);
+    if (entry == nullptr) {
+      scheduler_->Remove(job);
+      return;
+    }
+    scheduler_->Put(SpecOf(job, entry->times, entry->options, jobs().options().source),
+                    entry->added);
   }
 
   void StartAttempt(const core::JobAttempt& attempt) override {

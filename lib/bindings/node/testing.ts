@@ -17,6 +17,7 @@ interface Claim {
   since: number; // The start of the wait, and then of the hold.
 }
 const SKIP = 0, ALLOW = 2, HOLDER = 'fake', LONGEST_TIMER = 2 ** 31 - 1;
+const DEFAULT_TTL = 10_000, SHORTEST_TTL = 10;
 const fail = (kind: typeof HeldError, names: string[], why: string, holder = '', left = -1) =>
   [CLASSES.indexOf(kind) + 1, `${names.join(', ')}: ${why}`, holder, left] as Failure;
 const lost = ({ names }: Claim) => fail(LostError, names, 'lost: it expired, or was taken away');
@@ -102,7 +103,8 @@ export class FakeServers {
   #acquire(names: string[], fields: Float64Array, tell: Tell, token?: string) {
     const [givenTtl, wait, autoExtend = 1, maxHold = 3_600_000, , shared,
       permits, at, per, overlap = SKIP] = Array.from(fields, (n) => (n < 0 ? undefined : n));
-    const ttl = givenTtl ?? Math.min(10_000, this.maxTtl, Math.max(maxHold || Infinity, 10));
+    const ttlWithinMaxHold = Math.max(maxHold || Infinity, SHORTEST_TTL);
+    const ttl = givenTtl ?? Math.min(DEFAULT_TTL, this.maxTtl, ttlWithinMaxHold);
     demand(names.length > 0 && names.length <= 16 && !names.includes(''), 'give 1 to 16 names');
     this.#checkTtl(ttl);
     const capacity = shared || overlap === ALLOW ? Infinity : permits ?? 1;
@@ -186,7 +188,9 @@ export class FakeServers {
 
   #serve() { for (const claim of this.#waiters) this.#attempt(claim, false); }
   #problem(claim: Claim) { return validMs(claim) ? this.#refusal([], 1) : lost(claim); }
-  #checkTtl(ms: number) { demand(ms >= 10 && ms <= this.maxTtl, 'ttl must be 10 ms to maxTtl'); }
+  #checkTtl(ms: number) {
+    demand(ms >= SHORTEST_TTL && ms <= this.maxTtl, 'ttl must be 10 ms to maxTtl');
+  }
 
   #holdersOf(names: string[]) {
     return [...this.#holders].filter((claim) => claim.names.some((name) => names.includes(name)));

@@ -16,6 +16,9 @@ from ._native import (DEFAULT, DONE, LOCK_ACQUIRED, LOCK_LOST, LOCK_RELEASED, LO
                       OVERLAP, Options)
 from ._session import Listener, Session
 
+_DEFAULT_TTL_MS = 10_000
+_SHORTEST_TTL_MS = 10
+
 
 class _Claim:
     """A waiting call, and then its lock. Times are milliseconds."""
@@ -31,7 +34,8 @@ class _Claim:
         self.job = names[0] if max(given.once_at_ms, given.once_per_ms) >= 0 else None
         self.at, self.apart = option("once_at_ms", time.time() * 1000), given.once_per_ms / 2
         max_hold = option("max_hold_ms", 3.6e6) or math.inf
-        self.ttl = option("ttl_ms", min(10_000, max_ttl, max(max_hold, 10)))
+        ttl_within_max_hold = max(max_hold, _SHORTEST_TTL_MS)
+        self.ttl = option("ttl_ms", min(_DEFAULT_TTL_MS, max_ttl, ttl_within_max_hold))
         skips = self.job and given.overlap <= OVERLAP["skip"]
         self.wait = 0 if skips else option("wait_ms", 10_000 if self.job else 0)
         self.lifetime = max_hold if given.auto_extend else self.ttl
@@ -150,7 +154,7 @@ class FakeServers:
         return self._refusal(set()) if claim and claim.ends else LostError("the lock is not held")
 
     def _check_ttl(self, ttl: float) -> None:
-        if not 10 <= ttl <= self._max_ttl:
+        if not _SHORTEST_TTL_MS <= ttl <= self._max_ttl:
             raise InvalidArgumentError(f"ttl must be 0.01 to {self._max_ttl / 1000} seconds")
 
     def _extend(self, claim: _Claim | None, ttl: float) -> Error | None:

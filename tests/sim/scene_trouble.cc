@@ -71,7 +71,6 @@ bool Trouble::PlayScene() {
     case Scene::kWaitingLine:
     case Scene::kRepairs:
     case Scene::kRefusals:
-      return true;
     case Scene::kResetReleases:  // The users break their own connections.
       return true;
     case Scene::kLongHolds:

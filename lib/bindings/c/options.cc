@@ -7,6 +7,7 @@
 #include "base/status.h"
 #include "bindings/c/locks.h"
 #include "holdfast/sync/run_once.h"
+#include "lock/core/limits.h"
 
 namespace holdfast::c {
 namespace {

@@ -57,6 +57,56 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
 }
 
+// Returns why a single quarantined server grants no locks.
+std::string ReasonOfWait(AdmissionHarness& h, std::string_view cause, bool has_proof = false) {
+  EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
+  h.Answer(0, {"STATE", "", ":30000", ":0", "0", ":0", "42", "77", cause, "run0", "",
+               has_proof ? "1" : "0"});
+  return h.admission.Problem(0, h.now).reason;
+}
+
+TEST(AdmissionTest, AdvisesInitOnlyWhereItHelps) {
+  AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+  options.setting_style = SettingStyle::kKeys;
+  AdmissionHarness h(options);
+  h.Connect(0);
+  EXPECT_THAT(ReasonOfWait(h, "empty"), AllOf(HasSubstr("next time"), HasSubstr("beside `nodes`")));
+
+  h.Connect(0);
+  EXPECT_THAT(ReasonOfWait(h, "empty", /*has_proof=*/true), HasSubstr("Run `holdfast init`"));
+  EXPECT_EQ(h.admission.next_timer(), h.now + 1s) << "init may shorten the wait";
+
+  Greeting of_sentinels = AdmissionHarness::GreetingOf(0);
+  of_sentinels.group.emplace();
+  h.Connect(0, of_sentinels);
+  EXPECT_THAT(ReasonOfWait(h, "empty"), Not(HasSubstr("holdfast init")));
+}
+
+TEST(AdmissionTest, SaysWhenANewInstallationHasNoEffect) {
+  AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
+  options.new_installation = true;
+  AdmissionHarness h(options);
+  for (const std::string_view cause : {"forced", "flushed", "flushed or evicted"}) {
+    h.Connect(0);
+    EXPECT_THAT(ReasonOfWait(h, cause), HasSubstr("`new_installation` has no effect")) << cause;
+  }
+  for (const std::string_view cause : {"started", "restart"}) {
+    h.Connect(0);
+    EXPECT_THAT(ReasonOfWait(h, cause), Not(HasSubstr("new_installation"))) << cause;
+  }
+}
+
+TEST(AdmissionTest, AReaderTellsANewServerFromAForcedQuarantine) {
+  AdmissionHarness h(2, 2);
+  h.ConnectAll();
+  ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
+  ASSERT_EQ(h.Next(1), Admission::Request::kAdmit);
+  h.Answer(0, {"EMPTY"});
+  h.Answer(1, {"EMPTY", "forced"});
+  EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kNotSetUp);
+  EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("an operator"));
+}
+
 TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
   AdmissionHarness h(3, 2);
   h.Admit(0);

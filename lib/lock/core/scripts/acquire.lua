@@ -1,58 +1,100 @@
--- Takes one lock for each attempt, as if the attempt came alone. Never takes a lock that is held.
---   KEYS     the guard, then for each attempt: the lock, its counter
---   ARGV     nonce, ttl (ms), deadline (this node's Unix time in ms), pass, hint, retention of the
---            counters (ms), owner; then for each further attempt: nonce, hint
--- The answer to an attempt is one of these. Several attempts get an array of answers.
---   c                            granted; c is the new fencing counter
---   {'OWN', c}                   granted to this very attempt before
---   {'BUSY', pttl, owner, c, 1}  held. pttl is -1 for a key that never expires. A key of another program has owner ''
---                                and c 0. For readers or permits, 0, 0, their number and their limit follow.
---   {'SHUT'}                     the node does not accept this pass
---   {'LATE', now}                the deadline has passed
--- A lock's value is nonce:c:owner. With hint '0' fencing is off: c is 0, and no counter is touched.
--- include attempts
+-- Takes a lock if it is free, and raises its fencing counter. The lock's value becomes "nonce:fence:owner".
+-- One call may carry several attempts. Each is answered as if it came alone.
+--
+-- KEYS  the guard, a hash that says whether this server may grant locks
+--       for each attempt: the lock, its fencing counter
+-- ARGV  nonce           32 hexadecimal digits that identify the first attempt
+--       ttl_ms
+--       deadline_ms     in Unix time, by this server's clock
+--       pass            what the guard gave the client when it connected
+--       proposed_fence  the client's time in µs. With '0', fencing is off: the fence is 0, and no counter is touched.
+--       retention_ms    how long counters are kept
+--       owner           free text, which refused callers see
+--       for each further attempt: its nonce, its proposed fence
+--
+-- Returns one of these answers, or an array of them for several attempts:
+--   fence           The lock is granted with this number.
+--   {'OWN', fence}  The lock was granted to this very attempt before.
+--   {'BUSY', ...}   Somebody else holds the lock. parts/take.lua lists the fields.
+--   {'SHUT'}        The server does not accept this pass.
+--   {'LATE', now}   The deadline has passed.
 
-local stored = {}
-if fenced then
-  for a = 1, attempts do
-    stored[a] = KEYS[2 * a + 1]
+local KEYS, ARGV, redis = KEYS, ARGV, redis  -- Locals are faster than globals.
+
+local guard_key = KEYS[1]
+local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner = unpack(ARGV, 1, 7)
+local next_argument = 8
+local attempt_count = (#KEYS - 1) / 2
+local is_fenced = proposed_fence ~= '0'
+
+-- include check_attempts
+--   brings: largest_counter, floor, fence_limit
+
+local counters  -- By attempt, as text. A missing counter is false.
+if is_fenced then
+  local counter_keys = {}
+  for attempt = 1, attempt_count do
+    counter_keys[attempt] = KEYS[2 * attempt + 1]
   end
-  stored = redis.call('MGET', unpack(stored))
+  counters = redis.call('MGET', unpack(counter_keys))
 end
 
--- The usual case: the lock is free, and the hint is above all counters. Comparing texts is faster than parsing them.
-local next_nonce, next_hint = ARGV[1], ARGV[5]
-for a = 1, attempts do
-  local c, last = next_hint + 0, stored[a]
-  local above = c > hwm and (not last or #last <= #next_hint and last < next_hint)
-  local rises = not fenced or above and c > floor and c <= now_us + 86400 * 1000000
-  local set = rises and redis.pcall('SET', KEYS[2 * a], next_nonce .. ':' .. next_hint .. ':' .. owner, 'NX', 'PX', ttl)
+local answers = {}
+local new_largest_text  -- Goes into the guard at the end, once for all attempts.
+
+-- Shortcut while the locks are free and the proposed fences are above all counters. It defines no function, because
+-- Redis pays for each definition in each call.
+for attempt = 1, attempt_count do
+  local lock_key, counter_key = KEYS[2 * attempt], KEYS[2 * attempt + 1]
+  local fence = proposed_fence + 0  -- Parses in half the time of tonumber().
+  if is_fenced then
+    local counter = counters[attempt]
+    -- Comparing the texts is faster than parsing the counter.
+    local exceeds_counter = not counter or (#counter <= #proposed_fence and counter < proposed_fence)
+    local exceeds_all = exceeds_counter and fence > largest_counter and fence > floor
+    if not exceeds_all or fence > fence_limit then
+      break
+    end
+  end
+
+  local set = redis.pcall('SET', lock_key, nonce .. ':' .. proposed_fence .. ':' .. owner, 'NX', 'PX', ttl_ms)
   if not (set and set.ok) then
     break
   end
-  if fenced then
-    redis.call('SET', KEYS[2 * a + 1], next_hint, 'PX', retention)
-    hwm, hwm_digits = c, next_hint
+  if is_fenced then
+    redis.call('SET', counter_key, proposed_fence, 'PX', retention_ms)
+    largest_counter, new_largest_text = fence, proposed_fence
   end
-  if a == attempts then
-    if fenced then
-      redis.call('HSET', KEYS[1], 'hwm', next_hint)
-    end
-    if a == 1 then
-      return c
-    end
-    answers[a] = c
-    return answers
-  end
-  answers[a], next_nonce, next_hint = c, ARGV[2 * a + 6], ARGV[2 * a + 7]
-end
--- include take
+  answers[attempt] = fence
 
-return answer_each(function(a, nonce, hint)
-  local c, digits, refusal = take(KEYS[2 * a], 1, nonce, hint, stored[a])
-  if not digits then
-    return refusal or {'OWN', c}
+  nonce, proposed_fence = ARGV[next_argument], ARGV[next_argument + 1]
+  next_argument = next_argument + 2
+end
+
+-- The general case, from the attempt at which the shortcut has stopped.
+if #answers < attempt_count then
+  -- include take
+  --   brings: choose_fence(), set_lock(), why_not_set(), write_counter()
+  for attempt = #answers + 1, attempt_count do
+    local lock_key, counter_key = KEYS[2 * attempt], KEYS[2 * attempt + 1]
+    local fence, fence_text = choose_fence(proposed_fence, is_fenced and counters[attempt])
+    local is_set, set_error = set_lock(lock_key, nonce, fence, fence_text)
+    if is_set then
+      write_counter(counter_key, fence, fence_text)
+      answers[attempt] = fence
+    else
+      answers[attempt] = why_not_set(lock_key, 1, nonce, set_error)
+    end
+
+    nonce, proposed_fence = ARGV[next_argument], ARGV[next_argument + 1]
+    next_argument = next_argument + 2
   end
-  write_counter(KEYS[2 * a + 1], c, digits)
-  return c
-end)
+end
+
+if new_largest_text then
+  redis.call('HSET', guard_key, 'hwm', new_largest_text)
+end
+if attempt_count == 1 then
+  return answers[1]
+end
+return answers

@@ -1,42 +1,90 @@
 -- Takes several locks for each attempt: all of them or none. All attempts want the same number of locks.
---   KEYS     the guard, then for each attempt and lock: the lock, its counter
---   ARGV     as for acquire
--- Answers as acquire does, but a grant is {'OK', c, ...} or {'OWN', c, ...}, with the counter of each lock.
--- The fifth field of BUSY says which lock is held.
--- include attempts
+--
+-- KEYS  the guard
+--       for each attempt and lock: the lock, its fencing counter
+-- ARGV  as for acquire.lua
+--
+-- Returns one of these answers, or an array of them for several attempts:
+--   {'OK', fence, ...}   The locks are granted, each with its own fence.
+--   {'OWN', fence, ...}  All locks were granted to this very attempt before.
+--   BUSY, SHUT or LATE, as acquire.lua does. BUSY says which lock is held.
+
+local KEYS, ARGV, redis = KEYS, ARGV, redis  -- Locals are faster than globals.
+
+local guard_key = KEYS[1]
+local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner = unpack(ARGV, 1, 7)
+local next_argument = 8
+local attempt_count = 1 + (#ARGV - 7) / 2
+local keys_per_attempt = (#KEYS - 1) / attempt_count
+local lock_count = keys_per_attempt / 2
+local is_fenced = proposed_fence ~= '0'
+
+-- include check_attempts
+--   brings: largest_counter, floor, fence_limit
+
+local new_largest_text  -- Goes into the guard at the end, once for all attempts.
 -- include take
+--   brings: choose_fence(), set_lock(), why_not_set(), write_counter()
 
-local names = (#KEYS - 1) / 2 / attempts
-
-return answer_each(function(a, nonce, hint)
-  local keys = {unpack(KEYS, 2 * names * (a - 1) + 2, 2 * names * a + 1)}
+-- Returns the answer to the attempt with `nonce` and `proposed_fence`. In `keys`, each lock precedes its counter.
+local function take_all(keys)
   local values = redis.call('MGET', unpack(keys))
 
-  -- A lock that is held is tried first, so that the refusal writes nothing.
-  local first = 1
-  for i = names, 1, -1 do
-    local held = values[2 * i - 1]
-    if held and string.sub(held, 1, #nonce + 1) ~= nonce .. ':' then
-      first = i
+  -- A lock that somebody else holds is tried first, so that the refusal writes nothing.
+  local position = 1
+  for i = 1, lock_count do
+    local value = values[2 * i - 1]
+    if value and string.sub(value, 1, #nonce + 1) ~= nonce .. ':' then
+      position = i
+      break
     end
   end
 
-  local answer, taken = {'OWN'}, {}
-  for step = 1, names do
-    local i = (first + step - 2) % names + 1
-    local c, digits, refusal = take(keys[2 * i - 1], i, nonce, hint, values[2 * i])
-    -- MGET does not see readers, permits and other keys that are no strings. So locks may be taken by now.
-    if refusal then
-      for undone in pairs(taken) do
-        redis.pcall('DEL', keys[2 * undone - 1])
+  local fences, new_fence_texts = {}, {}  -- By position. Only the locks that this call sets have a text.
+  for _ = 1, lock_count do
+    local lock_key, counter = keys[2 * position - 1], values[2 * position]
+    local fence, fence_text = choose_fence(proposed_fence, counter)
+    local is_set, set_error = set_lock(lock_key, nonce, fence, fence_text)
+    if is_set then
+      fences[position], new_fence_texts[position] = fence, fence_text
+    else
+      local answer = why_not_set(lock_key, position, nonce, set_error)
+      local verdict, earlier_fence = answer[1], answer[2]
+      if verdict ~= 'OWN' then
+        -- MGET does not see readers, permits or other keys that are not strings. So some locks may be set by now.
+        for i in pairs(new_fence_texts) do
+          redis.pcall('DEL', keys[2 * i - 1])
+        end
+        return answer
       end
-      return refusal
+      fences[position] = earlier_fence
     end
-    answer[i + 1], taken[i] = c, digits
+    position = position % lock_count + 1
   end
-  for i, digits in pairs(taken) do
-    answer[1] = 'OK'
-    write_counter(keys[2 * i], answer[i + 1], digits)
+
+  local verdict = 'OWN'
+  for i, fence_text in pairs(new_fence_texts) do
+    verdict = 'OK'
+    write_counter(keys[2 * i], fences[i], fence_text)
   end
-  return answer
-end)
+  return {verdict, unpack(fences)}
+end
+
+local answers = {}
+local first_key = 2
+for attempt = 1, attempt_count do
+  local last_key = first_key + keys_per_attempt - 1
+  answers[attempt] = take_all({unpack(KEYS, first_key, last_key)})
+
+  first_key = last_key + 1
+  nonce, proposed_fence = ARGV[next_argument], ARGV[next_argument + 1]
+  next_argument = next_argument + 2
+end
+
+if new_largest_text then
+  redis.call('HSET', guard_key, 'hwm', new_largest_text)
+end
+if attempt_count == 1 then
+  return answers[1]
+end
+return answers

@@ -1,50 +1,80 @@
--- Extends the locks of a lease if the lease holds all of them. One call may carry several leases,
--- which are handled independently. The script never creates or shortens a lock.
---   KEYS     the guard, then the locks
---   ARGV     nonce, ttl (ms), deadline (this node's Unix time in ms), config; for each further lease,
---            of as many locks: nonce
--- Returns one of these answers, or for several leases an array of answers:
---   - 'EXTENDED': the locks last for at least ttl.
---   - 'ABSENT' or 'FOREIGN': the state of the first lock that the lease does not hold. Nothing has
---     changed.
---   - {'SHUT'}: the node's configuration is no longer `config`.
---   - {'LATE', now}: the deadline has passed.
-local ttl, deadline, config = ARGV[2], ARGV[3], ARGV[4]
-local leases = #ARGV - 3
-local names = (#KEYS - 1) / leases
-local answers, refused = {}, nil
+-- Extends the locks of a lease if the lease holds all of them. It never creates or shortens a lock.
+-- One call may carry several leases with the same number of locks. Each is answered as if it came alone.
+--
+-- KEYS  the guard
+--       the locks of each lease
+-- ARGV  the first lease's nonce
+--       ttl_ms
+--       deadline_ms  in Unix time, by this server's clock
+--       config       the fingerprint of the client's configuration
+--       the nonce of each further lease
+--
+-- Returns one of the answers below, or an array of them for several leases.
 
--- Without the deadline, a request left in a dead connection's buffer could extend a lock that its
--- holder has given up.
+local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
+local ABSENT = 'ABSENT'      -- The first lock that is not ours does not exist. Nothing has changed.
+local FOREIGN = 'FOREIGN'    -- The first lock that is not ours belongs to somebody else. Nothing has changed.
+local LATE = 'LATE'          -- As {LATE, now}: the deadline has passed.
+local SHUT = 'SHUT'          -- As {SHUT}: the server has another configuration.
+
+local guard_key = KEYS[1]
+local nonce, ttl_ms, deadline_ms, config = unpack(ARGV, 1, 4)
+local next_argument = 5
+local lease_count = 1 + (#ARGV - 4)
+local locks_per_lease = (#KEYS - 1) / lease_count
+
 local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-if now > tonumber(deadline) then
-  refused = {'LATE', now}
+local seconds, microseconds = time[1], time[2]
+local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
+
+local refusal
+if now_ms > tonumber(deadline_ms) then
+  -- A request that was left in a dead connection's buffer must not extend a lock that its holder has given up.
+  refusal = {LATE, now_ms}
+elseif redis.call('HGET', guard_key, 'config') ~= config then
+  -- After a reconfiguration, the server waits for the locks of the old configuration to expire.
+  refusal = {SHUT}
 end
 
--- Under another configuration the node waits for the leases of the old one to run out.
-if not refused and redis.call('HGET', KEYS[1], 'config') ~= config then
-  refused = {'SHUT'}
+local answers = {}
+if refusal then
+  for lease = 1, lease_count do
+    answers[lease] = refusal
+  end
+else
+  local lock_keys = {unpack(KEYS, 2)}
+  local values = redis.call('MGET', unpack(lock_keys))
+  for lease = 1, lease_count do
+    local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
+    local own_prefix = nonce .. ':'
+
+    local answer = EXTENDED
+    for i = first, last do
+      local value = values[i]
+      local is_ours = value and string.sub(value, 1, #own_prefix) == own_prefix
+      if not is_ours then
+        -- MGET reads a key of another type as missing.
+        local exists = value or redis.call('TYPE', lock_keys[i]).ok ~= 'none'
+        answer = exists and FOREIGN or ABSENT
+        break
+      end
+    end
+
+    if answer == EXTENDED then
+      for i = first, last do
+        if redis.call('PTTL', lock_keys[i]) < tonumber(ttl_ms) then
+          redis.call('PEXPIRE', lock_keys[i], ttl_ms)
+        end
+      end
+    end
+    answers[lease] = answer
+
+    nonce = ARGV[next_argument]
+    next_argument = next_argument + 1
+  end
 end
 
-local values = not refused and redis.call('MGET', unpack(KEYS, 2))
-for l = 1, leases do
-  local ours = ARGV[l > 1 and l + 3 or 1] .. ':'
-  local first, last = names * (l - 1) + 1, names * l
-  answers[l] = refused or 'EXTENDED'
-  for n = first, refused and 0 or last do
-    local held = values[n]
-    if not held or string.sub(held, 1, #ours) ~= ours then
-      -- MGET returns nil for a key of another type, too.
-      local there = held or redis.call('TYPE', KEYS[n + 1]).ok ~= 'none'
-      answers[l] = there and 'FOREIGN' or 'ABSENT'
-      break
-    end
-  end
-  for n = first, answers[l] == 'EXTENDED' and last or 0 do
-    if redis.call('PTTL', KEYS[n + 1]) < tonumber(ttl) then
-      redis.call('PEXPIRE', KEYS[n + 1], ttl)
-    end
-  end
+if lease_count == 1 then
+  return answers[1]
 end
-return leases > 1 and answers or answers[1]
+return answers

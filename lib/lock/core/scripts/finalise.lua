@@ -1,45 +1,55 @@
--- Raises the counters of held locks to the fences that their holder is about to be given.
---   KEYS     the guard, then for each lock: the lock, its counter
---   ARGV     nonce, retention of the counters (ms), then for each lock: c, fence
--- Returns 'FINAL', or 'GONE' with nothing changed.
--- The locks must still have this exact grant. If a counter were raised under another grant, both
--- grants could end up with the same fence.
-local nonce, retention = ARGV[1], ARGV[2]
-local count = (#KEYS - 1) / 2
+-- Raises the counters of held locks to the fencing tokens that their holder is about to get. A token may be used only
+-- once a quorum stores it (rule 3).
+--
+-- KEYS  the guard
+--       for each lock: the lock, its fencing counter
+-- ARGV  nonce
+--       retention_ms  how long counters are kept
+--       for each lock: the fence that this server has granted, the final fence
+--
+-- Returns one of the answers below.
+
+local FINAL = 'FINAL'  -- No counter is below its final fence.
+local GONE = 'GONE'    -- A lock no longer has this grant. Nothing has changed.
+
+local guard_key = KEYS[1]
+local nonce, retention_ms = ARGV[1], ARGV[2]
+local lock_count = (#KEYS - 1) / 2
+
 -- include peek
+--   brings: peek()
+-- include peek_counter
+--   brings: peek_counter()
 
-for i = 1, count do
-  local held = peek('GET', KEYS[2 * i])
-  if type(held) == 'table' then
-    -- Readers and permits are fields of a hash (parts/holders.lua).
-    held = peek('HGET', KEYS[2 * i], nonce)
-    held = type(held) == 'string' and nonce .. ':' .. held
+-- Each lock must still have this exact grant. If a counter were raised under another grant, both grants could end up
+-- with the same fence.
+for i = 1, lock_count do
+  local lock_key, granted_fence = KEYS[2 * i], ARGV[2 * i + 1]
+  local value = peek('GET', lock_key)
+  if type(value) == 'table' then
+    -- A reader or a permit is a field of a hash: the nonce is its name, and its value begins with the fence.
+    local holder = peek('HGET', lock_key, nonce)
+    value = type(holder) == 'string' and nonce .. ':' .. holder
   end
-  local grant = nonce .. ':' .. ARGV[2 * i + 1] .. ':'
-  if type(held) ~= 'string' or string.sub(held, 1, #grant) ~= grant then
-    return 'GONE'
+  local grant = nonce .. ':' .. granted_fence .. ':'
+  if not value or string.sub(value, 1, #grant) ~= grant then
+    return GONE
   end
 end
 
--- Returns nil if the counter is missing or malformed.
-local function read_counter(key)
-  local text = peek('GET', key)
-  local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
-  return c and c < 2 ^ 53 and c or nil
-end
-
-for i = 1, count do
-  local c, fence = read_counter(KEYS[2 * i + 1]), tonumber(ARGV[2 * i + 2])
-  if fence > (c or 0) then
-    local hwm = tonumber(redis.call('HGET', KEYS[1], 'hwm')) or 0
-    local digits = string.format('%.0f', fence)
-    -- A missing counter counts as the high-water mark, so writing a smaller fence would lower it.
-    if c or fence > hwm then
-      redis.call('SET', KEYS[2 * i + 1], digits, 'PX', retention)
+for i = 1, lock_count do
+  local counter_key, final_fence = KEYS[2 * i + 1], tonumber(ARGV[2 * i + 2])
+  local counter = peek_counter(counter_key)
+  if final_fence > (counter or 0) then
+    local largest_counter = tonumber(redis.call('HGET', guard_key, 'hwm')) or 0
+    local fence_text = string.format('%.0f', final_fence)
+    -- A missing counter counts as the server's largest, so writing a smaller fence would lower it.
+    if counter or final_fence > largest_counter then
+      redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
     end
-    if fence > hwm then
-      redis.call('HSET', KEYS[1], 'hwm', digits)
+    if final_fence > largest_counter then
+      redis.call('HSET', guard_key, 'hwm', fence_text)
     end
   end
 end
-return 'FINAL'
+return FINAL

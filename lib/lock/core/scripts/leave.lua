@@ -7,7 +7,9 @@
 -- the holder is known to have wanted the lock before then. A further :if-polled asks for evidence of such clients.
 -- Answers as release does with tombstones. If the next holder is of the same client, the answer may be its
 -- notification.
--- include declared
+local guard_key = KEYS[1]
+-- include count_locks
+local last = 2 * lock_count + 1
 -- include node
 -- include successor
 

@@ -1,147 +1,212 @@
--- Deletes those locks of a lease that are ours, and raises their counters to the fences that were
--- given out; and of further leases that were asked for along with it, each as if it came alone.
---   KEYS     the guard, then for each lock: the lock, its counter; then holdfast:guard:waits, and any tombstones
---   ARGV     nonce, retention of the counters (ms), for each lock its fence (0: none; see parts/revoke.lua); for each
---            further lease, of as many locks: nonce, the fences. A refused caller that polls sends 'polls' as its fences.
--- Answers a lease -1 if all were ours; else by the first that was not 'ABSENT' (nothing there) or
--- 'FOREIGN' (there, but not ours). Answers several with an array. (-1 is no counter, so that nothing
--- takes it for a grant.) Answers -2 if others wait in the queue of a lock: then nothing is released, the
--- lock is kept for a moment, and the caller is to hand it over (leave.lua). Answers -3 if, besides, not all
--- locks were ours. A call that declares tombstones gets 'REVOKED' in place of 'ABSENT' or 'FOREIGN' if another
--- release by token has deleted the lock.
+-- Releases one or more leases. A lease is one holder's set of locks, each with the value "nonce:fence:owner".
+-- All leases of a call have the same number of locks, and each is answered as if it came alone.
+--
+-- KEYS  the guard, a hash with this server's metadata
+--       for each lease and lock: the lock, its fencing counter
+--       holdfast:guard:waits, which exists for 10 minutes after anybody has waited on this server
+--       the leases' tombstones, if the caller releases by token or repeats a release
+-- ARGV  the first lease's nonce
+--       how long counters are kept, in ms
+--       the first lease's fences, one for each lock
+--       for each further lease: its nonce, its fences
+-- In place of a fence, a caller may send NO_FENCE, POLLS, or a negative number (parts/revoke.lua).
+--
+-- Returns one of the answers below, or an array of them for several leases.
 
-local KEYS, ARGV = KEYS, ARGV
+-- Fences are positive, so no client can take one of these numbers for a grant.
+local RELEASED = -1        -- All locks were ours, and are deleted.
+local HAND_OVER = -2       -- Others wait. Nothing is deleted: the caller must now run leave.lua.
+local HAND_OVER_PART = -3  -- The same, and not all locks were ours.
+local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist.
+local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
+local REVOKED = 'REVOKED'  -- Replaces the last two if a tombstone in KEYS shows that somebody has broken the lock.
 
--- The usual case: one lock whose counter is its fence, and nobody waits.
+local KEYS, ARGV = KEYS, ARGV  -- Locals are faster than globals.
+
+-- Shortcut for one lease of one lock. It comes first, because Redis pays for each function definition in each call.
 if #ARGV == 3 and #KEYS == 4 then
-  local found = redis.call('MGET', KEYS[2], KEYS[4])
-  if found[1] and not found[2] and string.find(found[1], ARGV[1] .. ':' .. ARGV[3] .. ':', 1, true) == 1 then
-    redis.call('DEL', KEYS[2])
-    return -1
+  local lock_key, waits_key = KEYS[2], KEYS[4]
+  local nonce, fence = ARGV[1], ARGV[3]
+  local found = redis.call('MGET', lock_key, waits_key)
+  local value, anybody_waits = found[1], found[2]
+  if value and not anybody_waits and string.find(value, nonce .. ':' .. fence .. ':', 1, true) == 1 then
+    redis.call('DEL', lock_key)
+    return RELEASED
   end
 end
--- include declared
 
-local count = (last - 1) / 2
-local retention = ARGV[2]
-local leases = #ARGV - 1 - count
-local names = count / leases
-local waits_index = last + 1
-local declares_tombstones = #KEYS > waits_index
-local answers, locks, ended, deleted, behind, awaited, whole = {}, {}, {}, {}, {}, {}, {}
+local NO_FENCE = '0'
+local POLLS = 'polls'  -- The caller was refused, and will try again without joining the queue.
 
-for n = 1, count do
-  locks[n] = KEYS[2 * n]
+local guard_key = KEYS[1]
+local first_nonce, retention_ms = ARGV[1], ARGV[2]
+-- include count_locks
+--   brings: waits_key, lock_count
+local lease_count = #ARGV - 1 - lock_count
+local locks_per_lease = lock_count / lease_count
+
+local lock_keys = {}
+for i = 1, lock_count do
+  lock_keys[i] = KEYS[2 * i]
 end
--- This is set for 10 minutes when somebody waits for any lock here.
-locks[count + 1] = waits
-local values = redis.call('MGET', unpack(locks))
+lock_keys[lock_count + 1] = waits_key  -- One MGET reads it along with the locks.
+local values = redis.call('MGET', unpack(lock_keys))
+local anybody_waits = values[lock_count + 1]
 
--- The same for several leases of one lock each.
-if names == 1 and leases > 1 and not values[count + 1] then
-  local find = string.find
-  for l = 1, leases do
-    local held = values[l]
-    if not held or find(held, ARGV[l > 1 and 2 * l or 1] .. ':' .. ARGV[2 * l + 1] .. ':', 1, true) ~= 1 then
+-- The same shortcut for several leases of one lock each.
+if locks_per_lease == 1 and lease_count > 1 and not anybody_waits then
+  local answers, find = {}, string.find
+  local nonce = first_nonce
+  for i = 1, lease_count do
+    local value, fence, next_nonce = values[i], ARGV[2 * i + 1], ARGV[2 * i + 2]
+    if not value or find(value, nonce .. ':' .. fence .. ':', 1, true) ~= 1 then
       break
     end
-    answers[l] = -1
+    answers[i] = RELEASED
+    nonce = next_nonce
   end
-  -- If a lease is named twice, the code below works out the rest.
-  if answers[leases] and redis.call('DEL', unpack(locks, 1, count)) == leases then
-    return answers
+  if #answers == lease_count then
+    local deleted_count = redis.call('DEL', unpack(lock_keys, 1, lock_count))
+    -- The count is lower if a lease is named twice. Then the general case works out the answers.
+    if deleted_count == lease_count then
+      return answers
+    end
   end
 end
 
-if values[count + 1] then
-  -- include polled
-  for n = 1, count do
-    local l = math.ceil(n / names)
-    local nonce, held = ARGV[l > 1 and 2 + (names + 1) * (l - 1) or 1], values[n]
-    local ours = held and string.sub(held, 1, #nonce + 1) == nonce .. ':'
-    whole[l] = whole[l] ~= false and ours
-    local queue = string.gsub(KEYS[2 * n + 1], 'holdfast:fence:', 'holdfast:wait:', 1)
-    -- A user without the permissions for queues gets an error, which counts as a queue.
-    if ARGV[l + n + 1] == 'polls' and next(redis.pcall('ZRANGE', queue, '0', '0')) then
-      note_poller(KEYS[2 * n + 1], 10000)
-    end
-    -- An attempt at several locks may have let go one for which others wait, and have failed.
-    if (ours or names > 1 and not held) and redis.pcall('ZRANGE', queue, 0, 0)[1] then
-      awaited[l] = true
-      if ours and redis.call('PTTL', locks[n]) > 500 then
-        redis.call('PEXPIRE', locks[n], 500)
+-- The general case has three steps. In them, a lease is the range `first` to `last` of the lists `lock_keys`, `values`
+-- and `fences`.
+local nonces, fences = {first_nonce}, {}
+local next_argument = 3
+for lease = 1, lease_count do
+  if lease > 1 then
+    nonces[lease] = ARGV[next_argument]
+    next_argument = next_argument + 1
+  end
+  for _ = 1, locks_per_lease do
+    fences[#fences + 1] = ARGV[next_argument]
+    next_argument = next_argument + 1
+  end
+end
+
+local function starts_with(value, prefix)
+  return value and string.sub(value, 1, #prefix) == prefix
+end
+
+local answers = {}
+
+-- Step 1: a lease for which others wait gets its answer here, and keeps its locks for a moment.
+if anybody_waits then
+  local HAND_OVER_MS = 500  -- The time that the caller has to run leave.lua.
+  local POLLER_MS = 10000
+  -- include note_poller
+  --   brings: note_poller()
+  for lease = 1, lease_count do
+    local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
+    local is_awaited, all_ours = false, true
+    for i = first, last do
+      local counter_key = KEYS[2 * i + 1]
+      local queue_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wait:', 1)
+      if fences[i] == POLLS then
+        local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
+        if queue[1] or queue.err then  -- A user who may not read queues must assume one.
+          note_poller(counter_key, POLLER_MS)
+        end
       end
-    end
-  end
-end
 
-for l = 1, leases do
-  local fences = 2 + (names + 1) * (l - 1)
-  local nonce = ARGV[l > 1 and fences or 1]
-  answers[l] = awaited[l] and (whole[l] and -2 or -3) or -1
-  for i = 1, awaited[l] and 0 or names do
-    local n = names * (l - 1) + i
-    local lock, held, fence = locks[n], values[n], ARGV[fences + i]
-    if ended[lock] then
-      held = false
-    end
-    -- Mostly it is the grant of this very number, which set the counter to it.
-    local grant = nonce .. ':' .. fence .. ':'
-    local level = held and string.sub(held, 1, #grant) == grant
-    local ours = level or held and string.sub(held, 1, #nonce + 1) == nonce .. ':'
-    if ours then
-      ended[lock], deleted[#deleted + 1] = true, lock
-    elseif answers[l] == -1 then
-      -- What is no string is read as nothing.
-      local there = held or not ended[lock] and redis.call('TYPE', lock).ok ~= 'none'
-      answers[l] = there and 'FOREIGN' or 'ABSENT'
-      if declares_tombstones then
-        -- Brings was_revoked(). Defining a function takes time, so only this rare branch does it.
-        -- include was_revoked
-        if was_revoked(nonce, fence, names) then
-          answers[l] = 'REVOKED'
+      local is_ours = starts_with(values[i], nonces[lease] .. ':')
+      all_ours = all_ours and is_ours
+      -- An attempt at several locks may have given this one up without a handover, and then have failed.
+      local was_given_up = locks_per_lease > 1 and not values[i]
+      local first_waiter = (is_ours or was_given_up) and redis.pcall('ZRANGE', queue_key, '0', '0')[1]
+      if first_waiter then
+        is_awaited = true
+        if is_ours and redis.call('PTTL', lock_keys[i]) > HAND_OVER_MS then
+          redis.call('PEXPIRE', lock_keys[i], HAND_OVER_MS)
         end
       end
     end
-
-    if not level and fence ~= '0' and fence ~= 'polls' then
-      behind[#behind + 1] = {KEYS[2 * n + 1], fence, nonce, l, ours or false}
+    if is_awaited then
+      answers[lease] = all_ours and HAND_OVER or HAND_OVER_PART
     end
   end
 end
 
-if #deleted > 0 then
-  redis.call('DEL', unpack(deleted))
+-- Step 2: the other leases delete their own locks.
+local has_tombstone_keys = #KEYS > 2 * lock_count + 2
+local to_delete, is_deleted, stale_counters = {}, {}, {}
+for lease = 1, lease_count do
+  if not answers[lease] then
+    local first, last = (lease - 1) * locks_per_lease + 1, lease * locks_per_lease
+    local nonce, answer = nonces[lease], RELEASED
+    for i = first, last do
+      local lock_key, fence = lock_keys[i], fences[i]
+      local value = not is_deleted[lock_key] and values[i]  -- An earlier lease of this call may have deleted it.
+      -- If this server has granted this very fence, its counter is up to date.
+      local has_this_fence = starts_with(value, nonce .. ':' .. fence .. ':')
+      local is_ours = has_this_fence or starts_with(value, nonce .. ':')
+      if is_ours then
+        is_deleted[lock_key] = true
+        to_delete[#to_delete + 1] = lock_key
+      elseif answer == RELEASED then
+        -- MGET reads a key of another type as missing.
+        local exists = value or (not is_deleted[lock_key] and redis.call('TYPE', lock_key).ok ~= 'none')
+        answer = exists and FOREIGN or ABSENT
+        if has_tombstone_keys then
+          -- include was_revoked
+          --   brings: was_revoked()
+          if was_revoked(nonce, fence, locks_per_lease) then
+            answer = REVOKED
+          end
+        end
+      end
+      if not has_this_fence and fence ~= NO_FENCE and fence ~= POLLS then
+        stale_counters[#stale_counters + 1] = {key = KEYS[2 * i + 1], fence = fence, lease = lease, had_lock = is_ours}
+      end
+    end
+    answers[lease] = answer
+  end
+end
+if #to_delete > 0 then
+  redis.call('DEL', unpack(to_delete))
 end
 
--- include revoke
--- include peek
+-- Step 3: raising a counter to the fence saves the next holder a round trip. It is always safe and never necessary,
+-- so its errors are ignored. A release by token has no fence, and writes a tombstone instead.
+if #stale_counters > 0 then
+  -- include revoke
+  --   brings: revoke()
+  -- include peek
+  --   brings: peek()
+  -- include peek_counter
+  --   brings: peek_counter()
 
-local function raise_counter(counter, fence)
-  local text = peek('GET', counter)
-  -- None where there is none, or rubbish.
-  local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
-  c = c and c < 2 ^ 53 and c
-  if fence > (c or 0) then
-    local hwm = tonumber(redis.call('HGET', KEYS[1], 'hwm')) or 0
-    local digits = string.format('%.0f', fence)
-    if fence > hwm then
-      redis.call('HSET', KEYS[1], 'hwm', digits)
+  local function raise_counter(counter_key, fence)
+    local counter = peek_counter(counter_key)
+    if fence <= (counter or 0) then
+      return
     end
-    -- An absent counter stands at the high-water mark: written, a smaller fence would lower it.
-    if c or fence > hwm then
-      redis.call('SET', counter, digits, 'PX', retention)
+    local largest_counter = tonumber(redis.call('HGET', guard_key, 'hwm')) or 0
+    local fence_text = string.format('%.0f', fence)
+    if fence > largest_counter then
+      redis.call('HSET', guard_key, 'hwm', fence_text)
     end
+    -- A missing counter counts as the server's largest, so writing a smaller fence would lower it.
+    if counter or fence > largest_counter then
+      redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
+    end
+  end
+
+  for _, stale in ipairs(stale_counters) do
+    local failure = revoke(nonces[stale.lease], stale.fence, stale.had_lock)
+    if failure then
+      answers[stale.lease] = failure
+    end
+    pcall(raise_counter, stale.key, tonumber(stale.fence))
   end
 end
 
--- Counters that are level let the next holder's fence be final in one round trip. Raising one is
--- always safe, so it does not matter whose the lock is by now. But nothing depends on it, so the
--- release must not fail if the server refuses.
-for _, one in ipairs(behind) do
-  local counter, fence, nonce, l, ours = unpack(one)
-  answers[l] = revoke(nonce, fence, ours) or answers[l]
-  -- A release by token sends -<ms>.<releaser>, which is meant to read as a negative number: it raises no counter.
-  pcall(raise_counter, counter, tonumber(fence))
+if lease_count == 1 then
+  return answers[1]
 end
-return leases > 1 and answers or answers[1]
+return answers

@@ -59,7 +59,7 @@ local function refuse(lease, i)
   if lease.place then
     enqueue(lease.place, lease.time, string.match(lease.place, ':(%x+):'), owner, left)
   elseif lease.time == '0' and next(redis.pcall('ZRANGE', queue, '0', '0')) then
-    -- include polled
+    -- include note_poller
     note_poller(counter, 10000)
   end
   local answer = busy(i, left, redis.pcall('GET', lock), lease.place)

@@ -1,6 +1,7 @@
 -- Releases the lease of a reader or a permit, or an attempt to get it, and its place in the queue. Hands the locks
 -- over. For the time of a lease, see confirm_limit().
 -- Answers as release does with tombstones. Keys and arguments: parts/share_call.lua.
+local guard_key = KEYS[1]
 -- include node
 -- include successor
 

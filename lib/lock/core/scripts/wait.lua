@@ -37,7 +37,7 @@ if held then
   -- Q2: a key without an owner, a counter and holders is another library's.
   local foreign = refusal[3] == '' and refusal[4] == 0 and refusal[8] == -1
   if place and (foreign or ARGV[11]) then
-    -- include polled
+    -- include note_poller
     note_poller(counter, foreign and 600000 or 10000)
   end
   return refusal

@@ -1,12 +1,23 @@
--- Blocks new readers and permits on behalf of a writer that has no place in the locks' queues.
---   KEYS     the guard, then for each lock: the lock, its counter
---   ARGV     the duration (ms); 0 lifts the block
-for n = 3, #KEYS, 2 do
-  local wanted = string.gsub(KEYS[n], 'holdfast:fence:', 'holdfast:wanted:', 1)
-  if ARGV[1] == '0' then
-    redis.call('DEL', wanted)
-  elseif redis.call('PTTL', wanted) < tonumber(ARGV[1]) then
-    redis.call('SET', wanted, '1', 'PX', ARGV[1])
+-- Blocks new readers and permits on behalf of a writer that polls, and so has no entry in the locks' queues (S3).
+--
+-- KEYS  the guard
+--       for each lock: the lock, its fencing counter
+-- ARGV  duration_ms  how long the block lasts at least, or LIFT
+--
+-- Returns 'OK'.
+
+local LIFT = '0'
+
+local duration_ms = ARGV[1]
+local lock_count = (#KEYS - 1) / 2
+
+for i = 1, lock_count do
+  local counter_key = KEYS[2 * i + 1]
+  local block_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wanted:', 1)
+  if duration_ms == LIFT then
+    redis.call('DEL', block_key)
+  elseif redis.call('PTTL', block_key) < tonumber(duration_ms) then
+    redis.call('SET', block_key, '1', 'PX', duration_ms)
   end
 end
 return 'OK'

@@ -1,8 +1,11 @@
--- Reads a key that may have another type, and returns the error table in that case. Raises all other errors, because
--- a refusal says nothing about the key.
+-- Defines: peek()
+
+-- Runs a command that reads a key which may have another type, and returns the error table in that case. Raises all
+-- other errors, because a refused read says nothing about the key (rule 12).
 local function peek(...)
   local reply = redis.pcall(...)
-  if type(reply) == 'table' and reply.err and not string.find(reply.err, 'WRONGTYPE', 1, true) then
+  local is_refused = type(reply) == 'table' and reply.err and not string.find(reply.err, 'WRONGTYPE', 1, true)
+  if is_refused then
     return redis.call(...)
   end
   return reply

@@ -1,65 +1,94 @@
--- Sets `lock`, the i-th of its attempt, if it is free. `stored` is the value of its counter.
--- Returns the new counter as a number and as text. Returns the number alone if the nonce has the lock already.
--- Otherwise returns nil, nil and the refusal.
-local function take(lock, i, nonce, hint, stored)
-  local c, digits = 0, '0'
-  if fenced then
-    -- Rubbish in a counter must not cost the lock. The high-water mark keeps the counter from going back.
-    local newest = stored and string.find(stored, '^%d+$') and stored + 0
-    if not newest or newest >= 2 ^ 53 then
-      newest = hwm
-    end
-    c, digits = hint + 0, hint
-    -- A client's clock may be wrong by years; one such hint would use up the counters' range.
-    if c <= newest or c <= floor or c > now_us + 86400 * 1000000 then
-      c = math.max(newest, floor) + 1
-      digits = string.format('%.0f', c)
-    end
+-- The steps of taking one exclusive lock.
+--
+-- Takes:   ttl_ms, retention_ms, owner, is_fenced, floor, fence_limit
+-- Changes: largest_counter, new_largest_text
+-- Defines: choose_fence(), set_lock(), why_not_set(), write_counter()
+
+local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
+
+-- Returns the fence of the next grant, as a number and as text. `counter_text` is false for a missing counter.
+local function choose_fence(proposed_text, counter_text)
+  if not is_fenced then
+    return 0, '0'
   end
-  local set = c < 2 ^ 53 and redis.pcall('SET', lock, nonce .. ':' .. digits .. ':' .. owner, 'NX', 'PX', ttl)
-  if set and set.ok then
-    return c, digits
+  local counter = counter_text and string.find(counter_text, '^%d+$') and counter_text + 0
+  if not counter or counter >= COUNTER_BOUND then
+    -- Whatever a missing or invalid counter once was, it was no larger than this.
+    counter = largest_counter
   end
+  local proposed = proposed_text + 0
+  if proposed > counter and proposed > floor and proposed <= fence_limit then
+    return proposed, proposed_text
+  end
+  local fence = math.max(counter, floor) + 1
+  return fence, string.format('%.0f', fence)
+end
+
+-- Returns true if the lock was free and is now set. Otherwise returns false, and the server's error if it gave one.
+local function set_lock(lock_key, lease_nonce, fence, fence_text)
+  if fence >= COUNTER_BOUND then
+    return false
+  end
+  local reply = redis.pcall('SET', lock_key, lease_nonce .. ':' .. fence_text .. ':' .. owner, 'NX', 'PX', ttl_ms)
+  if reply and reply.ok then
+    return true
+  end
+  return false, reply
+end
+
+local function write_counter(counter_key, fence, fence_text)
+  if not is_fenced then
+    return
+  end
+  redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
+  if fence > largest_counter then
+    largest_counter = fence
+    new_largest_text = fence_text
+  end
+end
+
+-- Returns the answer for a lock that set_lock() has not set. `position` counts the attempt's locks from 1.
+--   {'OWN', fence}
+--   {'BUSY', left_ms, owner, fence, position}
+--   {'BUSY', left_ms, '', 0, position, 0, 0, holders, limit} for readers or permits. The zeros stand for a position
+--       in the queue and its length, which only wait.lua reports.
+--   an error
+-- left_ms is -1 for a key that never expires. The key of another program has the owner '' and the fence 0.
+local function why_not_set(lock_key, position, lease_nonce, set_error)
+  local NONCE_LENGTH, MAX_OWNER_LENGTH = 32, 256
 
   -- If the lock is held, that says more than the error of a server that may not write.
-  local held = redis.pcall('GET', lock)
-  local unknown = set and type(held) == 'table' and not string.find(held.err, 'WRONGTYPE', 1, true)
-  if not held or unknown then
-    return nil, nil, set or {err = 'ERR a fencing counter has reached the end of its range'}
+  local value = redis.pcall('GET', lock_key)
+  if not value then
+    return set_error or {err = 'ERR a fencing counter has reached the end of its range'}
   end
-  local holder, fence, name = string.match(type(held) == 'string' and held or '', '^(%x+):(%d+):(.*)$')
-  if not holder or #holder ~= 32 or fence + 0 >= 2 ^ 53 then
-    holder, fence, name = nil, 0, ''
+  local is_string = type(value) == 'string'
+  if set_error and not is_string and not string.find(value.err, 'WRONGTYPE', 1, true) then
+    return set_error
   end
-  if holder == nonce then
-    return fence + 0
-  end
-  local pttl = redis.pcall('PTTL', lock)
-  local busy = {'BUSY', type(pttl) == 'number' and pttl or -1, string.sub(name, 1, 256), fence + 0, i}
-  local summary = type(held) ~= 'string' and redis.pcall('HGET', lock, 'holders')
-  if type(summary) == 'string' then
-    local count, limit = string.match(summary, '^(%d+):(%d+):')
-    busy[6], busy[7], busy[8], busy[9] = 0, 0, tonumber(count), tonumber(limit)
-  end
-  return nil, nil, busy
-end
 
-local function write_counter(counter, c, digits)
-  if fenced then
-    redis.call('SET', counter, digits, 'PX', retention)
-    if c > hwm then
-      hwm, hwm_digits = c, digits
+  local holder_owner, holder_fence = '', 0
+  if is_string then
+    local holder_nonce, fence_text, owner_text = string.match(value, '^(%x+):(%d+):(.*)$')
+    local fence = holder_nonce and #holder_nonce == NONCE_LENGTH and fence_text + 0
+    if fence and fence < COUNTER_BOUND then
+      if holder_nonce == lease_nonce then
+        return {'OWN', fence}
+      end
+      holder_owner = string.sub(owner_text, 1, MAX_OWNER_LENGTH)
+      holder_fence = fence
     end
   end
-end
 
--- Calls `attempt(a, nonce, hint)` for each attempt that has no answer yet, and returns the script's answer.
-local function answer_each(attempt)
-  for a = #answers + 1, attempts do
-    answers[a] = attempt(a, ARGV[a > 1 and 2 * a + 4 or 1], ARGV[a > 1 and 2 * a + 5 or 5])
+  local left_ms = redis.pcall('PTTL', lock_key)
+  if type(left_ms) ~= 'number' then
+    left_ms = -1
   end
-  if hwm_digits then
-    redis.call('HSET', KEYS[1], 'hwm', hwm_digits)
+  -- Readers and permits share a hash, whose field `holders` begins with "holders:limit:".
+  local summary = not is_string and redis.pcall('HGET', lock_key, 'holders')
+  if type(summary) == 'string' then
+    local holder_count, limit = string.match(summary, '^(%d+):(%d+):')
+    return {'BUSY', left_ms, '', 0, position, 0, 0, tonumber(holder_count), tonumber(limit)}
   end
-  return attempts > 1 and answers or answers[1]
+  return {'BUSY', left_ms, holder_owner, holder_fence, position}
 end

@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""Runs luacheck for scripts/lint, on the Lua scripts and parts in FOLDER.
+
+Each file is checked alone, and knows only the names that its comments declare. So these lists are
+complete and exact:
+
+    -- Takes:   lock_key, now_ms    at the top of a part: what it reads from the including file,
+    -- Changes: largest_counter     which variables of that file it assigns,
+    -- Defines: is_free()           and what that file may use
+
+    -- include grant
+    --   brings: is_free()          at an include: what the including file does use
+
+A list that ends with a comma continues on the next line.
+"""
+import dataclasses
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+INCLUDE = re.compile(r"^ *-- include ([a-z_]+)$")
+LUACHECK = ["luacheck", "-", "--no-config", "--formatter", "plain", "--std", "lua51",
+            "--max-line-length", "120", "--read-globals", "KEYS", "ARGV", "redis", "uses"]
+HIDDEN_LOCALS = ["411", "421"]  # The codes of luacheck's warnings.
+
+
+@dataclasses.dataclass
+class Line:
+    origin: str  # FILE:NUMBER
+    text: str
+
+
+def read(file: Path) -> list[Line]:
+    texts = file.read_text().splitlines()
+    return [Line(f"{file}:{number}", text) for number, text in enumerate(texts, 1)]
+
+
+def listed(label: str, lines: list[Line]) -> list[str]:
+    """Returns the names in the first comment that begins with `label`."""
+    text = "\n".join(line.text for line in lines)
+    found = re.search(rf"^ *-- +{label}:((?:.*,\n)*.*)", text, re.MULTILINE)
+    if not found:
+        return []
+    return re.findall(r"\w+", found[1])
+
+
+def luacheck(lines: list[Line], *options: str) -> list[str]:
+    source = "".join(line.text + "\n" for line in lines)
+    result = subprocess.run([*LUACHECK, *options], input=source, capture_output=True, text=True)
+    warnings = re.findall(r"^stdin:(\d+):\d+: (.*)", result.stdout, re.MULTILINE)
+    if result.returncode != 0 and not warnings:
+        sys.exit(f"luacheck exited with {result.returncode}:\n{result.stdout}{result.stderr}")
+    return [f"{lines[int(number) - 1].origin}: {warning}" for number, warning in warnings]
+
+
+def declare(origin: str, names: list[str]) -> list[Line]:
+    return [Line(origin, f"local {name} = uses()") for name in names]
+
+
+def use(origin: str, names: list[str]) -> list[Line]:
+    return [Line(origin, f"uses({name})") for name in names]
+
+
+def may_assign(origin: str, names: list[str]) -> list[Line]:
+    return [Line(origin, f"if uses() then {name} = uses() end") for name in names]
+
+
+def check_alone(file: Path, parts: Path) -> list[str]:
+    """Checks a file in which declarations stand for its parts and for the including file."""
+    lines = read(file)
+    top = lines[0].origin
+    findings = []
+    source = declare(top, listed("Takes", lines) + listed("Changes", lines))
+    for index, line in enumerate(lines):
+        include = INCLUDE.match(line.text)
+        if not include:
+            source.append(line)
+            continue
+        part = read(parts / f"{include[1]}.lua")
+        rest = lines[index + 1:]
+        if not rest or "brings:" not in rest[0].text:
+            findings.append(f"{line.origin}: the next line must be '--   brings: NAME, ...'")
+            continue
+        brought = listed("brings", rest)
+        for name in sorted(set(brought) - set(listed("Defines", part))):
+            findings.append(f"{line.origin}: {include[1]} does not list '{name}' under 'Defines:'")
+        source += use(line.origin, listed("Takes", part))
+        source += may_assign(line.origin, listed("Changes", part))
+        source += use(line.origin, listed("Changes", part))
+        source += declare(line.origin, brought)
+    source += use(top, listed("Changes", lines) + listed("Defines", lines))
+    return findings + luacheck(source)
+
+
+def expand(file: Path, parts: Path) -> list[Line]:
+    lines = []
+    for line in read(file):
+        include = INCLUDE.match(line.text)
+        if include:
+            lines += expand(parts / f"{include[1]}.lua", parts)
+        else:
+            lines.append(line)
+    return lines
+
+
+def main() -> int:
+    if len(sys.argv) != 2:
+        sys.exit("usage: scripts/check_lua.py FOLDER")
+    folder = Path(sys.argv[1])
+    parts = folder / "parts"
+    findings = []
+    for file in folder.rglob("*.lua"):
+        findings += check_alone(file, parts)
+    # Only the whole script shows that a part's own local hides one of the including file.
+    for script in folder.glob("*.lua"):
+        findings += luacheck(expand(script, parts), "--only", *HIDDEN_LOCALS)
+    for finding in sorted(set(findings)):
+        print(finding)
+    return 1 if findings else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -77,7 +77,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.options = &options;
   call.started = now;
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
-  call.place = {.name = names.size() == 1 ? 0 : -1};
+  call.waiting = {.name = names.size() == 1 ? 0 : -1};
   call.slot = {};
   call.job.marked.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
@@ -103,7 +103,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   // Rule 11: this attempt may wait, and send its nonce on a new connection.
   if (!nodes_.gate().open() || nodes_.reconnecting().any()) context_.randomness.Discard();
   Lease& lease =
-      leases_.New(queues ? call.names.subspan(call.place.name, 1) : call.names, options.ttl);
+      leases_.New(queues ? call.names.subspan(call.waiting.name, 1) : call.names, options.ttl);
   Round& round =
       rounds_.New(queues ? RequestKind::kWait : RequestKind::kAcquire, lease, call.deadline);
   round.hint = nodes_.NextAttemptHint(now);
@@ -132,7 +132,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   nodes_.ObserveCounter(busy.counter);
   nodes_.OnHeard(node, round.sent());
   Permits::CountHolders(round, node, busy);
-  queue_.CountPlace(round, node, busy, now);
+  queue_.CountEntry(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);
 }
 
@@ -279,7 +279,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
   pool_.ForEach([&](AcquisitionNo number, Acquisition& call) {
     const bool waits = call.stage == Stage::kPaused || call.stage == Stage::kQueued;
     if (!waits || call.throttle_state == ThrottleState::kPutOff || !queue_.MayQueue(call)) return;
-    call.place.poll_at = now;
+    call.waiting.poll_at = now;
     context_.SetTimer(Timer::kAcquisition, number, now);
   });
 }
@@ -310,10 +310,10 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
   Round& round = *call.round;
   const bool waited = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
   // The subscriptions came while this attempt was under way, so WakeWaiters() has skipped it.
-  const bool missed_queue = call.stage == Stage::kAsking && call.place.name >= 0 &&
+  const bool missed_queue = call.stage == Stage::kAsking && call.waiting.name >= 0 &&
                             queue_.IsListening() && queue_.MayQueue(call);
   // Q1: a caller that has had its turn for one of several names needs the pause, too.
-  const bool polls = queue_.Polls(call, now) || call.place.last_name >= 0;
+  const bool polls = queue_.Polls(call, now) || call.waiting.last_name >= 0;
   round.lease().queue.polls = polls && failure.kind == Failure::Kind::kHeld;
   Undo(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) WaitForQuarantine(call, now);
@@ -427,10 +427,10 @@ void Acquirer::Abandon(const absl::Status& status) {
 void Acquirer::CountWaiting(Stats& stats) const {
   stats.waiting = pool_.in_use();
   pool_.ForEach([&stats](AcquisitionNo, const Acquisition& call) {
-    if (!call.place.in_line || call.place.position == 0) return;
+    if (!call.waiting.is_listed || call.waiting.position == 0) return;
     ++stats.queued;
-    stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.place.position);
-    stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.place.length);
+    stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.waiting.position);
+    stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.waiting.length);
   });
 }
 

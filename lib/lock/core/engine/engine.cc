@@ -42,7 +42,7 @@ void Engine::OnAdmission(TimePoint now) {
 void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
   nodes_.OnDown(node, std::move(problem), now);
   OnAdmission(now);
-  queue_.ForgetPlaces(node);
+  queue_.ForgetEntries(node);
 }
 
 void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
@@ -142,7 +142,7 @@ void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
 
 void Engine::OnListening(int node, bool listening, TimePoint now) {
   nodes_.SetListening(node, listening);
-  if (!listening) return queue_.ForgetPlaces(node);
+  if (!listening) return queue_.ForgetEntries(node);
   JudgeListed(now);  // An attempt that failed later would start its pause after the wake-up.
   acquirer_.WakeWaiters(now);
 }
@@ -188,7 +188,7 @@ void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
     case Timer::kAutoExtend:
       return extensions_.OnAutoExtendTimer(leases_.at(LeaseNo{number}), now);
     case Timer::kPresence:
-      if (queue_.ForgetStalePlaces(now)) acquirer_.WakeWaiters(now);
+      if (queue_.ForgetStaleEntries(now)) acquirer_.WakeWaiters(now);
       return queue_.OnPresenceTimer(now);
     case Timer::kAcquisition:
       return acquirer_.OnTimer(AcquisitionNo{number}, now);

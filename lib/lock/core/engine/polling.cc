@@ -46,17 +46,18 @@ bool IsHeldByOne(const Votes& votes) {
   return false;
 }
 
-void RecordPosition(const Votes& votes, QueuePlace& place) {
+void RecordPosition(const Votes& votes, WaitProgress& waiting) {
   bool same_holder = false;
   std::uint64_t counter = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
-    same_holder = same_holder || votes.views[node].counter == place.holder_counter;
+    same_holder = same_holder || votes.views[node].counter == waiting.holder_counter;
     counter = std::max(counter, votes.views[node].counter);
   }
-  if (!same_holder && place.position > 0) place.overtaken = votes.queue_position >= place.position;
-  place.holder_counter = counter;
-  place.position = votes.queue_position;
-  place.length = votes.queue_length;
+  if (!same_holder && waiting.position > 0)
+    waiting.overtaken = votes.queue_position >= waiting.position;
+  waiting.holder_counter = counter;
+  waiting.position = votes.queue_position;
+  waiting.length = votes.queue_length;
 }
 
 }  // namespace
@@ -67,7 +68,7 @@ bool IsSplit(const Round& round) { return round.queue.notified || !IsHeldByOne(r
 // repeat their attempts, and the older ticket gets all nodes.
 TimePoint PlanSplit(Acquisition& call, std::int64_t names, TimePoint now) {
   const Votes& votes = call.round->votes;
-  nanoseconds pause = SplitPause(votes, call.place.splits++);
+  nanoseconds pause = SplitPause(votes, call.waiting.splits++);
   // The other nodes may have a holder that died.
   if (const auto free = FreeIn(votes)) {
     pause = std::clamp<nanoseconds>(*free + kExpiryMargin, SplitPause(votes, 0), pause);
@@ -80,7 +81,7 @@ TimePoint PlanSplit(Acquisition& call, std::int64_t names, TimePoint now) {
 // release the lock without a hand-over.
 TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, TimePoint now) {
   const Votes& votes = call.round->votes;
-  RecordPosition(votes, call.place);
+  RecordPosition(votes, call.waiting);
   const int position = std::clamp(votes.queue_position, 1, 1'000);
   const nanoseconds poll = kShortestPoll + context.RandomTime(position * kPoll);
   nanoseconds longest = position == 1 ? kLongestPollOfFirst : kLongestPoll;
@@ -89,10 +90,10 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, Time
   if (has_grant) longest = kLongestSplitPause;
   // Other libraries and older versions hand nothing over. A caller that polled ever more rarely
   // would lose the lock to their clients each time.
-  const bool competes = IsForeign(votes) || call.place.overtaken;
+  const bool competes = IsForeign(votes) || call.waiting.overtaken;
   const nanoseconds waited = competes ? nanoseconds(0) : (now - call.started) / 4;
   // An attempt is judged several times, which must not postpone its poll.
-  TimePoint& next = call.place.poll_at;
+  TimePoint& next = call.waiting.poll_at;
   if (next == kNever || (has_grant && next > now + longest)) {
     const nanoseconds rare = std::min(kPollPerName * names, kLongestPoll);
     next = now +
@@ -106,15 +107,15 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, Time
   return next;
 }
 
-bool MovePoll(QueuePlace& place, const Notification& notification, TimePoint now) {
+bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
   using Event = Notification::Event;
   TimePoint at = now + kWayTime;
   if (notification.event == Event::kBehindWay) at += kBehindPause;
   if (notification.event == Event::kExpiry) {
     at = now + notification.left + kExpiryMargin;
-    if (place.splitting || at >= place.poll_at) return false;
+    if (waiting.splitting || at >= waiting.poll_at) return false;
   }
-  place.poll_at = at;
+  waiting.poll_at = at;
   return true;
 }
 

@@ -1,5 +1,5 @@
 // When a queued call repeats its attempt without a notification (docs/internals/locks.md, Queues).
-// Owns: the times in each acquisition's QueuePlace. WaitQueue sets the timers.
+// Owns: the times in each acquisition's WaitProgress. WaitQueue sets the timers.
 // `names` is the number of names for which the client waits.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_
@@ -22,7 +22,7 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, Time
 
 // The lock will be free soon, and nobody may hand it over then. Returns whether `poll_at` has
 // changed.
-bool MovePoll(QueuePlace& place, const Notification& notification, TimePoint now);
+bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now);
 
 }  // namespace holdfast::core
 

@@ -106,7 +106,7 @@ struct RepairState {
 using Subscribers = std::vector<std::uint64_t>;
 
 // Identifies the place of an attempt, which the next attempt of the call replaces.
-struct PlaceId {
+struct EntryId {
   std::array<char, kNonceDigits> nonce;
   int preferred_slot;  // See Share::slot_argument().
   Subscribers subscribers = {};
@@ -121,19 +121,19 @@ struct LateGrants {
 };
 
 // A lease in the queue of its lock. Written by WaitQueue, and read for the release.
-struct QueueEntry {
+struct LeaseInQueue {
   bool gives_way = false;   // See AcquireOptions::gives_way.
   bool polls = false;       // Q1: the caller does not queue, so a refusal leaves a mark.
   bool retaken = false;     // The caller retakes the lock at once, so no node hands it over.
-  NodeSet places;           // Nodes that may still queue the lease after its grant.
+  NodeSet queued_on;        // Nodes that may still queue the lease after its grant.
   std::int64_t ticket = 0;  // The smallest ticket is served first.
   TimePoint wanted_since = kNever;  // When the caller began to wait; kNever if attached.
   Subscribers subscribers;          // Written by Rounds.
-  std::optional<PlaceId> previous;
+  std::optional<EntryId> previous;
   LateGrants late;
   SlotPtr<Round> wait;  // The round that waits in the queue, while it is active.
 
-  bool has_requested_place(int node) const {
+  bool has_requested_entry(int node) const {
     return !subscribers.empty() && subscribers[node] != 0;
   }
 };
@@ -180,7 +180,7 @@ class Lease {
   Renewal renewal;
   HoldTimes times;
   RepairState upkeep;
-  QueueEntry queue;
+  LeaseInQueue queue;
   Share share;                    // Written by Permits.
   std::unique_ptr<LeaseJob> job;  // Null for most locks.
 
@@ -307,14 +307,14 @@ class Round : public RoundRequest {
 };
 
 // Where a call waits. Written by WaitQueue.
-struct QueuePlace {
+struct WaitProgress {
   int name = 0;            // The index of the name that the call waits for; -1 if unknown.
   int last_name = -1;      // The index of the name whose turn the call had last; -1 if none.
   int minorities = 0;      // Attempts in a row in which no single name prevented a quorum.
   int splits = 0;          // Attempts in a row that too few nodes granted.
   bool splitting = false;  // Too few nodes have granted the current attempt.
   bool refreshed = false;  // The last attempt was granted late, and was repeated.
-  bool in_line = false;    // The call is among this client's waiters for the name.
+  bool is_listed = false;  // The call is among this client's waiters for the name.
   bool overtaken = false;  // The holder has changed, and the call has not moved up.
   int position = 0;        // As the nodes last reported it; 0 if the call never had a place.
   int length = 0;
@@ -322,7 +322,7 @@ struct QueuePlace {
   std::int64_t ticket = 0;             // 0 before the first attempt that queues.
   TimePoint poll_at = kNever;          // When the attempt is repeated if no grant comes.
   TimePoint polls_until = kLongAgo;    // Set while the call polls because nodes deny it the queue.
-  std::optional<PlaceId> latest = {};  // Of the latest attempt that queued.
+  std::optional<EntryId> latest = {};  // Of the latest attempt that queued.
 };
 
 // Written by Permits.
@@ -372,7 +372,7 @@ struct Acquisition : Progress {
   ThrottleState throttle_state = ThrottleState::kIdle;
   AcquisitionNo number = {};
   AcquireDone done;
-  QueuePlace place;
+  WaitProgress waiting;
   SlotChoice slot;
   JobCheck job;
   Votes votes;  // Of the latest attempt that failed.

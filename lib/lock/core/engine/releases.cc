@@ -47,9 +47,9 @@ void Releases::Forget(LeaseId id, TimePoint now) {
   if (lease->queued()) leases_.OnDetached(*lease);
   // The process that takes over a detached lock does not know its places in queues. If a node
   // handed the lock to such a place, nobody would release it there.
-  if (lease->queue.places.any()) {
+  if (lease->queue.queued_on.any()) {
     Round& drop = rounds_.New(RequestKind::kDrop, *lease, context_.Deadline(now));
-    rounds_.StartInBackground(drop, lease->queue.places, now);
+    rounds_.StartInBackground(drop, lease->queue.queued_on, now);
   }
   leases_.End(*lease);
   leases_.Close(*lease);
@@ -91,7 +91,7 @@ void Releases::RecordOutcome(Lease& lease, StatusDone done, TimePoint now) {
 // All nodes get the same hint and period, so they agree on the next counter, and leave the lock to
 // polling clients at the same time. Most releases name no period, which saves the nodes work.
 void Releases::PlanHandOver(Round& release, TimePoint now) {
-  const QueueEntry& entry = release.lease().queue;
+  const LeaseInQueue& entry = release.lease().queue;
   release.hint = nodes_.NextHint(now);
   const PauseForPollers pause = context_.options.pause_for_pollers;
   if (!entry.gives_way || pause == PauseForPollers::kNever) return;

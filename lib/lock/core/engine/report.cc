@@ -48,7 +48,7 @@ void Report::Acquired(Lease& lease, const Acquisition& acquisition, TimePoint no
   const nanoseconds took = now - acquisition.started;
   ++counters_.acquired;
   acquire_times_.Record(took);
-  if (acquisition.place.position > 0) queue_times_.Record(took);
+  if (acquisition.waiting.position > 0) queue_times_.Record(took);
   lease.times = {.stats = &labels_->Of(acquisition.names.front()), .since = now, .waited = took};
   RecordDuration(took, lease.times.stats->wait);
   const milliseconds max_hold = acquisition.options->max_hold;

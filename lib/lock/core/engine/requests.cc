@@ -26,30 +26,30 @@ std::int64_t RetentionOf(const Round& round) { return round.probe ? 1 : kRetenti
 std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
 
 // Returns a place in a queue, without the nonce (scripts/parts/hand_over.lua).
-std::string PlaceText(const Lease& lease, const Recipient& to, const Subscribers& subscribers,
+std::string EntryText(const Lease& lease, const Recipient& to, const Subscribers& subscribers,
                       int preferred_slot) {
   const std::uint64_t subscriber = subscribers.empty() ? 0 : subscribers[to.node];
-  std::string place = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
+  std::string entry = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
                                    ToAbsl(to.queue_pass));
   const Share& share = lease.share;
   if (share.shares && !share.downgraded) {
-    absl::StrAppend(&place, "/", share.limit, "/", preferred_slot);
+    absl::StrAppend(&entry, "/", share.limit, "/", preferred_slot);
   }
-  return place;
+  return entry;
 }
 
 // The same for the place that `lease` may have on the node, or "".
-std::string PlaceText(const Lease& lease, const Recipient& to) {
-  if (!lease.queue.has_requested_place(to.node)) return "";
-  return PlaceText(lease, to, lease.queue.subscribers, lease.share.slot_argument());
+std::string EntryText(const Lease& lease, const Recipient& to) {
+  if (!lease.queue.has_requested_entry(to.node)) return "";
+  return EntryText(lease, to, lease.queue.subscribers, lease.share.slot_argument());
 }
 
 // Returns the whole place of the attempt that `lease` replaces, or "".
-std::string PreviousPlace(const Lease& lease, const Recipient& to) {
-  const std::optional<PlaceId>& previous = lease.queue.previous;
+std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
+  const std::optional<EntryId>& previous = lease.queue.previous;
   if (!previous) return "";
   return std::string(previous->nonce.data(), kNonceDigits) +
-         PlaceText(lease, to, previous->subscribers, previous->preferred_slot);
+         EntryText(lease, to, previous->subscribers, previous->preferred_slot);
 }
 
 // Writes the guard, and for each name its lock and, if `counters`, its fencing counter.
@@ -118,7 +118,7 @@ void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   DeclareQueues(rounds.front()->lease(), to, call);
   call.Argument(to.notifies ? SubscriberText(to.subscriber) : "");
   call.Argument(rounds.front()->lease().queue.ticket);
-  call.Argument(PreviousPlace(rounds.front()->lease(), to));
+  call.Argument(PreviousEntryText(rounds.front()->lease(), to));
   if (rounds.front()->expects_pollers) call.Argument("polled");
 }
 
@@ -182,8 +182,8 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   DeclareQueues(lease, to, call);
   call.Argument(lease.queue.retaken ? "" : to.pass);
   call.Argument(round.hint);
-  const std::string place = PlaceText(lease, to);
-  call.Argument(place.empty() ? ":" + SubscriberText(to.subscriber) : place);
+  const std::string entry = EntryText(lease, to);
+  call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
   if (round.kind() == RequestKind::kDrop) return call.Argument("keep");
   call.Argument(round.way_us == 0 ? "0" : WayText(round));
   WriteFences(lease, call);
@@ -268,10 +268,10 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     call.Argument(round->hint);
     call.Argument(share.limit);
     call.Argument(!share.shares ? -1 : acquires ? share.slot_argument() : share.slot);
-    call.Argument(to.notifies || leaves ? PlaceText(lease, to) : "");
+    call.Argument(to.notifies || leaves ? EntryText(lease, to) : "");
     call.Argument(TimeOfShare(*round, to));
     if (acquires && lease.queue.previous) {
-      call.Argument(PreviousPlace(lease, to));
+      call.Argument(PreviousEntryText(lease, to));
     } else {
       WriteFences(lease, call);
     }

@@ -51,9 +51,9 @@ TimePoint NextRetry(const Footprint& footprint, TimePoint now) {
 }
 
 // Q4: a place outlives the keys of its attempt.
-bool MayKeepPlace(const Lease& lease, NodeSet nodes) {
+bool MayKeepEntry(const Lease& lease, NodeSet nodes) {
   for (const int node : nodes) {
-    if (lease.queue.has_requested_place(node)) return true;
+    if (lease.queue.has_requested_entry(node)) return true;
   }
   return false;
 }
@@ -269,7 +269,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   if (!resent_.empty()) SetResent(round, false);
   const NodeSet owed = round.debt_.owed;
   TimePoint owed_until = OwedUntil(round);
-  if (owed.any() && now >= owed_until && MayKeepPlace(lease, owed & round.debt_.refused)) {
+  if (owed.any() && now >= owed_until && MayKeepEntry(lease, owed & round.debt_.refused)) {
     owed_until += kQueueTime;
     round.state_.overdue = true;
   }

@@ -34,7 +34,7 @@ int RefusalsOf(const Votes& votes, const std::string& name) {
   return refusals;
 }
 
-const std::string& AwaitedName(const Acquisition& call) { return call.names[call.place.name]; }
+const std::string& AwaitedName(const Acquisition& call) { return call.names[call.waiting.name]; }
 
 }  // namespace
 
@@ -51,39 +51,39 @@ WaitQueue::WaitQueue(Context& context, Report& report, NodeTable& nodes, Rounds&
 bool WaitQueue::MayQueue(const Acquisition& call) const {
   const AcquireOptions& options = *call.options;
   return options.fair && options.wait.count() > 0 && options.max_attempts == 0 && !options.firing &&
-         !nodes_.any_needs_one_slot() && call.place.polls_until == kLongAgo;
+         !nodes_.any_needs_one_slot() && call.waiting.polls_until == kLongAgo;
 }
 
 // A client's first call respects the queue, although it cannot be notified yet. Otherwise
 // short-lived programs that take one lock and exit would starve the queued callers.
 bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
-  if (now >= call.place.polls_until) call.place.polls_until = kLongAgo;
+  if (now >= call.waiting.polls_until) call.waiting.polls_until = kLongAgo;
   const bool first = !std::exchange(has_attempted_, true);
   const bool subscribing = call.failed_as == Failure::Kind::kHeld && call.names.size() == 1 &&
                            now < call.started + kSubscribing;
-  return MayQueue(call) && call.place.name >= 0 && (first || subscribing || IsListening());
+  return MayQueue(call) && call.waiting.name >= 0 && (first || subscribing || IsListening());
 }
 
 // The ticket is the start of the wait. It is 0 until the first node is connected.
 void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
-  QueuePlace& place = call.place;
-  place.splitting = false;
-  place.poll_at = kNever;
-  if (place.ticket == 0) {
+  WaitProgress& waiting = call.waiting;
+  waiting.splitting = false;
+  waiting.poll_at = kNever;
+  if (waiting.ticket == 0) {
     Leave(call);
-    place.ticket = nodes_.NodeMicros(call.started);
+    waiting.ticket = nodes_.NodeMicros(call.started);
   }
-  if (!std::exchange(place.in_line, true)) {
-    waiters_[AwaitedName(call)][{place.ticket, call.number}] = &call;
+  if (!std::exchange(waiting.is_listed, true)) {
+    waiters_[AwaitedName(call)][{waiting.ticket, call.number}] = &call;
   }
   Lease& lease = call.round->lease();
   leases_.SetQueued(lease);
-  lease.queue.ticket = place.ticket;
+  lease.queue.ticket = waiting.ticket;
   lease.queue.wait = call.round;
   // Q3: the holder may not know, above all if it releases by the token.
   call.round->expects_pollers = nodes_.any_has_earlier_release();
-  lease.queue.previous = std::exchange(place.latest, {{{}, lease.share.slot_argument()}});
-  lease.token().copy(place.latest->nonce.data(), kNonceDigits);
+  lease.queue.previous = std::exchange(waiting.latest, {{{}, lease.share.slot_argument()}});
+  lease.token().copy(waiting.latest->nonce.data(), kNonceDigits);
   if (auto& previous = lease.queue.previous) {
     const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
     if (old != nullptr) previous->subscribers = old->queue.subscribers;
@@ -101,37 +101,37 @@ bool WaitQueue::Polls(const Acquisition& call, TimePoint now) const {
 
 std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
   if (Polls(call, now)) return 0;
-  return call.place.ticket != 0 ? call.place.ticket : kCounterBound;
+  return call.waiting.ticket != 0 ? call.waiting.ticket : kCounterBound;
 }
 
 // If one of several names is held, the caller waits in the queue of that name, and holds nothing
 // meanwhile.
 bool WaitQueue::ChooseName(Acquisition& call) {
   if (call.names.size() == 1) return false;
-  QueuePlace& place = call.place;
-  const bool was_queued = place.in_line;  // Such an attempt found no place, and needs a pause.
+  WaitProgress& waiting = call.waiting;
+  const bool was_queued = waiting.is_listed;  // Such an attempt found no place, and needs a pause.
   Leave(call);
-  place.name = -1;
+  waiting.name = -1;
   if (call.failed_as != Failure::Kind::kHeld || !MayQueue(call)) return false;
   int most = 0;
   for (int name = 0; name < std::ssize(call.names); ++name) {
     const int refusals = RefusalsOf(call.votes, call.names[name]);
-    const bool fresher = refusals == most && most > 0 && place.name == place.last_name;
-    if (refusals > most || fresher) place.name = name;
+    const bool fresher = refusals == most && most > 0 && waiting.name == waiting.last_name;
+    if (refusals > most || fresher) waiting.name = name;
     most = std::max(most, refusals);
   }
   // A name that only a minority refuses may be granted at once. If the names stay held on
   // different minorities, the caller would spin without a pause.
-  place.minorities = call.votes.Blocks(most) ? 0 : place.minorities + 1;
-  return most > 0 && place.minorities <= kMostMinorities && !was_queued && IsListening();
+  waiting.minorities = call.votes.Blocks(most) ? 0 : waiting.minorities + 1;
+  return most > 0 && waiting.minorities <= kMostMinorities && !was_queued && IsListening();
 }
 
 void WaitQueue::Leave(Acquisition& call) {
-  if (!std::exchange(call.place.in_line, false)) return;
+  if (!std::exchange(call.waiting.is_listed, false)) return;
   context_.ClearTimer(Timer::kAcquisition, call.number);
   const auto line = waiters_.find(AwaitedName(call));
   const bool found =
-      line != waiters_.end() && line->second.erase({call.place.ticket, call.number}) > 0;
+      line != waiters_.end() && line->second.erase({call.waiting.ticket, call.number}) > 0;
   Assert(found, "a call keeps its name and ticket while it is in a line");
   if (line->second.empty()) waiters_.erase(line);
 }
@@ -144,7 +144,7 @@ void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
   context_.SetTimer(Timer::kAcquisition, call.number, std::min(time, call.deadline));
 }
 
-void WaitQueue::CountPlace(Round& round, int node, const answer::Busy& busy, TimePoint now) {
+void WaitQueue::CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now) {
   if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent(), now);
   if (busy.position == 0) return;
   Votes& votes = round.votes;
@@ -169,12 +169,12 @@ Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
     const bool contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
     if (round.queue.denied.none() || contended) return Next::Fail(kind);
     // Rule 12: the denial may be about this name, or may end soon, so it affects only this call.
-    call.place.polls_until = now + kDeniedTime;
+    call.waiting.polls_until = now + kDeniedTime;
     return {Next::Step::kRequeue};
   }
   if (round.lease().share.pinned) {
     // A pinned attempt holds up the queue until its slot is free, so it must not last long.
-    if (std::exchange(call.place.splitting, true)) return {};
+    if (std::exchange(call.waiting.splitting, true)) return {};
     WakeAt(call, now + SplitPause(votes, call.slot.disagreements++));
     return {};
   }
@@ -201,7 +201,7 @@ Next WaitQueue::JudgeGrants(Acquisition& call, TimePoint now) {
     // The caller lets this name go, and takes all names in the same write. If another name is held
     // by now, the caller queues for that one with the old ticket.
     Leave(call);
-    call.place.last_name = std::exchange(call.place.name, -1);
+    call.waiting.last_name = std::exchange(call.waiting.name, -1);
     round.lease().queue.retaken = true;
     return {Next::Step::kTakeAll};
   }
@@ -216,24 +216,24 @@ Next WaitQueue::JudgeGrants(Acquisition& call, TimePoint now) {
   // The validity counts from the request, so little is left of a late grant. A new attempt gets the
   // lock from this one.
   const bool late = now > round.sent() + round.ttl / 4;
-  if (late && !std::exchange(call.place.refreshed, true)) return {Next::Step::kRequeue};
+  if (late && !std::exchange(call.waiting.refreshed, true)) return {Next::Step::kRequeue};
   context_.ClearTimer(Timer::kAcquisition, call.number);
   // A node whose answer is missing may have the attempt in the queue all the same.
-  QueueEntry& entry = round.lease().queue;
-  entry.places = round.queue.requested - round.votes.nodes_with(Vote::kGranted);
-  entry.late = {entry.places, round.incarnations_seen(), round.sent()};
+  LeaseInQueue& entry = round.lease().queue;
+  entry.queued_on = round.queue.requested - round.votes.nodes_with(Vote::kGranted);
+  entry.late = {entry.queued_on, round.incarnations_seen(), round.sent()};
   entry.wait = nullptr;
   round.deadline = std::min(call.deadline, context_.Deadline(now));
   return {Next::Step::kProceed};
 }
 
 void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
-  if (std::exchange(call.place.splitting, true)) return;
+  if (std::exchange(call.waiting.splitting, true)) return;
   WakeAt(call, PlanSplit(call, std::ssize(waiters_), now));
 }
 
 void WaitQueue::SchedulePoll(Acquisition& call, TimePoint now) {
-  call.place.splitting = false;
+  call.waiting.splitting = false;
   WakeAt(call, PlanPoll(call, std::ssize(waiters_), context_, now));
 }
 
@@ -243,7 +243,7 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
     rounds_.CastUnanswered(round, now);
     return Next::Fail(KindOf(round.votes));
   }
-  if (call.place.splitting) return {Next::Step::kRequeue};
+  if (call.waiting.splitting) return {Next::Step::kRequeue};
   // This client's first waiter polls for all of them, as long as their places are safe.
   const NodeSet listening = nodes_.listening();
   const bool safe =
@@ -254,8 +254,8 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   }
   // A quorum has refused this attempt, so earlier splits and late grants were about another turn.
   if (round.votes.count(Vote::kHeld) >= context_.quorum()) {
-    call.place.splits = 0;
-    call.place.refreshed = false;
+    call.waiting.splits = 0;
+    call.waiting.refreshed = false;
   }
   return {Next::Step::kRequeue};
 }
@@ -295,7 +295,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   Acquisition& call = *round.acquisition;
   // A call that is about to replace its attempt must keep its timer.
   if (call.stage == Acquisition::Stage::kRequeuing) return {};
-  if (polls && MovePoll(call.place, *notification, now)) WakeAt(call, call.place.poll_at);
+  if (polls && MovePoll(call.waiting, *notification, now)) WakeAt(call, call.waiting.poll_at);
   if (notification->event == Event::kOut) return {&round, /*dropped=*/true};
   if (!grant) return {};
   round.queue.notified = true;
@@ -329,10 +329,10 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
 
 // A node that refuses the sign of life will soon skip this client's places.
 void WaitQueue::OnError(const Round& round, int node, std::string_view error) {
-  if (round.kind() == RequestKind::kPresent && !error.starts_with("NOSCRIPT")) ForgetPlaces(node);
+  if (round.kind() == RequestKind::kPresent && !error.starts_with("NOSCRIPT")) ForgetEntries(node);
 }
 
-void WaitQueue::ForgetPlaces(int node) {
+void WaitQueue::ForgetEntries(int node) {
   if (waiters_.empty()) return;
   rounds_.ForEachActive([&](Round& round) {
     if (!round.queue.queued.test(node)) return;
@@ -341,9 +341,9 @@ void WaitQueue::ForgetPlaces(int node) {
   });
 }
 
-bool WaitQueue::ForgetStalePlaces(TimePoint now) {
+bool WaitQueue::ForgetStaleEntries(TimePoint now) {
   if (now < present_at_ + kPresenceStale) return false;
-  for (const int node : nodes_.listening()) ForgetPlaces(node);
+  for (const int node : nodes_.listening()) ForgetEntries(node);
   return true;
 }
 

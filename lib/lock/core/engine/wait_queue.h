@@ -1,6 +1,6 @@
 // WaitQueue: waiting for a lock in its queue on the nodes (docs/internals/locks.md, Queues). A node
 // that has queued an attempt may grant the lock later, and then sends a notification.
-// Owns: each acquisition's QueuePlace, each lease's QueueEntry, each round's QueueVotes; this
+// Owns: each acquisition's WaitProgress, each lease's LeaseInQueue, each round's QueueVotes; this
 //   client's waiters by name; the presence timer, and the timer of a queued acquisition.
 // Calls: the functions of polling.h, Permits, Releases, Leases, Rounds, NodeTable.
 // Invariants: a call keeps its ticket over all attempts. It waits for one name at a time.
@@ -41,7 +41,7 @@ class WaitQueue {
   // The call no longer waits for its name.
   void Leave(Acquisition& call);
 
-  void CountPlace(Round& round, int node, const answer::Busy& busy, TimePoint now);
+  void CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now);
   // These two are for calls in the stage kQueued.
   Next Judge(Acquisition& call, TimePoint now);
   Next OnTimer(Acquisition& call, TimePoint now);
@@ -53,9 +53,9 @@ class WaitQueue {
   Notified OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
   void OnError(const Round& round, int node, std::string_view error);
   // The client no longer knows whether it has places on this node.
-  void ForgetPlaces(int node);
+  void ForgetEntries(int node);
   // Nodes skip clients that are silent for too long. Returns true if that may have happened.
-  bool ForgetStalePlaces(TimePoint now);
+  bool ForgetStaleEntries(TimePoint now);
   void OnPresenceTimer(TimePoint now);
 
  private:

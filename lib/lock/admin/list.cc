@@ -23,7 +23,7 @@ bool IsProtocolKey(std::string_view key) {
          key.starts_with(core::kRevokedPrefix) || key.starts_with(core::kCounterPrefix) ||
          key.starts_with(core::kRunsPrefix) || key.starts_with(core::kJobPrefix) ||
          key.starts_with(core::kQueuePrefix) || key.starts_with(core::kWaitingPrefix) ||
-         key.starts_with(core::kWayPrefix) || key.starts_with(core::kLimitPrefix) ||
+         key.starts_with(core::kPausePrefix) || key.starts_with(core::kLimitPrefix) ||
          key.starts_with(core::kWantedPrefix);
 }
 

@@ -26,7 +26,7 @@ inline constexpr milliseconds kRunsRetention = std::chrono::hours(24 * 400);
 // The keys of queues, which the scripts make (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";
-inline constexpr std::string_view kWayPrefix = "holdfast:way:";
+inline constexpr std::string_view kPausePrefix = "holdfast:way:";
 inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";
 inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";  // Tombstones (R9).
 

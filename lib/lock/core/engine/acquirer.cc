@@ -85,7 +85,8 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
 }
 
 void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
-  Assert((stage == Stage::kPaused) == (round == nullptr), "only a paused call has no round");
+  Assert((stage == Stage::kBetweenAttempts) == (round == nullptr),
+         "only a paused call has no round");
   call.stage = stage;
   call.round = round;
   if (round != nullptr) round->acquisition = &call;
@@ -177,7 +178,7 @@ Next Acquirer::JudgeFinalise(const Round& round) {
 
 void Acquirer::OnTimer(AcquisitionNo number, TimePoint now) {
   Acquisition& call = pool_[number];
-  if (call.stage == Stage::kPaused) return StartAttempt(call, now);
+  if (call.stage == Stage::kBetweenAttempts) return StartAttempt(call, now);
   if (call.stage == Stage::kRequeuing) return Requeue(call, now);
   Assert(call.stage == Stage::kQueued, "only a paused or queued call has a timer");
   Act(call, queue_.OnTimer(call, now), now);
@@ -249,7 +250,7 @@ void Acquirer::Win(Acquisition& call, TimePoint now) {
   }
   const AcquireOptions& options = *call.options;
   const LeaseId id = leases_.Open(lease);
-  lease.queue.gives_way = options.gives_way;
+  lease.queue.may_pause = options.gives_way;
   lease.queue.wanted_since = call.started;
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
@@ -277,7 +278,7 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
 void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
   pool_.ForEach([&](AcquisitionNo number, Acquisition& call) {
-    const bool waits = call.stage == Stage::kPaused || call.stage == Stage::kQueued;
+    const bool waits = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
     if (!waits || call.throttle_state == ThrottleState::kPutOff || !queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
     context_.SetTimer(Timer::kAcquisition, number, now);
@@ -287,7 +288,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
 void Acquirer::Undo(Acquisition& call, TimePoint now) {
   releases_.Undo(*call.round, now);
   throttle_.Dismiss(call);
-  SetStage(call, Stage::kPaused, nullptr);
+  SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
 // Rule 13: once for each node, because idle connections are found broken one after another.
@@ -397,7 +398,7 @@ void Acquirer::CancelAll(TimePoint now) {
 
 void Acquirer::Abort(Acquisition& call, const Failure& failure, TimePoint now) {
   context_.ClearTimer(Timer::kAcquisition, call.number);
-  if (call.stage != Stage::kPaused) Undo(call, now);
+  if (call.stage != Stage::kBetweenAttempts) Undo(call, now);
   Refuse(call, failure.kind, MakeFailure(Joined(call.names), failure), now);
 }
 

@@ -3,7 +3,8 @@
 // Owns: the pool of acquisitions, the Progress of each, and the fences of leases.
 // Calls: all parts below it but Queries.
 // Invariants:
-//   - A call has an active round unless its stage is kPaused. Only SetStage() changes the two.
+//   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
+//   two.
 //   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
 //   - `done` is called once, as the last step.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_

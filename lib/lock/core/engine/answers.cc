@@ -143,8 +143,8 @@ std::optional<Notification> ParseNotification(std::string_view text) {
       absl::StrSplit(ToAbsl(text), absl::MaxSplits(':', 3));
   if (words.size() != 4) return std::nullopt;
   Event event = Event::kGrant;
-  if (words[1] == "way") event = Event::kWay;
-  if (words[1] == "behind") event = Event::kBehindWay;
+  if (words[1] == "way") event = Event::kPause;
+  if (words[1] == "behind") event = Event::kPauseBehindFirst;
   if (words[1] == "out") event = Event::kOut;
   const std::string_view word = ToStd(words[1]);
   const auto left = ParseNumber<std::uint16_t>(word.starts_with("in") ? word.substr(2) : "");

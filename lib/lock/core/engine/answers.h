@@ -86,11 +86,11 @@ inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 // A node's late answer to a request for a place in a queue: <nonce>:<event>:<pass>:<lock key>.
 struct Notification {
   enum class Event {
-    kGrant,      // `grant` is for ReadGrantText().
-    kWay,        // The lock is free, but left to polling clients for kWayTime.
-    kBehindWay,  // The same, for the callers behind the first one.
-    kExpiry,     // The lock expires in `left`, which is sooner than the node may have said.
-    kOut,        // The node will not serve the attempt.
+    kGrant,             // `grant` is for ReadGrantText().
+    kPause,             // The lock is free, but left to polling clients for kPollerPause.
+    kPauseBehindFirst,  // The same, for the callers behind the first one.
+    kExpiry,            // The lock expires in `left`, which is sooner than the node may have said.
+    kOut,               // The node will not serve the attempt.
   };
 
   std::string_view nonce;

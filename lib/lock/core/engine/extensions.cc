@@ -39,7 +39,7 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
   lease.renewal.due = kNever;
   lease.renewal.regular = granted + lease.ttl() / kTries;
   RenewBy(lease, lease.renewal.regular);
-  RenewAfterPause(lease, now);  // R8: some node may not grant the lock.
+  ExtendAfterDelay(lease, now);  // R8: some node may not grant the lock.
 }
 
 // Rounds the time down, so that many extensions go to each node in one write.
@@ -52,7 +52,7 @@ void Extensions::RenewBy(Lease& lease, TimePoint when) {
                     TimePoint(when.time_since_epoch() / step * step));
 }
 
-void Extensions::RenewAfterPause(Lease& lease, TimePoint now) {
+void Extensions::ExtendAfterDelay(Lease& lease, TimePoint now) {
   const nanoseconds pause = nanoseconds(lease.ttl()) / 20;
   RenewBy(lease, now + std::clamp<nanoseconds>(pause, milliseconds(5), milliseconds(500)));
 }
@@ -127,7 +127,7 @@ void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   if (round.automatic && lease.held()) {
     // Until the loss there is always time for one more try.
     lease.renewal.regular = status.ok() ? round.sent() + lease.ttl() / kTries : now;
-    status.ok() ? RenewBy(lease, lease.renewal.regular) : RenewAfterPause(lease, now);
+    status.ok() ? RenewBy(lease, lease.renewal.regular) : ExtendAfterDelay(lease, now);
   }
   rounds_.Complete(round, std::move(status));
 }

@@ -24,7 +24,7 @@ class Extensions {
   // These bring the next automatic extension of a held lease forward, if it has any. An early
   // extension is skipped if all voters have the lease by then.
   void RenewBy(Lease& lease, TimePoint when);
-  void RenewAfterPause(Lease& lease, TimePoint now);
+  void ExtendAfterDelay(Lease& lease, TimePoint now);
   void OnAutoExtendTimer(Lease& lease, TimePoint now);
   void Judge(Round& round, TimePoint now);
   // Fails the extensions of a lease that is lost or has ended.

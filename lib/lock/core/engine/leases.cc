@@ -66,7 +66,7 @@ LeaseId Leases::Attach(std::span<const std::string> names, std::string_view toke
   Lease& lease = NewOfToken(names, token, now);
   lease.state_.by_token = true;
   lease.releaser_id_ = context_.Random();
-  lease.queue.gives_way = true;
+  lease.queue.may_pause = true;
   Report::Attached(lease, now);
   return HandOut(lease);
 }

@@ -10,7 +10,7 @@ namespace holdfast::core {
 namespace {
 
 constexpr int kMostDoublings = 7;
-constexpr milliseconds kSplitPause = kLongestSplitPause / (1 << kMostDoublings);
+constexpr milliseconds kSplitPause = kLongestSplitDelay / (1 << kMostDoublings);
 
 // How often a call that does not queue tries again because the nodes granted different slots.
 constexpr int kMostDisagreements = 6;
@@ -23,7 +23,7 @@ constexpr int kWantCycle = 32;  // In attempts.
 
 }  // namespace
 
-nanoseconds SplitPause(const Votes& votes, int splits) {
+nanoseconds SplitDelay(const Votes& votes, int splits) {
   nanoseconds pause = kSplitPause * (1 << std::min(splits, kMostDoublings));
   for (int node = 0; node < votes.nodes(); ++node) {
     pause = std::max(pause, votes.took[node] * 5 / 4);
@@ -57,7 +57,7 @@ void Permits::ChooseNextSlot(Acquisition& call) {
 Next Permits::JudgeDisagreement(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   ChooseNextSlot(call);
-  const nanoseconds pause = SplitPause(round.votes, 0);
+  const nanoseconds pause = SplitDelay(round.votes, 0);
   if (round.votes.count(Vote::kPending) > 0) {
     rounds_.CutShort(round, now + pause);
     return {};

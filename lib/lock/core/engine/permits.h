@@ -15,11 +15,11 @@ inline bool Shares(const AcquireOptions& options) {
   return options.shared || options.max_holders > 0;
 }
 
-inline constexpr milliseconds kLongestSplitPause{640};
+inline constexpr milliseconds kLongestSplitDelay{640};
 
 // Returns the pause before an attempt is repeated whose grants are split between callers or slots.
 // It doubles with each of `splits`.
-nanoseconds SplitPause(const Votes& votes, int splits);
+nanoseconds SplitDelay(const Votes& votes, int splits);
 
 class Permits {
  public:

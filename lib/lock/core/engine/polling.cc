@@ -68,10 +68,10 @@ bool IsSplit(const Round& round) { return round.queue.notified || !IsHeldByOne(r
 // repeat their attempts, and the older ticket gets all nodes.
 TimePoint PlanSplit(Acquisition& call, std::int64_t names, TimePoint now) {
   const Votes& votes = call.round->votes;
-  nanoseconds pause = SplitPause(votes, call.waiting.splits++);
+  nanoseconds pause = SplitDelay(votes, call.waiting.splits++);
   // The other nodes may have a holder that died.
   if (const auto free = FreeIn(votes)) {
-    pause = std::clamp<nanoseconds>(*free + kExpiryMargin, SplitPause(votes, 0), pause);
+    pause = std::clamp<nanoseconds>(*free + kExpiryMargin, SplitDelay(votes, 0), pause);
   }
   const nanoseconds lag = std::min<nanoseconds>(kLagPerName * names, kLongestLag);
   return now + std::max(pause, lag);
@@ -87,7 +87,7 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, Time
   nanoseconds longest = position == 1 ? kLongestPollOfFirst : kLongestPoll;
   // R6: the holder may want the node that has granted this attempt.
   const bool has_grant = votes.count(Vote::kGranted) > 0;
-  if (has_grant) longest = kLongestSplitPause;
+  if (has_grant) longest = kLongestSplitDelay;
   // Other libraries and older versions hand nothing over. A caller that polled ever more rarely
   // would lose the lock to their clients each time.
   const bool competes = IsForeign(votes) || call.waiting.overtaken;
@@ -109,8 +109,8 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, Time
 
 bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
   using Event = Notification::Event;
-  TimePoint at = now + kWayTime;
-  if (notification.event == Event::kBehindWay) at += kBehindPause;
+  TimePoint at = now + kPollerPause;
+  if (notification.event == Event::kPauseBehindFirst) at += kBehindPause;
   if (notification.event == Event::kExpiry) {
     at = now + notification.left + kExpiryMargin;
     if (waiting.splitting || at >= waiting.poll_at) return false;

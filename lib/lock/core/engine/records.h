@@ -122,7 +122,7 @@ struct LateGrants {
 
 // A lease in the queue of its lock. Written by WaitQueue, and read for the release.
 struct LeaseInQueue {
-  bool gives_way = false;   // See AcquireOptions::gives_way.
+  bool may_pause = false;   // See AcquireOptions::gives_way.
   bool polls = false;       // Q1: the caller does not queue, so a refusal leaves a mark.
   bool retaken = false;     // The caller retakes the lock at once, so no node hands it over.
   NodeSet queued_on;        // Nodes that may still queue the lease after its grant.
@@ -215,9 +215,9 @@ struct RoundRequest {
   NodeSet alone;           // Nodes whose request must not be joined with others.
   NodeSet notified;        // LateGrants::notified before an extension is sent.
   milliseconds ttl{0};
-  std::int64_t hint = 0;         // See NodeTable::NextHint().
-  std::int64_t way_us = 0;       // See Releases::PlanHandOver().
-  bool expects_pollers = false;  // Q3: the nodes need no mark, or are to write one.
+  std::int64_t hint = 0;             // See NodeTable::NextHint().
+  std::int64_t pause_period_us = 0;  // See Releases::PlanHandOver().
+  bool expects_pollers = false;      // Q3: the nodes need no mark, or are to write one.
   TimePoint deadline;
   SlotPtr<Acquisition> acquisition;  // Null once the round has ended.
 };
@@ -344,15 +344,15 @@ enum class ThrottleState : std::uint8_t { kIdle, kPutOff, kAdmitted };
 // The progress of an acquisition. Written by Acquirer.
 struct Progress {
   enum class Stage : std::uint8_t {
-    kPaused,      // Between two attempts. There is no round.
-    kAsking,      // The nodes grant or refuse at once.
-    kQueued,      // The nodes that refuse may grant later.
-    kRequeuing,   // The same, but the attempt is to be replaced as soon as Throttle permits.
-    kFinalising,  // A quorum has granted, and must agree on the fence.
-    kMarking,     // The lock of a job is granted, and a quorum must mark the run.
+    kBetweenAttempts,  // Between two attempts. There is no round.
+    kAsking,           // The nodes grant or refuse at once.
+    kQueued,           // The nodes that refuse may grant later.
+    kRequeuing,        // The same, but the attempt is to be replaced as soon as Throttle permits.
+    kFinalising,       // A quorum has granted, and must agree on the fence.
+    kMarking,          // The lock of a job is granted, and a quorum must mark the run.
   };
 
-  Stage stage = Stage::kPaused;
+  Stage stage = Stage::kBetweenAttempts;
   NodeSet repeated_for;  // Rule 13: the nodes whose reconnects have earned a new attempt.
   int attempts = 0;
   SlotPtr<Round> round;

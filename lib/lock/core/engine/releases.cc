@@ -94,11 +94,11 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   const LeaseInQueue& entry = release.lease().queue;
   release.hint = nodes_.NextHint(now);
   const PauseForPollers pause = context_.options.pause_for_pollers;
-  if (!entry.gives_way || pause == PauseForPollers::kNever) return;
+  if (!entry.may_pause || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_earlier_release();
-  const std::int64_t period = nodes_.NodeMicros(now) / kWayEveryUs * kWayEveryUs;
+  const std::int64_t period = nodes_.NodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
   if (entry.wanted_since == kNever || nodes_.NodeMicros(entry.wanted_since) < period) {
-    release.way_us = period;
+    release.pause_period_us = period;
   }
 }
 

@@ -40,7 +40,7 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   if (is_repair) {
     if (!answer.has_lock) ++context_.counters.repair_refused;
     if (answer.has_lock && !is_repeat) ++context_.counters.repaired;
-    if (!answer.has_lock && MayBeRepaired(lease)) extensions_.RenewAfterPause(lease, now);
+    if (!answer.has_lock && MayBeRepaired(lease)) extensions_.ExtendAfterDelay(lease, now);
     return;
   }
   // R1: each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease.

@@ -169,9 +169,9 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
 
-std::string WayText(const Round& release) {
+std::string PauseText(const Round& release) {
   const bool waited = release.lease().queue.wanted_since != kNever;
-  return absl::StrCat(kWayTime.count(), ":", release.way_us, waited ? ":1" : ":0",
+  return absl::StrCat(kPollerPause.count(), ":", release.pause_period_us, waited ? ":1" : ":0",
                       release.expects_pollers ? "" : ":if-polled");
 }
 
@@ -185,7 +185,7 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const std::string entry = EntryText(lease, to);
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
   if (round.kind() == RequestKind::kDrop) return call.Argument("keep");
-  call.Argument(round.way_us == 0 ? "0" : WayText(round));
+  call.Argument(round.pause_period_us == 0 ? "0" : PauseText(round));
   WriteFences(lease, call);
 }
 

@@ -33,9 +33,9 @@ enum class RequestKind : std::uint8_t {
   kQuery,   // See Engine::Run().
 };
 
-// Now and then a release leaves the lock to polling clients, for kWayTime.
-inline constexpr milliseconds kWayTime{300};
-inline constexpr std::int64_t kWayEveryUs = 9'000'000;
+// Now and then a release leaves the lock to polling clients, for kPollerPause.
+inline constexpr milliseconds kPollerPause{300};
+inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 
 // The rounds whose requests go out in one call. There are several only if their kind is joined.
 using CallRounds = std::span<const Round* const>;

@@ -175,7 +175,7 @@ Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
   if (round.lease().share.pinned) {
     // A pinned attempt holds up the queue until its slot is free, so it must not last long.
     if (std::exchange(call.waiting.splitting, true)) return {};
-    WakeAt(call, now + SplitPause(votes, call.slot.disagreements++));
+    WakeAt(call, now + SplitDelay(votes, call.slot.disagreements++));
     return {};
   }
   // Until a quorum has answered, a grant only shows that one node is nearer than the others.

@@ -120,8 +120,8 @@ void LimitNumbers::WriteInto(std::array<LimitCommand, 2>& commands) {
   std::snprintf(nonce, sizeof(nonce), "%032llx", static_cast<unsigned long long>(next_nonce_++));
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-  last_hint_ = std::max<std::int64_t>(last_hint_ + 1, micros);
-  const core::Digits fence(last_hint_);
+  last_proposed_fence_ = std::max<std::int64_t>(last_proposed_fence_ + 1, micros);
+  const core::Digits fence(last_proposed_fence_);
   for (LimitCommand& command : commands) {
     command.arguments.replace(command.nonce_at, kNonce.size(), nonce, kNonce.size());
     if (command.own.empty()) continue;

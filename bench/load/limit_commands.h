@@ -46,7 +46,7 @@ class LimitNumbers {
 
  private:
   std::uint64_t next_nonce_ = 1;
-  std::int64_t last_hint_ = 0;
+  std::int64_t last_proposed_fence_ = 0;
 };
 
 // Loads the scripts of both clients on a server. The call blocks.

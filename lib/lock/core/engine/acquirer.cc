@@ -107,7 +107,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
       leases_.New(queues ? call.names.subspan(call.waiting.name, 1) : call.names, options.ttl);
   Round& round =
       rounds_.New(queues ? RequestKind::kWait : RequestKind::kAcquire, lease, call.deadline);
-  round.hint = nodes_.NextAttemptHint(now);
+  round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
   SetStage(call, queues ? Stage::kQueued : Stage::kAsking, &round);
   if (Shares(options)) permits_.PrepareAttempt(call);
   if (queues) queue_.Enqueue(call, now);

@@ -71,7 +71,7 @@ answer::Busy ParseBusy(std::size_t names, ReplyView reply) {
 Answer ParseAcquire(const Round& round, ReplyView reply) {
   const std::size_t names = round.lease().keys.size();
   const int permits = round.lease().share.limit;
-  const bool fencing = round.hint > 0;
+  const bool fencing = round.proposed_fence > 0;
   if (permits == 0 && reply.type() == ReplyType::kInteger) {
     return ParseCounters(names, fencing, reply);
   }

@@ -108,7 +108,7 @@ void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease
   round.probe = true;
   round.skipped = skipped;
   round.alone = context_.all_nodes();
-  if (kind == RequestKind::kAcquire) round.hint = nodes_.NextHint(now);
+  if (kind == RequestKind::kAcquire) round.proposed_fence = nodes_.ProposeFence(now);
   if (kind == RequestKind::kExtend) round.ttl *= 2;  // A shorter ttl would change nothing.
   probe.round = &round;
   probes_.push_back(std::move(probe));

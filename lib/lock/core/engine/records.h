@@ -215,7 +215,7 @@ struct RoundRequest {
   NodeSet alone;           // Nodes whose request must not be joined with others.
   NodeSet notified;        // LateGrants::notified before an extension is sent.
   milliseconds ttl{0};
-  std::int64_t hint = 0;             // See NodeTable::NextHint().
+  std::int64_t proposed_fence = 0;   // See NodeTable::ProposeFence().
   std::int64_t pause_period_us = 0;  // See Releases::PlanHandOver().
   bool expects_pollers = false;      // Q3: the nodes need no mark, or are to write one.
   TimePoint deadline;

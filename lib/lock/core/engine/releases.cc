@@ -92,7 +92,7 @@ void Releases::RecordOutcome(Lease& lease, StatusDone done, TimePoint now) {
 // polling clients at the same time. Most releases name no period, which saves the nodes work.
 void Releases::PlanHandOver(Round& release, TimePoint now) {
   const LeaseInQueue& entry = release.lease().queue;
-  release.hint = nodes_.NextHint(now);
+  release.proposed_fence = nodes_.ProposeFence(now);
   const PauseForPollers pause = context_.options.pause_for_pollers;
   if (!entry.may_pause || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_earlier_release();

@@ -104,12 +104,12 @@ void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(first.lease().token());
   call.Argument(first.ttl.count());
   WriteDeadline(first, to, call);
-  call.Argument(first.hint);
+  call.Argument(first.proposed_fence);
   call.Argument(RetentionOf(first));
   call.Argument(to.owner);
   for (const Round* round : rounds.subspan(1)) {
     call.Argument(round->lease().token());
-    call.Argument(round->hint);
+    call.Argument(round->proposed_fence);
   }
 }
 
@@ -181,7 +181,7 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   DeclareWaits(to, call);
   DeclareQueues(lease, to, call);
   call.Argument(lease.queue.retaken ? "" : to.pass);
-  call.Argument(round.hint);
+  call.Argument(round.proposed_fence);
   const std::string entry = EntryText(lease, to);
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
   if (round.kind() == RequestKind::kDrop) return call.Argument("keep");
@@ -265,7 +265,7 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     const bool leaves =
         round->kind() == RequestKind::kRelease || round->kind() == RequestKind::kRepair;
     call.Argument(lease.token());
-    call.Argument(round->hint);
+    call.Argument(round->proposed_fence);
     call.Argument(share.limit);
     call.Argument(!share.shares ? -1 : acquires ? share.slot_argument() : share.slot);
     call.Argument(to.notifies || leaves ? EntryText(lease, to) : "");

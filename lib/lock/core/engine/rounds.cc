@@ -188,7 +188,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   const KindRow& row = RowOf(round);
   Footprint& footprint = round.lease().footprint;
   // Each script for readers and permits may hand the lock over.
-  if (round.hint == 0 && round.lease().share.shares) round.hint = nodes_.NextHint(now);
+  if (round.proposed_fence == 0 && round.lease().share.shares)
+    round.proposed_fence = nodes_.ProposeFence(now);
   outbox_.Add(round, nodes, with_text);
   round.state_.pins += nodes.count();
   // A request that is sent again may need another script, or meet another server.

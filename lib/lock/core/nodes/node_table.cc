@@ -423,10 +423,11 @@ void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent, Time
 // Attempts with the same `now` share one reading of the clock, but each gets a larger hint. If two
 // names are new to a node, the counter of the second one is above that of the first one. All nodes
 // agree on that counter only if the second hint is larger as well.
-std::int64_t NodeTable::NextHint(TimePoint now) {
+std::int64_t NodeTable::ProposeFence(TimePoint now) {
   if (!context_.options.fencing) return 0;
-  const bool again = std::exchange(hinted_at_, now) == now;
-  return std::max(again ? last_hint_ + 1 : wall_clock_.UnixMicros(), largest_counter_ + 1);
+  const bool again = std::exchange(proposed_at_, now) == now;
+  return std::max(again ? last_proposed_fence_ + 1 : wall_clock_.UnixMicros(),
+                  largest_counter_ + 1);
 }
 
 // The next hint must be above this counter. But a node ignores hints that are far ahead of its
@@ -435,7 +436,7 @@ void NodeTable::ObserveCounter(std::int64_t counter) {
   constexpr std::int64_t kDayUs = 86'400'000'000;
   if (counter <= largest_counter_) return;
   // Usually the counter is this client's own hint. Then the clock need not be read again.
-  if (counter <= last_hint_ || counter < wall_clock_.UnixMicros() + kDayUs) {
+  if (counter <= last_proposed_fence_ || counter < wall_clock_.UnixMicros() + kDayUs) {
     largest_counter_ = counter;
   }
 }

@@ -213,8 +213,10 @@ class NodeTable {
   void RefineClock(int node, std::int64_t node_us, TimePoint sent, TimePoint now);
 
   // Return the value that a request proposes for new fencing counters, or 0 without fencing.
-  std::int64_t NextHint(TimePoint now);
-  std::int64_t NextAttemptHint(TimePoint now) { return last_hint_ = NextHint(now); }
+  std::int64_t ProposeFence(TimePoint now);
+  std::int64_t ProposeFenceForAttempt(TimePoint now) {
+    return last_proposed_fence_ = ProposeFence(now);
+  }
   void ObserveCounter(std::int64_t counter);
   void OnCounterWritten(int node, std::int64_t counter);
 
@@ -264,9 +266,9 @@ class NodeTable {
   TimePoint subscribed_at_ = kLongAgo;
   std::vector<StatusesDone> settle_waiters_;
   std::vector<StatusesDone> reconfigurers_;
-  std::int64_t largest_counter_ = 0;  // On any node.
-  std::int64_t last_hint_ = 0;        // Of an attempt.
-  TimePoint hinted_at_ = kLongAgo;
+  std::int64_t largest_counter_ = 0;      // On any node.
+  std::int64_t last_proposed_fence_ = 0;  // Of an attempt.
+  TimePoint proposed_at_ = kLongAgo;
 };
 
 }  // namespace holdfast::core

@@ -134,9 +134,9 @@ void LockGroup::OnConnecting(int node, core::NodeProblem missing) {
   engine_->OnNodeConnecting(node, std::move(missing));
 }
 
-void LockGroup::OnReady(int node, const core::Greeting& greeting) {
+void LockGroup::OnReady(int node, const core::HandshakeResult& handshake) {
   Enter(
-      [&](core::Engine& engine, core::TimePoint now) { engine.OnNodeReady(node, greeting, now); });
+      [&](core::Engine& engine, core::TimePoint now) { engine.OnNodeReady(node, handshake, now); });
 }
 
 void LockGroup::OnDown(int node, core::NodeProblem problem) {

@@ -102,7 +102,7 @@ class LockGroup final : public core::Transport,
   void OnListening(int node, bool listening) override;
   void OnNotice(int node, std::string_view text, bool persisted) override;
   void OnConnecting(int node, core::NodeProblem missing) override;
-  void OnReady(int node, const core::Greeting& greeting) override;
+  void OnReady(int node, const core::HandshakeResult& handshake) override;
   void OnDown(int node, core::NodeProblem problem) override;
   void OnReply(int node, core::Tag tag, core::ReplyView reply) override;
   void OnAnswers(int node, core::Pipeline::Answers& answers) override;

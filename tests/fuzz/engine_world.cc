@@ -58,7 +58,7 @@ void World::Up(int index) {
   node.connected = true;
   ++node.epoch;
   node.pass.clear();
-  core::Greeting greeting;
+  core::HandshakeResult greeting;
   greeting.clock_offset_ms = 5;
   greeting.info.run_id = "run" + std::to_string(index);
   greeting.server = "h" + std::to_string(index) + ":1";

@@ -67,7 +67,7 @@ class Listened final : public core::NodeConnection::Listener {
     io.poll();
   }
 
-  void OnReady(int, const core::Greeting& greeting) override {
+  void OnReady(int, const core::HandshakeResult& greeting) override {
     heard.push_back("ready " + greeting.server);
     if (on_ready) on_ready();
   }

@@ -135,7 +135,7 @@ void ModelClient::EndCall(std::uint64_t call) {
   others_ = others_ || engine_.has_pending();
 }
 
-void ModelClient::OnConnected(int node, const Greeting& greeting) {
+void ModelClient::OnConnected(int node, const HandshakeResult& greeting) {
   const auto channel = [&] { return listens() ? std::string(ears_[node]->channel()) : ""; };
   const std::string old_channel = channel();
   const int discards = discards_;

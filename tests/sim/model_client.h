@@ -61,7 +61,7 @@ class ModelClient final : public Transport,
   std::uint64_t BeginCall(nanoseconds limit, bool once = false);
   void EndCall(std::uint64_t call);
 
-  void OnConnected(int node, const Greeting& greeting) override;
+  void OnConnected(int node, const HandshakeResult& greeting) override;
   void OnAnswered(int node, const ModelLink::Unanswered& command, const Reply* reply) override;
   void OnRedirectedGrant(Tag tag, ReplyView grant) override;
 

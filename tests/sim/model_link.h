@@ -29,7 +29,7 @@ class ModelLink {
     virtual Engine& engine() = 0;
     // The time on the host's clock.
     virtual TimePoint now() const = 0;
-    virtual void OnConnected(int node, const Greeting& greeting) = 0;
+    virtual void OnConnected(int node, const HandshakeResult& greeting) = 0;
     // A request has got its answer, or will get none (null); the engine has not heard of it yet.
     virtual void OnAnswered(int node, const Unanswered& command, const Reply* reply) = 0;
     // A grant came by way of a redirection.
@@ -200,14 +200,14 @@ class ModelLink {
       ModelNode& node = *node_;
       if (!node.up() || blocked) return FailToConnect();
       const unsigned life = node.Entry();
-      const Greeting greeting = node.Greet(sent, life);
+      const HandshakeResult greeting = node.Greet(sent, life);
       // This delay includes the round trip that loads the scripts, if there is one.
       world_.After(Between(0, 10),
                    [this, &node, greeting, life] { EndHandshake(node, greeting, life); });
     });
   }
 
-  void EndHandshake(ModelNode& node, const Greeting& greeting, unsigned life) {
+  void EndHandshake(ModelNode& node, const HandshakeResult& greeting, unsigned life) {
     host_.Do([this, &node, greeting, life] {
       if (&node != node_ || !node.Serves(life)) return FailToConnect();
       connection_ = std::make_shared<Connection>(node, life);

@@ -92,7 +92,7 @@ std::int64_t ModelNode::UptimeS() const {
   return std::max<std::int64_t>(UnixUs() / 1'000'000 - started_us_ / 1'000'000, 0);
 }
 
-Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
+HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   LuaNode& server = ServerOf(life);
   for (const Script* script :
        {&kAcquireScript,      &kAcquireAllScript,  &kFinaliseScript,     &kExtendScript,
@@ -104,7 +104,7 @@ Greeting ModelNode::Greet(TimePoint sent, unsigned life) {
     server.Load(*script);
   }
   server.redis().CountCommand("script|load");
-  Greeting greeting;
+  HandshakeResult greeting;
   greeting.clock_offset_ms = UnixUs() / 1000 + 1 - FloorMs(sent);
   greeting.unix_ms = UnixUs() / 1000;
   greeting.info.run_id = server.redis().run_id();

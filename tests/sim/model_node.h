@@ -71,7 +71,7 @@ class ModelNode {
   std::vector<Reply> Execute(std::span<const Request> joined, bool connected, unsigned life);
 
   // The answers of server `life` to a handshake that began at `sent`.
-  Greeting Greet(TimePoint sent, unsigned life);
+  HandshakeResult Greet(TimePoint sent, unsigned life);
   // Executes a command of UnusedProof.
   Reply ExecuteProof(const std::vector<std::string>& words);
   // Both empty the script cache: by SCRIPT FLUSH, or by Valkey's CONFIG SET.

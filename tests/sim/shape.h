@@ -71,7 +71,7 @@ struct Shape {
   bool shares() const { return reader_percent + permit_percent > 0; }
   // Whether a node may have two servers at once.
   bool fails_over() const { return seats || scene == Scene::kMastersFailOver; }
-  // As Greeting::overlap.
+  // As HandshakeResult::overlap.
   milliseconds overlap() const { return seats ? milliseconds(0) : node_timeout; }
   // Whether locks are excluded by time alone, with clocks that can be relied on.
   bool steady() const { return !fails_over() && !clocks_step; }

@@ -184,7 +184,7 @@ TEST(AcquireTest, DeadlineIsWrittenInTheNodesTime) {
 // A server that was slow in the handshake seemed to be ahead.
 TEST(AcquireTest, NodesTimeIsBoundedAnewByWhatItsGuardSays) {
   EngineHarness h(1);
-  Greeting greeting = EngineHarness::GreetingOf(0);
+  HandshakeResult greeting = EngineHarness::GreetingOf(0);
   greeting.clock_offset_ms += 4000;
   h.engine()->OnNodeReady(0, greeting, h.now());
   h.Admit(0);

@@ -33,12 +33,14 @@ class AdmissionHarness {
     for (int node = 0; node < nodes; ++node) options.nodes.push_back("n" + std::to_string(node));
     return options;
   }
-  static Greeting GreetingOf(int node) {
+  static HandshakeResult GreetingOf(int node) {
     return {.info = {.run_id = "run" + std::to_string(node), .uptime_s = 100}};
   }
 
   void Connect(int node) { Connect(node, GreetingOf(node)); }
-  void Connect(int node, const Greeting& greeting) { admission.OnConnected(node, greeting, now); }
+  void Connect(int node, const HandshakeResult& greeting) {
+    admission.OnConnected(node, greeting, now);
+  }
   void ConnectAll() {
     for (std::size_t node = 0; node < guards.size(); ++node) Connect(static_cast<int>(node));
   }

@@ -155,7 +155,7 @@ TEST_F(OpeningTest, WhatANodeSaidBeforeItFailedToAnswerIsNotUsed) {
 }
 
 TEST_F(OpeningTest, RefusedNodesAreNeitherAskedNorWaitedFor) {
-  Greeting replica = AdmissionHarness::GreetingOf(4);
+  HandshakeResult replica = AdmissionHarness::GreetingOf(4);
   replica.info.replica = true;
   five_.ConnectAll();
   five_.Connect(4, replica);

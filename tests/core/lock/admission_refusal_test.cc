@@ -80,7 +80,7 @@ TEST(RefusalTest, MinorityOfAnotherConfigurationStopsNobody) {
 
 TEST(RefusalTest, ReplicaIsNeverAsked) {
   AdmissionHarness h(3, 2);
-  Greeting replica = AdmissionHarness::GreetingOf(0);
+  HandshakeResult replica = AdmissionHarness::GreetingOf(0);
   replica.info.replica = true;
   h.Connect(0, replica);
   EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
@@ -220,7 +220,7 @@ TEST(InstallTest, EndsWithErrorsAndLostConnections) {
 
 TEST(InstallTest, DoesNotWaitForNodesThatAreNeverAsked) {
   AdmissionHarness h(2, 2);
-  Greeting replica = AdmissionHarness::GreetingOf(0);
+  HandshakeResult replica = AdmissionHarness::GreetingOf(0);
   replica.info.replica = true;
   h.Connect(0, replica);
   h.admission.Install();

@@ -7,7 +7,7 @@ namespace {
 std::string WarningFor(int replicas, bool limited, std::optional<int> min_replicas,
                        bool cluster = false) {
   AdmissionHarness h(1, 1);
-  Greeting greeting = AdmissionHarness::GreetingOf(0);
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
   greeting.info.replicas = replicas;
   greeting.info.needs_replicas = limited;
   greeting.info.cluster = cluster;
@@ -47,7 +47,7 @@ TEST(ReplicasAdmissionTest, NewMasterExtendsNothingDuringTheOverlap) {
 // The configuration may have been changed since the handshake.
 TEST(ReplicasAdmissionTest, OverlapIsExactOnlyInTheFirstRequestOfAConnection) {
   AdmissionHarness h(1, 1);
-  Greeting greeting = AdmissionHarness::GreetingOf(0);
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
   greeting.overlap = 4s;
   greeting.min_replicas = 1;
   greeting.info.major_version = 8;

@@ -28,7 +28,7 @@ TEST(SeatAdmissionTest, HasAGuardOfItsOwn) {
 // Neither a server's uptime nor its fsync setting shows where a seat's data came from.
 TEST(SeatAdmissionTest, IsNeverTrustedAndAlwaysAsIfJustStarted) {
   AdmissionHarness h(SeatOptions());
-  Greeting durable = SeatGreeting(1);
+  HandshakeResult durable = SeatGreeting(1);
   durable.durable = true;
   h.Connect(1, durable);
   EXPECT_THAT(h.ArgumentsOf(1, Admission::Request::kAdmit),
@@ -46,7 +46,7 @@ TEST(SeatAdmissionTest, FreshInstallationIsTakenForThat) {
 
 TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
   AdmissionOptions options = SeatOptions();
-  Greeting greeting = SeatGreeting(1);
+  HandshakeResult greeting = SeatGreeting(1);
   greeting.cluster_node_timeout = 5s;
   AdmissionHarness asked(options);
   asked.Connect(1, greeting);
@@ -63,7 +63,7 @@ TEST(SeatAdmissionTest, QuarantineLastsForTheNodeTimeoutLonger) {
 
 TEST(SeatAdmissionTest, NodesBesideASeatAreAskedAsEver) {
   AdmissionHarness h(OneOfThreeVoters());
-  Greeting durable = AdmissionHarness::GreetingOf(0);
+  HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   durable.cluster_node_timeout = 5s;
   h.Connect(0, durable);
@@ -94,13 +94,13 @@ TEST(SeatAdmissionTest, SaysNoMoreThanItKnowsOfWhyItIsShut) {
   h.guards[1] = {.open = false, .till = h.now + 31s};
   AdmitSeat(h, 1);
   EXPECT_EQ(h.admission.Problem(1, h.now).reason, "it may have lost its locks, votes in 31 s");
-  Greeting promoted = SeatGreeting(1);
+  HandshakeResult promoted = SeatGreeting(1);
   promoted.info.promoted = "672";
   h.Connect(1, promoted);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("the data of a replica"));
-  Greeting restarted = SeatGreeting(1);
+  HandshakeResult restarted = SeatGreeting(1);
   restarted.info.run_id = "anew";
   h.Connect(1, restarted);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
@@ -146,7 +146,7 @@ TEST(SeatAdmissionTest, SeatsOfOneClusterMayShareAServer) {
 
 TEST(SeatAdmissionTest, WarnsOfEvictionAndOfASharedServer) {
   AdmissionHarness h(SeatOptions());
-  Greeting evicting = SeatGreeting(0);
+  HandshakeResult evicting = SeatGreeting(0);
   evicting.info.maxmemory_policy = "allkeys-lru";
   for (const int node : {0, 1, 2}) h.Connect(node, evicting);
   EXPECT_THAT(h.admission.Warning(0), HasSubstr("allkeys-lru"));

@@ -36,7 +36,7 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
 // The persistence may be changed at any time, and a newer client may know more of it.
 TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
   AdmissionHarness h(3, 2);
-  Greeting durable = AdmissionHarness::GreetingOf(0);
+  HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
@@ -48,7 +48,7 @@ TEST(AdmissionTest, SaysHowDurableANodeIsOnceForEachConnection) {
 // The node treated locks as expired when it loaded them.
 TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   AdmissionHarness h(3, 2);
-  Greeting durable = AdmissionHarness::GreetingOf(0);
+  HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
@@ -76,7 +76,7 @@ TEST(AdmissionTest, AdvisesInitOnlyWhereItHelps) {
   EXPECT_THAT(ReasonOfWait(h, "empty", /*has_proof=*/true), HasSubstr("Run `holdfast init`"));
   EXPECT_EQ(h.admission.next_timer(), h.now + 1s) << "init may shorten the wait";
 
-  Greeting of_sentinels = AdmissionHarness::GreetingOf(0);
+  HandshakeResult of_sentinels = AdmissionHarness::GreetingOf(0);
   of_sentinels.group.emplace();
   h.Connect(0, of_sentinels);
   EXPECT_THAT(ReasonOfWait(h, "empty"), Not(HasSubstr("holdfast init")));
@@ -118,7 +118,7 @@ TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
 }
 
 TEST(AdmissionTest, TrustsAServerThatForgetsNothingIfToldTo) {
-  Greeting durable = AdmissionHarness::GreetingOf(0);
+  HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
   AdmissionHarness trusting(options);
@@ -136,7 +136,7 @@ TEST(AdmissionTest, TrustsAServerThatForgetsNothingIfToldTo) {
 
 TEST(AdmissionTest, ServerThatWasToldToForgetIsSaidToBeWiped) {
   AdmissionHarness h(1, 1);
-  Greeting flushed = AdmissionHarness::GreetingOf(0);
+  HandshakeResult flushed = AdmissionHarness::GreetingOf(0);
   flushed.info.flushed = true;
   h.Connect(0, flushed);
   EXPECT_EQ(Flags(h, 0), "0010");
@@ -157,7 +157,7 @@ TEST(AdmissionTest, NodeThatHadAGuardIsSaidToBeWipedShouldItHaveNone) {
 TEST(AdmissionTest, TakesAnUptimeForASecondLess) {
   for (const std::int64_t told : {0, 1, 2}) {
     AdmissionHarness h(3, 2);
-    Greeting greeting = AdmissionHarness::GreetingOf(0);
+    HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
     greeting.info.uptime_s = told;
     h.Connect(0, greeting);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
@@ -167,7 +167,7 @@ TEST(AdmissionTest, TakesAnUptimeForASecondLess) {
 
 TEST(AdmissionTest, ShutNodeIsQuarantinedAndTellsForHowLong) {
   AdmissionHarness h(3, 2);
-  Greeting young = AdmissionHarness::GreetingOf(0);
+  HandshakeResult young = AdmissionHarness::GreetingOf(0);
   young.info.uptime_s = 1;
   h.Connect(0, young);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
@@ -252,7 +252,7 @@ TEST(AdmissionTest, CounterMarkThatIsNoneIsAnError) {
 // How the server started explains nothing of a guard that was changed while we looked.
 TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
   AdmissionHarness h(1, 1);
-  Greeting durable = AdmissionHarness::GreetingOf(0);
+  HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   durable.info.uptime_s = 1000;
   h.Connect(0, durable);
@@ -268,7 +268,7 @@ TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
 // locks.
 TEST(AdmissionTest, NodeThatForgetsNothingIsAskedAgainEachMinute) {
   AdmissionHarness h(1, 1);
-  Greeting durable = AdmissionHarness::GreetingOf(0);
+  HandshakeResult durable = AdmissionHarness::GreetingOf(0);
   durable.durable = true;
   h.Connect(0, durable);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
@@ -328,7 +328,7 @@ TEST(AdmissionTest, QuestionAskedAgainDoesNotBeginTheWaitAnew) {
 // A server that becomes a replica and then a master again keeps its run_id but not its data.
 TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
   AdmissionHarness h(1, 1);
-  Greeting promoted = AdmissionHarness::GreetingOf(0);
+  HandshakeResult promoted = AdmissionHarness::GreetingOf(0);
   promoted.durable = true;
   promoted.info.uptime_s = 1000;
   const std::string run_id = promoted.info.run_id;
@@ -341,7 +341,7 @@ TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
 
 TEST(AdmissionTest, EvictionPolicyIsAWarning) {
   AdmissionHarness h(1, 1);
-  Greeting evicting = AdmissionHarness::GreetingOf(0);
+  HandshakeResult evicting = AdmissionHarness::GreetingOf(0);
   evicting.info.maxmemory_policy = "allkeys-lru";
   h.Connect(0, evicting);
   EXPECT_THAT(h.admission.Warning(0), HasSubstr("allkeys-lru"));
@@ -352,7 +352,7 @@ TEST(AdmissionTest, EvictionPolicyIsAWarning) {
 
 TEST(AdmissionTest, NodeThatForgetsNothingIsNewOrLostItsData) {
   AdmissionHarness h(3, 2);
-  Greeting greeting = AdmissionHarness::GreetingOf(0);
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
   greeting.durable = true;
   h.guards[0] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Connect(0, greeting);
@@ -407,7 +407,7 @@ TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
 // The guard may be from a client that knows no evictions, or whose script could not call INFO.
 TEST(AdmissionTest, EvictionsInTheHandshakeAreNoFirstUse) {
   AdmissionHarness h(1, 1);
-  Greeting greeting = AdmissionHarness::GreetingOf(0);
+  HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
   greeting.info.evicted = true;
   h.guards[0] = {.open = false, .till = h.now + 29s, .cause = "empty"};
   h.Connect(0, greeting);
@@ -433,7 +433,7 @@ class MovedAddressTest : public ::testing::Test {
  protected:
   // Connects node 0 to that server, and returns what the script learns of the previous one.
   std::vector<std::string> Reach(int server, std::int64_t uptime_s = 100, bool replica = false) {
-    Greeting greeting = AdmissionHarness::GreetingOf(server);
+    HandshakeResult greeting = AdmissionHarness::GreetingOf(server);
     greeting.info.uptime_s = uptime_s;
     greeting.info.replica = replica;
     greeting.unix_ms = 50'000;

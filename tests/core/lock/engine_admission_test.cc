@@ -25,7 +25,7 @@ TEST(EngineAdmissionTest, NodeIsAskedForItsGuardBeforeItVotes) {
 // Connects node 0 to another server, which has run for a minute. Returns whether the client reports
 // that both servers ran at the same time.
 bool ReportsAMove(EngineHarness& h, milliseconds server_ahead = 0ms) {
-  Greeting greeting = EngineHarness::GreetingOf(7);
+  HandshakeResult greeting = EngineHarness::GreetingOf(7);
   greeting.info.uptime_s = 60;
   greeting.clock_offset_ms += server_ahead.count();
   h.Down(0);
@@ -198,7 +198,7 @@ TEST(EngineAdmissionTest, MinorityOfAnotherConfigurationIsAVoteLost) {
 
 TEST(EngineAdmissionTest, ReplicaAmongTheNodesHoldsUpNobody) {
   EngineHarness h(3);
-  Greeting replica = EngineHarness::GreetingOf(2);
+  HandshakeResult replica = EngineHarness::GreetingOf(2);
   replica.info.replica = true;
   h.engine()->OnNodeReady(2, replica, h.now());
   h.Up(0);

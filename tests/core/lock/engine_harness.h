@@ -85,7 +85,7 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     };
     Deliver(std::find_if(sent_.begin(), sent_.end(), about_guard));
   }
-  static Greeting GreetingOf(int node) {
+  static HandshakeResult GreetingOf(int node) {
     return {.clock_offset_ms = kClockOffsetMs, .info = {.run_id = "run" + std::to_string(node)}};
   }
 

@@ -79,7 +79,7 @@ TEST_F(NodeEventsTest, NodeThatLostItsDataIsQuarantinedWithoutBeingDown) {
 }
 
 TEST_F(NodeEventsTest, WarningComesWithEachTimeTheNodeIsUp) {
-  Greeting evicting = EngineHarness::GreetingOf(0);
+  HandshakeResult evicting = EngineHarness::GreetingOf(0);
   evicting.info.maxmemory_policy = "allkeys-lru";
   h_.engine()->OnNodeReady(0, evicting, h_.now());
   h_.Admit(0);

@@ -22,7 +22,7 @@ class SeatHarness : public EngineHarness {
   explicit SeatHarness(const EngineOptions& options = SeatedOptions()) : EngineHarness(options) {}
 
   void Connect(int node) {
-    Greeting greeting = GreetingOf(node);
+    HandshakeResult greeting = GreetingOf(node);
     greeting.info.cluster = true;
     greeting.server = "127.0.0.1:" + std::to_string(7000 + node);
     engine()->OnNodeReady(node, greeting, now());

@@ -164,7 +164,7 @@ TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {
     Receive(kTime);
     ReceiveInfo();
     EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
-    EXPECT_EQ(handshake_.greeting().one_slot, one_slot) << answer;
+    EXPECT_EQ(handshake_.result().one_slot, one_slot) << answer;
     pipeline_.FinishWrite();
     handshake_ = {};
   }
@@ -290,7 +290,7 @@ TEST_F(HandshakeTest, OffsetIsAtMostTooLargeByTheWayThere) {
   Receive(kTime);
   ReceiveInfo();
   ReceiveHashes();
-  EXPECT_EQ(handshake_.greeting().clock_offset_ms, 1'700'000'000'123 + 1 - 1'000'000);
+  EXPECT_EQ(handshake_.result().clock_offset_ms, 1'700'000'000'123 + 1 - 1'000'000);
 }
 
 TEST_F(HandshakeTest, AnswerThatIsNoTimeIsAnError) {
@@ -318,12 +318,12 @@ TEST_F(HandshakeTest, TellsWhatTheServerIs) {
   Receive(kTime);
   ReceiveInfo();
   ReceiveHashes();
-  const ServerInfo& info = handshake_.greeting().info;
+  const ServerInfo& info = handshake_.result().info;
   EXPECT_EQ(info.run_id, kRunId);
   EXPECT_EQ(info.uptime_s, 77);
   EXPECT_FALSE(info.replica);
   EXPECT_FALSE(info.flushed);
-  EXPECT_TRUE(handshake_.greeting().durable);
+  EXPECT_TRUE(handshake_.result().durable);
 }
 
 TEST_F(HandshakeTest, ServerThatWasToldToForgetSaysSo) {
@@ -331,7 +331,7 @@ TEST_F(HandshakeTest, ServerThatWasToldToForgetSaysSo) {
   Receive(kTime);
   ReceiveInfo(kInfo, "# Commandstats\r\ncmdstat_flushall:calls=1,usec=9\r\n");
   ReceiveHashes();
-  EXPECT_TRUE(handshake_.greeting().info.flushed);
+  EXPECT_TRUE(handshake_.result().info.flushed);
 }
 
 TEST_F(HandshakeTest, ServerIsDurableOnlyIfItShowsIt) {
@@ -351,7 +351,7 @@ TEST_F(HandshakeTest, ServerIsDurableOnlyIfItShowsIt) {
     Receive(kTime);
     ReceiveInfo(info, kStats, fsync);
     EXPECT_EQ(ReceiveHashes(), State::kDone) << fsync;
-    EXPECT_FALSE(handshake_.greeting().durable) << info << fsync;
+    EXPECT_FALSE(handshake_.result().durable) << info << fsync;
   }
 }
 
@@ -378,8 +378,8 @@ TEST_F(HandshakeTest, Redis8WithThreadsIsNotDurable) {
     Receive(kTime);
     ReceiveInfo(std::string(kInfo) + info);
     EXPECT_EQ(ReceiveHashes(), State::kDone) << info;
-    EXPECT_EQ(handshake_.greeting().durable, durable) << info;
-    EXPECT_EQ(handshake_.greeting().answers_early, !durable) << info;
+    EXPECT_EQ(handshake_.result().durable, durable) << info;
+    EXPECT_EQ(handshake_.result().answers_early, !durable) << info;
   }
 }
 
@@ -398,8 +398,8 @@ TEST_F(HandshakeTest, OverlapIsTheLagAndTwoSeconds) {
     Receive(kTime);
     ReceiveInfo();
     EXPECT_EQ(ReceiveHashes(), State::kDone) << config;
-    EXPECT_EQ(handshake_.greeting().overlap, overlap) << config;
-    EXPECT_EQ(handshake_.greeting().min_replicas.value_or(-1), config == kNoConfig ? -1 : 2);
+    EXPECT_EQ(handshake_.result().overlap, overlap) << config;
+    EXPECT_EQ(handshake_.result().min_replicas.value_or(-1), config == kNoConfig ? -1 : 2);
   }
 }
 
@@ -428,7 +428,7 @@ TEST_F(HandshakeTest, AsksAServerOfAClusterForItsNodeTimeout) {
   ReceiveInfo();
   Receive(NodeTimeout("5000"));
   EXPECT_EQ(ReceiveHashes(), State::kDone);
-  EXPECT_EQ(handshake_.greeting().cluster_node_timeout, 5s);
+  EXPECT_EQ(handshake_.result().cluster_node_timeout, 5s);
 }
 
 TEST_F(HandshakeTest, NodeTimeoutThatIsNotToldIsNoFailure) {
@@ -442,7 +442,7 @@ TEST_F(HandshakeTest, NodeTimeoutThatIsNotToldIsNoFailure) {
     ReceiveInfo();
     Receive(answer);
     EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
-    EXPECT_EQ(handshake_.greeting().cluster_node_timeout, 0s) << answer;
+    EXPECT_EQ(handshake_.result().cluster_node_timeout, 0s) << answer;
   }
 }
 
@@ -452,7 +452,7 @@ TEST_F(HandshakeTest, NodeTimeoutBeyondAllMeasureIsALongOne) {
   Receive(kTime);
   ReceiveInfo();
   Receive(NodeTimeout("9223372036854775807"));
-  EXPECT_EQ(handshake_.greeting().cluster_node_timeout, 1'000'000s);
+  EXPECT_EQ(handshake_.result().cluster_node_timeout, 1'000'000s);
 }
 
 TEST_F(HandshakeTest, TimeBeforeTheEpochIsAnError) {

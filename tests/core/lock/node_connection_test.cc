@@ -119,7 +119,7 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
   std::vector<std::string> Heard() { return std::exchange(heard_, {}); }
 
   void OnConnecting(int, NodeProblem missing) override { problem_ = std::move(missing); }
-  void OnReady(int, const Greeting& greeting) override {
+  void OnReady(int, const HandshakeResult& greeting) override {
     overlap_ = greeting.overlap;
     heard_.push_back("ready " + greeting.server);
   }

@@ -18,7 +18,7 @@ inline AdmissionOptions SeatOptions(Witnesses witnesses = Witnesses::kNone) {
   return options;
 }
 
-inline Greeting SeatGreeting(int server) {
+inline HandshakeResult SeatGreeting(int server) {
   return {.info = {.run_id = "run" + std::to_string(server), .uptime_s = 1000, .cluster = true},
           .server = "127.0.0.1:" + std::to_string(7000 + server)};
 }

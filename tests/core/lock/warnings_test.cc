@@ -34,7 +34,7 @@ TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
     AdmissionOptions options = AdmissionHarness::OptionsFor(1, 1);
     options.trust_persistence = risky;
     AdmissionHarness h(options);
-    Greeting greeting = AdmissionHarness::GreetingOf(0);
+    HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
     greeting.answers_early = true;
     greeting.group.emplace().sentinels = 3;
     greeting.group->named_sentinels = risky ? 2 : 3;

@@ -106,7 +106,7 @@ class LocatorTest : public ::testing::Test, public core::NodeConnection::Listene
   std::optional<absl::Status> pinged_;
 
  private:
-  void OnReady(int, const core::Greeting&) override { ++connected_; }
+  void OnReady(int, const core::HandshakeResult&) override { ++connected_; }
   void OnDown(int, core::NodeProblem problem) override {
     failures_.push_back(problem.reason);
     vote_ = problem.vote;

@@ -49,7 +49,7 @@ bool GroupClient::Send(int, std::span<const Tag> tags, const ScriptCall& call, b
   return connection_->Send(tags, call, urgent, now);
 }
 
-void GroupClient::OnReady(int node, const Greeting& greeting) {
+void GroupClient::OnReady(int node, const HandshakeResult& greeting) {
   site_.Say(host_.name, "is connected to " + greeting.server);
   engine_.OnNodeReady(node, greeting, site_.now());
   Work();

@@ -25,8 +25,8 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
                WallClock& wall_clock, TimePoint now)
     : context_{std::move(options), randomness}, nodes_(context_, transport, wall_clock, now) {}
 
-void Engine::OnNodeReady(int node, const Greeting& greeting, TimePoint now) {
-  nodes_.OnReady(node, greeting, now);
+void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
+  nodes_.OnReady(node, handshake, now);
   // Rule 4: what the last connection may have left behind is released before any new request.
   rounds_.ResendOwedTo(node, now);
   nodes_.Update(node, now);

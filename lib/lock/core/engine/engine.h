@@ -41,7 +41,7 @@ class Engine {
   void OnNodeConnecting(int node, NodeProblem missing) {
     nodes_.OnConnecting(node, std::move(missing));
   }
-  void OnNodeReady(int node, const Greeting& greeting, TimePoint now);
+  void OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now);
   void OnNodeDown(int node, NodeProblem problem, TimePoint now);
   void OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnNodeNoReply(int node, Tag tag, TimePoint now);

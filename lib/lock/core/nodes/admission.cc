@@ -48,26 +48,26 @@ Admission::Admission(AdmissionOptions options)
   if (options_.one_cluster) incarnations_seen_ = count();
 }
 
-void Admission::OnConnected(int index, const Greeting& greeting, TimePoint now) {
+void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoint now) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   OnDisconnected(index);
   Node& node = nodes_[index];
-  if (IsSeat(index)) RecordChange(node, greeting);
-  if (!IsSeat(index)) guard_keys_[index] = GuardKeyOf(greeting.one_slot ? kOneSlotTag : "");
-  if (!IsSeat(index)) RecordMove(index, greeting, now);
+  if (IsSeat(index)) RecordChange(node, handshake);
+  if (!IsSeat(index)) guard_keys_[index] = GuardKeyOf(handshake.one_slot ? kOneSlotTag : "");
+  if (!IsSeat(index)) RecordMove(index, handshake, now);
   node.connected = true;
-  node.greeting = greeting;
-  node.greeted = now;
+  node.handshake = handshake;
+  node.connected_at = now;
   const std::uint32_t known = incarnations_seen_;
-  node.incarnation = IncarnationOf(index, greeting.info.run_id);
+  node.incarnation = IncarnationOf(index, handshake.info.run_id);
   // Earlier answers of other nodes may have come from this server, so the survey starts again.
   if (incarnations_seen_ > known) survey_.Restart(now);
-  node.run_id = greeting.info.run_id;
-  node.server = greeting.server;
+  node.run_id = handshake.info.run_id;
+  node.server = handshake.server;
   node.identity = node.run_id;
   // A server that became a replica and then a master again has the data of another server, but its
   // own run_id.
-  if (!greeting.info.promoted.empty()) node.identity += ":" + greeting.info.promoted;
+  if (!handshake.info.promoted.empty()) node.identity += ":" + handshake.info.promoted;
   UpdateRefusals();
 }
 
@@ -80,29 +80,29 @@ std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
   return ++incarnations_seen_;
 }
 
-void Admission::RecordChange(Node& node, const Greeting& greeting) {
-  if (node.run_id.empty() || node.run_id == greeting.info.run_id) return;
-  node.change = node.server == greeting.server ? "its server was started again, and may lack locks"
-                                               : "its slot is with another server than before";
+void Admission::RecordChange(Node& node, const HandshakeResult& handshake) {
+  if (node.run_id.empty() || node.run_id == handshake.info.run_id) return;
+  node.change = node.server == handshake.server ? "its server was started again, and may lack locks"
+                                                : "its slot is with another server than before";
 }
 
 // Notes when the address last led to another server. The admit script decides whether that was a
 // restart. A seat needs no such note, because its guard moves with its slot.
-void Admission::RecordMove(int index, const Greeting& greeting, TimePoint now) {
+void Admission::RecordMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
-  if (node.run_id != greeting.info.run_id) {
+  if (node.run_id != handshake.info.run_id) {
     node.elsewhere = std::max(node.elsewhere, node.heard);
     // What a server has done under another of this client's addresses is not lost.
     const auto has_either = [&](const Node& other) {
       return &other != &node && !other.run_id.empty() &&
-             (other.run_id == node.run_id || other.run_id == greeting.info.run_id);
+             (other.run_id == node.run_id || other.run_id == handshake.info.run_id);
     };
     if (std::ranges::any_of(nodes_, has_either)) {
       node.elsewhere = kLongAgo;
       node.seen_till.clear();
     }
   }
-  if (!greeting.info.replica) node.heard = now;
+  if (!handshake.info.replica) node.heard = now;
 }
 
 void Admission::OnDisconnected(int index) {
@@ -224,7 +224,7 @@ TimePoint Admission::ReadAgainAt(int index) const {
   if (node.cause == kUnusedCause) return node.sent + kGuardPoll;
   if (node.has_proof) return node.sent + kProvenAgain;
   if (HasWitnesses()) return node.sent + kWitnessesAgain;
-  if (node.greeting.durable && !IsSeat(index)) return node.sent + kDurableAgain;
+  if (node.handshake.durable && !IsSeat(index)) return node.sent + kDurableAgain;
   return RecordsPrefix() ? node.sent + kPrefixAgain : kNever;
 }
 
@@ -250,7 +250,7 @@ void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoin
 milliseconds Admission::QuarantineOf(int index) const {
   if (!IsSeat(index)) return options_.max_ttl;
   const milliseconds timeout =
-      std::max(options_.cluster_node_timeout, nodes_[index].greeting.cluster_node_timeout);
+      std::max(options_.cluster_node_timeout, nodes_[index].handshake.cluster_node_timeout);
   return options_.max_ttl + (timeout.count() > 0 ? timeout : kDefaultNodeTimeout);
 }
 
@@ -260,29 +260,29 @@ void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePo
   // The uptime and the persistence of a server say nothing if its data came from elsewhere. This is
   // so for a server of a cluster, for a master that was a replica, and for a server whose guard has
   // been replaced since it was read.
-  const bool replaced = IsSeat(index) || node.read || !node.greeting.info.promoted.empty();
+  const bool replaced = IsSeat(index) || node.read || !node.handshake.info.promoted.empty();
   // A server whose clock was set back was ahead when it loaded its data, and took locks for
   // expired.
-  const bool trust = options_.trust_persistence && node.greeting.durable && !replaced &&
-                     !node.greeting.info.started_later;
-  const bool wiped = node.had_guard || node.greeting.info.flushed || node.greeting.info.evicted;
+  const bool trust = options_.trust_persistence && node.handshake.durable && !replaced &&
+                     !node.handshake.info.started_later;
+  const bool wiped = node.had_guard || node.handshake.info.flushed || node.handshake.info.evicted;
   call.Argument(QuarantineOf(index).count());
   // A server reports whole seconds, which can be up to a second more than its real uptime.
-  const std::int64_t uptime_s = std::max<std::int64_t>(node.greeting.info.uptime_s - 1, 0);
+  const std::int64_t uptime_s = std::max<std::int64_t>(node.handshake.info.uptime_s - 1, 0);
   call.Argument(replaced ? 0 : uptime_s);
   call.Argument(trust ? 1 : 0);
   call.Argument(options_.new_installation ? 1 : 0);
   call.Argument(wiped ? 1 : 0);
   call.Argument(install ? 1 : 0);
   // The persistence may have been changed since the handshake. Then a newer client has noted it.
-  call.Argument(node.read ? "" : node.greeting.durable ? "1" : "0");
+  call.Argument(node.read ? "" : node.handshake.durable ? "1" : "0");
   call.Argument(node.seen);
   call.Argument(unix_ms);
   call.Argument(node.till <= now ? std::string_view(node.till_text) : std::string_view());
   call.Argument(install ? replaced_ttl_.count() : 0);
-  call.Argument(node.greeting.overlap.count());
-  call.Argument(node.greeting.min_replicas && !node.read ? 1 : 0);
-  const ServerInfo& info = node.greeting.info;
+  call.Argument(node.handshake.overlap.count());
+  call.Argument(node.handshake.min_replicas && !node.read ? 1 : 0);
+  const ServerInfo& info = node.handshake.info;
   call.Argument(!info.is_redis_8_or_later() ? "" : info.io_threads ? "1" : "0");
   call.Argument(options_.sets_up ? 0 : 1);
   WriteHistory(index, call);
@@ -297,9 +297,9 @@ void Admission::WriteHistory(int index, ScriptCall& call) const {
     call.Argument("");
     return call.Argument(0);
   }
-  const milliseconds ago = std::chrono::ceil<milliseconds>(node.greeted - node.elsewhere);
-  call.Argument(node.greeting.unix_ms - ago.count());
-  call.Argument(std::chrono::seconds(node.greeting.info.uptime_s - 1) > ago ? 1 : 0);
+  const milliseconds ago = std::chrono::ceil<milliseconds>(node.connected_at - node.elsewhere);
+  call.Argument(node.handshake.unix_ms - ago.count());
+  call.Argument(std::chrono::seconds(node.handshake.info.uptime_s - 1) > ago ? 1 : 0);
 }
 
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {

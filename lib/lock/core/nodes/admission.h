@@ -57,7 +57,7 @@ class Admission {
   Admission(const Admission&) = delete;
   Admission& operator=(const Admission&) = delete;
 
-  void OnConnected(int node, const Greeting& greeting, TimePoint now);
+  void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
   void OnDisconnected(int node);
   // The node has answered SHUT: its data is gone, or another client has changed its guard.
   void OnShut(int node);
@@ -148,8 +148,8 @@ class Admission {
   bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
   milliseconds QuarantineOf(int node) const;
   TimePoint ReadAgainAt(int node) const;
-  static void RecordChange(Node& node, const Greeting& greeting);
-  void RecordMove(int node, const Greeting& greeting, TimePoint now);
+  static void RecordChange(Node& node, const HandshakeResult& handshake);
+  void RecordMove(int node, const HandshakeResult& handshake, TimePoint now);
   std::uint32_t IncarnationOf(int node, const std::string& run_id);
   void UpdateRefusals();
   void UpdateVoters();

@@ -22,15 +22,15 @@ std::string EvictionWarning(const std::string& policy) {
 }
 
 // F1. Only connected replicas can be counted.
-std::string FailOverWarning(const Greeting& greeting) {
-  const int replicas = greeting.info.replicas;
+std::string FailOverWarning(const HandshakeResult& handshake) {
+  const int replicas = handshake.info.replicas;
   const int needed = (replicas + 1) / 2;
-  const int known = greeting.info.needs_replicas ? greeting.min_replicas.value_or(1) : 0;
+  const int known = handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
   if (known >= needed) return "";
   const std::string has =
       "it has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
   const std::string setting = "min-replicas-to-write " + std::to_string(needed);
-  if (greeting.info.needs_replicas && !greeting.min_replicas) {
+  if (handshake.info.needs_replicas && !handshake.min_replicas) {
     return has + ", so a safe fail-over needs " + setting +
            " or more, which cannot be checked without CONFIG GET: allow +config|get";
   }
@@ -99,13 +99,13 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
 std::string Admission::BarOf(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected) return "";
-  if (node.greeting.info.replica) return "it is a replica, and only masters can hold locks";
+  if (node.handshake.info.replica) return "it is a replica, and only masters can hold locks";
   const SettingStyle style = options_.setting_style;
-  if (IsSeat(index) && !node.greeting.info.cluster) {
+  if (IsSeat(index) && !node.handshake.info.cluster) {
     return "it is not part of a Redis Cluster: name it in " + kNodesName.In(style) + ", not in " +
            kClusterName.In(style);
   }
-  if (!IsSeat(index) && node.greeting.info.cluster) {
+  if (!IsSeat(index) && node.handshake.info.cluster) {
     return "it is part of a Redis Cluster: name its cluster in " + kClusterName.In(style) +
            ", not in " + kNodesName.In(style);
   }
@@ -128,7 +128,7 @@ std::string Admission::RefusalOf(int index) const {
 
 NodeCause Admission::RefusalCause(int index) const {
   const Node& node = nodes_[index];
-  if (node.barred) return node.greeting.info.replica ? NodeCause::kReplica : NodeCause::kOther;
+  if (node.barred) return node.handshake.info.replica ? NodeCause::kReplica : NodeCause::kOther;
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) return witnesses_.cause;
   return MismatchCause(node.installed, fingerprint_);
 }
@@ -169,13 +169,13 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
 // Whether this may be the node's first use, which only the user can confirm.
 bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
-  return node.cause == "empty" && HowEmptied(node.cause, node.greeting.info).empty() &&
+  return node.cause == "empty" && HowEmptied(node.cause, node.handshake.info).empty() &&
          !options_.new_installation && !used_;
 }
 
 NodeProblem Admission::NotSetUp(int index, std::string_view cause) const {
   const std::string how =
-      cause == "forced" ? kForcedQuarantine : HowEmptied("empty", nodes_[index].greeting.info);
+      cause == "forced" ? kForcedQuarantine : HowEmptied("empty", nodes_[index].handshake.info);
   if (how.empty()) {
     return {Vote::kQuarantined, "it is new, or lost its data, and is not set up yet",
             NodeCause::kNotSetUp};
@@ -195,7 +195,7 @@ std::string Admission::FirstWait(TimePoint now) const {
   InitAdvice advice = InitAdvice::kComesTooLate;
   if (std::ranges::all_of(nodes_, &Node::has_proof)) advice = InitAdvice::kShortensIt;
   const auto cannot_be_proven = [](const Node& node) {
-    return node.greeting.info.cluster || node.greeting.group;
+    return node.handshake.info.cluster || node.handshake.group;
   };
   if (std::ranges::any_of(nodes_, cannot_be_proven)) advice = InitAdvice::kNone;
   return FirstWaitText(nodes_.size(), waits[options_.quorum - 1], advice, options_.setting_style);
@@ -210,19 +210,19 @@ std::string Admission::WayOut(int index) const {
            ": once, and only if no lock was ever taken here; never after a restart";
   }
   const bool only_looks_new =
-      node.cause == "forced" || !HowEmptied(node.cause, node.greeting.info).empty();
+      node.cause == "forced" || !HowEmptied(node.cause, node.handshake.info).empty();
   if (!options_.new_installation || !only_looks_new) return "";
   return "; " + kNewInstallationName.In(style) + " has no effect on such a server";
 }
 
 std::string Admission::WhyShut(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  const ServerInfo& info = node.greeting.info;
+  const ServerInfo& info = node.handshake.info;
   if (std::string how = HowEmptied(node.cause, info); !how.empty()) return how;
   if (!node.change.empty()) return node.change;
   // Servers report their uptime in whole seconds.
   const auto up = std::chrono::seconds(info.uptime_s) +
-                  std::chrono::floor<std::chrono::seconds>(now - node.greeted);
+                  std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
   if (node.cause == "started") return "it started recently, and may have had locks before";
   if (node.cause == "forced") return kForcedQuarantine;
   if (node.cause == "setup") return "its configuration was changed";
@@ -234,12 +234,12 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
     return "its address has led to another server, or its data has gone back, so it may lack locks";
   }
   if (IsSeat(index)) return "it may have lost its locks";
-  if (node.greeting.durable && node.cause == "restart") {
+  if (node.handshake.durable && node.cause == "restart") {
     return "it was restarted, and may lack its last locks";
   }
-  if (node.greeting.durable || up > options_.max_ttl) {
+  if (node.handshake.durable || up > options_.max_ttl) {
     if (node.cause == "lost") return "it lost its data";
-    const bool is_empty = node.greeting.durable || node.cause == "empty";
+    const bool is_empty = node.handshake.durable || node.cause == "empty";
     if (is_empty) return "it is new, or lost its data";
     return "it was restarted, and may have lost its locks";
   }
@@ -255,22 +255,22 @@ std::optional<milliseconds> Admission::VotesIn(int index, TimePoint now) const {
 
 std::string Admission::server(int index) const {
   const Node& node = nodes_[index];
-  const std::string& server = node.connected ? node.greeting.server : std::string();
+  const std::string& server = node.connected ? node.handshake.server : std::string();
   return server.empty() && !IsSeat(index) ? options_.nodes[index] : server;
 }
 
 std::string Admission::Warning(int index) const {
-  const Greeting& greeting = nodes_[index].greeting;
+  const HandshakeResult& handshake = nodes_[index].handshake;
   std::string all;
   const auto add = [&](WarningKind kind, const std::string& text) {
     const std::string warning = NamedWarning(kind, text, options_.acknowledged_warnings);
     if (!warning.empty()) all += (all.empty() ? "" : "; ") + warning;
   };
-  add(WarningKind::kEviction, EvictionWarning(greeting.info.maxmemory_policy));
-  if (!greeting.info.cluster) add(WarningKind::kFailOver, FailOverWarning(greeting));
+  add(WarningKind::kEviction, EvictionWarning(handshake.info.maxmemory_policy));
+  if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
   if (nodes_[index].hides_info) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
-  if (greeting.group) add(WarningKind::kFewSentinels, SentinelsWarning(*greeting.group));
-  if (greeting.answers_early && options_.trust_persistence) {
+  if (handshake.group) add(WarningKind::kFewSentinels, SentinelsWarning(*handshake.group));
+  if (handshake.answers_early && options_.trust_persistence) {
     add(WarningKind::kIoThreads, kThreadsWarning);
   }
   add(WarningKind::kSharedMaster, SharedServer(index));

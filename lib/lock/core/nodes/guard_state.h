@@ -58,8 +58,8 @@ struct GuardState {
   enum class Request { kNone, kAdmit, kInstall, kOpen };
 
   bool connected = false;
-  Greeting greeting;
-  TimePoint greeted;
+  HandshakeResult handshake;
+  TimePoint connected_at;
   // The following members are kept while the node is down.
   std::string run_id;
   std::uint32_t incarnation = 0;

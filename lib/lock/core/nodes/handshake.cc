@@ -182,7 +182,7 @@ void Handshake::Read(Tag tag, ReplyView reply) {
   } else if (tag == HandshakeStep::kNodeTimeout) {
     ReadNodeTimeout(reply);
   } else if (tag == HandshakeStep::kSlots) {
-    greeting_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
+    result_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag == HandshakeStep::kReceipt) {
     has_scripts_ = reply.integer() == 1;
   } else if (tag >= HandshakeStep::kMarker && reply.text() != ScriptOf(tag).sha1) {
@@ -194,38 +194,38 @@ void Handshake::Read(Tag tag, ReplyView reply) {
 // A server that does not call fsync while a child process rewrites its files may forget writes that
 // it has acknowledged.
 void Handshake::ReadFsync(ReplyView reply) {
-  greeting_.durable = greeting_.info.aof && SettingOf(reply, "appendfsync") == "always" &&
-                      SettingOf(reply, "no-appendfsync-on-rewrite") == "no";
+  result_.durable = result_.info.aof && SettingOf(reply, "appendfsync") == "always" &&
+                    SettingOf(reply, "no-appendfsync-on-rewrite") == "no";
 }
 
 // A lag of 0 turns the limit off, so the default is as good a guess as any.
 void Handshake::ReadMinReplicas(ReplyView reply) {
-  greeting_.min_replicas = ParseNumber<int>(SettingOf(reply, "min-replicas-to-write"));
+  result_.min_replicas = ParseNumber<int>(SettingOf(reply, "min-replicas-to-write"));
   const int lag_s = ParseNumber<int>(SettingOf(reply, "min-replicas-max-lag")).value_or(0);
   const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultLag;
-  greeting_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagSlack;
+  result_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagSlack;
 }
 
 // INFO shows the threads too, in case CONFIG does not.
 void Handshake::ReadThreads(ReplyView reply) {
-  ServerInfo& info = greeting_.info;
+  ServerInfo& info = result_.info;
   if (ParseNumber<int>(SettingOf(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
-  greeting_.answers_early = greeting_.durable && info.is_redis_8_or_later() && info.io_threads;
-  if (greeting_.answers_early) greeting_.durable = false;
+  result_.answers_early = result_.durable && info.is_redis_8_or_later() && info.io_threads;
+  if (result_.answers_early) result_.durable = false;
 }
 
 void Handshake::ReadNodeTimeout(ReplyView reply) {
   const auto timeout_ms = ParseNumber<std::int64_t>(reply.at(1).text()).value_or(0);
-  greeting_.cluster_node_timeout =
+  result_.cluster_node_timeout =
       milliseconds(std::clamp<std::int64_t>(timeout_ms, 0, kLongestNodeTimeoutMs));
 }
 
 void Handshake::ReadInfo(ReplyView reply) {
-  if (!ParseInfo(reply.text(), greeting_.info)) {
+  if (!ParseInfo(reply.text(), result_.info)) {
     return Fail(
         {Vote::kError, "not a Redis server: its answer to INFO is none", NodeCause::kNotRedis});
   }
-  if (!greeting_.info.run_id.empty()) return;
+  if (!result_.info.run_id.empty()) return;
   Fail({Vote::kRefused,
         "its INFO shows no run_id, so nobody could notice that it was restarted and lost locks: "
         "locks need another server"});
@@ -233,7 +233,7 @@ void Handshake::ReadInfo(ReplyView reply) {
 
 void Handshake::CheckKind() {
   if (state_ == State::kFailed) return;
-  if (greeting_.info.sentinel) {
+  if (result_.info.sentinel) {
     return Fail(
         {Vote::kRefused,
          "it is a Sentinel, which keeps no locks: name it with --sentinel and --sentinel-master, "
@@ -252,8 +252,8 @@ void Handshake::ReadTime(ReplyView reply) {
   }
   // The node read its clock after `sent_`, so the offset is too large by at most the time that the
   // request took.
-  greeting_.unix_ms = *seconds * 1000 + *micros / 1000;
-  greeting_.clock_offset_ms = greeting_.unix_ms + 1 - FloorMs(sent_);
+  result_.unix_ms = *seconds * 1000 + *micros / 1000;
+  result_.clock_offset_ms = result_.unix_ms + 1 - FloorMs(sent_);
 }
 
 void Handshake::Fail(NodeProblem problem) {

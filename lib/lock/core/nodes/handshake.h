@@ -41,7 +41,7 @@ inline constexpr const Script* kHandshakeScripts[] = {
     &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript,       &kReceiptScript};
 
 // The facts about a server that the handshake finds out.
-struct Greeting {
+struct HandshakeResult {
   // The node's Unix time minus this machine's clock, in milliseconds. The value is never too small,
   // and at most one round trip too large, so that deadlines are late rather than early.
   std::int64_t clock_offset_ms = 0;
@@ -93,7 +93,7 @@ class Handshake {
   const NodeProblem& problem() const { return problem_; }
 
   // Valid after kDone. After kFailed it has the facts that were read until then.
-  const Greeting& greeting() const { return greeting_; }
+  const HandshakeResult& result() const { return result_; }
 
  private:
   void Read(Tag tag, ReplyView reply);
@@ -113,7 +113,7 @@ class Handshake {
   TimePoint deadline_;
   bool has_scripts_ = false;
   bool only_user_ = false;
-  Greeting greeting_;
+  HandshakeResult result_;
   NodeProblem problem_;
   NodeProblem doubt_;  // An error that a Sentinel would answer, until INFO says what the server is.
 };

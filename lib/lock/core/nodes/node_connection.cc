@@ -83,7 +83,7 @@ milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
   return std::min(command_timeout, std::max(longest, kMinCappedTimeout));
 }
 
-std::string GroupRefusal(const Greeting& master) {
+std::string GroupRefusal(const HandshakeResult& master) {
   const ServerInfo& info = master.info;
   const int servers = std::max(master.group->servers, 1 + info.replicas);
   const int needed = std::max(servers / 2, 1);
@@ -170,14 +170,14 @@ void NodeConnection::OnHandshakeReply(Tag tag, ReplyView reply) {
   if (state == Handshake::State::kFailed) return link_->Fail(handshake_.problem());
   if (link_->pipeline().unwritten() > 0) link_->ScheduleFlush();
   if (state != Handshake::State::kDone) return;
-  Greeting greeting = handshake_.greeting();
-  greeting.server = endpoint_.name();
-  greeting.group = group_;
-  if (!greeting.info.replica) return group_ ? ConfirmMaster(greeting) : BecomeReady(greeting);
+  HandshakeResult handshake = handshake_.result();
+  handshake.server = endpoint_.name();
+  handshake.group = group_;
+  if (!handshake.info.replica) return group_ ? ConfirmMaster(handshake) : BecomeReady(handshake);
   retry_at_once_ = may_move();
   if (may_move()) return link_->Fail({Vote::kDown, "it is a replica"});
   const bool expects_master = had_master_ || link_->has_more_addresses();
-  if (policy_.reads_replicas && !expects_master) return BecomeReady(greeting);
+  if (policy_.reads_replicas && !expects_master) return BecomeReady(handshake);
   // If there was a master before, this is a failover, which will end. Otherwise it looks like a
   // mistake in the configuration. In both cases the next attempt may find a master.
   link_->Fail({had_master_ ? Vote::kDown : Vote::kRefused,
@@ -185,9 +185,9 @@ void NodeConnection::OnHandshakeReply(Tag tag, ReplyView reply) {
 }
 
 // F6: the master may have been frozen, and replaced, before it answered the handshake.
-void NodeConnection::ConfirmMaster(const Greeting& greeting) {
+void NodeConnection::ConfirmMaster(const HandshakeResult& handshake) {
   auto confirmed = [weak = weak_from_this(), link = link_,
-                    greeting](const absl::StatusOr<Endpoint>& found) {
+                    handshake](const absl::StatusOr<Endpoint>& found) {
     const auto self = weak.lock();
     // If the Sentinels name another master, the locator has ended the link.
     if (!self || self->link_ != link) return;
@@ -196,32 +196,32 @@ void NodeConnection::ConfirmMaster(const Greeting& greeting) {
           {Vote::kDown, std::string(found.status().message()), detail::CauseOf(found.status())});
     }
     // Each attempt reads the settings again, so a running client recovers when they are corrected.
-    std::string refusal = GroupRefusal(greeting);
+    std::string refusal = GroupRefusal(handshake);
     if (!refusal.empty()) return link->Fail({Vote::kRefused, std::move(refusal)});
-    self->BecomeReady(greeting);
+    self->BecomeReady(handshake);
   };
   io_.locator->Locate(link_->connect_deadline(), std::move(confirmed));
 }
 
-void NodeConnection::BecomeReady(Greeting greeting) {
+void NodeConnection::BecomeReady(HandshakeResult handshake) {
   state_ = State::kReady;
-  had_master_ = !greeting.info.replica;
+  had_master_ = !handshake.info.replica;
   tried_.clear();
   if (is_seat()) {
-    const milliseconds reported = greeting.cluster_node_timeout;
+    const milliseconds reported = handshake.cluster_node_timeout;
     heartbeat_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout, opened_at_);
   } else if (group_) {
     // F7: the heartbeat tolerates a silence of T/2. A master that was frozen for so long reads old
     // acknowledgments of its replicas when it resumes, and then writes for T.
-    heartbeat_.emplace(greeting.overlap, opened_at_);
-    greeting.overlap += greeting.overlap / 2;
+    heartbeat_.emplace(handshake.overlap, opened_at_);
+    handshake.overlap += handshake.overlap / 2;
   } else {
     failures_ = server_changes_;
   }
   ScheduleCheck(heartbeat_ ? heartbeat_->due() : opened_at_ + policy_.identity_interval);
   const milliseconds timeout = link_->command_timeout();
   link_->SetReady(heartbeat_ ? heartbeat_->CapCommandTimeout(timeout) : timeout);
-  listener_.OnReady(node_, greeting);
+  listener_.OnReady(node_, handshake);
 }
 
 // --- Commands and replies -----------------------------------------------------------------------
@@ -330,7 +330,7 @@ bool NodeConnection::EndIfStale() {
 void NodeConnection::OnIdentityReply(ReplyView reply) {
   ServerInfo info;
   if (reply.is_error() || !ParseInfo(reply.text(), info)) return;
-  const ServerInfo& known = handshake_.greeting().info;
+  const ServerInfo& known = handshake_.result().info;
   std::string change;
   if (info.replica && !known.replica) {
     change = "it has become a replica";
@@ -400,7 +400,7 @@ void NodeConnection::OnEnd(NodeProblem problem) {
 // name. Returns true if that attempt has begun, because a replica beside its master is no failure.
 bool NodeConnection::TryNextAddress(const NodeProblem& problem) {
   // If the server has answered with an error, the reason is the server's own text.
-  const bool replica = handshake_.greeting().info.replica || ShowsReplica(problem.reason);
+  const bool replica = handshake_.result().info.replica || ShowsReplica(problem.reason);
   const bool silent = problem.vote == Vote::kDown || problem.vote == Vote::kNoAnswer;
   if (!link_->has_more_addresses() || !(replica || silent)) {
     tried_.clear();

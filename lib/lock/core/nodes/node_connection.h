@@ -59,7 +59,7 @@ class Heartbeat {
 };
 
 // F8: returns why `master`, which has a `group`, must not vote, or an empty text.
-std::string GroupRefusal(const Greeting& master);
+std::string GroupRefusal(const HandshakeResult& master);
 
 struct ConnectionPolicy {
   std::string client_name = {};  // The name in CLIENT LIST; empty: no name.
@@ -92,7 +92,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
    public:
     // The first try to connect is not complete. `missing` says why.
     virtual void OnConnecting(int /*node*/, NodeProblem /*missing*/) {}
-    virtual void OnReady(int node, const Greeting& greeting) = 0;
+    virtual void OnReady(int node, const HandshakeResult& handshake) = 0;
     // The connection, or the try to connect, has failed. After this come the calls of OnNoReply for
     // its commands.
     virtual void OnDown(int node, NodeProblem problem) = 0;
@@ -168,8 +168,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void Locate();
   void Connect(Endpoint endpoint);
   void OnHandshakeReply(Tag tag, ReplyView reply);
-  void ConfirmMaster(const Greeting& greeting);
-  void BecomeReady(Greeting greeting);
+  void ConfirmMaster(const HandshakeResult& handshake);
+  void BecomeReady(HandshakeResult handshake);
 
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
   void ScheduleCheck(TimePoint due);

@@ -70,7 +70,7 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
   context_.SetTimer(Timer::kGate, 0, gate_.opens_at());
 }
 
-void NodeTable::OnReady(int node, const Greeting& greeting, TimePoint now) {
+void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint now) {
   // Rule 11: this process may be one of several copies of a memory snapshot.
   context_.randomness.Discard();
   if (has_subscribed()) {
@@ -80,18 +80,18 @@ void NodeTable::OnReady(int node, const Greeting& greeting, TimePoint now) {
   connected_.set(node);
   returning_.set(node);
   lacking_.reset(node);
-  greeting.one_slot ? one_slot_.set(node) : one_slot_.reset(node);
+  handshake.one_slot ? one_slot_.set(node) : one_slot_.reset(node);
   // The boot clock may stand still in a memory snapshot, so an old restart would look like a move
   // of the address. Both wall clocks must show the gap, because either may have been set.
   const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
   const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
-                                     greeting.clock_offset_ms - nodes_[node].clock_offset_ms));
+                                     handshake.clock_offset_ms - nodes_[node].clock_offset_ms));
   if (missed > std::chrono::seconds(1)) admission_.OnMissedTime(node, missed);
   nodes_[node].wall_offset_ms = wall_offset_ms;
-  nodes_[node].clock_offset_ms = greeting.clock_offset_ms;
+  nodes_[node].clock_offset_ms = handshake.clock_offset_ms;
   nodes_[node].fine_offset_us.reset();
   backlogs_.OnConnected(node);
-  admission_.OnConnected(node, greeting, now);
+  admission_.OnConnected(node, handshake, now);
 }
 
 void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {

@@ -137,7 +137,7 @@ class NodeTable {
   // Events. Update() must follow OnReady(), after the owed releases were queued. The calls with
   // `now` may open the gate: see TakeGateEvent().
   void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
-  void OnReady(int node, const Greeting& greeting, TimePoint now);
+  void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   void Update(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
   void OnShut(int node, TimePoint now);

@@ -54,8 +54,8 @@ JobTime FirstOpenTime(JobState& state, const NextJobTime& after) {
   }
 }
 
-JobVerdict JobRules::Judge(const JobSpec& spec, JobTime now,
-                           const std::optional<StartedRun>& own) const {
+JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
+                            const std::optional<StartedRun>& own) const {
   const JobTime due_up_to = now - spec.delay;
   const JobTime due = at_.time + spec.delay;
   if (auto joined = JoinClosing()) return *joined;

@@ -63,7 +63,7 @@ class JobRules {
   explicit JobRules(const Situation& situation) : at_(situation) {}
 
   // `time` must be due at `now`. `own` is a run of this scheduler that is in progress.
-  JobVerdict Judge(const JobSpec& spec, JobTime now, const std::optional<StartedRun>& own) const;
+  JobVerdict Decide(const JobSpec& spec, JobTime now, const std::optional<StartedRun>& own) const;
   // Closes the times from `time` up to `end`, or the first part of them.
   JobVerdict Close(JobTime end, GapReason reason) const;
 

@@ -271,7 +271,7 @@ ScheduledJob::Turn ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime
   const JobRules rules(
       {state_, nodes, spec_.after, time, closed, behind_since_, work_.tried_in_vain});
   if (due < restored_) return Follow(rules.Close(restored_ - spec_.delay, ReasonOfChange()));
-  return Follow(rules.Judge(spec_, now, own));
+  return Follow(rules.Decide(spec_, now, own));
 }
 
 ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {

@@ -9,7 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status.h"
 #include "holdfast/detail/admin_calls.h"
-#include "lock/admin/judge.h"
+#include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
 #include "lock/core/scripts/scripts.h"
 #include "net/clock.h"
@@ -193,7 +193,7 @@ class Breaker final : public Operation {
         found_.tokens[each.nonce + core::TokenSuffix(0)].set(node);
       }
     }
-    return JudgeLock(found_.name, keys_, quorum_);
+    return DecideHolder(found_.name, keys_, quorum_);
   }
 
   // Holdfast's locks are released rather than deleted, so that the next waiter gets the lock.

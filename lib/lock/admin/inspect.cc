@@ -3,7 +3,7 @@
 #include <tuple>
 
 #include "holdfast/detail/admin_calls.h"
-#include "lock/admin/judge.h"
+#include "lock/admin/lock_verdict.h"
 #include "lock/client_state.h"
 #include "lock/core/key_set.h"
 #include "lock/core/scripts/scripts.h"
@@ -77,7 +77,7 @@ Inspection InspectionOf(const std::string& name, const core::QueryResult& result
     if (!keys[node].exists()) keys[node].max_holders = CountIn(result.nodes[node].reply[4]);
     inspection.nodes.push_back(ViewOf(result.nodes[node], keys[node]));
   }
-  inspection.verdict = JudgeLock(name, keys, result.quorum);
+  inspection.verdict = DecideHolder(name, keys, result.quorum);
   AddWaiters(result, inspection);
   return inspection;
 }

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "jobs/job_nodes.h"
-#include "lock/admin/judge.h"
+#include "lock/admin/lock_verdict.h"
 
 namespace holdfast::admin {
 namespace {
@@ -97,7 +97,7 @@ void AddLastTroubles(const core::JobState& state, JobRecord& job) {
 
 JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
                       const core::Roster& roster) {
-  const LockVerdict lock = JudgeLock(name, ReadKeys(result), result.quorum);
+  const LockVerdict lock = DecideHolder(name, ReadKeys(result), result.quorum);
   // A node that must not vote still shows what it has.
   for (core::QueryAnswer& answer : result.nodes) answer.status.vote = Vote::kGranted;
   const core::JobNodes nodes(result);

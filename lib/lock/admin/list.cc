@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "base/time.h"
 #include "holdfast/detail/admin_calls.h"
-#include "lock/admin/judge.h"
+#include "lock/admin/lock_verdict.h"
 #include "lock/admin/operation.h"
 #include "lock/core/scripts/scripts.h"
 
@@ -119,7 +119,7 @@ class Lister final : public Operation {
       const auto exists = [](const LockKey& key) { return key.exists(); };
       const int earlier = batch.remembered ? 0 : batch.page.node;
       if (std::any_of(keys.begin(), keys.begin() + earlier, exists)) continue;
-      LockVerdict lock = JudgeLock(std::move(names[i]), keys, result.quorum);
+      LockVerdict lock = DecideHolder(std::move(names[i]), keys, result.quorum);
       for (const core::QueryAnswer& answer : result.nodes) {
         const Reply lengths = answer.reply[answer.reply.size() - 1];
         lock.queue_length = std::max(lock.queue_length, CountIn(lengths[i]));

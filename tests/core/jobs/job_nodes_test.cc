@@ -42,15 +42,15 @@ JobState Merged(const std::vector<Node>& nodes) {
 }
 
 // Judges the time 20 s of a job that is due every 10 s and catches up on all times.
-JobVerdict Judge(const std::vector<Node>& nodes, std::int64_t now = 25'000,
-                 const std::optional<StartedRun>& own = {}) {
+JobVerdict Decide(const std::vector<Node>& nodes, std::int64_t now = 25'000,
+                  const std::optional<StartedRun>& own = {}) {
   const NextJobTime after = [](JobTime time) {
     return At((time.time_since_epoch().count() / 10'000 + 1) * 10'000);
   };
   const JobSpec spec = {"job", "UTC x", after, {}, Overlap::kAllow, Missed::kAll};
   const JobState state = Merged(nodes);
   const JobNodes all(Answers(nodes));
-  return JobRules({state, all, after, At(20'000), {}}).Judge(spec, At(now), own);
+  return JobRules({state, all, after, At(20'000), {}}).Decide(spec, At(now), own);
 }
 
 TEST(JobNodesTest, RefusedNodeDoesNotCount) {
@@ -130,30 +130,30 @@ TEST(JobNodesTest, RunsAreForgottenUnlessAQuorumRemembersThem) {
 
 TEST(JobRulesTest, NodeThatIsAwayHoldsUpATimeOnlyUntilTheNextOneIsDue) {
   const std::vector<Node> nodes = {{"20000:ab:1:20000:::me\n10000:::1::closed:"}, {}, kDown};
-  EXPECT_THAT(Judge(nodes).why, HasSubstr("another one is needed in its place"));
-  EXPECT_EQ(Judge(nodes, 30'000).kind, Kind::kClose);
+  EXPECT_THAT(Decide(nodes).why, HasSubstr("another one is needed in its place"));
+  EXPECT_EQ(Decide(nodes, 30'000).kind, Kind::kClose);
 }
 
 TEST(JobRulesTest, FreshMarkWithoutALockIsWaitedForInSilence) {
-  const JobVerdict verdict = Judge({{"20000:ab:1:24900:::me"}});
+  const JobVerdict verdict = Decide({{"20000:ab:1:24900:::me"}});
   EXPECT_EQ(verdict.kind, Kind::kWait);
   EXPECT_EQ(verdict.why, "");
 }
 
 TEST(JobRulesTest, RunsThatMayOverlapAreCaughtUpOneAfterTheOther) {
-  EXPECT_EQ(Judge({{}}, 25'000, StartedRun()).kind, Kind::kAttempt);
-  EXPECT_EQ(Judge({{}}, 30'000, StartedRun()).kind, Kind::kWait);
+  EXPECT_EQ(Decide({{}}, 25'000, StartedRun()).kind, Kind::kAttempt);
+  EXPECT_EQ(Decide({{}}, 30'000, StartedRun()).kind, Kind::kWait);
 }
 
 TEST(JobRulesTest, BarInTheFutureIsNotJoined) {
-  EXPECT_EQ(Judge({{"90000:::1::closed paused:"}, {}, {}}).kind, Kind::kAttempt);
+  EXPECT_EQ(Decide({{"90000:::1::closed paused:"}, {}, {}}).kind, Kind::kAttempt);
 }
 
 TEST(JobRulesTest, GapEndsBeforeTheNextOutcome) {
   const JobVerdict verdict =
-      Judge({{"50000:::1::closed paused:\n10000:::1::closed:", "gap:30000:40000:40000:late\n", "",
-              "55000"}},
-            55'000);
+      Decide({{"50000:::1::closed paused:\n10000:::1::closed:", "gap:30000:40000:40000:late\n", "",
+               "55000"}},
+             55'000);
   EXPECT_EQ(verdict.kind, Kind::kClosed);
   EXPECT_EQ(verdict.gap.last, At(30'000));
   EXPECT_EQ(Merged({{"", "gap:30000:40000:40000:late\n"}}).OutcomeEnd(At(30'000)), JobTime());
@@ -161,7 +161,7 @@ TEST(JobRulesTest, GapEndsBeforeTheNextOutcome) {
 
 TEST(JobRulesTest, NodeWhoseClockIsBehindIsNotWaitedFor) {
   const Node barred = {"20000:::1::closed late:"};
-  const JobVerdict verdict = Judge({barred, barred, {.now = "15000"}});
+  const JobVerdict verdict = Decide({barred, barred, {.now = "15000"}});
   EXPECT_EQ(verdict.kind, Kind::kClosed);
   EXPECT_EQ(verdict.gap.reason, GapReason::kForgotten);
 }

@@ -137,35 +137,35 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   round.votes.Cast(node, Vote::kHeld);
 }
 
-void Acquirer::Judge(Round& round, TimePoint now) {
+void Acquirer::Decide(Round& round, TimePoint now) {
   Acquisition& call = *round.acquisition;
   const bool is_check = round.kind() == RequestKind::kCheckRun;
   Assert(&round == &*(is_check ? call.job.round : call.round), "a call knows its active rounds");
-  const Next next = is_check ? jobs_.JudgeCheck(call) : JudgeStage(call, now);
+  const Next next = is_check ? jobs_.DecideCheck(call) : DecideStage(call, now);
   if (next.step == Next::Step::kRefuseJob) return Abort(call, jobs_.RefusalOf(round), now);
   Act(call, next, now);
 }
 
-Next Acquirer::JudgeStage(Acquisition& call, TimePoint now) {
+Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
   if (call.stage == Stage::kRequeuing) return {};
   if (call.stage == Stage::kQueued) {
     const int answered = context_.nodes() - round.votes.count(Vote::kPending);
     if (answered >= context_.quorum()) throttle_.Dismiss(call);
-    return queue_.Judge(call, now);
+    return queue_.Decide(call, now);
   }
-  if (call.stage == Stage::kFinalising) return JudgeFinalise(round);
-  if (call.stage == Stage::kMarking) return JobMarks::JudgeMark(round);
+  if (call.stage == Stage::kFinalising) return DecideFinalise(round);
+  if (call.stage == Stage::kMarking) return JobMarks::DecideMark(round);
   const bool overtook = round.lease().footprint.overtook;
   if (overtook && now < call.deadline) return {.step = Next::Step::kRepeat, .at = now};
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
   if (verdict == Verdict::kLost) return Next::Fail(KindOf(round.votes));
-  if (!Permits::HasSlot(round)) return permits_.JudgeDisagreement(call, now);
+  if (!Permits::HasSlot(round)) return permits_.DecideDisagreement(call, now);
   return {Next::Step::kProceed};
 }
 
-Next Acquirer::JudgeFinalise(const Round& round) {
+Next Acquirer::DecideFinalise(const Round& round) {
   const int final = round.votes.count(Vote::kGranted);
   if (context_.nodes() - round.votes.count(Vote::kPending) > final) {
     ++context_.counters.finalise_failed;
@@ -187,7 +187,7 @@ void Acquirer::OnTimer(AcquisitionNo number, TimePoint now) {
 void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
   switch (next.step) {
     case Next::Step::kWait:
-    case Next::Step::kRefuseJob:  // See Judge().
+    case Next::Step::kRefuseJob:  // See Decide().
       return;
     case Next::Step::kProceed:
       return Proceed(call, now);

@@ -36,7 +36,7 @@ class Acquirer {
   void Abandon(const absl::Status& status);
 
   void Count(Round& round, int node, const answer::Busy& busy, TimePoint now);
-  void Judge(Round& round, TimePoint now);
+  void Decide(Round& round, TimePoint now);
   void OnTimer(AcquisitionNo number, TimePoint now);
   // Replaces the attempt of a queued call by a new one with the same ticket.
   void Requeue(Acquisition& call, TimePoint now);
@@ -50,8 +50,8 @@ class Acquirer {
 
   static void SetStage(Acquisition& call, Stage stage, Round* round);
   void StartAttempt(Acquisition& call, TimePoint now);
-  Next JudgeStage(Acquisition& call, TimePoint now);
-  Next JudgeFinalise(const Round& round);
+  Next DecideStage(Acquisition& call, TimePoint now);
+  Next DecideFinalise(const Round& round);
   void Act(Acquisition& call, const Next& next, TimePoint now);
   void Proceed(Acquisition& call, TimePoint now);
   Round& NewFinalise(const Round& grants);

@@ -63,7 +63,7 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
     rounds_.OnExecuted(node);
     Count(round, node, RowOf(round).parse(round, reply), now);
   }
-  Judge(round, now);
+  Decide(round, now);
 }
 
 // Passes an answer to the part that turns it into a vote.
@@ -100,20 +100,20 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
 }
 
 // Passes a round to the part that decides it, and takes one pin off the round.
-void Engine::Judge(Round& round, TimePoint now) {
+void Engine::Decide(Round& round, TimePoint now) {
   if (round.active()) {
-    switch (round.probe ? KindRow::kQueries : RowOf(round).judge) {
+    switch (round.probe ? KindRow::kQueries : RowOf(round).decider) {
       case KindRow::kAcquirer:
-        acquirer_.Judge(round, now);
+        acquirer_.Decide(round, now);
         break;
       case KindRow::kExtensions:
-        extensions_.Judge(round, now);
+        extensions_.Decide(round, now);
         break;
       case KindRow::kReleases:
-        releases_.Judge(round, now);
+        releases_.Decide(round, now);
         break;
       case KindRow::kQueries:
-        queries_.Judge(round, now);
+        queries_.Decide(round, now);
         break;
       case KindRow::kNobody:
         Assert(false, "a round without a judge runs in the background");
@@ -123,8 +123,8 @@ void Engine::Judge(Round& round, TimePoint now) {
   if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.released);
 }
 
-void Engine::JudgeListed(TimePoint now) {
-  while (Round* const round = rounds_.NextToJudge()) Judge(*round, now);
+void Engine::DecideListed(TimePoint now) {
+  while (Round* const round = rounds_.NextToDecide()) Decide(*round, now);
 }
 
 // A round must be in the cache before it can name its lease and its acquisition.
@@ -137,26 +137,26 @@ void Engine::ExpectReplies(Tag soon, Tag later) const {
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
   // Admission requests are sent again on the next connection.
-  if (tag < kGuardTag) Judge(rounds_.OnNoReply(node, tag, now), now);
+  if (tag < kGuardTag) Decide(rounds_.OnNoReply(node, tag, now), now);
 }
 
 void Engine::OnListening(int node, bool listening, TimePoint now) {
   nodes_.SetListening(node, listening);
   if (!listening) return queue_.ForgetEntries(node);
-  JudgeListed(now);  // An attempt that failed later would start its pause after the wake-up.
+  DecideListed(now);  // An attempt that failed later would start its pause after the wake-up.
   acquirer_.WakeWaiters(now);
 }
 
 void Engine::OnNotice(int node, std::string_view text, TimePoint now, bool persisted) {
   const WaitQueue::Notified notified = queue_.OnNotification(node, text, persisted, now);
   if (notified.dropped) return acquirer_.Requeue(*notified.round->acquisition, now);
-  if (notified.round != nullptr) Judge(Rounds::Pin(*notified.round), now);
+  if (notified.round != nullptr) Decide(Rounds::Pin(*notified.round), now);
 }
 
 // A request that cannot be sent must be judged, and a judgement may cause further requests.
 void Engine::SendPending(TimePoint now) {
   do {
-    JudgeListed(now);
+    DecideListed(now);
   } while (rounds_.SendNext(now));
 }
 
@@ -180,7 +180,7 @@ void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
     case Timer::kAdmission:
       return nodes_.SendGuardRequests(now);
     case Timer::kRound:
-      if (Round* const round = rounds_.OnTimer(number, now)) Judge(*round, now);
+      if (Round* const round = rounds_.OnTimer(number, now)) Decide(*round, now);
       return;
     case Timer::kLoss:
       leases_.Expire(leases_.at(LeaseNo{number}));
@@ -234,7 +234,7 @@ bool Engine::in_use() const {
 void Engine::Stop(TimePoint now) {
   nodes_.Stop();  // No release waits for the return of a node.
   rounds_.ForEachActive([&](const Round& round) { Fire(Timer::kRound, round.tag, now); });
-  JudgeListed(now);
+  DecideListed(now);
 }
 
 void Engine::Abandon() {

@@ -2,7 +2,7 @@
 // Owns: the parts (docs/internals/architecture.md, The engine). It only passes events and calls on
 // to them.
 // Calls: all parts.
-// Invariant: only Judge() frees rounds, and no part calls it.
+// Invariant: only Decide() frees rounds, and no part calls it.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ENGINE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ENGINE_H_
 
@@ -173,8 +173,8 @@ class Engine {
  private:
   void OnAdmission(TimePoint now);
   void Count(Round& round, int node, const Answer& answer, TimePoint now);
-  void Judge(Round& round, TimePoint now);
-  void JudgeListed(TimePoint now);
+  void Decide(Round& round, TimePoint now);
+  void DecideListed(TimePoint now);
   void Fire(Timer timer, std::uint32_t number, TimePoint now);
 
   // From the bottom up: a part may only call those that are declared before it.

@@ -75,7 +75,7 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
   rounds_.Start(round, now);
 }
 
-void Extensions::Judge(Round& round, TimePoint now) {
+void Extensions::Decide(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   const Verdict verdict = round.votes.verdict();
   // An extension that was too short to change the validity does not change the margin either.

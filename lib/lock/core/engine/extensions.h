@@ -26,7 +26,7 @@ class Extensions {
   void RenewBy(Lease& lease, TimePoint when);
   void ExtendAfterDelay(Lease& lease, TimePoint now);
   void OnAutoExtendTimer(Lease& lease, TimePoint now);
-  void Judge(Round& round, TimePoint now);
+  void Decide(Round& round, TimePoint now);
   // Fails the extensions of a lease that is lost or has ended.
   void Cancel(Lease& lease, TimePoint now);
 

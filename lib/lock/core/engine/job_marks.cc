@@ -48,7 +48,7 @@ void JobMarks::StartCheck(Acquisition& call, TimePoint now) {
 }
 
 // Answers of fewer than a quorum of nodes prove nothing, because marks may be undone.
-Next JobMarks::JudgeCheck(Acquisition& call) {
+Next JobMarks::DecideCheck(Acquisition& call) {
   const Round& round = *call.job.round;
   const int running = round.job.running.count();
   const int done = round.votes.count(Vote::kHeld) - running;
@@ -72,7 +72,7 @@ Round& JobMarks::NewMark(Acquisition& call, TimePoint deadline) {
   return round;
 }
 
-Next JobMarks::JudgeMark(const Round& round) {
+Next JobMarks::DecideMark(const Round& round) {
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {Next::Step::kProceed};

@@ -20,11 +20,11 @@ class JobMarks {
   // Checks whether the job has run. The request goes out with the attempt, so that a late caller is
   // refused after one round trip.
   void StartCheck(Acquisition& call, TimePoint now);
-  Next JudgeCheck(Acquisition& call);
+  Next DecideCheck(Acquisition& call);
   void EndCheck(Acquisition& call);
   // Returns the round that marks the run, after the lock was granted. The caller starts it.
   Round& NewMark(Acquisition& call, TimePoint deadline);
-  static Next JudgeMark(const Round& round);
+  static Next DecideMark(const Round& round);
   // Returns why the job must not run, after Next::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);

@@ -54,7 +54,7 @@ void Permits::ChooseNextSlot(Acquisition& call) {
   call.slot.likeliest = LikeliestSlot(call.round->slots, choice);
 }
 
-Next Permits::JudgeDisagreement(Acquisition& call, TimePoint now) {
+Next Permits::DecideDisagreement(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   ChooseNextSlot(call);
   const nanoseconds pause = SplitDelay(round.votes, 0);

@@ -32,7 +32,7 @@ class Permits {
   static bool HasSlot(const Round& round);
   // These two are for an attempt that a quorum has granted, but not at the same slot.
   void ChooseNextSlot(Acquisition& call);
-  Next JudgeDisagreement(Acquisition& call, TimePoint now);
+  Next DecideDisagreement(Acquisition& call, TimePoint now);
   void KeepAgreedSlot(Round& round, TimePoint now);
 
   // Moves a grant to the permit's agreed slot. Returns false if that is not needed.

@@ -34,7 +34,7 @@ void Queries::Run(Query query, QueryDone done, TimePoint now) {
   round.query->query = std::move(query);
   round.query->result = {context_.quorum(), std::vector<QueryAnswer>(context_.nodes())};
   round.query->done = std::move(done);
-  round.skipped == context_.all_nodes() ? rounds_.JudgeLater(round) : rounds_.Start(round, now);
+  round.skipped == context_.all_nodes() ? rounds_.DecideLater(round) : rounds_.Start(round, now);
 }
 
 void Queries::Count(Round& round, int node, ReplyView reply) {
@@ -51,7 +51,7 @@ void Queries::Resize(const std::string& name, int max_holders, StatusDone done, 
   rounds_.Start(round, now);
 }
 
-void Queries::Judge(Round& round, TimePoint now) {
+void Queries::Decide(Round& round, TimePoint now) {
   if (round.votes.count(Vote::kPending) > round.skipped.count()) return;
   if (round.probe) return ContinueProbe(round, now);
   if (RepeatAfterReconnect(round, now)) return;

@@ -25,7 +25,7 @@ class Queries {
   void Abandon();
 
   static void Count(Round& round, int node, ReplyView reply);
-  void Judge(Round& round, TimePoint now);
+  void Decide(Round& round, TimePoint now);
 
  private:
   struct RunningProbe {

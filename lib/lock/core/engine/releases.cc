@@ -114,8 +114,8 @@ void Releases::Count(Round& round, int node, answer::Released released, TimePoin
 // A release succeeds as soon as a quorum has deleted the lock. The lock was lost before if so many
 // nodes did not have it that there was no quorum. Otherwise the release also succeeds if a quorum
 // is free, without waiting for nodes whose connections broke.
-void Releases::Judge(Round& round, TimePoint now) {
-  if (round.kind() == RequestKind::kEndRun) return JudgeOutcome(round);
+void Releases::Decide(Round& round, TimePoint now) {
+  if (round.kind() == RequestKind::kEndRun) return DecideOutcome(round);
   const Tally& tally = round.votes;
   const bool was_lost = tally.Blocks(tally.count(Vote::kAbsent));
   const bool is_free = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent) >= tally.quorum();
@@ -129,7 +129,7 @@ void Releases::Judge(Round& round, TimePoint now) {
 
 // The caller waits until a quorum has the outcome of its run. The call succeeds even without one,
 // because no lock stays taken, and the outcome is repeated in the background.
-void Releases::JudgeOutcome(Round& round) {
+void Releases::DecideOutcome(Round& round) {
   const Tally& tally = round.votes;
   const int confirmed = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent);
   const NodeSet pending = tally.nodes_with(Vote::kPending) - round.skipped;

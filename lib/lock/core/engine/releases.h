@@ -29,12 +29,12 @@ class Releases {
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
   void Count(Round& round, int node, answer::Released released, TimePoint now);
-  void Judge(Round& round, TimePoint now);
+  void Decide(Round& round, TimePoint now);
 
  private:
   // Tells the nodes how the run of a job has ended, in the background if `done` is null.
   void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
-  void JudgeOutcome(Round& round);
+  void DecideOutcome(Round& round);
   void PlanHandOver(Round& release, TimePoint now);
 
   Context& context_;

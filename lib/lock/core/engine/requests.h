@@ -57,14 +57,14 @@ struct KindRow {
   // kWhileHeld continues after the decision, so that all nodes get the request, not only a quorum.
   // kWhileOwed is also sent again after errors and broken connections, until it is confirmed.
   enum Resend : std::uint8_t { kWhileActive, kWhileHeld, kWhileOwed, kAlways };
-  // The part whose Judge() decides the round. A round for kNobody runs in the background.
-  enum Judge : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
+  // The part whose Decide() decides the round. A round for kNobody runs in the background.
+  enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
   RequestKind kind;
   const CallForm& form;
   const CallForm& shared_form;  // For readers and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
-  Judge judge;
+  Decider decider;
   Audience audience;
   Resend resend;
   Keys keys = kUntouched;

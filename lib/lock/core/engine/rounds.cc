@@ -171,7 +171,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
   const bool in_vain =
       keys == KindRow::kCreates && !round.probe && round.votes.verdict() == Verdict::kLost;
   if (reached.any() && !in_vain) AddRequest(round, reached, false, now);
-  JudgeLater(round);
+  DecideLater(round);
 }
 
 NodeSet Rounds::AudienceOf(const Round& round, TimePoint now) const {
@@ -246,7 +246,7 @@ void Rounds::End(Round& round) {
   round.acquisition = nullptr;
   LeaveGate(round);
   context_.ClearTimer(Timer::kRound, round.tag);
-  if (round.state_.pins == 0) JudgeLater(round);
+  if (round.state_.pins == 0) DecideLater(round);
 }
 
 void Rounds::Complete(Round& round, absl::Status status) {
@@ -256,10 +256,10 @@ void Rounds::Complete(Round& round, absl::Status status) {
   round.done(std::move(status));
 }
 
-Round* Rounds::NextToJudge() {
-  if (judged_ < unjudged_.size()) return unjudged_[judged_++];
-  unjudged_.clear();
-  judged_ = 0;
+Round* Rounds::NextToDecide() {
+  if (decided_count_ < to_decide_.size()) return to_decide_[decided_count_++];
+  to_decide_.clear();
+  decided_count_ = 0;
   return nullptr;
 }
 
@@ -389,7 +389,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   if (round.kind() == RequestKind::kWait) {
     // Only the commands or keys of queues may be missing.
     if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
-  } else if (lacks_command && row.judge == KindRow::kAcquirer) {
+  } else if (lacks_command && row.decider == KindRow::kAcquirer) {
     nodes_.OnLackOfCommand(node);
     problem = LackOf(error);
   }
@@ -611,7 +611,7 @@ void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   const NodeSet audience = AudienceOf(round, now);
   for (const int node : nodes& audience) round.votes.Cast(node, Vote::kNoAnswer, reason);
   for (const int node : nodes - audience) CastProblem(round, node, now);
-  JudgeLater(round);
+  DecideLater(round);
 }
 
 }  // namespace holdfast::core

@@ -58,7 +58,7 @@ class Rounds {
   Round& OnReply(int node, Tag tag, TimePoint now);
   Round& OnNoReply(int node, Tag tag, TimePoint now);
   Round* OnTimer(Tag tag, TimePoint now);  // Null if the round has only just started.
-  Round* NextToJudge();                    // Null if the list is empty.
+  Round* NextToDecide();                   // Null if the list is empty.
   static Round& Pin(Round& round) {
     ++round.state_.pins;
     return round;
@@ -68,7 +68,7 @@ class Rounds {
     bool released = false;   // All nodes have confirmed the release of the lease.
   };
   Freed Unpin(Round& round, TimePoint now);
-  void JudgeLater(Round& round) { unjudged_.push_back(&Pin(round)); }
+  void DecideLater(Round& round) { to_decide_.push_back(&Pin(round)); }
 
   // Sends the node all releases and outcomes of jobs that it has not confirmed.
   void ResendOwedTo(int node, TimePoint now);
@@ -87,7 +87,7 @@ class Rounds {
   // Returns the nodes that may be sent the round's request now.
   NodeSet AudienceOf(const Round& round, TimePoint now) const;
 
-  bool has_pending() const { return !outbox_.empty() || !unjudged_.empty(); }
+  bool has_pending() const { return !outbox_.empty() || !to_decide_.empty(); }
   // Sends one call to its nodes. Returns false if the outbox is empty.
   bool SendNext(TimePoint now);
 
@@ -131,8 +131,8 @@ class Rounds {
   TimePoint split_at_ = kLongAgo;                      // See MaySplit().
   std::vector<Round*> gated_;                          // Null for those that have left.
   std::set<std::pair<std::string_view, Tag>> resent_;  // Repeated releases under way, by name.
-  std::vector<Round*> unjudged_;
-  std::size_t judged_ = 0;  // The number of entries of `unjudged_` that are done.
+  std::vector<Round*> to_decide_;
+  std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.
 };
 
 }  // namespace holdfast::core

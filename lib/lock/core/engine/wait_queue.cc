@@ -154,13 +154,13 @@ void WaitQueue::CountEntry(Round& round, int node, const answer::Busy& busy, Tim
   votes.queue_length = std::max(votes.queue_length, busy.queue_length);
 }
 
-Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
+Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
   const Votes& votes = round.votes;
   const int granted = votes.count(Vote::kGranted);
   const int pending = votes.count(Vote::kPending);
   const int queued = round.queue.queued.count();
-  if (granted >= votes.quorum()) return JudgeGrants(call, now);
+  if (granted >= votes.quorum()) return DecideGrants(call, now);
   // The next attempt gets these grants in its replies.
   const int reported = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
   if (reported >= votes.quorum()) return {Next::Step::kRequeue};
@@ -195,7 +195,7 @@ Next WaitQueue::Judge(Acquisition& call, TimePoint now) {
 }
 
 // A quorum has granted the attempt.
-Next WaitQueue::JudgeGrants(Acquisition& call, TimePoint now) {
+Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
     // The caller lets this name go, and takes all names in the same write. If another name is held
@@ -337,7 +337,7 @@ void WaitQueue::ForgetEntries(int node) {
   rounds_.ForEachActive([&](Round& round) {
     if (!round.queue.queued.test(node)) return;
     round.queue.queued.reset(node);
-    rounds_.JudgeLater(round);
+    rounds_.DecideLater(round);
   });
 }
 

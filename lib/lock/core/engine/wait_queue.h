@@ -43,7 +43,7 @@ class WaitQueue {
 
   void CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now);
   // These two are for calls in the stage kQueued.
-  Next Judge(Acquisition& call, TimePoint now);
+  Next Decide(Acquisition& call, TimePoint now);
   Next OnTimer(Acquisition& call, TimePoint now);
 
   struct Notified {
@@ -63,7 +63,7 @@ class WaitQueue {
 
   bool IsFirstHere(const Acquisition& call) const;
   void WakeAt(const Acquisition& call, TimePoint time);
-  Next JudgeGrants(Acquisition& call, TimePoint now);
+  Next DecideGrants(Acquisition& call, TimePoint now);
   void AwaitOtherNodes(Acquisition& call, TimePoint now);
   void SchedulePoll(Acquisition& call, TimePoint now);
   void ReleaseStray(int node, const Notification& notification, TimePoint now);

@@ -1,4 +1,4 @@
-#include "lock/admin/judge.h"
+#include "lock/admin/lock_verdict.h"
 
 #include <algorithm>
 #include <map>
@@ -78,7 +78,7 @@ void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
   lock.since = std::min(lock.since.value_or(time), time);
 }
 
-void JudgeExclusive(const SameKeys& claim, const Electorate& all, LockVerdict& lock) {
+void DecideExclusive(const SameKeys& claim, const Electorate& all, LockVerdict& lock) {
   absl::InlinedVector<std::uint64_t, 5> counters;
   for (const LockKey* key : claim) counters.push_back(key->holder.counter);
   std::sort(counters.begin(), counters.end());
@@ -132,7 +132,7 @@ std::pair<int, int> CommonLimit(const SameKeys& keys) {
 }
 
 // Leaves the state unknown if no single reader or permit has a quorum.
-void JudgeShared(SameKeys claim, const Electorate& all, LockVerdict& lock) {
+void DecideShared(SameKeys claim, const Electorate& all, LockVerdict& lock) {
   const auto complete = [](const LockKey* key) { return std::ssize(key->holders) >= key->count; };
   if (std::all_of(claim.begin(), claim.end(), complete)) {
     AddLeases(claim, all, lock);
@@ -150,7 +150,7 @@ void JudgeShared(SameKeys claim, const Electorate& all, LockVerdict& lock) {
 }
 
 // Judges a lock that nobody is known to hold.
-void JudgeUnheld(std::span<const LockKey> keys, int quorum, LockVerdict& lock) {
+void DecideUnheld(std::span<const LockKey> keys, int quorum, LockVerdict& lock) {
   SameKeys all;
   for (const LockKey& key : keys) all.push_back(&key);
   lock.remaining = Largest(all, 1, &LockKey::ttl)->ttl;
@@ -171,7 +171,7 @@ void JudgeUnheld(std::span<const LockKey> keys, int quorum, LockVerdict& lock) {
 
 std::uint64_t GrantId(const std::string& nonce) { return absl::HashOf(nonce); }
 
-LockVerdict JudgeLock(std::string name, std::span<const LockKey> keys, int quorum) {
+LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int quorum) {
   LockVerdict lock{.name = std::move(name), .nodes = static_cast<int>(keys.size())};
   if (keys.empty()) return lock;
   for (const LockKey& key : keys) {
@@ -180,12 +180,12 @@ LockVerdict JudgeLock(std::string name, std::span<const LockKey> keys, int quoru
   for (SameKeys& claim : GroupByClaim(keys)) {
     lock.claims.push_back(PublicClaim(claim));
     if (std::ssize(claim) < quorum) continue;
-    if (claim[0]->kind == LockKey::Kind::kExclusive) JudgeExclusive(claim, {keys, quorum}, lock);
+    if (claim[0]->kind == LockKey::Kind::kExclusive) DecideExclusive(claim, {keys, quorum}, lock);
     if (claim[0]->kind == LockKey::Kind::kForeign) lock.state = LockVerdict::State::kForeign;
-    if (claim[0]->shared()) JudgeShared(claim, {keys, quorum}, lock);
+    if (claim[0]->shared()) DecideShared(claim, {keys, quorum}, lock);
     lock.remaining = Largest(claim, quorum, &LockKey::ttl)->ttl;
   }
-  if (lock.state == LockVerdict::State::kUnknown) JudgeUnheld(keys, quorum, lock);
+  if (lock.state == LockVerdict::State::kUnknown) DecideUnheld(keys, quorum, lock);
   if (lock.remaining == kNoExpiry) lock.remaining.reset();
   return lock;
 }

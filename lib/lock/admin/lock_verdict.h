@@ -1,6 +1,6 @@
 // The only code that decides who holds a lock from the keys on the nodes.
-#ifndef HOLDFAST_LOCK_ADMIN_JUDGE_H_
-#define HOLDFAST_LOCK_ADMIN_JUDGE_H_
+#ifndef HOLDFAST_LOCK_ADMIN_LOCK_VERDICT_H_
+#define HOLDFAST_LOCK_ADMIN_LOCK_VERDICT_H_
 
 #include <cstdint>
 #include <span>
@@ -12,7 +12,7 @@
 namespace holdfast::admin {
 
 // `keys` has one entry for each node.
-LockVerdict JudgeLock(std::string name, std::span<const LockKey> keys, int quorum);
+LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int quorum);
 
 // Returns the public id of a grant. The id is a hash of the nonce, and cannot release
 // the lock.
@@ -20,4 +20,4 @@ std::uint64_t GrantId(const std::string& nonce);
 
 }  // namespace holdfast::admin
 
-#endif  // HOLDFAST_LOCK_ADMIN_JUDGE_H_
+#endif  // HOLDFAST_LOCK_ADMIN_LOCK_VERDICT_H_

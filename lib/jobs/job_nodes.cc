@@ -21,12 +21,12 @@ constexpr std::ptrdiff_t kRunsThatImplyResume = 10;
 
 // J9: returns a pause or resume by an earlier release that the node's record lacks.
 std::optional<JobPause> ReleasedCommand(const JobNode& node) {
-  const std::vector<MarkLine>& lines = node.marks.lines();
+  const std::vector<RunEntry>& lines = node.entries.lines();
   const JobPause& stored = node.state.pause();
   const auto version = [&](JobTime time) {
     return std::max<std::int64_t>(time.time_since_epoch().count(), stored.version + 1);
   };
-  for (const MarkLine& line : lines) {
+  for (const RunEntry& line : lines) {
     if ((line.is_pause() || line.is_resume()) && line.fence.empty()) {
       return JobPause{version(line.began), line.is_pause(), line.began, line.owner};
     }
@@ -61,9 +61,9 @@ void JobNode::Update(const QueryAnswer& answer) {
   trouble = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
   looks_new = status.cause == NodeCause::kFirstWait;
   if (looks_new) trouble = status.reason;
-  marks_text = answered ? reply[2].text() : "";
+  entries_text = answered ? reply[2].text() : "";
   state_text = answered ? reply[3].text() : "";
-  marks = MarkList::Parse(marks_text);
+  entries = RunEntries::Parse(entries_text);
   state = JobState::Parse(state_text);
   locked = answered && reply[1].integer() != -2;
   if (!answered) return;
@@ -82,23 +82,24 @@ void JobNode::Update(const QueryAnswer& answer) {
   lost_up_to = has_guard ? ParseJobTime(reply[7].text()) : now + kJobClockSlack;
 }
 
-bool JobNode::IsFresh(const MarkLine& mark) const {
-  return mark.is_mark() && mark.ended.empty() && std::chrono::abs(now - mark.began) < kTimeToReport;
+bool JobNode::IsFresh(const RunEntry& run_record) const {
+  return run_record.is_run_record() && run_record.ended.empty() &&
+         std::chrono::abs(now - run_record.began) < kTimeToReport;
 }
 
 // J4: a mark whose attempt still has the lock is likely to be withdrawn if the attempt fails.
 JobTime JobNode::RefusesUpTo(Unknown unknown) const {
   const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : lost_up_to;  // J13.
   const JobTime too_old = std::max(forgotten, now - kOldestJobTime);
-  for (const MarkLine& line : marks.lines()) {
-    const bool undecided = line.is_mark() && (line.nonce == lock_nonce || IsFresh(line));
-    if (!line.is_pause() && !undecided) return std::max(too_old, line.instant);
+  for (const RunEntry& line : entries.lines()) {
+    const bool undecided = line.is_run_record() && (line.nonce == lock_nonce || IsFresh(line));
+    if (!line.is_pause() && !undecided) return std::max(too_old, line.scheduled_time);
   }
   return too_old;
 }
 
 JobTime JobNode::RemembersAfter() const {
-  const JobTime oldest = unchecked ? JobTime() : marks.Oldest();
+  const JobTime oldest = unchecked ? JobTime() : entries.Oldest();
   return std::max(lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
@@ -139,13 +140,13 @@ JobTime JobNodes::RememberedAfter() const {
   return Ranked(Count(&JobNode::answered) - quorum_ + 1, &JobNode::RemembersAfter);
 }
 
-JobTime JobNodes::MarkedUpTo() const {
-  return Ranked(blocking(), [](const JobNode& node) { return node.marks.Latest(); });
+JobTime JobNodes::RecordedUpTo() const {
+  return Ranked(blocking(), [](const JobNode& node) { return node.entries.Latest(); });
 }
 
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
   const JobTime resumed = state.pause().paused ? JobTime() : state.pause().at;
-  const JobTime until = std::max({MarkedUpTo(), resumed, state.Decided()});
+  const JobTime until = std::max({RecordedUpTo(), resumed, state.Decided()});
   return answered() && until > Clock() + kBlockedBeyond ? std::optional(until) : std::nullopt;
 }
 
@@ -158,7 +159,7 @@ std::optional<StartedRun> JobNodes::Running(const JobState& state) const {
     if (holds(run.nonce)) return run.run.ended ? std::nullopt : std::optional(run);
   }
   for (const JobNode& node : nodes_) {
-    for (const MarkLine& line : node.marks.lines()) {
+    for (const RunEntry& line : node.entries.lines()) {
       if (holds(line.nonce)) return line.AsRun();
     }
   }
@@ -185,8 +186,8 @@ std::string JobNodes::Troubles() const {
 void JobNodes::MergeInto(JobState& state) const {
   for (const JobNode& node : nodes_) {
     JobState facts = node.state;
-    for (const MarkLine& line : node.marks.lines()) {
-      if (line.is_mark() && !line.ended.empty()) facts.Note(line.AsRun());
+    for (const RunEntry& line : node.entries.lines()) {
+      if (line.is_run_record() && !line.ended.empty()) facts.Note(line.AsRun());
     }
     state.Merge(std::move(facts));
   }

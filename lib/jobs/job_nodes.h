@@ -10,7 +10,7 @@
 
 #include "holdfast/options.h"
 #include "jobs/job_state.h"
-#include "jobs/mark_list.h"
+#include "jobs/run_entries.h"
 #include "lock/core/query.h"
 
 namespace holdfast::core {
@@ -28,7 +28,7 @@ struct JobNode {
   void Update(const QueryAnswer& answer);
 
   // Whether the mark may belong to a run whose start is about to be reported.
-  bool IsFresh(const MarkLine& mark) const;
+  bool IsFresh(const RunEntry& run_record) const;
   // The node will never vote for a time up to this one, unless a stalled host withdraws.
   JobTime RefusesUpTo(Unknown unknown) const;
   // The node would still have any mark that it has given for a time after this one.
@@ -47,9 +47,9 @@ struct JobNode {
   bool locked = false;
   std::string lock_nonce = {};
   std::string lock_owner = {};
-  std::string marks_text = {};
+  std::string entries_text = {};
   std::string state_text = {};
-  MarkList marks = {};
+  RunEntries entries = {};
   JobState state = {};
 };
 
@@ -80,7 +80,7 @@ class JobNodes {
   // Returns the time up to which so many nodes refuse that no quorum is left.
   JobTime RefusedUpTo(Unknown unknown = Unknown::kSkip) const;
   // The same, by the lines of the nodes alone, even those that may be withdrawn.
-  JobTime MarkedUpTo() const;
+  JobTime RecordedUpTo() const;
   // Returns the time after which a quorum of the open nodes accepts all times, or about now.
   JobTime AcceptedAfter(Unknown unknown) const;
   // Returns the time up to which the guards show so many losses that no quorum is left, or zero.

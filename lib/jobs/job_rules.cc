@@ -11,7 +11,7 @@ namespace {
 
 using VerdictKind = JobVerdict::Kind;
 
-constexpr milliseconds kJobInstant{1};
+constexpr milliseconds kSmallestTimeStep{1};
 constexpr milliseconds kLateAfter{60'000};  // For Missed::kNone.
 // A job that is due every second must not lose a run to each short delay.
 constexpr milliseconds kSupersededAfter{3'000};
@@ -91,15 +91,15 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
 
 // A bar keeps the reason, which may no longer be visible when the gap is concluded.
 std::optional<JobVerdict> JobRules::JoinClosing() const {
-  const MarkLine* nearest = nullptr;
+  const RunEntry* nearest = nullptr;
   for (const JobNode& node : at_.nodes.all()) {
-    for (const MarkLine& line : node.marks.lines()) {
-      if (!line.closed_for() || line.instant < at_.time) continue;
-      if (nearest == nullptr || line.instant < nearest->instant) nearest = &line;
+    for (const RunEntry& line : node.entries.lines()) {
+      if (!line.closed_for() || line.scheduled_time < at_.time) continue;
+      if (nearest == nullptr || line.scheduled_time < nearest->scheduled_time) nearest = &line;
     }
   }
-  if (nearest == nullptr || nearest->instant > at_.nodes.Clock() + kJobClockSlack) return {};
-  return Close(nearest->instant, nearest->closed_for().value_or(GapReason::kOvertaken));
+  if (nearest == nullptr || nearest->scheduled_time > at_.nodes.Clock() + kJobClockSlack) return {};
+  return Close(nearest->scheduled_time, nearest->closed_for().value_or(GapReason::kOvertaken));
 }
 
 // A job that takes longer than its period would never catch up on the times that were due during
@@ -154,7 +154,7 @@ JobVerdict JobRules::Compete(bool is_backlog, Unknown unknown) const {
     return WaitFor("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
-    return may_vote(node) && !node.locked && node.marks.Latest() < at_.time;
+    return may_vote(node) && !node.locked && node.entries.Latest() < at_.time;
   };
   if (nodes.Quorum(is_free)) return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
   for (const JobNode& node : nodes.all()) {
@@ -167,56 +167,58 @@ JobVerdict JobRules::Compete(bool is_backlog, Unknown unknown) const {
 
 JobVerdict JobRules::Close(JobTime end, GapReason reason) const {
   // All times of a gap have the same outcome, so the gap ends where the evidence changes.
-  end = std::min(end, at_.state.NextOutcome(at_.time) - kJobInstant);
+  end = std::min(end, at_.state.NextOutcome(at_.time) - kSmallestTimeStep);
   if (at_.closing && at_.closing->first == at_.time) end = std::min(end, at_.closing->last);
   const JobTime remembered = at_.nodes.RememberedAfter();
   if (at_.time <= remembered) end = std::min(end, remembered);
   for (const JobNode& node : at_.nodes.all()) {
-    for (const MarkLine& line : node.marks.lines()) {
-      if (!line.is_mark() || line.instant < at_.time) continue;
-      if (line.instant == at_.time && node.IsFresh(line)) return WaitFor("");
-      end = std::min(end, std::max(at_.time, line.instant - kJobInstant));
+    for (const RunEntry& line : node.entries.lines()) {
+      if (!line.is_run_record() || line.scheduled_time < at_.time) continue;
+      if (line.scheduled_time == at_.time && node.IsFresh(line)) return WaitFor("");
+      end = std::min(end, std::max(at_.time, line.scheduled_time - kSmallestTimeStep));
     }
   }
   JobTime last = std::max(at_.time, Latest(end));
   if (IsServed(at_.state, at_.after, last) || IsClaimedByTimer(last)) {
     if (last == at_.time) reason = GapReason::kUnreported;
-    last = std::max(at_.time, Latest(last - kJobInstant));
+    last = std::max(at_.time, Latest(last - kSmallestTimeStep));
   }
   return Conclude({at_.state.settled(), at_.time, last, reason});
 }
 
 // J18: such a run enters the record only when it ends.
 bool JobRules::IsClaimedByTimer(JobTime time) const {
-  const auto serves = [&](const MarkLine& line) {
-    return line.is_mark() && ServesTime(line.instant, time) && line.instant < at_.after(time);
+  const auto serves = [&](const RunEntry& line) {
+    return line.is_run_record() && ServesTime(line.scheduled_time, time) &&
+           line.scheduled_time < at_.after(time);
   };
   return at_.nodes.Count([&](const JobNode& node) {
-    return std::ranges::any_of(node.marks.lines(), serves);
+    return std::ranges::any_of(node.entries.lines(), serves);
   }) > 0;
 }
 
 // J5: every run has the marks of a quorum. So if a quorum vouches, there is no run, and none comes.
 JobVerdict JobRules::Conclude(JobGap gap) const {
-  const auto has_mark = [&](const JobNode& node) {
-    return node.marks.HasMarkIn(gap.first, gap.last);
+  const auto has_run_record = [&](const JobNode& node) {
+    return node.entries.HasRunRecordIn(gap.first, gap.last);
   };
   const auto vouches = [&](const JobNode& node) {
-    return node.marks.HasBarFrom(gap.last) && node.RemembersAfter() < gap.first && !has_mark(node);
+    return node.entries.HasCutoffFrom(gap.last) && node.RemembersAfter() < gap.first &&
+           !has_run_record(node);
   };
   if (at_.nodes.Quorum(vouches)) return {VerdictKind::kClosed, gap};
-  const auto awaits_bar = [&](const JobNode& node) {
-    return !node.marks.HasBarFrom(gap.last) && node.marks.Oldest() < gap.last &&
+  const auto awaits_cutoff = [&](const JobNode& node) {
+    return !node.entries.HasCutoffFrom(gap.last) && node.entries.Oldest() < gap.last &&
            gap.last <= node.now + kJobClockSlack;
   };
-  if (at_.nodes.Count(awaits_bar) > 0) return {VerdictKind::kClose, gap};
-  gap.reason = at_.nodes.Count(has_mark) > 0 ? GapReason::kUnreported : GapReason::kForgotten;
+  if (at_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kClose, gap};
+  gap.reason = at_.nodes.Count(has_run_record) > 0 ? GapReason::kUnreported : GapReason::kForgotten;
   return {VerdictKind::kClosed, gap};
 }
 
 // The window grows step by step, because a job may be due each second, or not for months.
 JobTime JobRules::Latest(JobTime end, std::size_t count) const {
-  const JobTime before = at_.time - kJobInstant;
+  const JobTime before = at_.time - kSmallestTimeStep;
   for (milliseconds back{4'000};; back *= 4) {
     const JobTime from = std::max(before, end - back);
     std::deque<JobTime> times;

@@ -12,21 +12,21 @@ namespace {
 // A write fails if another client has changed the node since it was read.
 constexpr int kMostSyncWrites = 5;
 
-std::string WantedMarks(const JobNode& node, const JobState& state,
-                        const std::optional<JobGap>& closing) {
-  MarkList marks = node.marks;
+std::string WantedEntries(const JobNode& node, const JobState& state,
+                          const std::optional<JobGap>& closing) {
+  RunEntries entries = node.entries;
   const JobTime horizon = node.now + kJobClockSlack;
-  if (state.reset().rank() > node.state.reset().rank()) marks.DropAfter(horizon);
+  if (state.reset().rank() > node.state.reset().rank()) entries.DropAfter(horizon);
   const JobPause& pause = state.pause();
-  marks.ShowPause(pause);
+  entries.ShowPause(pause);
   // On an empty node this bar comes first, because no bar can be inserted below the oldest line.
-  if (state.settled() <= horizon) marks.Settle(state.settled(), node.now);
-  if (state.Decided() <= horizon) marks.Settle(state.Decided(), node.now);
+  if (state.settled() <= horizon) entries.Settle(state.settled(), node.now);
+  if (state.Decided() <= horizon) entries.Settle(state.Decided(), node.now);
   if (!pause.paused && pause.rank() != node.state.pause().rank()) {
-    marks.Resume(std::min(pause.at, node.now), pause);
+    entries.Resume(std::min(pause.at, node.now), pause);
   }
-  if (closing && closing->last <= horizon) marks.Close(closing->last, closing->reason, node.now);
-  return marks.Text();
+  if (closing && closing->last <= horizon) entries.Close(closing->last, closing->reason, node.now);
+  return entries.Text();
 }
 
 class RunningSync : public std::enable_shared_from_this<RunningSync> {
@@ -54,20 +54,20 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     for (int i = 0; i < std::ssize(nodes_.all()); ++i) {
       const JobNode& node = nodes_.all()[i];
       if (!node.answered) continue;
-      std::string marks = WantedMarks(node, state_, closing_);
-      if (marks == node.marks_text && text == node.state_text) continue;
+      std::string entries = WantedEntries(node, state_, closing_);
+      if (entries == node.entries_text && text == node.state_text) continue;
       if (writes_ == kMostSyncWrites) return done_({std::move(nodes_), false});
-      Write(i, std::move(marks), text);
+      Write(i, std::move(entries), text);
     }
     ++writes_;
     if (pending_ == 0) done_({std::move(nodes_), true});
   }
 
-  void Write(int i, std::string marks, const std::string& text) {
+  void Write(int i, std::string entries, const std::string& text) {
     const JobNode& node = nodes_.all()[i];
     Query write = read_;
     write.nodes = NodeSet().set(i);
-    write.arguments = {node.marks_text, node.state_text, std::move(marks), text,
+    write.arguments = {node.entries_text, node.state_text, std::move(entries), text,
                        absl::StrCat(kRunsRetention.count())};
     ++pending_;
     send_(std::move(write), [self = shared_from_this(), i](const QueryResult& result) {

@@ -303,7 +303,7 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
     // What new nodes refuse is not owed.
     settled = std::max(start_, nodes.AcceptedAfter(spec_.unknown));
     // Earlier releases leave no schedule. A run for a scheduled time shows that there was one.
-    const JobTime last = std::max(state_.Decided(), nodes.MarkedUpTo());
+    const JobTime last = std::max(state_.Decided(), nodes.RecordedUpTo());
     if (last != JobTime() && !IsClockReading(last)) settled = std::min(last, start_);
   }
   if (displaces) {

@@ -97,7 +97,7 @@ void LockState::Run(ToAcquire& call) {
 void LockState::Run(ToRelease& call) {
   const Lock::Parts kept = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
-    if (not_run_) engine.TakeBackInstant(id_);
+    if (not_run_) engine.WithdrawRun(id_);
     if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
     engine.Release(id_, std::move(call.done), now);
     OnLost();
@@ -121,7 +121,7 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
   if (!id.ok()) return std::exchange(done_, nullptr)(id.status());
   std::shared_ptr<ClientHandle> client = client_.handle();
   if (client == nullptr) {
-    engine.TakeBackInstant(*id);
+    engine.WithdrawRun(*id);
     engine.Release(*id, nullptr, net::Now());
     return std::exchange(done_, nullptr)(absl::CancelledError("the client was closed"));
   }

@@ -42,7 +42,7 @@ set(most_floors 10)
 
 # The parts of the engine, from the bottom up. Each may include only those before it, and no
 # other file may include any of them but the engine itself.
-set(parts answers requests outbox rounds leases extensions repairs releases queries job_marks permits
+set(parts answers requests outbox rounds leases extensions repairs releases queries run_records permits
   polling wait_queue throttle acquirer engine)
 
 # The parts without I/O, and what no line of them may match.

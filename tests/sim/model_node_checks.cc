@@ -1,5 +1,5 @@
 // What a node checks of the requests that reach it, and of its own answers.
-#include "jobs/mark_list.h"
+#include "jobs/run_entries.h"
 #include "model_node.h"
 
 namespace holdfast::core {
@@ -83,9 +83,9 @@ bool ModelNode::Holds(std::string_view name, std::string_view nonce, Role role) 
 
 bool ModelNode::LacksEndOf(std::string_view nonce) {
   const std::string key = tag_ + std::string(kRunsPrefix) + std::string(kKeyPrefix) + "job";
-  const MarkList runs = MarkList::Parse(Ask({"GET", key}));
+  const RunEntries runs = RunEntries::Parse(Ask({"GET", key}));
   return std::ranges::any_of(
-      runs.lines(), [&](const MarkLine& run) { return run.nonce == nonce && run.ended.empty(); });
+      runs.lines(), [&](const RunEntry& run) { return run.nonce == nonce && run.ended.empty(); });
 }
 
 std::int64_t ModelNode::Knows(std::string_view name) {

@@ -19,16 +19,17 @@ std::pair<std::string, std::string> SplitStoredTimes(const std::string& times) {
 void AddClaimedRuns(const core::JobNodes& nodes, core::JobState& state) {
   const auto silent = std::ssize(nodes.all()) - nodes.Count(&core::JobNode::answered);
   for (const core::JobNode& node : nodes.all()) {
-    for (const core::MarkLine& mark : node.marks.lines()) {
-      if (!mark.is_mark() || state.runs().contains(mark.instant)) continue;
-      const auto has_mark = [&mark](const core::JobNode& other) {
-        return std::ranges::count(other.marks.lines(), mark.nonce, &core::MarkLine::nonce) > 0;
+    for (const core::RunEntry& run_record : node.entries.lines()) {
+      if (!run_record.is_run_record() || state.runs().contains(run_record.scheduled_time)) continue;
+      const auto has_run_record = [&run_record](const core::JobNode& other) {
+        return std::ranges::count(other.entries.lines(), run_record.nonce, &core::RunEntry::nonce) >
+               0;
       };
       // A node that has barred the time never voted for it.
-      const core::JobTime end = state.OutcomeEnd(mark.instant);
-      const bool may_have_run = end == core::JobTime() || nodes.Quorum(has_mark);
-      if (may_have_run && nodes.Count(has_mark) + silent >= nodes.quorum()) {
-        state.Note(mark.AsRun());
+      const core::JobTime end = state.OutcomeEnd(run_record.scheduled_time);
+      const bool may_have_run = end == core::JobTime() || nodes.Quorum(has_run_record);
+      if (may_have_run && nodes.Count(has_run_record) + silent >= nodes.quorum()) {
+        state.Note(run_record.AsRun());
       }
     }
   }

@@ -13,7 +13,7 @@ using Kind = JobVerdict::Kind;
 JobTime At(std::int64_t ms) { return JobTime(milliseconds(ms)); }
 
 struct Node {
-  std::string marks = {};
+  std::string entries = {};
   std::string record = {};
   std::string lock = {};
   std::string now = "25000";
@@ -25,7 +25,7 @@ QueryResult Answers(const std::vector<Node>& nodes) {
   QueryResult result = {static_cast<int>(nodes.size() / 2 + 1)};
   for (const Node& node : nodes) {
     Reply reply;
-    SetArray(reply, {node.lock, node.lock.empty() ? ":-2" : ":100", node.marks, node.record,
+    SetArray(reply, {node.lock, node.lock.empty() ? ":-2" : ":100", node.entries, node.record,
                      node.now, "pass", "1", "0"});
     QueryAnswer& answer = result.nodes.emplace_back();
     answer.status.node = "a";
@@ -54,7 +54,7 @@ JobVerdict Decide(const std::vector<Node>& nodes, std::int64_t now = 25'000,
 }
 
 TEST(JobNodesTest, RefusedNodeDoesNotCount) {
-  QueryResult result = Answers({{.marks = "90000:::1::closed:"}});
+  QueryResult result = Answers({{.entries = "90000:::1::closed:"}});
   result.nodes[0].status.vote = Vote::kRefused;
   result.nodes[0].status.reason = "it is a replica";
   const JobNodes nodes(result);
@@ -65,7 +65,7 @@ TEST(JobNodesTest, RefusedNodeDoesNotCount) {
 }
 
 TEST(JobNodesTest, NodeWhoseAdmissionHasFailedNeitherVotesNorRemembers) {
-  QueryResult result = Answers({{.marks = "10000:::1::closed:"}});
+  QueryResult result = Answers({{.entries = "10000:::1::closed:"}});
   EXPECT_EQ(JobNodes(result).RememberedAfter(), At(10'000));
   result.nodes[0].status.vote = Vote::kError;
   EXPECT_GT(JobNodes(result).RememberedAfter(), At(25'000));
@@ -78,7 +78,7 @@ TEST(JobNodesTest, NodeRefusesWhatIs31DaysBehindItsOwnClock) {
 }
 
 TEST(JobNodesTest, NodeWithOnlyAPauseLineRefusesAndRemembersNothing) {
-  const JobNodes nodes(Answers({{.marks = "9007199254740991::1:5::paused:me"}}));
+  const JobNodes nodes(Answers({{.entries = "9007199254740991::1:5::paused:me"}}));
   EXPECT_EQ(nodes.RefusedUpTo(), JobTime());
   EXPECT_GT(nodes.RememberedAfter(), At(25'000));
 }

@@ -1,7 +1,7 @@
 #include "jobs/job_state.h"
 
 #include "core/suite.h"
-#include "jobs/mark_list.h"
+#include "jobs/run_entries.h"
 #include "sim/random.h"
 
 namespace holdfast::core::job_state_test {
@@ -108,7 +108,7 @@ TEST(JobStateTest, ResetLeavesNoSuccessInTheFuture) {
   JobState state = JobState::Parse("run:10:ab:0:10:900:0:ok:me\n");
   state.Note(JobReset{1, At(50)});
   EXPECT_EQ(JobState::Parse(state.Text()).last_success(), At(50));
-  MarkList list = MarkList::Parse("10:ab:1:10:900:ok:me");
+  RunEntries list = RunEntries::Parse("10:ab:1:10:900:ok:me");
   list.DropAfter(At(50));
   EXPECT_EQ(list.Text(), "10:ab:1:10:50:ok:me");
 }
@@ -120,8 +120,8 @@ TEST(JobStateTest, GarbageIsIgnored) {
           .Text(),
       "");
   EXPECT_EQ(JobState::Parse("gap:1:2:3:of a later release").Text(), "gap:1:2:3:forgotten\n");
-  EXPECT_EQ(MarkList::Parse("\nrubbish\n1:2:3").Text(), "");
-  EXPECT_EQ(MarkList::Parse("5:::1::closed why:").lines().at(0).closed_for(), std::nullopt);
+  EXPECT_EQ(RunEntries::Parse("\nrubbish\n1:2:3").Text(), "");
+  EXPECT_EQ(RunEntries::Parse("5:::1::closed why:").lines().at(0).closed_for(), std::nullopt);
 }
 
 TEST(JobStateTest, TextOfUsersAddsNoLinesOrFields) {
@@ -146,7 +146,7 @@ TEST(JobStateTest, SizeIsBounded) {
 }
 
 TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
-  MarkList list = MarkList::Parse("50:ab:1:50:::me\n20:cd:1:20:21:ok:me");
+  RunEntries list = RunEntries::Parse("50:ab:1:50:::me\n20:cd:1:20:21:ok:me");
   list.Close(At(10), GapReason::kPaused, At(60));
   list.Close(At(30), GapReason::kPaused, At(60));
   list.Close(At(40), GapReason::kPaused, At(61));
@@ -156,7 +156,7 @@ TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
 }
 
 TEST(MarkListTest, ResetKeepsThePause) {
-  MarkList list = MarkList::Parse("900:ab:1:50:::me");
+  RunEntries list = RunEntries::Parse("900:ab:1:50:::me");
   list.ShowPause({3, true, At(5), "me"});
   list.DropAfter(At(100));
   EXPECT_EQ(list.Text(), "9007199254740991::3:5::paused:me");

@@ -52,7 +52,7 @@ void KeepResult(Acquisition& call, Round& round, const Next& failure) {
 
 Acquirer::Acquirer(Engine& engine, Context& context, Report& report, NodeTable& nodes,
                    Rounds& rounds, Leases& leases, Extensions& extensions, Releases& releases,
-                   JobMarks& jobs, Permits& permits, WaitQueue& queue)
+                   RunRecords& jobs, Permits& permits, WaitQueue& queue)
     : engine_(engine),
       context_(context),
       report_(report),
@@ -79,7 +79,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
   call.waiting = {.name = names.size() == 1 ? 0 : -1};
   call.slot = {};
-  call.job.marked.clear();
+  call.job.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   closed_ ? Abort(call, Cancellation(), now) : StartAttempt(call, now);
 }
@@ -155,7 +155,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
     return queue_.Decide(call, now);
   }
   if (call.stage == Stage::kFinalising) return DecideFinalise(round);
-  if (call.stage == Stage::kMarking) return JobMarks::DecideMark(round);
+  if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
   const bool overtook = round.lease().footprint.overtook;
   if (overtook && now < call.deadline) return {.step = Next::Step::kRepeat, .at = now};
   const Verdict verdict = round.votes.verdict();
@@ -203,7 +203,8 @@ void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
   }
 }
 
-// The stages after the grant are kFinalising and kMarking, in this order. Most calls need neither.
+// The stages after the grant are kFinalising and kRecordingRun, in this order. Most calls need
+// neither.
 void Acquirer::Proceed(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.stage == Stage::kAsking || call.stage == Stage::kQueued) {
@@ -212,8 +213,8 @@ void Acquirer::Proceed(Acquisition& call, TimePoint now) {
     if (!agreed) return Advance(call, Stage::kFinalising, NewFinalise(round), now);
     if (context_.options.fencing) ++context_.counters.final_in_one_round_trip;
   }
-  if (call.stage == Stage::kMarking || !call.options->firing) return Win(call, now);
-  Advance(call, Stage::kMarking, jobs_.NewMark(call, DeadlineAfter(round)), now);
+  if (call.stage == Stage::kRecordingRun || !call.options->firing) return Win(call, now);
+  Advance(call, Stage::kRecordingRun, jobs_.NewRecordRound(call, DeadlineAfter(round)), now);
 }
 
 // Rule 3: the nodes of the quorum whose counters are below the fence raise them to it, if they

@@ -15,7 +15,7 @@
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
-#include "lock/core/engine/job_marks.h"
+#include "lock/core/engine/run_records.h"
 #include "lock/core/engine/throttle.h"
 #include "lock/core/engine/wait_queue.h"
 
@@ -25,7 +25,7 @@ class Acquirer {
  public:
   // `engine` is only passed on to each AcquireDone.
   Acquirer(Engine& engine, Context& context, Report& report, NodeTable& nodes, Rounds& rounds,
-           Leases& leases, Extensions& extensions, Releases& releases, JobMarks& jobs,
+           Leases& leases, Extensions& extensions, Releases& releases, RunRecords& jobs,
            Permits& permits, WaitQueue& queue);
 
   // See the functions of Engine.
@@ -78,7 +78,7 @@ class Acquirer {
   Leases& leases_;
   Extensions& extensions_;
   Releases& releases_;
-  JobMarks& jobs_;
+  RunRecords& jobs_;
   Permits& permits_;
   WaitQueue& queue_;
   Throttle throttle_{context_};

@@ -94,7 +94,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         releases_.Count(round, node, released, now);
         if (!released.notification.empty()) OnNotice(node, released.notification, now);
       },
-      [&](const answer::EarlierRun& run) { JobMarks::Count(round, node, run); },
+      [&](const answer::EarlierRun& run) { RunRecords::Count(round, node, run); },
       [&](ReplyView reply) { Queries::Count(round, node, reply); }};
   std::visit(count, answer);
 }

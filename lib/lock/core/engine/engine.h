@@ -103,7 +103,7 @@ class Engine {
   }
   // These are called before Release(), for the lease of a job. If the job did not start, another
   // client may run it. Otherwise the nodes record how it ended.
-  void TakeBackInstant(LeaseId id) { jobs_.TakeBackInstant(id); }
+  void WithdrawRun(LeaseId id) { jobs_.WithdrawRun(id); }
   void SetHowEnded(LeaseId id, std::string how) { jobs_.SetHowEnded(id, std::move(how)); }
   // Closes the lease and leaves its keys to expire.
   void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
@@ -187,7 +187,7 @@ class Engine {
   Repairs repairs_{context_, report_, nodes_, rounds_, leases_, extensions_};
   Releases releases_{context_, report_, nodes_, rounds_, leases_, extensions_};
   Queries queries_{context_, nodes_, rounds_, leases_};
-  JobMarks jobs_{context_, rounds_, leases_, releases_};
+  RunRecords jobs_{context_, rounds_, leases_, releases_};
   Permits permits_{context_, rounds_, leases_, extensions_};
   WaitQueue queue_{context_, report_, nodes_, rounds_, leases_, releases_, permits_};
   // clang-format off

@@ -138,12 +138,12 @@ struct LeaseInQueue {
   }
 };
 
-// The scheduled run under a lease. Written by JobMarks.
+// The scheduled run under a lease. Written by RunRecords.
 struct LeaseJob {
-  Firing firing;
+  Firing scheduled_run;
   std::vector<std::string> earlier;  // The nonces of earlier attempts that may have left marks.
   std::string how_ended = {};        // May be empty.
-  bool mark_to_undo = false;         // The run may be marked, although the job does not run.
+  bool must_withdraw = false;        // The run may be marked, although the job does not run.
   bool may_repeat = false;           // J13.
 };
 
@@ -168,7 +168,7 @@ class Lease {
   TimePoint valid_until() const { return state_.valid_until; }
   milliseconds ttl() const { return state_.ttl; }
   std::string_view token() const { return {nonce_.data(), nonce_.size()}; }
-  bool has_mark_to_undo() const { return job != nullptr && job->mark_to_undo; }
+  bool must_withdraw_run() const { return job != nullptr && job->must_withdraw; }
   // Returns the nodes that have confirmed the keys for longer than until `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
 
@@ -231,7 +231,7 @@ struct QueueVotes {
   bool notified = false;  // A grant has come later than the refusals, which may be outdated.
 };
 
-// Written by JobMarks.
+// Written by RunRecords.
 struct JobVotes {
   NodeSet running;  // Nodes on which the previous run continues.
   NodeSet forgot;   // Nodes that may have forgotten whether the job has run.
@@ -332,10 +332,10 @@ struct SlotChoice {
   int disagreements = 0;      // How often the nodes granted different slots.
 };
 
-// Written by JobMarks.
+// Written by RunRecords.
 struct JobCheck {
-  SlotPtr<Round> round;             // Checks whether the job has run; null if none is active.
-  std::vector<std::string> marked;  // The nonces of attempts that may have left marks.
+  SlotPtr<Round> round;  // Checks whether the job has run; null if none is active.
+  std::vector<std::string> recorded_nonces;  // The nonces of attempts that may have left marks.
 };
 
 // Written by Throttle.
@@ -349,7 +349,7 @@ struct Progress {
     kQueued,           // The nodes that refuse may grant later.
     kRequeuing,        // The same, but the attempt is to be replaced as soon as Throttle permits.
     kFinalising,       // A quorum has granted, and must agree on the fence.
-    kMarking,          // The lock of a job is granted, and a quorum must mark the run.
+    kRecordingRun,     // The lock of a job is granted, and a quorum must mark the run.
   };
 
   Stage stage = Stage::kBetweenAttempts;

@@ -22,7 +22,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   absl::Status status = lost ? leases_.LostStatus(lease) : absl::OkStatus();
   leases_.End(lease);
   extensions_.Cancel(lease, now);
-  if (lease.job != nullptr && !lease.job->mark_to_undo) {
+  if (lease.job != nullptr && !lease.job->must_withdraw) {
     // A run that holds no lock has no release for its caller to wait for.
     const bool awaits_outcome = !lost && lease.unlocked();
     RecordOutcome(lease, awaits_outcome ? std::exchange(done, nullptr) : nullptr, now);
@@ -34,7 +34,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
       !lease.unlocked() && now < (footprint.extended ? footprint.gone_by : lease.valid_until());
   if (!lost && !lease.unlocked()) {
     Start(lease, std::exchange(done, nullptr), now);
-  } else if (has_keys || lease.has_mark_to_undo() || lease.queued()) {
+  } else if (has_keys || lease.must_withdraw_run() || lease.queued()) {
     Start(lease, nullptr, now);
   }
   leases_.Close(lease);

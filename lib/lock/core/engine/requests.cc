@@ -210,17 +210,17 @@ void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
 
 void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Lease& lease = rounds.front()->lease();
-  const Firing& firing = lease.job->firing;
+  const Firing& run = lease.job->scheduled_run;
   WriteJobHead(lease, to, call);
-  call.Argument(firing.instant.time_since_epoch().count());
-  call.Argument(firing.apart.count());
-  rounds.front()->kind() == RequestKind::kMarkRun ? call.Argument(lease.fences[0])
-                                                  : call.Argument("");
+  call.Argument(run.instant.time_since_epoch().count());
+  call.Argument(run.apart.count());
+  rounds.front()->kind() == RequestKind::kRecordRun ? call.Argument(lease.fences[0])
+                                                    : call.Argument("");
   call.Argument(kRunsRetention.count());
   call.Argument(to.owner);
-  call.Argument(firing.catch_up_to ? firing.catch_up_to->time_since_epoch().count() : 0);
+  call.Argument(run.catch_up_to ? run.catch_up_to->time_since_epoch().count() : 0);
   for (const std::string& nonce : lease.job->earlier) call.Argument(nonce);
-  if (firing.unknown == Unknown::kRun) call.Argument("run");
+  if (run.unknown == Unknown::kRun) call.Argument("run");
 }
 
 void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
@@ -327,7 +327,7 @@ constexpr KindRow kKindRows[] = {
      Row::kAcquirer, Row::kVoters, Row::kWhileActive},
     {RequestKind::kCheckRun, kRunForm, kRunForm, ParseRun,  //
      Row::kAcquirer, Row::kConnected, Row::kWhileActive},
-    {RequestKind::kMarkRun, kRunForm, kRunForm, ParseRun,  //
+    {RequestKind::kRecordRun, kRunForm, kRunForm, ParseRun,  //
      Row::kAcquirer, Row::kVoters, Row::kWhileHeld},
     {RequestKind::kEndRun, kEndedForm, kEndedForm, ParseConfirmation,  //
      Row::kReleases, Row::kConnected, Row::kWhileOwed},
@@ -357,7 +357,7 @@ const CallForm& FormOf(const Round& round) {
   const Lease& lease = round.lease();
   if (lease.share.shares) return row.shared_form;
   if (row.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllForm;
-  if (row.kind == RequestKind::kRelease && lease.has_mark_to_undo()) return kWithdrawForm;
+  if (row.kind == RequestKind::kRelease && lease.must_withdraw_run()) return kWithdrawForm;
   if (row.kind == RequestKind::kRelease && lease.queued()) return kLeaveForm;
   return row.form;
 }
@@ -367,7 +367,7 @@ const CallForm& FormOf(const Round& round) {
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
   const bool special = RowOf(round).keys == KindRow::kProlongs ? lease.attached() : lease.queued();
-  return RowOf(round).joined && !special && !lease.has_mark_to_undo() &&
+  return RowOf(round).joined && !special && !lease.must_withdraw_run() &&
          lease.keys.Written(0).size() <= kLongestJoinedKeys;
 }
 

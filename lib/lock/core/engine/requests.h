@@ -17,14 +17,14 @@ namespace holdfast::core {
 // In the order of the rows of kKindRows.
 enum class RequestKind : std::uint8_t {
   kAcquire,
-  kWait,      // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
-  kFinalise,  // Raises counters to the fence.
-  kCheckRun,  // Checks whether a scheduled run is marked.
-  kMarkRun,   // Marks a scheduled run, so that nobody else starts it.
-  kEndRun,    // Records how the run ended.
-  kAlign,     // Moves a permit to the slot that its quorum agreed on.
-  kWant,      // Keeps new readers and permits out, for a writer without a place in the queue.
-  kPresent,   // Tells the nodes that a waiting client is still alive.
+  kWait,       // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
+  kFinalise,   // Raises counters to the fence.
+  kCheckRun,   // Checks whether a scheduled run is marked.
+  kRecordRun,  // Marks a scheduled run, so that nobody else starts it.
+  kEndRun,     // Records how the run ended.
+  kAlign,      // Moves a permit to the slot that its quorum agreed on.
+  kWant,       // Keeps new readers and permits out, for a writer without a place in the queue.
+  kPresent,    // Tells the nodes that a waiting client is still alive.
   kExtend,
   kRepair,  // Puts the keys of a held lock on nodes that lack them.
   kRelease,

@@ -38,7 +38,7 @@ bool CreatesKeys(const Round& round) {
 TimePoint OwedUntil(const Round& round) {
   if (IsOutcome(round)) return round.sent() + kRunRecordTime;
   const Lease& lease = round.lease();
-  if (lease.has_mark_to_undo()) return lease.footprint.gone_by + kRunRecordTime;
+  if (lease.must_withdraw_run()) return lease.footprint.gone_by + kRunRecordTime;
   return lease.footprint.gone_by;
 }
 
@@ -104,7 +104,7 @@ bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   // which is repeated as a whole.
   constexpr RequestKind kAtOnce[] = {RequestKind::kRelease, RequestKind::kEndRun,
                                      RequestKind::kWait, RequestKind::kFinalise,
-                                     RequestKind::kMarkRun};
+                                     RequestKind::kRecordRun};
   if (std::ranges::count(kAtOnce, round.kind()) > 0) return false;
   const NodeSet audience = AudienceOf(round, now);
   return audience.count() < context_.quorum() &&

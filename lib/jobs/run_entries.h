@@ -1,7 +1,7 @@
 // One node's votes on a job: the lines of its key holdfast:fired:…, which scripts/fire.lua
 // describes.
-#ifndef HOLDFAST_JOBS_MARK_LIST_H_
-#define HOLDFAST_JOBS_MARK_LIST_H_
+#ifndef HOLDFAST_JOBS_RUN_ENTRIES_H_
+#define HOLDFAST_JOBS_RUN_ENTRIES_H_
 
 #include <optional>
 #include <string>
@@ -14,8 +14,8 @@ namespace holdfast::core {
 
 // A line with a nonce is a mark: a vote for an attempt, which may still be withdrawn. A line
 // without a nonce is a bar, which refuses all times up to its own.
-struct MarkLine {
-  JobTime instant{};
+struct RunEntry {
+  JobTime scheduled_time{};
   std::string nonce = {};
   // In a pause or resume line: the version of the pause, or empty if an earlier release wrote it.
   std::string fence = {};
@@ -24,23 +24,23 @@ struct MarkLine {
   std::string how = {};
   std::string owner = {};
 
-  bool is_mark() const { return !nonce.empty(); }
-  bool is_pause() const { return !is_mark() && how == "paused"; }
-  bool is_resume() const { return !is_mark() && how == "resumed"; }
-  bool is_bar() const { return !is_mark() && !is_pause(); }
+  bool is_run_record() const { return !nonce.empty(); }
+  bool is_pause() const { return !is_run_record() && how == "paused"; }
+  bool is_resume() const { return !is_run_record() && how == "resumed"; }
+  bool is_cutoff() const { return !is_run_record() && !is_pause(); }
   // Returns why a scheduler has closed the times up to this bar, if it has.
   std::optional<GapReason> closed_for() const;
   StartedRun AsRun() const;
 };
 
-class MarkList {
+class RunEntries {
  public:
-  static MarkList Parse(std::string_view text);
+  static RunEntries Parse(std::string_view text);
   std::string Text() const;
 
-  const std::vector<MarkLine>& lines() const { return lines_; }  // The latest first.
-  bool HasBarFrom(JobTime time) const;
-  bool HasMarkIn(JobTime first, JobTime last) const;
+  const std::vector<RunEntry>& lines() const { return lines_; }  // The latest first.
+  bool HasCutoffFrom(JobTime time) const;
+  bool HasRunRecordIn(JobTime first, JobTime last) const;
   // Return the time of the latest or the oldest line, without a pause. Zero if there is none.
   JobTime Latest() const;
   JobTime Oldest() const;
@@ -55,11 +55,11 @@ class MarkList {
   void DropAfter(JobTime time);
 
  private:
-  void Insert(MarkLine bar);
+  void Insert(RunEntry cutoff);
 
-  std::vector<MarkLine> lines_;
+  std::vector<RunEntry> lines_;
 };
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_JOBS_MARK_LIST_H_
+#endif  // HOLDFAST_JOBS_RUN_ENTRIES_H_

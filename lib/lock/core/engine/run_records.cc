@@ -1,4 +1,4 @@
-#include "lock/core/engine/job_marks.h"
+#include "lock/core/engine/run_records.h"
 
 #include <algorithm>
 #include <memory>
@@ -38,17 +38,17 @@ const NodeView& BestWitness(const Votes& votes, NodeSet nodes) {
 
 }  // namespace
 
-void JobMarks::StartCheck(Acquisition& call, TimePoint now) {
+void RunRecords::StartCheck(Acquisition& call, TimePoint now) {
   EndCheck(call);
   Lease& lease = call.round->lease();
-  lease.job = std::make_unique<LeaseJob>(LeaseJob{*call.options->firing, call.job.marked});
+  lease.job = std::make_unique<LeaseJob>(LeaseJob{*call.options->firing, call.job.recorded_nonces});
   call.job.round = &rounds_.New(RequestKind::kCheckRun, lease, call.deadline);
   call.job.round->acquisition = &call;
   rounds_.Start(*call.job.round, now);
 }
 
 // Answers of fewer than a quorum of nodes prove nothing, because marks may be undone.
-Next JobMarks::DecideCheck(Acquisition& call) {
+Next RunRecords::DecideCheck(Acquisition& call) {
   const Round& round = *call.job.round;
   const int running = round.job.running.count();
   const int done = round.votes.count(Vote::kHeld) - running;
@@ -57,22 +57,22 @@ Next JobMarks::DecideCheck(Acquisition& call) {
   return {};
 }
 
-void JobMarks::EndCheck(Acquisition& call) {
+void RunRecords::EndCheck(Acquisition& call) {
   if (call.job.round) rounds_.End(*std::exchange(call.job.round, nullptr));
 }
 
-Round& JobMarks::NewMark(Acquisition& call, TimePoint deadline) {
+Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   Lease& lease = call.round->lease();
   EndCheck(call);  // From here on, only the marks of this attempt count.
-  lease.job->mark_to_undo = true;
-  call.job.marked.emplace_back(lease.token());
-  Round& round = rounds_.New(RequestKind::kMarkRun, lease, deadline);
+  lease.job->must_withdraw = true;
+  call.job.recorded_nonces.emplace_back(lease.token());
+  Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
   round.skipped = context_.all_nodes() - lease.footprint.may_have_keys;
   for (const int node : round.skipped) round.votes.Cast(node, Vote::kAbsent);
   return round;
 }
 
-Next JobMarks::DecideMark(const Round& round) {
+Next RunRecords::DecideRecord(const Round& round) {
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {Next::Step::kProceed};
@@ -88,7 +88,7 @@ Next JobMarks::DecideMark(const Round& round) {
   const int refused = votes.count(Vote::kHeld) + votes.count(Vote::kAbsent) +
                       votes.count(Vote::kLate) + votes.count(Vote::kQuarantined) +
                       votes.count(Vote::kDenied);
-  round.lease().job->mark_to_undo = refused < votes.nodes();
+  round.lease().job->must_withdraw = refused < votes.nodes();
   Next next = Next::Fail(KindOf(votes));
   if (next.kind == Failure::Kind::kHeld || next.kind == Failure::Kind::kLost) {
     next = Next::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
@@ -103,7 +103,7 @@ Next JobMarks::DecideMark(const Round& round) {
   return next;
 }
 
-Failure JobMarks::RefusalOf(const Round& round) const {
+Failure RunRecords::RefusalOf(const Round& round) const {
   const bool running = round.job.running.count() >= context_.quorum();
   Failure failure = FailureOf(round.votes, context_.options.admission.nodes);
   failure.kind = running ? Failure::Kind::kHeld : Failure::Kind::kAlreadyRun;
@@ -119,16 +119,16 @@ Failure JobMarks::RefusalOf(const Round& round) const {
   return failure;
 }
 
-void JobMarks::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) {
-  lease.job->mark_to_undo = false;
-  if (lease.job->firing.overlap != Overlap::kAllow) return;
+void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) {
+  lease.job->must_withdraw = false;
+  if (lease.job->scheduled_run.overlap != Overlap::kAllow) return;
   // The lock is free for the next run. The lease stays open, because the caller will report how the
   // job ended.
   leases_.Unlock(lease, now + (max_hold.count() > 0 ? max_hold : kNoLimit));
   releases_.Start(lease, nullptr, now);
 }
 
-void JobMarks::Count(Round& round, int node, const answer::EarlierRun& run) {
+void RunRecords::Count(Round& round, int node, const answer::EarlierRun& run) {
   if (run.state == answer::EarlierRun::State::kUnsure) {
     round.lease().job->may_repeat = true;
     return round.votes.Cast(node, Vote::kGranted);
@@ -142,7 +142,7 @@ void JobMarks::Count(Round& round, int node, const answer::EarlierRun& run) {
         "it may have forgotten a run, so it refuses runs up to " + FormatUtc(run.refused_up_to));
   }
   const bool running = run.state == answer::EarlierRun::State::kRunning;
-  if (running && round.lease().job->firing.overlap != Overlap::kSkip) {
+  if (running && round.lease().job->scheduled_run.overlap != Overlap::kSkip) {
     return round.votes.Cast(node, Vote::kGranted);
   }
   if (running) round.job.running.set(node);
@@ -152,12 +152,12 @@ void JobMarks::Count(Round& round, int node, const answer::EarlierRun& run) {
   round.votes.Cast(node, Vote::kHeld);
 }
 
-void JobMarks::TakeBackInstant(LeaseId id) {
+void RunRecords::WithdrawRun(LeaseId id) {
   const Lease* const lease = leases_.FindOpen(id);
-  if (lease != nullptr && lease->job != nullptr) lease->job->mark_to_undo = true;
+  if (lease != nullptr && lease->job != nullptr) lease->job->must_withdraw = true;
 }
 
-void JobMarks::SetHowEnded(LeaseId id, std::string how) {
+void RunRecords::SetHowEnded(LeaseId id, std::string how) {
   const Lease* const lease = leases_.FindOpen(id);
   if (lease != nullptr && lease->job != nullptr) lease->job->how_ended = std::move(how);
 }

@@ -1,10 +1,9 @@
-// JobMarks: makes sure that only one host starts a scheduled run (docs/internals/jobs.md, Once per
-// firing). An attempt at the lock of a job also marks the run on a quorum.
-// Owns: each acquisition's JobCheck, each lease's LeaseJob, each round's JobVotes.
-// Calls: Releases, Leases, Rounds.
-// Invariant: the mark of an attempt is undone with its release, unless the job was started.
-#ifndef HOLDFAST_LOCK_CORE_ENGINE_JOB_MARKS_H_
-#define HOLDFAST_LOCK_CORE_ENGINE_JOB_MARKS_H_
+// RunRecords: makes sure that only one host starts a scheduled run (docs/internals/jobs.md, Once
+// per firing). An attempt at the lock of a job also marks the run on a quorum. Owns: each
+// acquisition's JobCheck, each lease's LeaseJob, each round's JobVotes. Calls: Releases, Leases,
+// Rounds. Invariant: the mark of an attempt is undone with its release, unless the job was started.
+#ifndef HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
+#define HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
 
 #include <string>
 
@@ -12,9 +11,9 @@
 
 namespace holdfast::core {
 
-class JobMarks {
+class RunRecords {
  public:
-  JobMarks(Context& context, Rounds& rounds, Leases& leases, Releases& releases)
+  RunRecords(Context& context, Rounds& rounds, Leases& leases, Releases& releases)
       : context_(context), rounds_(rounds), leases_(leases), releases_(releases) {}
 
   // Checks whether the job has run. The request goes out with the attempt, so that a late caller is
@@ -23,8 +22,8 @@ class JobMarks {
   Next DecideCheck(Acquisition& call);
   void EndCheck(Acquisition& call);
   // Returns the round that marks the run, after the lock was granted. The caller starts it.
-  Round& NewMark(Acquisition& call, TimePoint deadline);
-  static Next DecideMark(const Round& round);
+  Round& NewRecordRound(Acquisition& call, TimePoint deadline);
+  static Next DecideRecord(const Round& round);
   // Returns why the job must not run, after Next::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
@@ -32,7 +31,7 @@ class JobMarks {
   static void Count(Round& round, int node, const answer::EarlierRun& run);
 
   // See the functions of Engine.
-  void TakeBackInstant(LeaseId id);
+  void WithdrawRun(LeaseId id);
   void SetHowEnded(LeaseId id, std::string how);
 
  private:
@@ -44,4 +43,4 @@ class JobMarks {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_ENGINE_JOB_MARKS_H_
+#endif  // HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_

@@ -141,7 +141,7 @@ TEST(RefusalTest, RunsAreNumberedAsTheyAreSeen) {
 TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
   AdmissionHarness h(3, 2);
   h.Admit(0);
-  h.admission.OnShut(0);
+  h.admission.OnNotOpen(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
@@ -155,7 +155,7 @@ TEST(WipedTest, AnswerThatWasUnderWayIsNotBelieved) {
   AdmissionHarness h(3, 2);
   h.Connect(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  h.admission.OnShut(0);
+  h.admission.OnNotOpen(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.AnswerState(0);
   EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);

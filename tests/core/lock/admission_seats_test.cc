@@ -115,7 +115,7 @@ TEST(SeatAdmissionTest, ForgetsWhyItWasShutOnceItVotes) {
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
   ASSERT_EQ(h.admission.standing(1), Standing::kVoting);
-  h.admission.OnShut(1);
+  h.admission.OnNotOpen(1);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 31s};
   h.AnswerState(1);

@@ -259,7 +259,7 @@ TEST(AdmissionTest, ServerWhoseDataWasReplacedIsNotTrusted) {
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "999");
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
   h.Admit(0);
-  h.admission.OnShut(0);
+  h.admission.OnNotOpen(0);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
 }

@@ -29,7 +29,7 @@ int CountOf(ReplyView number) {
 
 // Parses the refusals that several scripts have in common.
 Answer ParseRefusal(ReplyView reply) {
-  if (reply.at(0).text() == "SHUT") return answer::Shut{};
+  if (reply.at(0).text() == "SHUT") return answer::NotOpen{};
   const std::int64_t node_ms = reply.at(1).integer();
   if (reply.at(0).text() != "LATE" || node_ms < 0 || node_ms > kMaxUnixMs) return kUnknown;
   return answer::Late{node_ms};
@@ -102,7 +102,7 @@ Answer ParseRun(const Round&, ReplyView reply) {
   if (word == "FIRED" || word == "FREE") return answer::Ballot{Vote::kGranted};
   if (word == "UNSURE") return answer::EarlierRun{State::kUnsure};
   if (word == "GONE") return answer::Ballot{Vote::kAbsent};
-  if (word == "SHUT") return answer::Shut{};
+  if (word == "SHUT") return answer::NotOpen{};
   if (word == "EARLY") return answer::Ballot{Vote::kLate, "by its clock, the job is not due yet"};
   const auto time = [&reply](std::size_t i) {
     return Firing::Time(milliseconds(reply.at(i).integer()));

@@ -20,7 +20,7 @@ struct Ballot {
   const char* reason = nullptr;
 };
 // The node rejects this client's pass: it was flushed, or set up again.
-struct Shut {};
+struct NotOpen {};
 // By the node's clock, the request came after its deadline.
 struct Late {
   std::int64_t node_ms;
@@ -67,7 +67,7 @@ struct EarlierRun {
 }  // namespace answer
 
 // Views point into the reply. A ReplyView is the answer to a query.
-using Answer = std::variant<answer::Ballot, answer::Shut, answer::Late, answer::Granted, Grant,
+using Answer = std::variant<answer::Ballot, answer::NotOpen, answer::Late, answer::Granted, Grant,
                             answer::OtherLimit, answer::Busy, answer::Extended, answer::Released,
                             answer::EarlierRun, ReplyView>;
 

@@ -73,8 +73,8 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         if (ballot.reason == nullptr) return round.votes.Cast(node, ballot.vote);
         round.votes.Cast(node, ballot.vote, ballot.reason);
       },
-      [&](answer::Shut) {
-        rounds_.OnShut(round, node, now);
+      [&](answer::NotOpen) {
+        rounds_.OnNotOpen(round, node, now);
         OnAdmission(now);
       },
       [&](answer::Late late) { rounds_.OnLate(round, node, late.node_ms, now); },

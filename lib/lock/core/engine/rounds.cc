@@ -422,9 +422,9 @@ bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   return (round.active() || held) && AudienceOf(round, now).test(node);
 }
 
-void Rounds::OnShut(Round& round, int node, TimePoint now) {
+void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
   round.votes.Cast(node, Vote::kQuarantined, "it lost its data, or was set up again");
-  nodes_.OnShut(node, now);
+  nodes_.OnNotOpen(node, now);
 }
 
 void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now) {

@@ -76,7 +76,7 @@ class Rounds {
   void OnRetryTimer(int node, TimePoint now);
   void OnExecuted(int node) { denying_.reset(node); }
   void OnError(Round& round, int node, std::string_view error, TimePoint now);
-  void OnShut(Round& round, int node, TimePoint now);
+  void OnNotOpen(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
   void CountRelease(Round& round, int node, answer::Released released, TimePoint now);
   // Rule 16: whether `node` has yet to answer the repetition of a release that has a name of

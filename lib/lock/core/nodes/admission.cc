@@ -128,7 +128,7 @@ void Admission::OnDisconnected(int index) {
   UpdateRefusals();
 }
 
-void Admission::OnShut(int index) {
+void Admission::OnNotOpen(int index) {
   const absl::Cleanup after_all = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.known = false;
@@ -316,7 +316,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     std::string adapted = WithStoredAddress(answer.at(1).text(), options_.fingerprint);
     if (adapted != fingerprint_) {
       fingerprint_ = std::move(adapted);
-      return OnShut(index);  // Rule 15: the admission starts again.
+      return OnNotOpen(index);  // Rule 15: the admission starts again.
     }
     node.known = node.read = node.had_guard = true;
     node.other_setup = node.differed = MismatchOf(index, answer.at(1).text());

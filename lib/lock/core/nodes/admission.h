@@ -60,7 +60,7 @@ class Admission {
   void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
   void OnDisconnected(int node);
   // The node has answered SHUT: its data is gone, or another client has changed its guard.
-  void OnShut(int node);
+  void OnNotOpen(int node);
   // The first admission of `node` has ended, with or without success.
   void OnTried(int node);
   // The state of the witnesses: from the nodes, or from SetWitnesses().
@@ -171,10 +171,10 @@ class Admission {
                   ScriptCall& call) const;
   void WriteHistory(int node, ScriptCall& call) const;
   NodeProblem NotSetUp(int node, std::string_view cause) const;
-  std::string WhyShut(int node, TimePoint now) const;
+  std::string WhyQuarantined(int node, TimePoint now) const;
   bool MayBeNew(int node) const;
   std::string FirstWait(TimePoint now) const;
-  std::string WayOut(int node) const;
+  std::string QuarantineAdvice(int node) const;
   std::string SharedServer(int node) const;
 
   const AdmissionOptions options_;

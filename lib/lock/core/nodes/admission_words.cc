@@ -161,9 +161,9 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
   if (std::string wait = FirstWait(now); !wait.empty()) {
     return {Vote::kQuarantined, std::move(wait), NodeCause::kFirstWait};
   }
-  return {Vote::kQuarantined, WhyShut(index, now) +
+  return {Vote::kQuarantined, WhyQuarantined(index, now) +
                                   (count() == 1 ? ", grants locks in " : ", votes in ") +
-                                  FormatDuration(*left) + WayOut(index)};
+                                  FormatDuration(*left) + QuarantineAdvice(index)};
 }
 
 // Whether this may be the node's first use, which only the user can confirm.
@@ -188,7 +188,7 @@ NodeProblem Admission::NotSetUp(int index, std::string_view cause) const {
 std::string Admission::FirstWait(TimePoint now) const {
   std::vector<milliseconds> waits;
   for (int i = 0; i < count(); ++i) {
-    if (!nodes_[i].connected || !nodes_[i].shut() || !MayBeNew(i)) return "";
+    if (!nodes_[i].connected || !nodes_[i].in_quarantine() || !MayBeNew(i)) return "";
     waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
   }
   std::ranges::sort(waits);
@@ -202,7 +202,7 @@ std::string Admission::FirstWait(TimePoint now) const {
 }
 
 // Returns a hint on how to skip the quarantine at the nodes' first use, or why that has failed.
-std::string Admission::WayOut(int index) const {
+std::string Admission::QuarantineAdvice(int index) const {
   const Node& node = nodes_[index];
   const SettingStyle style = options_.setting_style;
   if (MayBeNew(index)) {
@@ -215,7 +215,7 @@ std::string Admission::WayOut(int index) const {
   return "; " + kNewInstallationName.In(style) + " has no effect on such a server";
 }
 
-std::string Admission::WhyShut(int index, TimePoint now) const {
+std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   const ServerInfo& info = node.handshake.info;
   if (std::string how = HowEmptied(node.cause, info); !how.empty()) return how;
@@ -249,7 +249,7 @@ std::string Admission::WhyShut(int index, TimePoint now) const {
 
 std::optional<milliseconds> Admission::VotesIn(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!node.shut() || node.till <= now) return std::nullopt;
+  if (!node.in_quarantine() || node.till <= now) return std::nullopt;
   return std::chrono::ceil<milliseconds>(node.till - now);
 }
 

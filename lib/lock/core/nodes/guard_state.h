@@ -110,7 +110,7 @@ struct GuardState {
   bool pending() const { return request != Request::kNone; }
   bool counts() const { return known && refusal.empty(); }
   bool open() const { return counts() && !pass.empty(); }
-  bool shut() const { return counts() && pass.empty(); }
+  bool in_quarantine() const { return counts() && pass.empty(); }
 };
 
 }  // namespace holdfast::core

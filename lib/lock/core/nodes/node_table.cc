@@ -125,8 +125,8 @@ void NodeTable::OnReconnectTimer(int node, TimePoint now) {
   ReportStanding(node, now);
 }
 
-void NodeTable::OnShut(int node, TimePoint now) {
-  admission_.OnShut(node);
+void NodeTable::OnNotOpen(int node, TimePoint now) {
+  admission_.OnNotOpen(node);
   Update(node, now);
 }
 

@@ -140,7 +140,7 @@ class NodeTable {
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   void Update(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
-  void OnShut(int node, TimePoint now);
+  void OnNotOpen(int node, TimePoint now);
   void OnLackOfCommand(int node) { lacking_.set(node); }
   void OnHeard(int node, TimePoint sent) { admission_.OnHeard(node, sent); }
   void OnEarlierUse() { admission_.OnEarlierUse(); }

@@ -6,12 +6,13 @@ namespace holdfast::core {
 
 bool Survey::IsToBeOpened(int index) const {
   const GuardState& node = nodes_[index];
-  return OpensNodes() && node.shut() && node.till <= started_ && Surveyed() && CanOpen(index);
+  return OpensNodes() && node.in_quarantine() && node.till <= started_ && Surveyed() &&
+         CanOpen(index);
 }
 
 bool Survey::IsOpening(int index) const {
   const GuardState& node = nodes_[index];
-  if (!OpensNodes() || !node.shut() || !node.over) return false;
+  if (!OpensNodes() || !node.in_quarantine() || !node.over) return false;
   return node.pending() || node.till > started_ || !Surveyed() || CanOpen(index);
 }
 
@@ -22,12 +23,12 @@ void Survey::StartIfDue(TimePoint now) {
   for (int i = 0; i < count(); ++i) {
     if (IsToBeOpened(i)) return;  // The last survey is still needed.
   }
-  const auto due = [&](const GuardState& node) { return node.shut() && node.till <= now; };
+  const auto due = [&](const GuardState& node) { return node.in_quarantine() && node.till <= now; };
   if (std::any_of(nodes_.begin(), nodes_.end(), due)) started_ = now;
 }
 
 TimePoint Survey::DueAt(const GuardState& node) const {
-  if (!node.shut() || AnyPending() || !OpensNodes()) return kNever;
+  if (!node.in_quarantine() || AnyPending() || !OpensNodes()) return kNever;
   return started_ == kLongAgo ? node.till : std::max(node.till, started_ + kGuardPoll);
 }
 

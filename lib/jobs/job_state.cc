@@ -102,23 +102,23 @@ JobRecord::Gap JobGap::InWords() const {
   return {first, last, row.kind, row.text, reason == GapReason::kFailedStart};
 }
 
-std::optional<SchedulerBeat> SchedulerBeat::Parse(std::string_view line) {
+std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view line) {
   const std::vector<std::string> fields = absl::StrSplit(ToAbsl(line), '\t');
   // The fields before this one are required. It is absent if there are no conflicts.
   constexpr std::size_t kConflictsField = 11;
   if (fields.size() < kConflictsField) return std::nullopt;
   const std::string conflicts = fields.size() > kConflictsField ? fields[kConflictsField] : "";
   const auto count = [&](int i) { return static_cast<std::size_t>(StoredNumber(fields[i])); };
-  return SchedulerBeat{fields[1],
-                       {fields[2], StoredNumber(fields[3]), fields[4], fields[5], count(6),
-                        count(7), ParseJobTime(fields[0])},
-                       ParseJobTime(fields[8]),
-                       fields[9],
-                       fields[10] == "1",
-                       ParseConflicts(conflicts)};
+  return SchedulerHeartbeat{fields[1],
+                            {fields[2], StoredNumber(fields[3]), fields[4], fields[5], count(6),
+                             count(7), ParseJobTime(fields[0])},
+                            ParseJobTime(fields[8]),
+                            fields[9],
+                            fields[10] == "1",
+                            ParseConflicts(conflicts)};
 }
 
-std::string SchedulerBeat::Text() const {
+std::string SchedulerHeartbeat::Text() const {
   return absl::StrCat(UnixMs(scheduler.seen), "\t", id, "\t", scheduler.host, "\t", scheduler.pid,
                       "\t", scheduler.version, "\t", scheduler.file, "\t", scheduler.jobs, "\t",
                       scheduler.standing_by, "\t", UnixMs(loaded), "\t", sample, "\t",
@@ -127,14 +127,14 @@ std::string SchedulerBeat::Text() const {
 }
 
 // Version 1.0.0 records no user, and removes that line. But a spool file is named after its user.
-std::string JobSponsor::User() const {
+std::string ResponsibleScheduler::User() const {
   if (!recorded_user.empty()) return recorded_user;
   const std::string_view file = FileOfOrigin(origin);
   if (file.find(kSpoolFolder) == file.npos) return "";
   return std::string(file.substr(file.rfind('/') + 1));
 }
 
-bool JobSponsor::HasOwner(const std::string& user, std::string_view place) const {
+bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view place) const {
   if (User() == user) return true;
   // The path does not show the user of a link to a spool file, or of a file with another name.
   const std::string own_origin = Printable(place, kLongestOrigin);
@@ -179,11 +179,11 @@ void JobState::ParseLine(std::string_view line) {
   } else if (is("sponsor:", 3)) {
     const std::pair<std::string, std::string> rest =
         absl::StrSplit(fields[2], absl::MaxSplits('\t', 1));
-    if (const auto beat = SchedulerBeat::Parse(rest.second)) {
-      sponsor_ = {number(0), at(1), rest.first, *beat};
+    if (const auto beat = SchedulerHeartbeat::Parse(rest.second)) {
+      responsible_ = {number(0), at(1), rest.first, *beat};
     }
   } else if (is("owner:", 1)) {
-    sponsor_.recorded_user = fields[0];
+    responsible_.recorded_user = fields[0];
   } else if (is("run:", 8)) {
     const auto ended = number(4) != 0 ? std::optional(at(4)) : std::nullopt;
     const auto fence = static_cast<std::uint64_t>(number(2));
@@ -215,10 +215,10 @@ std::string JobState::Text() const {
                     "\n");
   }
   if (listed_ != JobTime()) absl::StrAppend(&text, "listed:", UnixMs(listed_), "\n");
-  if (sponsor_.number > 0) {
-    absl::StrAppend(&text, "sponsor:", sponsor_.number, ":", UnixMs(sponsor_.since), ":",
-                    sponsor_.origin, "\t", sponsor_.heartbeat.Text(), "\n");
-    const std::string& user = sponsor_.recorded_user;
+  if (responsible_.number > 0) {
+    absl::StrAppend(&text, "sponsor:", responsible_.number, ":", UnixMs(responsible_.since), ":",
+                    responsible_.origin, "\t", responsible_.heartbeat.Text(), "\n");
+    const std::string& user = responsible_.recorded_user;
     if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
   }
   for (const auto& [planned, started] : runs_) {
@@ -245,17 +245,18 @@ void JobState::Merge(JobState other) {
   // What a merge trims may come from a stale copy, whose unknown outcomes are known by now.
   const JobTime unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
   List(other.listed_);
-  if (other.sponsor_.rank() > sponsor_.rank()) sponsor_ = other.sponsor_;
+  if (other.responsible_.rank() > responsible_.rank()) responsible_ = other.responsible_;
   for (const auto& [planned, run] : other.runs_) Note(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   TidyGaps();
   trimmed_unknown_ = unknown;
 }
 
-void JobState::Sponsor(const SchedulerBeat& heartbeat, std::string_view origin, std::string user) {
+void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
+                                       std::string user) {
   FitIntoField(user);
-  sponsor_ = {sponsor_.number + 1, schedule_.since, Printable(origin, kLongestOrigin), heartbeat,
-              std::move(user)};
+  responsible_ = {responsible_.number + 1, schedule_.since, Printable(origin, kLongestOrigin),
+                  heartbeat, std::move(user)};
 }
 
 void JobState::Note(StartedRun started) {

@@ -89,8 +89,8 @@ struct JobReset {
 };
 
 // J14: what a scheduler says about itself.
-struct SchedulerBeat {
-  static std::optional<SchedulerBeat> Parse(std::string_view line);
+struct SchedulerHeartbeat {
+  static std::optional<SchedulerHeartbeat> Parse(std::string_view line);
   std::string Text() const;
 
   std::string id = {};
@@ -106,11 +106,11 @@ struct SchedulerBeat {
 inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 
 // J15: the scheduler whose heartbeat stands for all that have a job's schedule.
-struct JobSponsor {
+struct ResponsibleScheduler {
   std::int64_t number = 0;
   JobTime since{};  // That of the schedule.
   std::string origin = {};
-  SchedulerBeat heartbeat = {};  // When it became the sponsor.
+  SchedulerHeartbeat heartbeat = {};  // When it became the sponsor.
   // J19: the user whose crontab has the job. Empty for a system file, and from earlier releases.
   std::string recorded_user = {};
 
@@ -150,7 +150,8 @@ class JobState {
   void Note(const JobSchedule& schedule, JobTime settled);
   void Note(const JobReset& reset);
   // Makes this scheduler the sponsor of the present schedule.
-  void Sponsor(const SchedulerBeat& heartbeat, std::string_view origin, std::string user = "");
+  void SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
+                               std::string user = "");
   void List(JobTime loaded) { listed_ = std::max(listed_, loaded); }
   void Settle(JobTime time) { settled_ = std::max(settled_, time); }
 
@@ -164,8 +165,9 @@ class JobState {
   JobTime trimmed_failure() const { return trimmed_failure_; }
   JobTime trimmed_unknown() const { return trimmed_unknown_; }
   // Null if the present schedule has none.
-  const JobSponsor* sponsor() const {
-    return sponsor_.number > 0 && sponsor_.since == schedule_.since ? &sponsor_ : nullptr;
+  const ResponsibleScheduler* responsible_scheduler() const {
+    return responsible_.number > 0 && responsible_.since == schedule_.since ? &responsible_
+                                                                            : nullptr;
   }
   // J17: the latest start or reload of any scheduler that included the job.
   JobTime listed() const { return listed_; }
@@ -191,7 +193,7 @@ class JobState {
   JobTime last_success_{};
   JobTime trimmed_failure_{};
   JobTime trimmed_unknown_{};
-  JobSponsor sponsor_;
+  ResponsibleScheduler responsible_;
   JobTime listed_{};
   std::map<JobTime, StartedRun> runs_;
   std::vector<JobGap> gaps_;

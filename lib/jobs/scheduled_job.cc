@@ -41,7 +41,7 @@ bool Outranks(const std::string& user, const std::string& other) {
 }  // namespace
 
 void ScheduledJob::Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals) {
-  if (spec_.name.empty()) added_by_reload_ = fleet_.self.loaded != JobTime();
+  if (spec_.name.empty()) added_by_reload_ = schedulers_.self.loaded != JobTime();
   spec_ = std::move(spec);
   rivals_ = std::move(rivals);
   start_ = start;
@@ -97,19 +97,21 @@ bool ScheduledJob::IsInForce() const {
 // J17: a dropped job returns as a retired one does. Returns false to wait for the roster.
 bool ScheduledJob::Arrive(JobTime now) {
   first_read_ = std::min(first_read_, now);
-  if (state_.sponsor() != nullptr && !fleet_.roster.known() &&
+  if (state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.known() &&
       now < first_read_ + kLongestRosterWait) {
     return false;
   }
-  const std::optional<JobVacancy> vacancy = fleet_.roster.VacancyOf(state_);
-  const bool dropped = vacancy && vacancy->dropped;
-  const JobSponsor* const sponsor = state_.sponsor();
-  const bool is_vacant = sponsor == nullptr ? state_.schedule().number > 0
-                                            : vacancy || sponsor->heartbeat.id == fleet_.self.id;
-  if (dropped && vacancy->certain) {
+  const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
+  const bool dropped = absence && absence->dropped;
+  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
+  const bool is_absent = responsible == nullptr
+                             ? state_.schedule().number > 0
+                             : absence || responsible->heartbeat.id == schedulers_.self.id;
+  if (dropped && absence->certain) {
     state_.Note(JobSchedule{state_.schedule().number + 1, start_ - milliseconds(1)},
                 state_.settled());
-  } else if (dropped || (added_by_reload_ && is_vacant && !fleet_.self.scheduler.file.empty())) {
+  } else if (dropped ||
+             (added_by_reload_ && is_absent && !schedulers_.self.scheduler.file.empty())) {
     restored_ = start_;
   }
   arrived_ = true;
@@ -118,18 +120,19 @@ bool ScheduledJob::Arrive(JobTime now) {
 
 // Whether the stored schedule is known to come from another user, or from another kind of file.
 bool ScheduledJob::HasOtherOwner() const {
-  const JobSponsor* const sponsor = state_.sponsor();
-  return sponsor != nullptr && !sponsor->HasOwner(spec_.user, spec_.origin);
+  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
+  return responsible != nullptr && !responsible->HasOwner(spec_.user, spec_.origin);
 }
 
 bool ScheduledJob::OutranksOwner() const {
-  return HasOtherOwner() && Outranks(spec_.user, state_.sponsor()->User());
+  return HasOtherOwner() && Outranks(spec_.user, state_.responsible_scheduler()->User());
 }
 
 // J19: among the crontabs of unprivileged users, the owner keeps the name, also after a restart.
 void ScheduledJob::ChooseOwnersSpec() {
   if (!HasOtherOwner() || OutranksOwner()) return;
-  const auto owners = std::ranges::find(rivals_, state_.sponsor()->User(), &JobSpec::user);
+  const auto owners =
+      std::ranges::find(rivals_, state_.responsible_scheduler()->User(), &JobSpec::user);
   if (owners != rivals_.end()) std::swap(spec_, *owners);
 }
 
@@ -137,28 +140,29 @@ void ScheduledJob::ChooseOwnersSpec() {
 bool ScheduledJob::MustYield(const JobNodes& nodes) {
   if (spec_.user.empty() || OutranksOwner()) return false;
   const bool is_switched_off = state_.schedule().times.empty();
-  if (state_.sponsor() == nullptr) {
+  if (state_.responsible_scheduler() == nullptr) {
     if (is_switched_off) return OwnerMayMissRetirement(nodes);
     // Version 0.1.0 leaves no sign of the owner. An equal schedule most likely is this very job.
     return !IsInForce() && !IsAbandoned(nodes);
   }
   if (!HasOtherOwner()) return false;
-  const JobVacancy vacancy = fleet_.roster.VacancyOf(state_).value_or(JobVacancy());
-  const bool is_dropped = vacancy.dropped && vacancy.certain;
-  return !is_dropped && !(is_switched_off && vacancy.abandoned);
+  const SchedulerAbsence absence =
+      schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence());
+  const bool is_dropped = absence.dropped && absence.certain;
+  return !is_dropped && !(is_switched_off && absence.unattended);
 }
 
 // A scheduler that finds a user's job in the record, and never saw the retirement before it, would
 // displace that job. So a live owner gets the time to sync.
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
-  if (!yielded_to_ || !fleet_.roster.StillHasJob(*yielded_to_)) return false;
+  if (!yielded_to_ || !schedulers_.heartbeats.StillHasJob(*yielded_to_)) return false;
   const auto jobs = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
   return nodes.Clock() < state_.schedule().since + kSuccessionTime + jobs * kSweepSpacing;
 }
 
 ScheduledJob::Turn ScheduledJob::Yield() {
   yields_ = true;
-  if (state_.sponsor() != nullptr) yielded_to_ = *state_.sponsor();
+  if (state_.responsible_scheduler() != nullptr) yielded_to_ = *state_.responsible_scheduler();
   const bool has_origin = yielded_to_ && !yielded_to_->origin.empty();
   Notify(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
                       "belongs to ", has_origin ? yielded_to_->origin : "another scheduler's job",
@@ -171,7 +175,7 @@ ScheduledJob::Turn ScheduledJob::Yield() {
 // Even a change of `listed` would hide that the owner has dropped the job (J17).
 ScheduledJob::Turn ScheduledJob::LeaveRecordAlone() {
   stands_by_ = true;
-  listed_ = fleet_.self.loaded;
+  listed_ = schedulers_.self.loaded;
   reported_ = state_.settled();
   closing_.reset();
   return {};
@@ -179,7 +183,7 @@ ScheduledJob::Turn ScheduledJob::LeaveRecordAlone() {
 
 // J19: begins to take the name from a user of lower rank. Register() and Attend() complete that.
 void ScheduledJob::DisplaceOwner() {
-  const JobSponsor& owner = *state_.sponsor();
+  const ResponsibleScheduler& owner = *state_.responsible_scheduler();
   if (owner.recorded_user.empty()) displaced_ = owner;
   Notify(absl::StrCat("the job displaces that of the same name at ", owner.origin), false);
 }
@@ -187,7 +191,7 @@ void ScheduledJob::DisplaceOwner() {
 // J19: if another owner has given the name up, begins to take it for a user's job.
 void ScheduledJob::SucceedFormerOwner(JobTime now) {
   if (spec_.user.empty()) return;
-  const bool has_no_owner = state_.sponsor() == nullptr;
+  const bool has_no_owner = state_.responsible_scheduler() == nullptr;
   const bool is_freed = HasOtherOwner() || (yields_ && has_no_owner && !IsInForce());
   if (!is_freed) return;
   // The former owner's job is retired first, so that the user's job owes none of its times.
@@ -199,25 +203,26 @@ void ScheduledJob::SucceedFormerOwner(JobTime now) {
 std::string ScheduledJob::ConflictingUser() const {
   if (yields_) return spec_.user;
   if (!rivals_.empty()) return rivals_.front().user;
-  if (displaced_ && fleet_.roster.StillHasJob(*displaced_)) return displaced_->User();
+  if (displaced_ && schedulers_.heartbeats.StillHasJob(*displaced_)) return displaced_->User();
   return "";
 }
 
 // J15, J17. Returns whether the record has changed.
 bool ScheduledJob::Attend(const JobNodes& nodes) {
-  const JobTime loaded = fleet_.self.loaded;
+  const JobTime loaded = schedulers_.self.loaded;
   if (state_.schedule().number == 0) {
     if (!spec_.after) listed_ = loaded;  // A job that has never been enabled has no record.
     return false;
   }
-  const JobSponsor* const sponsor = state_.sponsor();
-  const bool succeeds =
-      IsInForce() && (sponsor == nullptr || HasOtherOwner() || sponsor->heartbeat.loaded < loaded ||
-                      (sponsor->heartbeat.id != fleet_.self.id && fleet_.roster.VacancyOf(state_)));
+  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
+  const bool succeeds = IsInForce() && (responsible == nullptr || HasOtherOwner() ||
+                                        responsible->heartbeat.loaded < loaded ||
+                                        (responsible->heartbeat.id != schedulers_.self.id &&
+                                         schedulers_.heartbeats.AbsenceOf(state_)));
   if (succeeds) {
-    SchedulerBeat self = fleet_.self;
+    SchedulerHeartbeat self = schedulers_.self;
     self.scheduler.seen = nodes.Clock();
-    state_.Sponsor(self, spec_.origin, spec_.user);
+    state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
   }
   const bool changed = succeeds || state_.listed() < loaded;
   state_.List(loaded);
@@ -230,9 +235,9 @@ bool ScheduledJob::Attend(const JobNodes& nodes) {
 bool ScheduledJob::IsAbandoned(const JobNodes& nodes) {
   if (state_.schedule().times.empty()) return false;  // A job that was switched off stays off.
   // After an outage, the other schedulers need time to show that they are alive.
-  if (host_.Now() < fleet_.known_since + kSuccessionTime) return false;
-  if (state_.sponsor() != nullptr) {
-    return fleet_.roster.VacancyOf(state_).value_or(JobVacancy()).abandoned;
+  if (host_.Now() < schedulers_.known_since + kSuccessionTime) return false;
+  if (state_.responsible_scheduler() != nullptr) {
+    return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).unattended;
   }
   // An earlier release has no heartbeat, so only a neglected run shows that it is gone.
   const NextJobTime stored = host_.ParseTimes(state_.schedule().times);

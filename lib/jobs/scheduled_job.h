@@ -9,17 +9,18 @@
 #include <string>
 #include <vector>
 
+#include "jobs/heartbeats.h"
 #include "jobs/job_host.h"
 #include "jobs/job_nodes.h"
 #include "jobs/job_rules.h"
-#include "jobs/roster.h"
 
 namespace holdfast::core {
 
 // What a scheduler knows about itself and the other schedulers.
-struct JobFleet {
-  SchedulerBeat self = {};  // `loaded` is its last load, even if some records do not show that yet.
-  Roster roster = {};
+struct KnownSchedulers {
+  SchedulerHeartbeat self =
+      {};  // `loaded` is its last load, even if some records do not show that yet.
+  Heartbeats heartbeats = {};
   JobTime known_since = kJobNever;  // Since when each heartbeat has reached a quorum.
 };
 
@@ -31,8 +32,8 @@ class ScheduledJob {
     bool wants_attempt = false;   // The scheduler calls BeginAttempt() or AwaitSlot().
   };
 
-  ScheduledJob(JobHost& host, JobListener& listener, const JobFleet& fleet)
-      : host_(host), listener_(listener), fleet_(fleet) {}
+  ScheduledJob(JobHost& host, JobListener& listener, const KnownSchedulers& schedulers)
+      : host_(host), listener_(listener), schedulers_(schedulers) {}
 
   // `start` is when the scheduler got this definition (J6). See SchedulerCore::Put for `rivals`.
   void Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals);
@@ -46,7 +47,7 @@ class ScheduledJob {
   // J19: returns a user who has a job of this name without owning the name, or "".
   std::string ConflictingUser() const;
   // Whether the record on a quorum shows the scheduler's last load.
-  bool is_listed() const { return listed_ == fleet_.self.loaded; }
+  bool is_listed() const { return listed_ == schedulers_.self.loaded; }
 
   // The arguments of the next sync.
   JobState& state() { return state_; }
@@ -106,13 +107,14 @@ class ScheduledJob {
 
   JobHost& host_;
   JobListener& listener_;
-  const JobFleet& fleet_;
+  const KnownSchedulers& schedulers_;
   JobSpec spec_;
   // J19: one name, and several owners.
-  std::vector<JobSpec> rivals_;           // The jobs of other users that this scheduler has too.
-  std::optional<JobSponsor> displaced_;   // An earlier release, which reports no conflict itself.
-  bool yields_ = false;                   // `spec_` does not own the name.
-  std::optional<JobSponsor> yielded_to_;  // The last known owner, while `yields_`.
+  std::vector<JobSpec> rivals_;  // The jobs of other users that this scheduler has too.
+  std::optional<ResponsibleScheduler>
+      displaced_;        // An earlier release, which reports no conflict itself.
+  bool yields_ = false;  // `spec_` does not own the name.
+  std::optional<ResponsibleScheduler> yielded_to_;  // The last known owner, while `yields_`.
   bool retired_ = false;  // Since its last load, the job was retired, or disabled by another host.
   JobTime start_{};
   JobTime first_read_ = kJobNever;

@@ -27,12 +27,13 @@ constexpr milliseconds kOutageNoticePause{10'000};
 void SchedulerCore::Introduce(std::string id, SchedulerRecord self) {
   self.host = Printable(self.host);
   self.file = Printable(self.file, kLongestFileName);
-  fleet_.self = {std::move(id), std::move(self)};
+  schedulers_.self = {std::move(id), std::move(self)};
   jobs_changed_ = true;
 }
 
 void SchedulerCore::Put(JobSpec spec, JobTime start, std::vector<JobSpec> rivals) {
-  Entry& entry = entries_.try_emplace(spec.name, Entry{{host_, listener_, fleet_}}).first->second;
+  Entry& entry =
+      entries_.try_emplace(spec.name, Entry{{host_, listener_, schedulers_}}).first->second;
   // The timers refer to the name.
   Schedule(entry, kJobNever);
   entry.removed = false;
@@ -115,7 +116,7 @@ void SchedulerCore::NoteLoad() {
   for (const auto& [name, entry] : entries_) {
     if (!entry.removed) names.push_back(name);
   }
-  SchedulerBeat& self = fleet_.self;
+  SchedulerHeartbeat& self = schedulers_.self;
   self.scheduler.jobs = names.size();
   self.sample = SampleOfJobs(names);
   self.loaded = std::max(host_.Now(), self.loaded + milliseconds(1));
@@ -123,25 +124,25 @@ void SchedulerCore::NoteLoad() {
 
 // J14. Returns when the next heartbeat is due.
 JobTime SchedulerCore::Beat(JobTime now) {
-  if (fleet_.self.id.empty() || fleet_.self.stopped || beating_) return kJobNever;
+  if (schedulers_.self.id.empty() || schedulers_.self.stopped || beating_) return kJobNever;
   const auto is_listed = [](const auto& each) {
     return each.second.removed || each.second.tracker.is_listed();
   };
-  const milliseconds pause = fleet_.roster.known() ? kHeartbeatPause : kDegradedTick;
+  const milliseconds pause = schedulers_.heartbeats.known() ? kHeartbeatPause : kDegradedTick;
   const bool is_due = stopped_ || now < beat_at_ || now >= beat_at_ + pause;
   // J17: from now on, a record that does not show this load belongs to no job of this scheduler.
-  const bool has_loaded = !incomplete_ && published_ != fleet_.self.loaded &&
+  const bool has_loaded = !incomplete_ && published_ != schedulers_.self.loaded &&
                           (is_due || syncing_ == 0) && std::ranges::all_of(entries_, is_listed);
-  if (has_loaded) published_ = fleet_.self.loaded;
+  if (has_loaded) published_ = schedulers_.self.loaded;
   if (!is_due && !has_loaded) return beat_at_ + pause;
   beat_at_ = now;
-  fleet_.self.stopped = stopped_;
+  schedulers_.self.stopped = stopped_;
   SendHeartbeat();
   return kJobNever;
 }
 
 void SchedulerCore::SendHeartbeat() {
-  SchedulerBeat own = fleet_.self;
+  SchedulerHeartbeat own = schedulers_.self;
   own.loaded = published_;
   for (const auto& [name, entry] : entries_) {
     own.scheduler.standing_by += entry.tracker.stands_by() ? 1 : 0;
@@ -153,15 +154,15 @@ void SchedulerCore::SendHeartbeat() {
   host_.Send(0, HeartbeatQuery(options_.key_prefix, &own), [this](const QueryResult& result) {
     beating_ = false;
     --syncing_;
-    fleet_.roster = Roster(result);
-    fleet_.known_since =
-        fleet_.roster.known() ? std::min(fleet_.known_since, host_.Now()) : kJobNever;
+    schedulers_.heartbeats = Heartbeats(result);
+    schedulers_.known_since =
+        schedulers_.heartbeats.known() ? std::min(schedulers_.known_since, host_.Now()) : kJobNever;
     // The other heartbeats may show that a displaced scheduler is gone (J19).
     if (Conflicts() != reported_conflicts_) beat_at_ = {};
   });
 }
 
-// Returns SchedulerBeat::conflicts.
+// Returns SchedulerHeartbeat::conflicts.
 std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
   std::map<std::uint64_t, std::string> conflicts;
   for (const auto& [name, entry] : entries_) {

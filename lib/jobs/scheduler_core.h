@@ -18,7 +18,7 @@
 
 namespace holdfast::core {
 
-struct JobBoardOptions {
+struct SchedulerCoreOptions {
   std::string key_prefix = {};
   milliseconds max_ttl{0};      // The length of a quarantine.
   std::size_t max_running = 0;  // 0: no limit.
@@ -28,7 +28,7 @@ struct JobBoardOptions {
 // owner calls Advance(). The scheduler must not be destroyed while it waits for answers.
 class SchedulerCore {
  public:
-  SchedulerCore(JobHost& host, JobListener& listener, JobBoardOptions options)
+  SchedulerCore(JobHost& host, JobListener& listener, SchedulerCoreOptions options)
       : host_(host), listener_(listener), options_(std::move(options)) {}
 
   // Starts the heartbeat. Put the first jobs before the next Advance(), or they count as dropped.
@@ -96,7 +96,7 @@ class SchedulerCore {
 
   JobHost& host_;
   JobListener& listener_;
-  JobBoardOptions options_;
+  SchedulerCoreOptions options_;
   std::map<std::string, Entry> entries_;
   std::set<std::pair<JobTime, std::string_view>> timers_;
   std::deque<std::string> awaiting_slot_;
@@ -107,8 +107,8 @@ class SchedulerCore {
   std::size_t syncing_for_slot_ = 0;
 
   // J14
-  JobFleet fleet_;
-  JobTime published_{};  // SchedulerBeat::loaded.
+  KnownSchedulers schedulers_;
+  JobTime published_{};  // SchedulerHeartbeat::loaded.
   JobTime beat_at_{};
   std::map<std::uint64_t, std::string> reported_conflicts_;
   bool jobs_changed_ = false;  // Since the last Advance().

@@ -52,29 +52,30 @@ JobRecord::Schedule ScheduleOf(core::JobState state) {
     const core::JobTime time = core::FirstOpenTime(state, after);
     if (time < core::kJobNever) schedule.due = time + stored.delay;
   }
-  if (state.sponsor() != nullptr) schedule.origin = state.sponsor()->origin;
+  if (state.responsible_scheduler() != nullptr)
+    schedule.origin = state.responsible_scheduler()->origin;
   return schedule;
 }
 
-void AddSchedule(const core::JobState& state, const core::Roster& roster, JobRecord& job) {
-  core::JobVacancy vacancy = roster.VacancyOf(state).value_or(core::JobVacancy());
-  if ((vacancy.abandoned || vacancy.dropped) && !job.runs.empty()) {
+void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats, JobRecord& job) {
+  core::SchedulerAbsence absence = heartbeats.AbsenceOf(state).value_or(core::SchedulerAbsence());
+  if ((absence.unattended || absence.dropped) && !job.runs.empty()) {
     const JobRecord::Run& last = job.runs.front();
-    if (last.began < vacancy.since + 3 * core::kHeartbeatPause) {
-      vacancy.since = std::max(vacancy.since, last.began);
+    if (last.began < absence.since + 3 * core::kHeartbeatPause) {
+      absence.since = std::max(absence.since, last.began);
     } else if (!core::IsClockReading(last.planned)) {
-      vacancy = {};  // J15: a scheduler without a heartbeat has the job.
+      absence = {};  // J15: a scheduler without a heartbeat has the job.
     }
   }
-  if (vacancy.dropped) {
-    job.retired_since = vacancy.since;
+  if (absence.dropped) {
+    job.retired_since = absence.since;
     return;
   }
   job.schedule = ScheduleOf(state);
   // J15: after a restart of the nodes, the schedulers need time to show that they are alive.
   const auto since_restart = job.read_at - job.forgotten_up_to.value_or(core::JobTime());
   if (std::chrono::abs(since_restart) < 3 * core::kHeartbeatPause) return;
-  if (vacancy.abandoned) job.schedule->unattended_since = vacancy.since;
+  if (absence.unattended) job.schedule->unattended_since = absence.since;
 }
 
 void AddLastTroubles(const core::JobState& state, JobRecord& job) {
@@ -97,7 +98,7 @@ void AddLastTroubles(const core::JobState& state, JobRecord& job) {
 }  // namespace
 
 JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
-                      const core::Roster& roster) {
+                      const core::Heartbeats& heartbeats) {
   const LockVerdict lock = DecideHolder(name, ReadKeys(result), result.quorum);
   // A node that must not vote still shows what it has.
   for (core::QueryAnswer& answer : result.nodes) answer.status.vote = Vote::kGranted;
@@ -123,9 +124,9 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   }
   if (state.last_success() != core::JobTime()) job.last_success = state.last_success();
   AddLastTroubles(state, job);
-  job.conflict = roster.ConflictOf(name);
+  job.conflict = heartbeats.ConflictOf(name);
   if (!state.schedule().times.empty()) {
-    AddSchedule(state, roster, job);
+    AddSchedule(state, heartbeats, job);
   } else if (state.schedule().number > 0) {
     job.retired_since = state.schedule().since;
   }

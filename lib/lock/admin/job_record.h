@@ -6,15 +6,15 @@
 
 #include "holdfast/admin.h"
 #include "holdfast/cron.h"
+#include "jobs/heartbeats.h"
 #include "jobs/job_rules.h"
-#include "jobs/roster.h"
 #include "lock/core/query.h"
 
 namespace holdfast::admin {
 
 // `result` is that of core::ReadJobQuery().
 JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
-                      const core::Roster& roster);
+                      const core::Heartbeats& heartbeats);
 
 // Convert a schedule to and from core::JobSchedule::times. Parsing returns null if it fails.
 std::string StoredTimes(const CronTimes& times);

@@ -45,7 +45,7 @@ class JobReader final : public JobOperation {
   void Read(const std::set<std::string>& names) {
     for (const std::string& name : names) jobs_.push_back({.name = name});
     Send(0, core::HeartbeatQuery(prefix()), [this](const core::QueryResult& result) {
-      roster_ = core::Roster(result);
+      heartbeats_ = core::Heartbeats(result);
       Advance();
     });
   }
@@ -67,13 +67,13 @@ class JobReader final : public JobOperation {
     }
     if (answered_ < jobs_.size()) return;
     if (absl::Status status = CheckAnswers("jobs"); !status.ok()) return done_(std::move(status));
-    done_(JobList{std::move(jobs_), Missing(), roster_.Schedulers()});
+    done_(JobList{std::move(jobs_), Missing(), heartbeats_.Schedulers()});
   }
 
   void ReadOne(JobRecord& job) {
     Send(client().GroupOf(job.name), core::ReadJobQuery(LockKeyOf(job.name)),
          [this, &job](core::QueryResult result) {
-           job = ToJobRecord(job.name, std::move(result), roster_);
+           job = ToJobRecord(job.name, std::move(result), heartbeats_);
            ++answered_;
            Advance();
          });
@@ -82,7 +82,7 @@ class JobReader final : public JobOperation {
   const bool syncs_;
   detail::AdminCalls::Done<JobList> done_;
   std::set<std::string> names_;
-  core::Roster roster_;
+  core::Heartbeats heartbeats_;
   std::vector<JobRecord> jobs_;
   std::size_t asked_ = 0;
   std::size_t answered_ = 0;

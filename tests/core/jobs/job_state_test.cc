@@ -70,7 +70,7 @@ TEST(JobStateTest, FailuresAndUnknownOutcomesOutlastTheHistory) {
         JobGap{At(i - 1), At(i), At(i), i == 110 ? GapReason::kForgotten : GapReason::kPaused});
   }
   EXPECT_EQ(state.trimmed_unknown(), At(110));
-  EXPECT_EQ(JobState::Parse("sponsor:1:0:rubbish").sponsor(), nullptr);
+  EXPECT_EQ(JobState::Parse("sponsor:1:0:rubbish").responsible_scheduler(), nullptr);
 }
 
 TEST(JobStateTest, OutcomesAreOnlyRefined) {
@@ -167,12 +167,12 @@ TEST(MarkListTest, ResetKeepsThePause) {
 TEST(JobOwnerTest, TheOwnerSurvivesAReleaseThatRemovesItsLine) {
   JobState state;
   state.Note(JobSchedule{1, JobTime(1s), 0ms, "UTC @daily"}, JobTime(1s));
-  state.Sponsor({.id = "a"}, "/etc/link-to-a-crontab:3", "alice");
+  state.SetResponsibleScheduler({.id = "a"}, "/etc/link-to-a-crontab:3", "alice");
   const std::string text = state.Text();
-  EXPECT_EQ(JobState::Parse(text).sponsor()->User(), "alice");
+  EXPECT_EQ(JobState::Parse(text).responsible_scheduler()->User(), "alice");
   JobState stripped = JobState::Parse(text.substr(0, text.find("owner:")));
-  EXPECT_TRUE(stripped.sponsor()->HasOwner("alice", "/etc/link-to-a-crontab:4"));
-  EXPECT_FALSE(stripped.sponsor()->HasOwner("bob", "/var/spool/cron/bob:1"));
+  EXPECT_TRUE(stripped.responsible_scheduler()->HasOwner("alice", "/etc/link-to-a-crontab:4"));
+  EXPECT_FALSE(stripped.responsible_scheduler()->HasOwner("bob", "/var/spool/cron/bob:1"));
   stripped.Merge(state);
   EXPECT_EQ(stripped.Text(), text);
 }

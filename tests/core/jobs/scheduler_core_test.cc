@@ -439,7 +439,7 @@ TEST_F(SchedulerCoreTest, AUserGetsAnotherUsersNameOnlyOnceThatJobIsDropped) {
   EXPECT_THAT(bob.started_attempts, ::testing::IsEmpty());
   back.Tell([](SchedulerCore& board) { board.Remove("job0"); });
   Until(T(16) + 1s);
-  EXPECT_EQ(Record().sponsor()->User(), "bob");
+  EXPECT_EQ(Record().responsible_scheduler()->User(), "bob");
   EXPECT_EQ(bob.started_attempts.back().planned, T(16));
   EXPECT_EQ(stage_.ConflictingUser(), "");
 }
@@ -463,12 +463,12 @@ TEST_F(SchedulerCoreTest, RootsCrontabDisplacesOtherUsersAndYieldsToASystemFile)
   Host& root = stage_.StartSpoolHost("root", "UTC all");
   alice.started_attempts.clear();
   Until(T(3) + 1s);
-  EXPECT_EQ(Record().sponsor()->User(), "root");
+  EXPECT_EQ(Record().responsible_scheduler()->User(), "root");
   EXPECT_THAT(root.started_attempts, ::testing::SizeIs(2));
   EXPECT_EQ(stage_.ConflictingUser(), "alice");
   stage_.StartHost();
   Until(T(5) + 1s);
-  EXPECT_EQ(Record().sponsor()->User(), "");
+  EXPECT_EQ(Record().responsible_scheduler()->User(), "");
   EXPECT_THAT(root.started_attempts, ::testing::SizeIs(2));
   EXPECT_THAT(alice.started_attempts, ::testing::IsEmpty());
 }
@@ -483,7 +483,7 @@ TEST_F(SchedulerCoreTest, ARetiredJobDisplacesNoUserBeforeItsNextLoad) {
   alice.LoadCrontab("alice", "UTC all");  // So this scheduler sees the retirement first.
   system.started_attempts.clear();
   Until(T(10) + 1s);
-  EXPECT_EQ(Record().sponsor()->User(), "alice");
+  EXPECT_EQ(Record().responsible_scheduler()->User(), "alice");
   EXPECT_THAT(system.started_attempts, ::testing::IsEmpty());
   EXPECT_EQ(stage_.ConflictingUser(), "");
   system.Load();
@@ -510,7 +510,8 @@ TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser)
   Until(T(2) - 100ms);
   JobState record = Record();
   record.Note(JobSchedule{record.schedule().number + 1, world_.now()}, world_.now());
-  record.Sponsor({.id = "old", .loaded = world_.now()}, "/var/spool/cron/crontabs/alice:2");
+  record.SetResponsibleScheduler({.id = "old", .loaded = world_.now()},
+                                 "/var/spool/cron/crontabs/alice:2");
   SetOnAll("holdfast:job:job0", record.Text());
   Until(T(3) + 4s);
   EXPECT_EQ(Record().schedule().times, "UTC all");

@@ -176,11 +176,11 @@ Host& Stage::StartSpoolHost(const std::string& user, const std::string& times) {
 }
 
 std::string Stage::ConflictingUser() {
-  const auto roster = std::make_shared<Roster>();
+  const auto heartbeats = std::make_shared<Heartbeats>();
   world.Send(NewProcess("check"), HeartbeatQuery(""),
-             [roster](const QueryResult& result) { *roster = Roster(result); });
+             [heartbeats](const QueryResult& result) { *heartbeats = Heartbeats(result); });
   world.RunUntil(world.now() + 500ms);
-  return roster->ConflictOf(job().spec.name).value_or(JobRecord::Conflict()).user;
+  return heartbeats->ConflictOf(job().spec.name).value_or(JobRecord::Conflict()).user;
 }
 
 Process& Stage::StartReleasedHost() {

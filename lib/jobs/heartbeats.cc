@@ -1,4 +1,4 @@
-#include "jobs/roster.h"
+#include "jobs/heartbeats.h"
 
 #include <algorithm>
 #include <set>
@@ -18,7 +18,7 @@ constexpr milliseconds kLongestDeploy = std::chrono::minutes(10);
 constexpr std::size_t kSampledJobs = 4;
 
 // J17: unrelated hosts may have different files under one path.
-bool HasSameFile(const SchedulerBeat& a, const SchedulerBeat& b) {
+bool HasSameFile(const SchedulerHeartbeat& a, const SchedulerHeartbeat& b) {
   if (a.scheduler.file.empty() || a.scheduler.file != b.scheduler.file) return false;
   for (const absl::string_view hash : absl::StrSplit(a.sample, ' ', absl::SkipEmpty())) {
     if (absl::StrContains(b.sample, hash)) return true;
@@ -29,7 +29,7 @@ bool HasSameFile(const SchedulerBeat& a, const SchedulerBeat& b) {
 }  // namespace
 
 // Earlier releases know that keys with this prefix are no locks.
-Query HeartbeatQuery(const std::string& key_prefix, const SchedulerBeat* own) {
+Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own) {
   Query query = {&kHeartbeatScript, {std::string(kWaitingPrefix) + "schedulers:" + key_prefix}};
   if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunsRetention.count())};
   return query;
@@ -48,7 +48,7 @@ std::string SampleOfJobs(const std::vector<std::string_view>& names) {
   return sample;
 }
 
-Roster::Roster(const QueryResult& result) {
+Heartbeats::Heartbeats(const QueryResult& result) {
   std::vector<std::pair<JobTime, std::string>> copies;  // With the clock of the node.
   for (const QueryAnswer& answer : result.nodes) {
     if (answer.reply.size() != 2 || answer.status.vote == Vote::kRefused) continue;
@@ -58,25 +58,25 @@ Roster::Roster(const QueryResult& result) {
   if (std::ssize(copies) < quorum) return;
   std::sort(copies.rbegin(), copies.rend());
   read_at_ = copies[quorum - 1].first;
-  const auto rank = [](const SchedulerBeat& beat) {
+  const auto rank = [](const SchedulerHeartbeat& beat) {
     return std::tie(beat.stopped, beat.loaded, beat.scheduler.seen);
   };
   for (const auto& [clock, text] : copies) {
     for (const absl::string_view line : absl::StrSplit(text, '\n')) {
-      std::optional<SchedulerBeat> beat = SchedulerBeat::Parse(ToStd(line));
+      std::optional<SchedulerHeartbeat> beat = SchedulerHeartbeat::Parse(ToStd(line));
       if (!beat) continue;
       beat->scheduler.seen += read_at_ - clock;  // Only the age counts, since clocks may differ.
-      SchedulerBeat& latest = beats_[beat->id];
+      SchedulerHeartbeat& latest = beats_[beat->id];
       if (rank(*beat) > rank(latest)) latest = *beat;
     }
   }
 }
 
-bool Roster::IsAlive(const SchedulerBeat& beat) const {
+bool Heartbeats::IsAlive(const SchedulerHeartbeat& beat) const {
   return !beat.stopped && read_at_ < beat.scheduler.seen + kSilentAfter;
 }
 
-std::vector<SchedulerRecord> Roster::Schedulers() const {
+std::vector<SchedulerRecord> Heartbeats::Schedulers() const {
   std::vector<SchedulerRecord> schedulers;
   for (const auto& [id, beat] : beats_) {
     if (beat.stopped || beat.scheduler.seen + kListedFor < read_at_) continue;
@@ -86,34 +86,35 @@ std::vector<SchedulerRecord> Roster::Schedulers() const {
   return schedulers;
 }
 
-std::optional<JobVacancy> Roster::VacancyOf(const JobState& state) const {
-  if (state.sponsor() == nullptr) return std::nullopt;
-  const SchedulerBeat& sponsor = state.sponsor()->heartbeat;
-  const auto found = beats_.find(sponsor.id);
-  SchedulerBeat last = found == beats_.end() ? sponsor : found->second;
+std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) const {
+  if (state.responsible_scheduler() == nullptr) return std::nullopt;
+  const SchedulerHeartbeat& responsible = state.responsible_scheduler()->heartbeat;
+  const auto found = beats_.find(responsible.id);
+  SchedulerHeartbeat last = found == beats_.end() ? responsible : found->second;
   JobTime& seen = last.scheduler.seen;
-  seen = std::max(seen, sponsor.scheduler.seen);
-  const bool has_job = last.loaded <= sponsor.loaded;
+  seen = std::max(seen, responsible.scheduler.seen);
+  const bool has_job = last.loaded <= responsible.loaded;
   if (has_job && IsAlive(last)) return std::nullopt;
-  JobVacancy vacancy = {has_job ? seen : std::min(seen, last.loaded)};
-  const auto jobs = static_cast<std::int64_t>(sponsor.scheduler.jobs);
-  vacancy.abandoned = vacancy.since + kSuccessionTime + jobs * kSweepSpacing <= read_at_;
+  SchedulerAbsence absence = {has_job ? seen : std::min(seen, last.loaded)};
+  const auto jobs = static_cast<std::int64_t>(responsible.scheduler.jobs);
+  absence.unattended = absence.since + kSuccessionTime + jobs * kSweepSpacing <= read_at_;
   // A crash is no deploy, so then other hosts have no say.
-  const JobTime load = DroppedBy(sponsor, state.listed(), vacancy, last.stopped || !has_job);
-  vacancy.certain = DroppedBy(sponsor, state.listed(), vacancy, /*any_host=*/false) != JobTime();
-  vacancy.dropped = load != JobTime();
+  const JobTime load = DroppedBy(responsible, state.listed(), absence, last.stopped || !has_job);
+  absence.certain =
+      DroppedBy(responsible, state.listed(), absence, /*any_host=*/false) != JobTime();
+  absence.dropped = load != JobTime();
   // A sponsor whose heartbeat was trimmed may have run the job until it was dropped.
-  if (found == beats_.end()) vacancy.since = std::max(vacancy.since, load);
-  return vacancy;
+  if (found == beats_.end()) absence.since = std::max(absence.since, load);
+  return absence;
 }
 
-bool Roster::StillHasJob(const JobSponsor& sponsor) const {
-  const auto found = beats_.find(sponsor.heartbeat.id);
+bool Heartbeats::StillHasJob(const ResponsibleScheduler& responsible) const {
+  const auto found = beats_.find(responsible.heartbeat.id);
   if (found == beats_.end()) return false;
-  return IsAlive(found->second) && found->second.loaded <= sponsor.heartbeat.loaded;
+  return IsAlive(found->second) && found->second.loaded <= responsible.heartbeat.loaded;
 }
 
-std::optional<JobRecord::Conflict> Roster::ConflictOf(std::string_view job) const {
+std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) const {
   const std::uint64_t hash = HashOfJob(job);
   for (const auto& [id, beat] : beats_) {
     const auto conflict = beat.conflicts.find(hash);
@@ -123,19 +124,19 @@ std::optional<JobRecord::Conflict> Roster::ConflictOf(std::string_view job) cons
   return std::nullopt;
 }
 
-JobTime Roster::DroppedBy(const SchedulerBeat& sponsor, JobTime listed, const JobVacancy& vacancy,
-                          bool any_host) const {
+JobTime Heartbeats::DroppedBy(const SchedulerHeartbeat& responsible, JobTime listed,
+                              const SchedulerAbsence& absence, bool any_host) const {
   JobTime load{};
   for (const auto& [id, beat] : beats_) {
-    if (beat.loaded == JobTime() || !HasSameFile(sponsor, beat)) continue;
+    if (beat.loaded == JobTime() || !HasSameFile(responsible, beat)) continue;
     if (beat.loaded <= listed) {
-      if (IsAlive(beat) && !vacancy.abandoned) return {};  // It may have the job.
+      if (IsAlive(beat) && !absence.unattended) return {};  // It may have the job.
       continue;
     }
     // A canary that has ended before the sponsor has no say.
-    if (beat.scheduler.seen < vacancy.since) continue;
-    if (beat.scheduler.host == sponsor.scheduler.host ||
-        (any_host && std::chrono::abs(beat.loaded - vacancy.since) < kLongestDeploy)) {
+    if (beat.scheduler.seen < absence.since) continue;
+    if (beat.scheduler.host == responsible.scheduler.host ||
+        (any_host && std::chrono::abs(beat.loaded - absence.since) < kLongestDeploy)) {
       load = std::max(load, beat.loaded);
     }
   }

@@ -1,4 +1,4 @@
-#include "jobs/roster.h"
+#include "jobs/heartbeats.h"
 
 #include "core/suite.h"
 #include "sim/jobs/world.h"
@@ -6,82 +6,83 @@
 namespace holdfast::core::job_sim {
 namespace {
 
-class RosterTest : public ::testing::Test {
+class HeartbeatsTest : public ::testing::Test {
  protected:
-  RosterTest() {
+  HeartbeatsTest() {
     world_.AddServers(3, true);
     world_.servers[0].skew = 1h;
     job_.Note(JobSchedule{1, kEpoch, {}, "UTC all"}, kEpoch);
-    job_.Sponsor(sponsor_, "file:1");
+    job_.SetResponsibleScheduler(sponsor_, "file:1");
     job_.List(kEpoch);
     Send(&sponsor_);
   }
 
-  SchedulerBeat Loaded(const std::string& host, const std::vector<std::string_view>& jobs) const {
+  SchedulerHeartbeat Loaded(const std::string& host,
+                            const std::vector<std::string_view>& jobs) const {
     return {host, {.host = host, .file = "file"}, world_.now(), SampleOfJobs(jobs)};
   }
-  QueryResult Send(const SchedulerBeat* beat) {
+  QueryResult Send(const SchedulerHeartbeat* beat) {
     QueryResult answers;
     world_.Send(process_, HeartbeatQuery("", beat),
                 [&](QueryResult result) { answers = std::move(result); });
     world_.RunUntil(world_.now() + 1s);
     return answers;
   }
-  JobVacancy After(const SchedulerBeat& beat) {
-    return Roster(Send(&beat)).VacancyOf(job_).value();
+  SchedulerAbsence After(const SchedulerHeartbeat& beat) {
+    return Heartbeats(Send(&beat)).AbsenceOf(job_).value();
   }
 
   LuaRunner lua_;
   World world_{1, lua_, nullptr};
   Process process_;
   JobState job_;
-  SchedulerBeat sponsor_ = Loaded("a", {"1", "2", "3", "4", "5"});
+  SchedulerHeartbeat sponsor_ = Loaded("a", {"1", "2", "3", "4", "5"});
 };
 
-TEST_F(RosterTest, ASilentSchedulerIsGoneAndLaterForgotten) {
-  EXPECT_TRUE(Roster(Send(nullptr)).Schedulers().at(0).alive);
-  EXPECT_FALSE(Roster(Send(nullptr)).VacancyOf(job_));
+TEST_F(HeartbeatsTest, ASilentSchedulerIsGoneAndLaterForgotten) {
+  EXPECT_TRUE(Heartbeats(Send(nullptr)).Schedulers().at(0).alive);
+  EXPECT_FALSE(Heartbeats(Send(nullptr)).AbsenceOf(job_));
   world_.RunUntil(kEpoch + 20s);
-  EXPECT_FALSE(Roster(Send(nullptr)).Schedulers().at(0).alive);
-  EXPECT_FALSE(Roster(Send(nullptr)).VacancyOf(job_).value().abandoned);
+  EXPECT_FALSE(Heartbeats(Send(nullptr)).Schedulers().at(0).alive);
+  EXPECT_FALSE(Heartbeats(Send(nullptr)).AbsenceOf(job_).value().unattended);
   world_.RunUntil(kEpoch + 2h);
-  EXPECT_TRUE(Roster(Send(nullptr)).VacancyOf(job_).value().abandoned);
-  EXPECT_TRUE(Roster(Send(nullptr)).Schedulers().empty());
+  EXPECT_TRUE(Heartbeats(Send(nullptr)).AbsenceOf(job_).value().unattended);
+  EXPECT_TRUE(Heartbeats(Send(nullptr)).Schedulers().empty());
 }
 
-TEST_F(RosterTest, OnlySchedulersOfTheSameFileDropAJob) {
+TEST_F(HeartbeatsTest, OnlySchedulersOfTheSameFileDropAJob) {
   sponsor_.stopped = true;
-  EXPECT_TRUE(Roster(Send(&sponsor_)).Schedulers().empty());
+  EXPECT_TRUE(Heartbeats(Send(&sponsor_)).Schedulers().empty());
   EXPECT_FALSE(After(Loaded("b", {"unrelated"})).dropped);
-  SchedulerBeat other = Loaded("c", {"1", "2"});
+  SchedulerHeartbeat other = Loaded("c", {"1", "2"});
   other.scheduler.file = "another";
   EXPECT_FALSE(After(other).dropped);
-  const SchedulerBeat successor = Loaded("d", {"1", "2"});
+  const SchedulerHeartbeat successor = Loaded("d", {"1", "2"});
   EXPECT_TRUE(After(successor).dropped);
-  SchedulerBeat slow = Loaded("e", {"1", "2"});
+  SchedulerHeartbeat slow = Loaded("e", {"1", "2"});
   slow.loaded = kEpoch;
   EXPECT_FALSE(After(slow).dropped) << "it may still have the job";
   world_.RunUntil(kEpoch + 1min);
   EXPECT_TRUE(After(slow).dropped) << "it would be the sponsor by now";
 }
 
-TEST_F(RosterTest, ALoadLongBeforeTheSponsorsEndDropsNothing) {
-  const SchedulerBeat other = Loaded("b", {"1", "2"});
+TEST_F(HeartbeatsTest, ALoadLongBeforeTheSponsorsEndDropsNothing) {
+  const SchedulerHeartbeat other = Loaded("b", {"1", "2"});
   world_.RunUntil(kEpoch + 1h);
   sponsor_.stopped = true;
   Send(&sponsor_);
   EXPECT_FALSE(After(other).dropped);
 }
 
-TEST_F(RosterTest, AfterACrashOnlyTheSponsorsHostDropsAJob) {
+TEST_F(HeartbeatsTest, AfterACrashOnlyTheSponsorsHostDropsAJob) {
   world_.RunUntil(kEpoch + 1min);
   EXPECT_FALSE(After(Loaded("b", {"1", "2"})).dropped);
-  SchedulerBeat restarted = Loaded("a", {"unrelated"});
+  SchedulerHeartbeat restarted = Loaded("a", {"unrelated"});
   restarted.id = "restarted";
   EXPECT_TRUE(After(restarted).certain);
 }
 
-TEST_F(RosterTest, AnEmptyFileDropsAJobButNotLongAfterTheSponsorsEnd) {
+TEST_F(HeartbeatsTest, AnEmptyFileDropsAJobButNotLongAfterTheSponsorsEnd) {
   sponsor_.stopped = true;
   Send(&sponsor_);
   EXPECT_TRUE(After(Loaded("b", {})).dropped);
@@ -89,23 +90,23 @@ TEST_F(RosterTest, AnEmptyFileDropsAJobButNotLongAfterTheSponsorsEnd) {
   EXPECT_FALSE(After(Loaded("b", {})).dropped);
 }
 
-TEST_F(RosterTest, SchedulersThatAreGoneGetLittleRoom) {
+TEST_F(HeartbeatsTest, SchedulersThatAreGoneGetLittleRoom) {
   for (int i = 0; i < 20; ++i) {
     world_.RunUntil(world_.now() + 1min);
-    EXPECT_TRUE(After(Loaded(std::string(500 + i, 'h'), {})).abandoned);
+    EXPECT_TRUE(After(Loaded(std::string(500 + i, 'h'), {})).unattended);
   }
   EXPECT_LE(Send(nullptr).nodes[0].reply[0].text().size(), 8'000U);
   EXPECT_FALSE(After(Loaded("b", {"1", "2"})).dropped) << "the sponsor may have crashed";
-  SchedulerBeat successor = Loaded("a", {"1", "2"});
+  SchedulerHeartbeat successor = Loaded("a", {"1", "2"});
   successor.id = "restarted";
   EXPECT_EQ(After(successor).since, successor.loaded) << "the job stays dropped";
 }
 
-TEST_F(RosterTest, RefusedNodesDoNotCount) {
+TEST_F(HeartbeatsTest, RefusedNodesDoNotCount) {
   QueryResult result = Send(nullptr);
   result.nodes[0].status.vote = result.nodes[1].status.vote = Vote::kRefused;
-  EXPECT_FALSE(Roster(result).known());
-  EXPECT_FALSE(Roster(result).VacancyOf(job_));
+  EXPECT_FALSE(Heartbeats(result).known());
+  EXPECT_FALSE(Heartbeats(result).AbsenceOf(job_));
 }
 
 }  // namespace

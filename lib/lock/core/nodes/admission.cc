@@ -357,9 +357,9 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   const bool waits = now < node.till && node.till_text == answer.at(7).text();
   const TimePoint till = now + milliseconds(left);
   if (!was_over || !node.over) node.till = waits ? std::min(node.till, till) : till;
-  node.mark = answer.at(3).integer();
+  node.largest_counter = answer.at(3).integer();
   // The script has dealt with what the client saw before, so that must not shut the node again.
-  node.seen = node.mark;
+  node.seen = node.largest_counter;
   node.seen_till = node.pass.empty() ? std::string_view() : answer.at(7).text();
   node.elsewhere = kLongAgo;
   if (answer.size() > 9) node.hides_info = answer.at(9).text() != node.run_id;
@@ -373,7 +373,7 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   node.cause = answer.at(8).text();
   if (node.cause == kUnusedCause) node.had_guard = false;
   if (!node.pass.empty()) node.change.clear();
-  if (!node.pass.empty() || node.mark > 0) OnEarlierUse();
+  if (!node.pass.empty() || node.largest_counter > 0) OnEarlierUse();
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {

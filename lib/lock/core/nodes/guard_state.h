@@ -99,12 +99,12 @@ struct GuardState {
   // The following members are from the node's last answer.
   std::string pass;  // Empty while the node is shut.
   std::string config;
-  std::string cause;        // Why the node was shut last, in the admit script's words.
-  bool over = false;        // The quarantine was over at that time.
-  std::int64_t mark = 0;    // The largest counter that the node knows.
-  bool young = false;       // Opened recently, without enough nodes with a history.
-  bool hides_info = false;  // Its scripts do not see the INFO that the handshake saw.
-  bool has_proof = false;   // It is proven unused, so init can shorten its quarantine (rule 14).
+  std::string cause;                 // Why the node was shut last, in the admit script's words.
+  bool over = false;                 // The quarantine was over at that time.
+  std::int64_t largest_counter = 0;  // The largest counter that the node knows.
+  bool young = false;                // Opened recently, without enough nodes with a history.
+  bool hides_info = false;           // Its scripts do not see the INFO that the handshake saw.
+  bool has_proof = false;  // It is proven unused, so init can shorten its quarantine (rule 14).
   std::vector<std::string> other_prefixes;
 
   bool pending() const { return request != Request::kNone; }

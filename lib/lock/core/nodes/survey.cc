@@ -77,7 +77,8 @@ bool Survey::EnoughGrown(int index) const {
 // A floor that is too high does no harm, because counters may always be raised.
 std::int64_t Survey::Floor() const {
   std::int64_t floor = 0;
-  for (const GuardState& node : nodes_) floor = std::max(floor, node.counts() ? node.mark : 0);
+  for (const GuardState& node : nodes_)
+    floor = std::max(floor, node.counts() ? node.largest_counter : 0);
   return floor;
 }
 

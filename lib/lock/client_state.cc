@@ -158,17 +158,17 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
     if (has_witnesses) witnesses_ = group.get();
     return group;
   };
-  Electorate electorate = ElectorateOf(options_, voters);
+  NodeGroups node_groups = NodeGroupsOf(options_, voters);
   // Every client connects to all groups, so the first one is enough for the list of prefixes.
-  core::AdmissionOptions& first = electorate.groups.front();
+  core::AdmissionOptions& first = node_groups.groups.front();
   first.key_prefix = options_.key_prefix;
   first.prefix_check = options_.prefix_check;
   if (options_.read_only) first.prefix_check.records = false;
-  for (core::AdmissionOptions& admission : electorate.groups) {
+  for (core::AdmissionOptions& admission : node_groups.groups) {
     groups_.push_back(make(std::move(admission), options_.observer.get()));
   }
   // Without an observer, because these seats have no votes on locks to report.
-  if (electorate.witnesses) no_locks_ = make(*std::move(electorate.witnesses), nullptr);
+  if (node_groups.witnesses) no_locks_ = make(*std::move(node_groups.witnesses), nullptr);
 }
 
 // Returns the routes to all seats of a single cluster. Otherwise returns those to the nodes, to one

@@ -214,25 +214,25 @@ absl::StatusOr<Voters> ReadVoters(ClientOptions& options) {
   return voters;
 }
 
-Electorate ElectorateOf(const ClientOptions& options, const Voters& voters) {
+NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters) {
   if (!voters.is_one_cluster()) return {.groups = {AdmissionOfAll(options, voters)}};
-  Electorate electorate;
+  NodeGroups node_groups;
   for (std::vector<std::string>& tags : core::SeatTags(options.seats, options.groups)) {
-    electorate.groups.push_back(AdmissionOfSeats(options, voters, std::move(tags)));
+    node_groups.groups.push_back(AdmissionOfSeats(options, voters, std::move(tags)));
   }
   const bool in_first = options.seats == core::kWitnesses;
-  if (in_first && options.groups == 1) return electorate;
-  for (core::AdmissionOptions& group : electorate.groups) {
+  if (in_first && options.groups == 1) return node_groups;
+  for (core::AdmissionOptions& group : node_groups.groups) {
     group.witnesses = core::Witnesses::kElsewhere;
   }
   if (in_first) {
-    electorate.groups.front().witnesses = core::Witnesses::kHere;
-    return electorate;
+    node_groups.groups.front().witnesses = core::Witnesses::kHere;
+    return node_groups;
   }
-  electorate.witnesses =
+  node_groups.witnesses =
       AdmissionOfSeats(options, voters, core::SeatTags(core::kWitnesses, 1).front());
-  electorate.witnesses->witnesses = core::Witnesses::kOnly;
-  return electorate;
+  node_groups.witnesses->witnesses = core::Witnesses::kOnly;
+  return node_groups;
 }
 
 }  // namespace holdfast::detail

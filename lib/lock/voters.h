@@ -37,13 +37,13 @@ absl::StatusOr<Voters> ReadVoters(ClientOptions& options);
 
 // The voters of each group of locks, and the configuration that they must agree on. If no seats
 // vote, there is only one group.
-struct Electorate {
+struct NodeGroups {
   std::vector<core::AdmissionOptions> groups = {};
   // The cluster's witnesses, if they must be asked and are in none of the groups.
   std::optional<core::AdmissionOptions> witnesses = {};
 };
 
-Electorate ElectorateOf(const ClientOptions& options, const Voters& voters);
+NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters);
 
 }  // namespace holdfast::detail
 

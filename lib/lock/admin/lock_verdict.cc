@@ -15,7 +15,7 @@ namespace {
 using SameKeys = absl::InlinedVector<const LockKey*, 5>;
 
 // All nodes of a lock, and how many of them a holder needs.
-struct Electorate {
+struct NodeGroups {
   bool SurvivesAnyServer(core::NodeSet nodes) const {
     return std::all_of(keys.begin(), keys.end(),
                        [&](const LockKey& key) { return (nodes - key.server).count() >= quorum; });
@@ -78,7 +78,7 @@ void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
   lock.since = std::min(lock.since.value_or(time), time);
 }
 
-void DecideExclusive(const SameKeys& claim, const Electorate& all, LockVerdict& lock) {
+void DecideExclusive(const SameKeys& claim, const NodeGroups& all, LockVerdict& lock) {
   absl::InlinedVector<std::uint64_t, 5> counters;
   for (const LockKey* key : claim) counters.push_back(key->holder.counter);
   std::sort(counters.begin(), counters.end());
@@ -94,7 +94,7 @@ void DecideExclusive(const SameKeys& claim, const Electorate& all, LockVerdict& 
 }
 
 // Adds the readers or permits that a quorum of these keys lists. Each has a quorum of its own.
-void AddLeases(const SameKeys& claim, const Electorate& all, LockVerdict& lock) {
+void AddLeases(const SameKeys& claim, const NodeGroups& all, LockVerdict& lock) {
   using Identity = std::tuple<int, std::string_view, std::string_view>;
   struct Grant {
     std::vector<const KeyHolder*> same;
@@ -132,7 +132,7 @@ std::pair<int, int> CommonLimit(const SameKeys& keys) {
 }
 
 // Leaves the state unknown if no single reader or permit has a quorum.
-void DecideShared(SameKeys claim, const Electorate& all, LockVerdict& lock) {
+void DecideShared(SameKeys claim, const NodeGroups& all, LockVerdict& lock) {
   const auto complete = [](const LockKey* key) { return std::ssize(key->holders) >= key->count; };
   if (std::all_of(claim.begin(), claim.end(), complete)) {
     AddLeases(claim, all, lock);

@@ -128,7 +128,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
     view.reason = keys.name(0);
   }
   if (round.acquisition && round.acquisition->stage == Stage::kAsking) {
-    round.lease().footprint.overtook |= rounds_.HasOvertaken(*round.acquisition, node);
+    round.lease().on_nodes.overtook |= rounds_.HasOvertaken(*round.acquisition, node);
   }
   nodes_.ObserveCounter(busy.counter);
   nodes_.OnHeard(node, round.sent());
@@ -156,7 +156,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   }
   if (call.stage == Stage::kFinalising) return DecideFinalise(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
-  const bool overtook = round.lease().footprint.overtook;
+  const bool overtook = round.lease().on_nodes.overtook;
   if (overtook && now < call.deadline) return {.step = Next::Step::kRepeat, .at = now};
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
@@ -295,7 +295,7 @@ void Acquirer::Undo(Acquisition& call, TimePoint now) {
 // Rule 13: once for each node, because idle connections are found broken one after another.
 bool Acquirer::EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.final || now >= call.deadline) return false;
-  const NodeSet broken = call.round->lease().footprint.unanswered & nodes_.reconnecting();
+  const NodeSet broken = call.round->lease().on_nodes.unanswered & nodes_.reconnecting();
   if ((broken - call.repeated_for).none()) return false;
   call.repeated_for |= broken;
   return true;

@@ -31,7 +31,7 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
   lease.number = number;
   lease.keys.Assign(names, context_.options.key_prefix, context_.options.admission.tags);
   lease.fences.assign(names.size(), 0);
-  lease.footprint = {};
+  lease.on_nodes = {};
   lease.renewal = {};
   lease.upkeep = {};
   lease.queue = {};
@@ -50,8 +50,8 @@ Lease& Leases::NewOfToken(std::span<const std::string> names, std::string_view t
   token.copy(lease.nonce_.data(), lease.nonce_.size());
   lease.share = ShareOfToken(token).value_or(Share());
   lease.state_.attached = true;
-  lease.footprint.may_have_keys = context_.all_nodes();
-  lease.footprint.gone_by = now + lease.ttl();
+  lease.on_nodes.may_have_keys = context_.all_nodes();
+  lease.on_nodes.gone_by = now + lease.ttl();
   return lease;
 }
 
@@ -109,7 +109,7 @@ void Leases::OnRoundFreed(Lease& lease, bool released) {
 }
 
 void Leases::FreeIfUnused(Lease& lease) {
-  if (lease.state_.open || lease.footprint.rounds > 0) return;
+  if (lease.state_.open || lease.on_nodes.rounds > 0) return;
   Assert(lease.renewal.pending == 0 && !lease.queue.wait, "a freed lease has no active round");
   if (lease.queued()) queued_.erase(ToAbsl(lease.token()));
   pool_.GiveBack(lease.number);

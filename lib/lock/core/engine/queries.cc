@@ -141,7 +141,7 @@ void Queries::ContinueProbe(Round& last, TimePoint now) {
       return StartProbeRound(std::move(probe), RequestKind::kExtend, lease, failed, now);
     }
   }
-  if (lease.footprint.may_have_keys.none()) return probe.done(std::move(probe.votes));
+  if (lease.on_nodes.may_have_keys.none()) return probe.done(std::move(probe.votes));
   StartProbeRound(std::move(probe), RequestKind::kRelease, lease, {}, now);
 }
 

@@ -61,7 +61,7 @@ using StatusDone = detail::Completion<absl::Status>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
 // Where a lease may have left keys, and for how long. Rounds updates this with each request.
-struct Footprint {
+struct LeaseOnNodes {
   NodeSet may_have_keys;
   NodeSet unanswered = {};       // Nodes that lost a connection during a request.
   NodeSet may_get_keys = {};     // Nodes where such a request may still create keys (rule 4).
@@ -176,7 +176,7 @@ class Lease {
   LeaseNo number = LeaseNo::kNone;
   KeySet keys;
   absl::InlinedVector<std::int64_t, 1> fences;  // Written by Acquirer: one for each name, or 0.
-  Footprint footprint;
+  LeaseOnNodes on_nodes;
   Renewal renewal;
   HoldTimes times;
   RepairState upkeep;

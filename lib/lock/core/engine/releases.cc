@@ -14,9 +14,9 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
     return;
   }
   Lease& lease = *open;
-  Footprint& footprint = lease.footprint;
+  LeaseOnNodes& on_nodes = lease.on_nodes;
   leases_.CheckExpiry(lease, now);  // The watch thread may have reported the loss already.
-  if (lease.attached()) footprint.gone_by = std::max(footprint.gone_by, now + lease.ttl());
+  if (lease.attached()) on_nodes.gone_by = std::max(on_nodes.gone_by, now + lease.ttl());
   const bool lost = !lease.held();
   if (!lost) Report::EndHold(lease, now);
   absl::Status status = lost ? leases_.LostStatus(lease) : absl::OkStatus();
@@ -31,7 +31,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   // Rule 7: the release of a lost lock does not wait for any node. The keys of an expired lock are
   // gone. But the lock may have been lost before it expired, or prolonged by a late extension.
   const bool has_keys =
-      !lease.unlocked() && now < (footprint.extended ? footprint.gone_by : lease.valid_until());
+      !lease.unlocked() && now < (on_nodes.extended ? on_nodes.gone_by : lease.valid_until());
   if (!lost && !lease.unlocked()) {
     Start(lease, std::exchange(done, nullptr), now);
   } else if (has_keys || lease.must_withdraw_run() || lease.queued()) {
@@ -62,7 +62,7 @@ void Releases::Undo(Round& round, TimePoint now) {
   rounds_.End(round);
   leases_.End(lease);
   lease.queue.wait = nullptr;
-  if (lease.footprint.may_have_keys.any()) Start(lease, nullptr, now);
+  if (lease.on_nodes.may_have_keys.any()) Start(lease, nullptr, now);
 }
 
 void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
@@ -70,7 +70,7 @@ void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
   Round& round = rounds_.New(RequestKind::kRelease, lease, context_.Deadline(now));
   if (lease.queued()) {
     // Until a node gets the release, it may give the attempt its turn.
-    lease.footprint.gone_by = std::max(lease.footprint.gone_by, now + lease.ttl());
+    lease.on_nodes.gone_by = std::max(lease.on_nodes.gone_by, now + lease.ttl());
     PlanHandOver(round, now);
   }
   // Without a caller, the release need not wait for nodes that are still connecting: nodes with the
@@ -82,9 +82,9 @@ void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
 
 void Releases::RecordOutcome(Lease& lease, StatusDone done, TimePoint now) {
   Round& round = rounds_.New(RequestKind::kEndRun, lease, context_.Deadline(now));
-  if (!done) return rounds_.StartInBackground(round, lease.footprint.may_have_keys, now);
+  if (!done) return rounds_.StartInBackground(round, lease.on_nodes.may_have_keys, now);
   round.done = std::move(done);
-  round.skipped = context_.all_nodes() - lease.footprint.may_have_keys;
+  round.skipped = context_.all_nodes() - lease.on_nodes.may_have_keys;
   rounds_.Start(round, now);
 }
 

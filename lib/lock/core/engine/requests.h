@@ -50,7 +50,7 @@ struct CallForm {
 struct KindRow {
   // The nodes that may get the request. Extenders are the voters, and the quarantined nodes whose
   // extensions count.
-  enum Audience : std::uint8_t { kVoters, kExtenders, kConnected };
+  enum Recipients : std::uint8_t { kVoters, kExtenders, kConnected };
   // kCreates and kProlongs send a ttl and a deadline.
   enum Keys : std::uint8_t { kUntouched, kCreates, kProlongs, kDeletes };
   // How long a request is sent again after the node did not execute it, as after NOSCRIPT.
@@ -65,7 +65,7 @@ struct KindRow {
   const CallForm& shared_form;  // For readers and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
   Decider decider;
-  Audience audience;
+  Recipients recipients;
   Resend resend;
   Keys keys = kUntouched;
   bool joined = false;  // See docs/internals/locks.md, Joined calls.

@@ -38,16 +38,16 @@ bool CreatesKeys(const Round& round) {
 TimePoint OwedUntil(const Round& round) {
   if (IsOutcome(round)) return round.sent() + kRunRecordTime;
   const Lease& lease = round.lease();
-  if (lease.must_withdraw_run()) return lease.footprint.gone_by + kRunRecordTime;
-  return lease.footprint.gone_by;
+  if (lease.must_withdraw_run()) return lease.on_nodes.gone_by + kRunRecordTime;
+  return lease.on_nodes.gone_by;
 }
 
 // Returns when a release is sent again. The last one is sent as soon as no request of a broken
 // connection can be executed any more (rule 4).
-TimePoint NextRetry(const Footprint& footprint, TimePoint now) {
+TimePoint NextRetry(const LeaseOnNodes& on_nodes, TimePoint now) {
   const TimePoint regular = now + kReleaseRetry;
-  if (footprint.may_get_keys.none() || now > footprint.may_get_keys_until) return regular;
-  return std::min(regular, footprint.may_get_keys_until + milliseconds(1));
+  if (on_nodes.may_get_keys.none() || now > on_nodes.may_get_keys_until) return regular;
+  return std::min(regular, on_nodes.may_get_keys_until + milliseconds(1));
 }
 
 // Q4: a place outlives the keys of its attempt.
@@ -89,7 +89,7 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   round.job = {};
   round.votes.Reset(context_.nodes(), context_.quorum());
   round.counters.resize(0);  // Unlike clear(), it keeps the memory.
-  ++lease.footprint.rounds;
+  ++lease.on_nodes.rounds;
   return round;
 }
 
@@ -106,9 +106,9 @@ bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
                                      RequestKind::kWait, RequestKind::kFinalise,
                                      RequestKind::kRecordRun};
   if (std::ranges::count(kAtOnce, round.kind()) > 0) return false;
-  const NodeSet audience = AudienceOf(round, now);
-  return audience.count() < context_.quorum() &&
-         (audience | nodes_.reconnecting()).count() >= context_.quorum();
+  const NodeSet recipients = RecipientsOf(round, now);
+  return recipients.count() < context_.quorum() &&
+         (recipients | nodes_.reconnecting()).count() >= context_.quorum();
 }
 
 void Rounds::StartWhenSettled(Round& round, TimePoint now) {
@@ -153,9 +153,9 @@ void Rounds::Launch(Round& round, TimePoint now) {
   }
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   const NodeSet wanted = context_.all_nodes() - round.skipped;
-  const NodeSet needed = IsRelease(round) ? wanted & round.lease().footprint.may_have_keys : wanted;
+  const NodeSet needed = IsRelease(round) ? wanted & round.lease().on_nodes.may_have_keys : wanted;
   if (RowOf(round).is_owed()) round.debt_.owed = needed;
-  const NodeSet reached = needed & AudienceOf(round, now);
+  const NodeSet reached = needed & RecipientsOf(round, now);
   if (reached == wanted) return AddRequest(round, reached, false, now);
   // Rule 5: a node that is not connected, or not admitted, votes at once, so that no caller waits
   // for it.
@@ -174,11 +174,12 @@ void Rounds::Launch(Round& round, TimePoint now) {
   DecideLater(round);
 }
 
-NodeSet Rounds::AudienceOf(const Round& round, TimePoint now) const {
-  const KindRow::Audience audience = RowOf(round).audience;
-  if (audience == KindRow::kConnected) return nodes_.connected();
+NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
+  const KindRow::Recipients recipients = RowOf(round).recipients;
+  if (recipients == KindRow::kConnected) return nodes_.connected();
   // If the lock was taken over by its token, a quarantined node may have forgotten its release.
-  if (audience == KindRow::kVoters || round.lease().attached()) return nodes_.admission().voters();
+  if (recipients == KindRow::kVoters || round.lease().attached())
+    return nodes_.admission().voters();
   return nodes_.admission().extenders(now);
 }
 
@@ -186,7 +187,7 @@ NodeSet Rounds::AudienceOf(const Round& round, TimePoint now) const {
 // depend on that.
 void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
   const KindRow& row = RowOf(round);
-  Footprint& footprint = round.lease().footprint;
+  LeaseOnNodes& on_nodes = round.lease().on_nodes;
   // Each script for readers and permits may hand the lock over.
   if (round.proposed_fence == 0 && round.lease().share.shares)
     round.proposed_fence = nodes_.ProposeFence(now);
@@ -199,22 +200,22 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
     if (is_repetition && row.keys == KindRow::kDeletes) SetResent(round, true);
     round.debt_.in_flight |= nodes;
     round.debt_.early.Assign(nodes, false);
-    round.debt_.final.Assign(nodes, now > footprint.may_get_keys_until);
+    round.debt_.final.Assign(nodes, now > on_nodes.may_get_keys_until);
   }
   if (!row.sends_ttl()) return;
-  if (row.keys == KindRow::kProlongs) footprint.extended = true;
-  footprint.may_have_keys |= nodes;
-  footprint.gone_by = std::max(footprint.gone_by, round.deadline + round.ttl);
+  if (row.keys == KindRow::kProlongs) on_nodes.extended = true;
+  on_nodes.may_have_keys |= nodes;
+  on_nodes.gone_by = std::max(on_nodes.gone_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;
   // A node may execute the request until the round's deadline, or a little later, because the
   // offset of the node's clock can be wrong by a round trip.
-  footprint.may_get_keys_until =
-      std::max(footprint.may_get_keys_until, round.deadline + kReleaseRetry);
+  on_nodes.may_get_keys_until =
+      std::max(on_nodes.may_get_keys_until, round.deadline + kReleaseRetry);
 }
 
 void Rounds::SetResent(const Round& release, bool resent) {
   const Lease& lease = release.lease();
-  if (lease.valid_until() == kLongAgo && !lease.footprint.overtook) return;  // A failed attempt.
+  if (lease.valid_until() == kLongAgo && !lease.on_nodes.overtook) return;  // A failed attempt.
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::pair entry(lease.keys.name(i), release.tag);
     if (resent) {
@@ -229,7 +230,7 @@ bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
   for (const std::string_view name : call.names) {
     for (auto at = resent_.lower_bound({name, 0}); at != resent_.end() && at->first == name; ++at) {
       const Round& release = pool_[at->second];
-      const bool counts = release.sent() <= call.started || release.lease().footprint.overtook;
+      const bool counts = release.sent() <= call.started || release.lease().on_nodes.overtook;
       if (counts && release.debt_.in_flight.test(node)) return true;
     }
   }
@@ -277,13 +278,13 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   if (owed.any() && now < owed_until) {
     // A node that is down needs no timer, because it gets the release when it is connected again.
     const bool repeats = ((owed & nodes_.connected()) - round.debt_.refused).any();
-    const TimePoint retry = repeats ? NextRetry(lease.footprint, now) : kNever;
+    const TimePoint retry = repeats ? NextRetry(lease.on_nodes, now) : kNever;
     context_.SetTimer(Timer::kRound, round.tag, std::min(retry, owed_until));
     return {};
   }
   Assert(!round.done, "a round calls back before it is freed");
   context_.ClearTimer(Timer::kRound, round.tag);
-  --lease.footprint.rounds;
+  --lease.on_nodes.rounds;
   round.query = nullptr;
   const bool released = IsRelease(round) && owed.none();
   pool_.GiveBack(round.tag);
@@ -305,9 +306,9 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   outbox_.OnTextDone(round, node);
   round.debt_.in_flight.reset(node);
   round.debt_.unanswered.set(node);
-  Footprint& footprint = round.lease().footprint;
-  footprint.unanswered.set(node);
-  if (CreatesKeys(round)) footprint.may_get_keys.set(node);
+  LeaseOnNodes& on_nodes = round.lease().on_nodes;
+  on_nodes.unanswered.set(node);
+  if (CreatesKeys(round)) on_nodes.may_get_keys.set(node);
   if (AwaitsReturn(round, node)) {
     AwaitReturn(round, now);
   } else {
@@ -326,7 +327,7 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   }
   if (round.active()) {
     round.state_.overdue = true;
-    if (IsRelease(round)) round.lease().footprint.release_overdue = true;
+    if (IsRelease(round)) round.lease().on_nodes.release_overdue = true;
     CastUnanswered(round, now);
   }
   ResendOwed(round, now);
@@ -360,7 +361,7 @@ void Rounds::OnRetryTimer(int node, TimePoint now) {
 
 void Rounds::OnReleaseRefused(Round& round, int node, TimePoint now) {
   Round::ReleaseDebt& debt = round.debt_;
-  if (!round.lease().footprint.may_have_keys.test(node)) debt.owed.reset(node);
+  if (!round.lease().on_nodes.may_have_keys.test(node)) debt.owed.reset(node);
   debt.refused.Assign(NodeSet().set(node), debt.owed.test(node));
   debt.refused_at = now;
   if (retrying_.test(node)) return;
@@ -403,7 +404,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
       denying_.set(node);
     }
     // Rule 4: the node has executed nothing, so it needs no release.
-    if (row.keys == KindRow::kCreates) round.lease().footprint.may_have_keys.reset(node);
+    if (row.keys == KindRow::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
   }
   if (row.is_owed()) OnReleaseRefused(round, node, now);
   // The node will be connected again, perhaps to the server that has the lock.
@@ -419,7 +420,7 @@ bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   if (resend == KindRow::kAlways) return true;
   if (resend == KindRow::kWhileOwed) return round.debt_.owed.test(node);
   const bool held = resend == KindRow::kWhileHeld && round.lease().held() && now <= round.deadline;
-  return (round.active() || held) && AudienceOf(round, now).test(node);
+  return (round.active() || held) && RecipientsOf(round, now).test(node);
 }
 
 void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
@@ -435,12 +436,12 @@ void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now)
 
 void Rounds::CountRelease(Round& round, int node, answer::Released released, TimePoint now) {
   Round::ReleaseDebt& debt = round.debt_;
-  Footprint& footprint = round.lease().footprint;
+  LeaseOnNodes& on_nodes = round.lease().on_nodes;
   if (released.had_lock) {
     debt.had_lock.set(node);
     // An acquire request is sent only once (rule 5). Unless a repair has created the keys, they
     // show that it has arrived.
-    if (!footprint.extended) footprint.may_get_keys.reset(node);
+    if (!on_nodes.extended) on_nodes.may_get_keys.reset(node);
   } else if (!debt.unanswered.test(node)) {
     debt.lacked_key.set(node);
   }
@@ -462,7 +463,7 @@ void Rounds::CountRelease(Round& round, int node, answer::Released released, Tim
   }
   // Requests of a broken connection may still be executed after this release. So the confirmation
   // is final only if the release was sent when no such request could follow.
-  const bool is_final = !footprint.may_get_keys.test(node) || debt.final.test(node);
+  const bool is_final = !on_nodes.may_get_keys.test(node) || debt.final.test(node);
   if (is_final) debt.owed.reset(node);
   debt.confirmed.set(node);
 }
@@ -473,10 +474,10 @@ void Rounds::CastProblem(Round& round, int node, TimePoint now) {
 }
 
 void Rounds::CastUnanswered(Round& round, TimePoint now) {
-  const NodeSet audience = AudienceOf(round, now);
+  const NodeSet recipients = RecipientsOf(round, now);
   for (const int node : context_.all_nodes() - round.skipped) {
     if (round.votes.vote(node) != Vote::kPending) continue;
-    if (audience.test(node)) {
+    if (recipients.test(node)) {
       round.votes.Cast(node, Vote::kNoAnswer, "connected, but silent until the deadline");
     } else {
       CastProblem(round, node, now);
@@ -519,7 +520,7 @@ Leftover Rounds::leftover() const {
   Leftover most = Leftover::kNothing;
   pool_.ForEach([&](Tag, const Round& round) {
     const NodeSet left = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
-    const bool overdue = round.state_.overdue || round.lease().footprint.release_overdue;
+    const bool overdue = round.state_.overdue || round.lease().on_nodes.release_overdue;
     if (overdue || left.none()) return;
     const bool keeps_others_out = context_.nodes() - left.count() < context_.quorum();
     most = std::max(most, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
@@ -531,16 +532,16 @@ Leftover Rounds::leftover() const {
 bool Rounds::OwesLastRelease(const Round& round) const {
   // Rule 13: a node that has answered, and whose connection broke once more, is not down yet.
   const NodeSet reachable = nodes_.connected() | (nodes_.reconnecting() & round.debt_.confirmed);
-  return (round.debt_.owed & round.lease().footprint.may_get_keys & reachable).any();
+  return (round.debt_.owed & round.lease().on_nodes.may_get_keys & reachable).any();
 }
 
 // Whether the round is an acquire that is still on its way to so many nodes that it could keep
 // other clients out. Its release follows it, but a proxy may drop that when the client disconnects.
 bool Rounds::IsAcquireUnderWay(const Round& round) const {
   if (RowOf(round).keys != KindRow::kCreates) return false;
-  const Footprint& footprint = round.lease().footprint;
+  const LeaseOnNodes& on_nodes = round.lease().on_nodes;
   int silent = 0;
-  for (const int node : (footprint.may_have_keys & nodes_.connected()) - footprint.unanswered) {
+  for (const int node : (on_nodes.may_have_keys & nodes_.connected()) - on_nodes.unanswered) {
     if (!round.votes.has_answered(node)) ++silent;
   }
   return round.votes.Blocks(silent);
@@ -550,7 +551,7 @@ TimePoint Rounds::last_release_due() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
     if (!OwesLastRelease(round) && !IsAcquireUnderWay(round)) return;
-    last = std::max(last, round.lease().footprint.may_get_keys_until);
+    last = std::max(last, round.lease().on_nodes.may_get_keys_until);
   });
   return last;
 }
@@ -572,10 +573,10 @@ bool Rounds::SendNext(TimePoint now) {
 
 bool Rounds::SendTo(int node, TimePoint now) {
   Round& first = *outbox_.rounds().front();
-  const NodeSet audience = AudienceOf(first, now);  // It may have changed since AddRequest().
-  if (!audience.test(node)) return false;
+  const NodeSet recipients = RecipientsOf(first, now);  // It may have changed since AddRequest().
+  if (!recipients.test(node)) return false;
   if (RowOf(first).keys == KindRow::kCreates &&
-      nodes_.backlogs().IsLeftBehind(node, audience, context_.quorum())) {
+      nodes_.backlogs().IsLeftBehind(node, recipients, context_.quorum())) {
     return false;
   }
   const Recipient to = nodes_.PrepareRequest(node, first.kind() == RequestKind::kWait, now);
@@ -604,13 +605,13 @@ void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   // Rule 4: a node that was sent nothing need not release anything. (If the request was sent to it
   // before, the node did not execute it.)
   if (RowOf(round).keys == KindRow::kCreates) {
-    round.lease().footprint.may_have_keys.Assign(nodes, false);
+    round.lease().on_nodes.may_have_keys.Assign(nodes, false);
   }
   std::string reason = "too many commands are unanswered";
   if (!context_.options.admission.tags.empty()) reason += ", or its server was silent for too long";
-  const NodeSet audience = AudienceOf(round, now);
-  for (const int node : nodes& audience) round.votes.Cast(node, Vote::kNoAnswer, reason);
-  for (const int node : nodes - audience) CastProblem(round, node, now);
+  const NodeSet recipients = RecipientsOf(round, now);
+  for (const int node : nodes& recipients) round.votes.Cast(node, Vote::kNoAnswer, reason);
+  for (const int node : nodes - recipients) CastProblem(round, node, now);
   DecideLater(round);
 }
 

@@ -85,7 +85,7 @@ class Rounds {
   // Casts the votes of the nodes that have not answered.
   void CastUnanswered(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
-  NodeSet AudienceOf(const Round& round, TimePoint now) const;
+  NodeSet RecipientsOf(const Round& round, TimePoint now) const;
 
   bool has_pending() const { return !outbox_.empty() || !to_decide_.empty(); }
   // Sends one call to its nodes. Returns false if the outbox is empty.

@@ -67,7 +67,7 @@ Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   lease.job->must_withdraw = true;
   call.job.recorded_nonces.emplace_back(lease.token());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
-  round.skipped = context_.all_nodes() - lease.footprint.may_have_keys;
+  round.skipped = context_.all_nodes() - lease.on_nodes.may_have_keys;
   for (const int node : round.skipped) round.votes.Cast(node, Vote::kAbsent);
   return round;
 }

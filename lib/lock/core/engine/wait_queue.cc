@@ -247,7 +247,7 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   // This client's first waiter polls for all of them, as long as their places are safe.
   const NodeSet listening = nodes_.listening();
   const bool safe =
-      (round.queue.queued & listening) == (rounds_.AudienceOf(round, now) & listening);
+      (round.queue.queued & listening) == (rounds_.RecipientsOf(round, now) & listening);
   if (safe && !IsFirstHere(call)) {
     WakeAt(call, now + kStandBy);
     return {};
@@ -275,7 +275,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
     return {};
   }
   const bool polls = notification->event != Event::kGrant && notification->event != Event::kOut;
-  if (!polls) lease->footprint.gone_by = std::max(lease->footprint.gone_by, now + lease->ttl());
+  if (!polls) lease->on_nodes.gone_by = std::max(lease->on_nodes.gone_by, now + lease->ttl());
   const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
   if (grant && permits_.Align(*lease, node, *grant, now)) return {};
   // An attempt that is over is being released on that node. A held lock is safer with one more
@@ -291,7 +291,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   if (notification->pass != nodes_.queue_pass(node)) return {};
   const NodeSet pending = round.votes.nodes_with(Vote::kPending) & round.queue.requested;
   const NodeSet expected = (pending | round.queue.queued) & nodes_.listening();
-  if (!(expected & rounds_.AudienceOf(round, now)).test(node)) return {};
+  if (!(expected & rounds_.RecipientsOf(round, now)).test(node)) return {};
   Acquisition& call = *round.acquisition;
   // A call that is about to replace its attempt must keep its timer.
   if (call.stage == Acquisition::Stage::kRequeuing) return {};
@@ -323,7 +323,7 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
   const std::string token = std::string(notification.nonce) + (shares ? TokenSuffix(0) : "");
   Lease& stray = leases_.NewOfToken(std::span(&name, 1), token, now);
   // Rule 11: only the present connection proves that the grant is not for a copy of this process.
-  stray.footprint = {.may_have_keys = NodeSet().set(node)};
+  stray.on_nodes = {.may_have_keys = NodeSet().set(node)};
   releases_.Start(stray, nullptr, now);
 }
 

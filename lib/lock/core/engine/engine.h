@@ -59,7 +59,7 @@ class Engine {
 
   // Whether `tag` is that of an extension or a repair.
   bool IsExtension(Tag tag) const {
-    return tag < kGuardTag && RowOf(rounds_.at(tag)).keys == KindRow::kProlongs;
+    return tag < kGuardTag && RowOf(rounds_.at(tag)).keys == KindRow::kExtends;
   }
 
   // Whether there are requests to send, or rounds to judge. SendPending() should follow soon. The

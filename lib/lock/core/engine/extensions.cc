@@ -27,25 +27,25 @@ Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) 
   Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
   round.ttl = ttl;
   round.notified = lease.queue.late.notified;
-  ++lease.renewal.pending;
-  lease.renewal.latest = &round;
+  ++lease.extension.pending;
+  lease.extension.latest = &round;
   return round;
 }
 
 void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now) {
-  if (max_hold.count() > 0) lease.renewal.hold_until = now + max_hold;
+  if (max_hold.count() > 0) lease.extension.hold_until = now + max_hold;
   // A late grant has used up much of the ttl already.
   const TimePoint granted = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
-  lease.renewal.due = kNever;
-  lease.renewal.regular = granted + lease.ttl() / kTries;
-  RenewBy(lease, lease.renewal.regular);
+  lease.extension.due = kNever;
+  lease.extension.regular = granted + lease.ttl() / kTries;
+  ExtendNoLaterThan(lease, lease.extension.regular);
   ExtendAfterDelay(lease, now);  // R8: some node may not grant the lock.
 }
 
 // Rounds the time down, so that many extensions go to each node in one write.
-void Extensions::RenewBy(Lease& lease, TimePoint when) {
-  if (when >= lease.renewal.due) return;
-  lease.renewal.due = when;
+void Extensions::ExtendNoLaterThan(Lease& lease, TimePoint when) {
+  if (when >= lease.extension.due) return;
+  lease.extension.due = when;
   const nanoseconds step =
       std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / 200, milliseconds(1), milliseconds(50));
   context_.SetTimer(Timer::kAutoExtend, lease.number,
@@ -54,18 +54,19 @@ void Extensions::RenewBy(Lease& lease, TimePoint when) {
 
 void Extensions::ExtendAfterDelay(Lease& lease, TimePoint now) {
   const nanoseconds pause = nanoseconds(lease.ttl()) / 20;
-  RenewBy(lease, now + std::clamp<nanoseconds>(pause, milliseconds(5), milliseconds(500)));
+  ExtendNoLaterThan(lease,
+                    now + std::clamp<nanoseconds>(pause, milliseconds(5), milliseconds(500)));
 }
 
 void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
-  const bool early = std::exchange(lease.renewal.due, kNever) < lease.renewal.regular;
+  const bool early = std::exchange(lease.extension.due, kNever) < lease.extension.regular;
   if (early && (nodes_.admission().voters() - lease.ConfirmedBeyond(now)).none()) {
-    return RenewBy(lease, lease.renewal.regular);
+    return ExtendNoLaterThan(lease, lease.extension.regular);
   }
   milliseconds ttl = lease.ttl();
-  if (lease.renewal.hold_until != kNever) {
+  if (lease.extension.hold_until != kNever) {
     // The last extension goes no further than max_hold. Then the lock expires.
-    ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.renewal.hold_until - now));
+    ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
     const TimePoint until = CertainUntil(now, ttl, context_.options.drift_factor);
     // Before that, a long manual extension must not end the automatic ones.
     if (ttl < kMinTtl || (ttl < lease.ttl() && until <= lease.valid_until())) return;
@@ -99,7 +100,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
   if ((missed_nodes || broke) && round.done && KindOf(round.votes) != Failure::Kind::kLost) {
     Round& again = NewRound(lease, round.ttl, round.deadline);
     again.done = std::move(round.done);
-    --lease.renewal.pending;
+    --lease.extension.pending;
     rounds_.End(round);
     return rounds_.StartWhenSettled(again, now);
   }
@@ -113,21 +114,22 @@ void Extensions::Cancel(Lease& lease, TimePoint now) {
     Complete(round, leases_.LostStatus(lease, &round), now);
   };
   // Many locks may be lost at the same time, so the usual case of a single extension must be fast.
-  if (lease.renewal.pending == 1 && lease.renewal.latest) cancel(*lease.renewal.latest);
-  if (lease.renewal.pending > 0) rounds_.ForEachActive(cancel);
+  if (lease.extension.pending == 1 && lease.extension.latest) cancel(*lease.extension.latest);
+  if (lease.extension.pending > 0) rounds_.ForEachActive(cancel);
 }
 
 void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   Lease& lease = round.lease();
-  --lease.renewal.pending;
-  if (lease.renewal.latest && &*lease.renewal.latest == &round) lease.renewal.latest = nullptr;
+  --lease.extension.pending;
+  if (lease.extension.latest && &*lease.extension.latest == &round)
+    lease.extension.latest = nullptr;
   // An automatic extension has not failed if the holder ends the lock. A downgrade has ttl 0.
   const bool needless = round.automatic && lease.phase() == Lease::Phase::kEnded;
   if (round.ttl.count() > 0 && !needless) report_.Extended(round, status, now);
   if (round.automatic && lease.held()) {
     // Until the loss there is always time for one more try.
-    lease.renewal.regular = status.ok() ? round.sent() + lease.ttl() / kTries : now;
-    status.ok() ? RenewBy(lease, lease.renewal.regular) : ExtendAfterDelay(lease, now);
+    lease.extension.regular = status.ok() ? round.sent() + lease.ttl() / kTries : now;
+    status.ok() ? ExtendNoLaterThan(lease, lease.extension.regular) : ExtendAfterDelay(lease, now);
   }
   rounds_.Complete(round, std::move(status));
 }

@@ -23,7 +23,7 @@ class Extensions {
   void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
   // These bring the next automatic extension of a held lease forward, if it has any. An early
   // extension is skipped if all voters have the lease by then.
-  void RenewBy(Lease& lease, TimePoint when);
+  void ExtendNoLaterThan(Lease& lease, TimePoint when);
   void ExtendAfterDelay(Lease& lease, TimePoint now);
   void OnAutoExtendTimer(Lease& lease, TimePoint now);
   void Decide(Round& round, TimePoint now);

@@ -32,7 +32,7 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
   lease.keys.Assign(names, context_.options.key_prefix, context_.options.admission.tags);
   lease.fences.assign(names.size(), 0);
   lease.on_nodes = {};
-  lease.renewal = {};
+  lease.extension = {};
   lease.upkeep = {};
   lease.queue = {};
   lease.share = {};
@@ -110,7 +110,7 @@ void Leases::OnRoundFreed(Lease& lease, bool released) {
 
 void Leases::FreeIfUnused(Lease& lease) {
   if (lease.state_.open || lease.on_nodes.rounds > 0) return;
-  Assert(lease.renewal.pending == 0 && !lease.queue.wait, "a freed lease has no active round");
+  Assert(lease.extension.pending == 0 && !lease.queue.wait, "a freed lease has no active round");
   if (lease.queued()) queued_.erase(ToAbsl(lease.token()));
   pool_.GiveBack(lease.number);
 }
@@ -214,7 +214,7 @@ void Leases::NotifyHolder(Lease& lease) {
 
 void Leases::Expire(Lease& lease) {
   if (!lease.held()) return;
-  const TimePoint end = lease.renewal.hold_until;
+  const TimePoint end = lease.extension.hold_until;
   // The last automatic extension ends a little before max_hold.
   const bool at_limit =
       end != kNever && lease.valid_until() + kMinTtl >= CertainUntil(end - lease.ttl(), lease.ttl(),

@@ -74,7 +74,7 @@ struct LeaseOnNodes {
 };
 
 // Written by Extensions.
-struct Renewal {
+struct ExtensionState {
   int pending = 0;                // The number of extensions under way.
   SlotPtr<Round> latest;          // Null once the latest extension has ended.
   TimePoint hold_until = kNever;  // The end of max_hold.
@@ -177,7 +177,7 @@ class Lease {
   KeySet keys;
   absl::InlinedVector<std::int64_t, 1> fences;  // Written by Acquirer: one for each name, or 0.
   LeaseOnNodes on_nodes;
-  Renewal renewal;
+  ExtensionState extension;
   HoldTimes times;
   RepairState upkeep;
   LeaseInQueue queue;

@@ -62,8 +62,8 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
   const NodeSet nodes = lacking & nodes_.admission().voters();
   milliseconds ttl = extension.ttl;  // 0 for a downgrade.
   // The repair is sent later than its extension, and must not go beyond max_hold either.
-  if (extension.automatic && lease.renewal.hold_until != kNever) {
-    ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.renewal.hold_until - now));
+  if (extension.automatic && lease.extension.hold_until != kNever) {
+    ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
   }
   if (nodes.none() || ttl < kMinTtl || now > extension.deadline || !MayBeRepaired(lease)) return;
   // R3: the other half of the validity covers the error in the offset of a node's clock.
@@ -81,7 +81,7 @@ void Repairs::OnAdmission(TimePoint now) {
   TimePoint due = now;
   leases_.ForEach([&](Lease& lease) {
     const bool lacks = MayBeRepaired(lease) && (gained - lease.ConfirmedBeyond(now)).any();
-    if (lacks) extensions_.RenewBy(lease, std::exchange(due, due + kSpacing));
+    if (lacks) extensions_.ExtendNoLaterThan(lease, std::exchange(due, due + kSpacing));
   });
 }
 

@@ -241,7 +241,7 @@ std::int64_t TimeOfShare(const Round& round, const Recipient& to) {
   if (RowOf(round).keys == KindRow::kCreates) return lease.queue.ticket;
   // R6: without automatic extension, the next repair comes at about a third of the ttl.
   if (round.kind() == RequestKind::kRepair) {
-    return lease.renewal.is_automatic() ? 0 : round.ttl.count() / 2;
+    return lease.extension.is_automatic() ? 0 : round.ttl.count() / 2;
   }
   const bool recent = lease.share.asked > to.now - kLongestWitness && to.now <= round.deadline;
   return recent ? FloorMs(lease.share.asked) + to.clock_offset_ms : 0;
@@ -338,9 +338,9 @@ constexpr KindRow kKindRows[] = {
     {RequestKind::kPresent, kPresentForm, kPresentForm, ParseNothing,  //
      Row::kNobody, Row::kConnected, Row::kAlways},
     {RequestKind::kExtend, kExtendForm, kShareExtendForm, ParseExtend,  //
-     Row::kExtensions, Row::kExtenders, Row::kWhileHeld, Row::kProlongs, /*joined=*/true},
+     Row::kExtensions, Row::kExtenders, Row::kWhileHeld, Row::kExtends, /*joined=*/true},
     {RequestKind::kRepair, kRepairForm, kRepairForm, ParseExtend,  //
-     Row::kNobody, Row::kVoters, Row::kWhileHeld, Row::kProlongs, /*joined=*/true},
+     Row::kNobody, Row::kVoters, Row::kWhileHeld, Row::kExtends, /*joined=*/true},
     {RequestKind::kRelease, kReleaseForm, kShareReleaseForm, ParseRelease,  //
      Row::kReleases, Row::kConnected, Row::kWhileOwed, Row::kDeletes, /*joined=*/true},
     {RequestKind::kDrop, kLeaveForm, kLeaveForm, ParseConfirmation,  //
@@ -366,7 +366,7 @@ const CallForm& FormOf(const Round& round) {
 // may change before the call is sent.
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
-  const bool special = RowOf(round).keys == KindRow::kProlongs ? lease.attached() : lease.queued();
+  const bool special = RowOf(round).keys == KindRow::kExtends ? lease.attached() : lease.queued();
   return RowOf(round).joined && !special && !lease.must_withdraw_run() &&
          lease.keys.Written(0).size() <= kLongestJoinedKeys;
 }

@@ -51,8 +51,8 @@ struct KindRow {
   // The nodes that may get the request. Extenders are the voters, and the quarantined nodes whose
   // extensions count.
   enum Recipients : std::uint8_t { kVoters, kExtenders, kConnected };
-  // kCreates and kProlongs send a ttl and a deadline.
-  enum Keys : std::uint8_t { kUntouched, kCreates, kProlongs, kDeletes };
+  // kCreates and kExtends send a ttl and a deadline.
+  enum Keys : std::uint8_t { kUntouched, kCreates, kExtends, kDeletes };
   // How long a request is sent again after the node did not execute it, as after NOSCRIPT.
   // kWhileHeld continues after the decision, so that all nodes get the request, not only a quorum.
   // kWhileOwed is also sent again after errors and broken connections, until it is confirmed.
@@ -70,7 +70,7 @@ struct KindRow {
   Keys keys = kUntouched;
   bool joined = false;  // See docs/internals/locks.md, Joined calls.
 
-  bool sends_ttl() const { return keys == kCreates || keys == kProlongs; }
+  bool sends_ttl() const { return keys == kCreates || keys == kExtends; }
   bool is_owed() const { return resend == kWhileOwed; }
 };
 

@@ -203,7 +203,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
     round.debt_.final.Assign(nodes, now > on_nodes.may_get_keys_until);
   }
   if (!row.sends_ttl()) return;
-  if (row.keys == KindRow::kProlongs) on_nodes.extended = true;
+  if (row.keys == KindRow::kExtends) on_nodes.extended = true;
   on_nodes.may_have_keys |= nodes;
   on_nodes.gone_by = std::max(on_nodes.gone_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;

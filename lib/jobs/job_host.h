@@ -35,7 +35,7 @@ class JobListener {
   virtual void OnGap(const std::string& job, const JobGap& gap, const std::string& detail) = 0;
 
   // A line for the log, such as why a run has to wait. `job` is empty if it concerns all jobs.
-  virtual void OnNotice(const std::string& job, const std::string& text) = 0;
+  virtual void OnLogLine(const std::string& job, const std::string& text) = 0;
 };
 
 class JobHost {

@@ -468,7 +468,7 @@ void ScheduledJob::Notify(const std::string& text, bool repeats, const std::stri
   if (is_same && (!repeats || now < NextNotice())) return;
   notice_pause_ = is_same ? std::min(2 * notice_pause_, kLongestNoticePause) : kNoticePause;
   noticed_at_ = now;
-  listener_.OnNotice(spec_.name, text);
+  listener_.OnLogLine(spec_.name, text);
 }
 
 JobTime ScheduledJob::NextNotice() const {

@@ -261,10 +261,10 @@ void SchedulerCore::ReportHealth(int group, const JobNodes& nodes) {
   if (health < reported_) {
     const bool had_quorum = std::exchange(reported_, health) != Health::kNoQuorum;
     if (nodes.all().size() == 1) {
-      return listener_.OnNotice("", "the server grants locks, so jobs start again");
+      return listener_.OnLogLine("", "the server grants locks, so jobs start again");
     }
-    return listener_.OnNotice("", had_quorum ? "all servers can vote again"
-                                             : "enough servers can vote, so jobs start again");
+    return listener_.OnLogLine("", had_quorum ? "all servers can vote again"
+                                              : "enough servers can vote, so jobs start again");
   }
   // The loss of the quorum is reported at once if the last line was about a single server.
   const bool is_soon = std::chrono::abs(host_.Now() - trouble_reported_at_) < kOutageNoticePause;
@@ -274,7 +274,7 @@ void SchedulerCore::ReportHealth(int group, const JobNodes& nodes) {
   trouble_reported_at_ = host_.Now();
   const char* const lead = health == Health::kNoQuorum ? "no job can start: " : "jobs go on, but ";
   const std::string wait = nodes.FirstWait();
-  listener_.OnNotice("", wait.empty() ? lead + nodes.Troubles() : "jobs are waiting: " + wait);
+  listener_.OnLogLine("", wait.empty() ? lead + nodes.Troubles() : "jobs are waiting: " + wait);
 }
 
 bool SchedulerCore::is_full(std::size_t reserved) const {

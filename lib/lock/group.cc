@@ -55,7 +55,7 @@ void LockGroup::Reconnect() {
 }
 
 void LockGroup::Close() {
-  if (notices_ != nullptr) notices_->Close();
+  if (notifications_ != nullptr) notifications_->Close();
   for (const auto& connection : connections_) {
     connection->Close({Vote::kDown, "the client was closed"});
   }
@@ -66,7 +66,7 @@ void LockGroup::Close() {
 // The new engine answers later calls: none of its nodes may vote, and waiting cannot mend that.
 void LockGroup::Abandon() {
   if (std::exchange(abandoned_, true)) return;
-  if (notices_ != nullptr) notices_->Close();
+  if (notifications_ != nullptr) notifications_->Close();
   engine_->Abandon();
   engine_.emplace(options_, *this, randomness_, wall_clock_, net::Now());
   asks_ = awaits_one_ = false;
@@ -107,14 +107,14 @@ void LockGroup::Hurry(int node, core::TimePoint until) {
 }
 
 void LockGroup::Listen(int node, const std::string& channel) {
-  if (notices_ == nullptr) {
-    notices_ =
-        std::make_shared<Notices>(strand_, *this, engine_->node_count(), connection_options_.link,
-                                  connection_options_.policy.client_name);
+  if (notifications_ == nullptr) {
+    notifications_ = std::make_shared<Notifications>(strand_, *this, engine_->node_count(),
+                                                     connection_options_.link,
+                                                     connection_options_.policy.client_name);
   }
   const std::string tag = TagOf(node);
-  notices_->Listen(node, {routes_[node].locator, tag + channel, !tag.empty(),
-                          connections_[node]->address(), routes_[node].logins});
+  notifications_->Listen(node, {routes_[node].locator, tag + channel, !tag.empty(),
+                                connections_[node]->address(), routes_[node].logins});
 }
 
 void LockGroup::OnListening(int node, bool listening) {
@@ -122,11 +122,11 @@ void LockGroup::OnListening(int node, bool listening) {
       [&](core::Engine& engine, core::TimePoint now) { engine.OnListening(node, listening, now); });
 }
 
-void LockGroup::OnNotice(int node, std::string_view text, bool persisted) {
+void LockGroup::OnNotification(int node, std::string_view text, bool persisted) {
   // After a stop of this process, a replaced master's notice may be read before any timer runs.
   if (connections_[node]->EndIfStale()) return;
   Enter([&](core::Engine& engine, core::TimePoint now) {
-    engine.OnNotice(node, text, now, persisted);
+    engine.OnNotification(node, text, now, persisted);
   });
 }
 

@@ -14,7 +14,7 @@
 
 #include "lock/core/engine/engine.h"
 #include "lock/core/nodes/node_connection.h"
-#include "lock/notices.h"
+#include "lock/notifications.h"
 #include "net/clock.h"
 #include "net/poll_set.h"
 #include "redis/wire/link.h"
@@ -37,7 +37,7 @@ std::shared_ptr<core::NodeConnection> MakeConnection(const asio::any_io_executor
 // group, or on a cluster one for each group of seats. Only for the client's strand.
 class LockGroup final : public core::Transport,
                         public core::NodeConnection::Listener,
-                        public Notices::Owner,
+                        public Notifications::Owner,
                         public net::PollSet::Asker {
  public:
   class Owner {
@@ -100,7 +100,7 @@ class LockGroup final : public core::Transport,
   void Hurry(int node, core::TimePoint until) override;
   void Listen(int node, const std::string& channel) override;
   void OnListening(int node, bool listening) override;
-  void OnNotice(int node, std::string_view text, bool persisted) override;
+  void OnNotification(int node, std::string_view text, bool persisted) override;
   void OnConnecting(int node, core::NodeProblem missing) override;
   void OnReady(int node, const core::HandshakeResult& handshake) override;
   void OnDown(int node, core::NodeProblem problem) override;
@@ -125,7 +125,7 @@ class LockGroup final : public core::Transport,
   std::optional<core::Engine> engine_;  // Always has a value.
   std::vector<wire::Route> routes_;
   std::vector<std::shared_ptr<core::NodeConnection>> connections_;
-  std::shared_ptr<Notices> notices_;  // Null until a caller waits in a queue.
+  std::shared_ptr<Notifications> notifications_;  // Null until a caller waits in a queue.
   bool closed_ = false;
   bool abandoned_ = false;
   bool asks_ = false;        // Ask() is scheduled.

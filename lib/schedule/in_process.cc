@@ -328,7 +328,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
     jobs().Report(jobs().Find(job).get(), event);
   }
 
-  void OnNotice(const std::string& job, const std::string& text) override {
+  void OnLogLine(const std::string& job, const std::string& text) override {
     if (jobs().options().on_notice) jobs().options().on_notice(job, text);
   }
 

@@ -32,7 +32,7 @@ class ModelEar final : public ModelNode::Subscriber {
         if (stage_.trace.on()) stage_.trace.Say(host_.name(), node_->name() + " tells: " + text);
         // Some clients fall behind in reading now and then.
         const bool in_burst = channel_.back() == '7' && ++heard_ % 3 != 0;
-        host_.engine().OnNotice(index_, text, host_.now(), !in_burst);
+        host_.engine().OnNotification(index_, text, host_.now(), !in_burst);
       });
     });
   }

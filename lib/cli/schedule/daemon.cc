@@ -199,9 +199,9 @@ void SchedulerDaemon::Announce(const char* event, const std::string& lead, const
                           others > 0 ? absl::StrCat(" (another for ", others, " of them)") : "",
                           "; holdfast schedule --check shows when they are due"),
              {{"jobs", file.jobs.size()}, {"zone", file.zone}});
-  for (const std::string& warning : file.warnings) OnNotice("", "warning: " + warning);
+  for (const std::string& warning : file.warnings) OnLogLine("", "warning: " + warning);
   if (const std::string warning = WritersWarning(options_.file); !warning.empty()) {
-    OnNotice("", "warning: " + warning);
+    OnLogLine("", "warning: " + warning);
   }
   for (const auto& [path, error] : file.errors) {
     log_.Write("reload_failed", "",
@@ -210,7 +210,7 @@ void SchedulerDaemon::Announce(const char* event, const std::string& lead, const
   }
   const auto unnamed = std::ranges::find_if(file.jobs, &Job::has_generated_name);
   if (unnamed == file.jobs.end()) return;
-  OnNotice(
+  OnLogLine(
       "",
       absl::StrCat(
           "warning: unnamed jobs: ", std::ranges::count_if(file.jobs, &Job::has_generated_name),
@@ -225,7 +225,7 @@ void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
   for (const Job& old : jobs_) {
     if (!JobsNamed(jobs, old.name).empty()) continue;
     scheduler_.Remove(old.name);
-    OnNotice(old.name, "removed from the file, so this host no longer runs it");
+    OnLogLine(old.name, "removed from the file, so this host no longer runs it");
   }
   jobs_ = std::move(jobs);
   for (const Job& job : jobs_) {
@@ -234,9 +234,9 @@ void SchedulerDaemon::Load(std::vector<Job> jobs, core::JobTime start) {
     std::vector<core::JobSpec> rivals;
     for (const Job& rival : namesakes.subspan(1)) {
       rivals.push_back(SpecOfJob(rival));
-      OnNotice(job.name, absl::StrCat("conflict: the jobs at ", OriginOf(job), " and ",
-                                      OriginOf(rival), " have the same name, so only its owner's ",
-                                      "job runs. Give the other its own # holdfast: name="));
+      OnLogLine(job.name, absl::StrCat("conflict: the jobs at ", OriginOf(job), " and ",
+                                       OriginOf(rival), " have the same name, so only its owner's ",
+                                       "job runs. Give the other its own # holdfast: name="));
     }
     scheduler_.Put(SpecOfJob(job), start, std::move(rivals));
   }
@@ -277,7 +277,7 @@ void SchedulerDaemon::OnSignal(int signal) {
     attempts_.Reap();
     scheduler_.Wake();
   } else if (signal == SIGHUP) {
-    stopping_ ? OnNotice("", "not reloading, because the scheduler is stopping") : Reload();
+    stopping_ ? OnLogLine("", "not reloading, because the scheduler is stopping") : Reload();
   } else {
     stopping_ ? attempts_.Terminate() : Stop();
   }
@@ -298,7 +298,7 @@ void SchedulerDaemon::Stop() {
   stop_timer_.expires_after(options_.stop_timeout);
   stop_timer_.async_wait([this](const asio::error_code& error) {
     if (error || attempts_.running() == 0) return;
-    OnNotice("", "the --stop-timeout is over, so the running jobs get SIGTERM");
+    OnLogLine("", "the --stop-timeout is over, so the running jobs get SIGTERM");
     attempts_.Terminate();
   });
 }
@@ -336,7 +336,7 @@ void SchedulerDaemon::OnGap(const std::string& job, const core::JobGap& gap,
       {{"first", InUtc(words.first)}, {"last", InUtc(words.last)}, {"reason", words.reason}});
 }
 
-void SchedulerDaemon::OnNotice(const std::string& job, const std::string& text) {
+void SchedulerDaemon::OnLogLine(const std::string& job, const std::string& text) {
   log_.Write("notice", job, text);
 }
 

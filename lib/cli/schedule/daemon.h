@@ -76,7 +76,7 @@ class SchedulerDaemon final : private core::JobListener {
   void StartAttempt(const core::JobAttempt& attempt) override;
   void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override;
   void OnGap(const std::string& job, const core::JobGap& gap, const std::string& detail) override;
-  void OnNotice(const std::string& job, const std::string& text) override;
+  void OnLogLine(const std::string& job, const std::string& text) override;
 
   CommandContext& context_;
   JobLog& log_;

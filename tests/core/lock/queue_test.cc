@@ -35,7 +35,7 @@ class QueueTest : public ::testing::Test {
   }
   void Tell(int node, std::string_view word = "5", std::string_view pass = EngineHarness::kPass) {
     const std::string text = nonce_ + ":" + std::string(word) + ":" + std::string(pass) + ":lock:a";
-    h_.engine()->OnNotice(node, text, h_.now());
+    h_.engine()->OnNotification(node, text, h_.now());
   }
   // Refuses all attempts for 10 s. Returns the number of calls that a node got.
   std::size_t CallsIn10s() {
@@ -110,9 +110,9 @@ TEST_F(QueueTest, RubbishIsNoNotice) {
   Tell(0);
   for (const std::string_view word : {"", "-1", "0", "x", "9007199254740993", "5 "}) Tell(1, word);
   for (const std::string_view text : {"", ":", ":::", "a:b:c:d", "::::::"}) {
-    h_.engine()->OnNotice(1, text, h_.now());
+    h_.engine()->OnNotification(1, text, h_.now());
   }
-  h_.engine()->OnNotice(1, nonce_, h_.now());
+  h_.engine()->OnNotification(1, nonce_, h_.now());
   EXPECT_FALSE(h_.done());
 }
 

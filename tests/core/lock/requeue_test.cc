@@ -28,7 +28,7 @@ class RequeueTest : public ::testing::Test {
   void Refuse(int node) { h_.Answer(node, {"BUSY", ":29000", "bob", ":1", ":1", ":900", ":900"}); }
   void Tell(int node, const std::string& word) { h_.Notify(node, nonce_, word); }
   void TellInBurst(int node) {
-    h_.engine()->OnNotice(node, nonce_ + ":5:4711:lock:a", h_.now(), /*persisted=*/false);
+    h_.engine()->OnNotification(node, nonce_ + ":5:4711:lock:a", h_.now(), /*persisted=*/false);
   }
 
   ShareHarness h_;

@@ -58,7 +58,8 @@ class ShareHarness : public Connected {
     for (int node = 0; node < kNodes; ++node) engine()->OnListening(node, true, now());
   }
   void Notify(int node, const std::string& nonce, const std::string& word) {
-    engine()->OnNotice(node, nonce + ":" + word + ":" + std::string(kPass) + ":lock:a", now());
+    engine()->OnNotification(node, nonce + ":" + word + ":" + std::string(kPass) + ":lock:a",
+                             now());
   }
 
   void Downgrade(LeaseId lease) { engine()->Downgrade(lease, NoteChange(), now()); }

@@ -111,7 +111,7 @@ void Host::OnGap(const std::string& job, const JobGap& gap, const std::string& d
   if (stage_.mishaps.on_gap) stage_.mishaps.on_gap(process, stage_.job(job), gap);
 }
 
-void Host::OnNotice(const std::string& job, const std::string& text) {
+void Host::OnLogLine(const std::string& job, const std::string& text) {
   world_.Say(process.name, job, job.empty() ? "" : ": ", text);
   notices.push_back(text);
   Bound("notices", notices.size(), 10, 2s);

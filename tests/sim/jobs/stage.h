@@ -42,7 +42,7 @@ class Host : JobHost, JobListener {
   void StartAttempt(const JobAttempt& attempt) override;
   void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override;
   void OnGap(const std::string& job, const JobGap& gap, const std::string& detail) override;
-  void OnNotice(const std::string& job, const std::string& text) override;
+  void OnLogLine(const std::string& job, const std::string& text) override;
 
   void WakeIn(milliseconds delay);
   // Fails if `count` exceeds `at_once`, plus one for each `spacing` of the host's life, per job.

@@ -92,7 +92,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
       [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
       [&](answer::Released released) {
         releases_.Count(round, node, released, now);
-        if (!released.notification.empty()) OnNotice(node, released.notification, now);
+        if (!released.notification.empty()) OnNotification(node, released.notification, now);
       },
       [&](const answer::EarlierRun& run) { RunRecords::Count(round, node, run); },
       [&](ReplyView reply) { Queries::Count(round, node, reply); }};
@@ -147,7 +147,7 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
   acquirer_.WakeWaiters(now);
 }
 
-void Engine::OnNotice(int node, std::string_view text, TimePoint now, bool persisted) {
+void Engine::OnNotification(int node, std::string_view text, TimePoint now, bool persisted) {
   const WaitQueue::Notified notified = queue_.OnNotification(node, text, persisted, now);
   if (notified.dropped) return acquirer_.Requeue(*notified.round->acquisition, now);
   if (notified.round != nullptr) Decide(Rounds::Pin(*notified.round), now);

@@ -55,7 +55,7 @@ class Engine {
   // The subscription of Transport::Listen() begins or ends on a node, or brings a message.
   void OnListening(int node, bool listening, TimePoint now);
   // `persisted` is false if a durable server may have sent it before writing the grant to its disk.
-  void OnNotice(int node, std::string_view text, TimePoint now, bool persisted = true);
+  void OnNotification(int node, std::string_view text, TimePoint now, bool persisted = true);
 
   // Whether `tag` is that of an extension or a repair.
   bool IsExtension(Tag tag) const {

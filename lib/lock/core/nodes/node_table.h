@@ -44,7 +44,7 @@ class Transport {
   // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
   // broken connections, but ends if the server refuses it. Until then, a repeated call has no
   // effect. On a cluster, the seat's hash tag precedes the channel. Reports to
-  // Engine::OnListening() and Engine::OnNotice(), but not inside this call.
+  // Engine::OnListening() and Engine::OnNotification(), but not inside this call.
   virtual void Listen(int /*node*/, const std::string& /*channel*/) {}
 
  protected:

@@ -1,18 +1,18 @@
 // The subscriptions of clients that wait in queues.
-#include "lock/notices.h"
+#include "lock/notifications.h"
 
 #include "server/suite.h"
 
-namespace holdfast::testing::notices_test {
+namespace holdfast::testing::notifications_test {
 namespace {
 
-class NoticesTest : public ::testing::Test, public detail::Notices::Owner {
+class NotificationsTest : public ::testing::Test, public detail::Notifications::Owner {
  protected:
-  NoticesTest() {
+  NotificationsTest() {
     Listen("c");
     RunUntil([this] { return !said_.empty(); });
   }
-  ~NoticesTest() override {
+  ~NotificationsTest() override {
     notices_->Close();
     io_.run_for(10ms);
   }
@@ -39,22 +39,22 @@ class NoticesTest : public ::testing::Test, public detail::Notices::Owner {
   void OnListening(int /*node*/, bool listening) override {
     said_.emplace_back(listening ? "listens" : "lost");
   }
-  void OnNotice(int /*node*/, std::string_view text, bool persisted) override {
+  void OnNotification(int /*node*/, std::string_view text, bool persisted) override {
     said_.emplace_back(persisted ? text : "unproven");
   }
 
   RedisServer server_;
-  std::shared_ptr<detail::Notices> notices_ =
-      std::make_shared<detail::Notices>(io_.get_executor(), *this, 1, wire::LinkOptions(), "");
+  std::shared_ptr<detail::Notifications> notices_ = std::make_shared<detail::Notifications>(
+      io_.get_executor(), *this, 1, wire::LinkOptions(), "");
 };
 
-TEST_F(NoticesTest, BringWhatIsPublished) {
+TEST_F(NotificationsTest, BringWhatIsPublished) {
   Publish(2, "turn");
   RunUntil([this] { return said_.size() == 3; });
   EXPECT_THAT(said_, ElementsAre("listens", "turn", "turn"));
 }
 
-TEST_F(NoticesTest, ARefusedSubscriptionCanBeRepeatedButNotDoubled) {
+TEST_F(NotificationsTest, ARefusedSubscriptionCanBeRepeatedButNotDoubled) {
   SetAcl("resetchannels");
   RunUntil([this] { return said_.size() == 2; });
   SetAcl("allchannels");
@@ -68,7 +68,7 @@ TEST_F(NoticesTest, ARefusedSubscriptionCanBeRepeatedButNotDoubled) {
 }
 
 // A durable server may have sent the notices before persisting the hand-over.
-TEST_F(NoticesTest, ThoseThatMayHaveWaitedInTheServerProveNothing) {
+TEST_F(NotificationsTest, ThoseThatMayHaveWaitedInTheServerProveNothing) {
   Publish(100, std::string(10'000, 'x'));
   RunUntil([this] { return said_.size() == 101; });
   EXPECT_EQ(std::ranges::count(said_, "unproven"), 100);
@@ -82,4 +82,4 @@ TEST_F(NoticesTest, ThoseThatMayHaveWaitedInTheServerProveNothing) {
 }
 
 }  // namespace
-}  // namespace holdfast::testing::notices_test
+}  // namespace holdfast::testing::notifications_test

@@ -1,4 +1,4 @@
-#include "lock/notices.h"
+#include "lock/notifications.h"
 
 #include <asio/post.hpp>
 #include <utility>
@@ -17,8 +17,8 @@ constexpr std::size_t kCrowd = 8 * 1024;
 
 }  // namespace
 
-Notices::Notices(const asio::any_io_executor& executor, Owner& owner, int nodes,
-                 const wire::LinkOptions& link, const std::string& client_name)
+Notifications::Notifications(const asio::any_io_executor& executor, Owner& owner, int nodes,
+                             const wire::LinkOptions& link, const std::string& client_name)
     : executor_(executor),
       owner_(&owner),
       options_{.link = link, .reconnect = ReconnectWithBackoff()},
@@ -27,7 +27,7 @@ Notices::Notices(const asio::any_io_executor& executor, Owner& owner, int nodes,
   options_.ping_interval = kPing;
 }
 
-void Notices::Listen(int node, Source source) {
+void Notifications::Listen(int node, Source source) {
   if (owner_ == nullptr) return;
   Ear& ear = ears_[static_cast<std::size_t>(node)];
   if (std::exchange(ear.channel, source.channel) == source.channel) return;
@@ -44,10 +44,10 @@ void Notices::Listen(int node, Source source) {
 }
 
 // After a gap, the node may have skipped the client in its queues.
-void Notices::Subscribe(int node, const Source& source) {
+void Notifications::Subscribe(int node, const Source& source) {
   Ear& ear = ears_[static_cast<std::size_t>(node)];
   if (ear.channel != source.channel) return;  // A later call of Listen() follows.
-  const std::weak_ptr<Notices> weak = weak_from_this();
+  const std::weak_ptr<Notifications> weak = weak_from_this();
   const SubscriptionHandler handler(
       [weak, node](const Message& message) {
         if (const auto self = weak.lock()) self->Hear(node, message.payload);
@@ -76,29 +76,29 @@ void Notices::Subscribe(int node, const Source& source) {
 
 // The server has refused the subscription. The client waits without the queue, and asks again
 // later.
-void Notices::OnEnd(int node) {
+void Notifications::OnEnd(int node) {
   if (owner_ == nullptr) return;
   ears_[static_cast<std::size_t>(node)].channel.clear();
   Tell(node, false);
 }
 
-void Notices::Hear(int node, std::string_view text) {
+void Notifications::Hear(int node, std::string_view text) {
   if (owner_ == nullptr) return;
   Ear& ear = ears_[static_cast<std::size_t>(node)];
   if (ear.heard == 0) {
     asio::post(executor_, [self = shared_from_this(), node] { self->EndTurn(node); });
   }
   ear.heard += text.size();
-  owner_->OnNotice(node, text, /*persisted=*/ear.heard < kCrowd && !ear.crowded);
+  owner_->OnNotification(node, text, /*persisted=*/ear.heard < kCrowd && !ear.crowded);
 }
 
-void Notices::EndTurn(int node) {
+void Notifications::EndTurn(int node) {
   if (owner_ == nullptr) return;
   Ear& ear = ears_[static_cast<std::size_t>(node)];
   ear.crowded = std::exchange(ear.heard, 0) >= kCrowd;
 }
 
-void Notices::Close() {
+void Notifications::Close() {
   owner_ = nullptr;
   for (const Ear& ear : std::exchange(ears_, {})) {
     if (ear.subscriber == nullptr) continue;

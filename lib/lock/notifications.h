@@ -1,6 +1,6 @@
 // The subscriptions by which nodes tell a client that its turn in a queue has come.
-#ifndef HOLDFAST_LOCK_NOTICES_H_
-#define HOLDFAST_LOCK_NOTICES_H_
+#ifndef HOLDFAST_LOCK_NOTIFICATIONS_H_
+#define HOLDFAST_LOCK_NOTIFICATIONS_H_
 
 #include <asio/any_io_executor.hpp>
 #include <cstddef>
@@ -16,21 +16,21 @@
 namespace holdfast::detail {
 
 // Keeps one subscription for each node, until Close(). For one strand, `executor`.
-class Notices final : public std::enable_shared_from_this<Notices> {
+class Notifications final : public std::enable_shared_from_this<Notifications> {
  public:
   class Owner {
    public:
     virtual void OnListening(int node, bool listening) = 0;
-    // See core::Engine::OnNotice().
-    virtual void OnNotice(int node, std::string_view text, bool persisted) = 0;
+    // See core::Engine::OnNotification().
+    virtual void OnNotification(int node, std::string_view text, bool persisted) = 0;
 
    protected:
     ~Owner() = default;
   };
 
   // `owner` must live until Close().
-  Notices(const asio::any_io_executor& executor, Owner& owner, int nodes,
-          const wire::LinkOptions& link, const std::string& client_name);
+  Notifications(const asio::any_io_executor& executor, Owner& owner, int nodes,
+                const wire::LinkOptions& link, const std::string& client_name);
 
   struct Source {
     std::shared_ptr<core::Locator> locator;
@@ -71,4 +71,4 @@ class Notices final : public std::enable_shared_from_this<Notices> {
 
 }  // namespace holdfast::detail
 
-#endif  // HOLDFAST_LOCK_NOTICES_H_
+#endif  // HOLDFAST_LOCK_NOTIFICATIONS_H_

@@ -97,7 +97,7 @@ std::optional<GapReason> ParseGapWord(std::string_view word) {
   return std::nullopt;
 }
 
-JobRecord::Gap JobGap::InWords() const {
+JobRecord::Gap JobGap::AsPublicGap() const {
   const GapRow& row = RowOfGap(reason);
   return {first, last, row.kind, row.text, reason == GapReason::kFailedStart};
 }

@@ -49,7 +49,7 @@ struct JobGap {
   JobTime last{};
   GapReason reason = GapReason::kForgotten;
 
-  JobRecord::Gap InWords() const;
+  JobRecord::Gap AsPublicGap() const;
 };
 
 // A run that is known to have started.

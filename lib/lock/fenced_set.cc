@@ -8,8 +8,8 @@ namespace holdfast {
 namespace {
 
 // `script` is the text of the script, or its SHA-1.
-std::vector<std::string> Words(std::string_view command, std::string_view script,
-                               const FencedSet& write) {
+std::vector<std::string> CommandWords(std::string_view command, std::string_view script,
+                                      const FencedSet& write) {
   std::vector<std::string> words = {
       std::string(command), std::string(script),        "2", write.key, FenceKey(write.key),
       write.value,          std::to_string(write.fence)};
@@ -20,11 +20,11 @@ std::vector<std::string> Words(std::string_view command, std::string_view script
 }  // namespace
 
 std::vector<std::string> FencedSetCommand(const FencedSet& write) {
-  return Words("EVAL", core::kFencedSetScript.text, write);
+  return CommandWords("EVAL", core::kFencedSetScript.text, write);
 }
 
 std::vector<std::string> FencedSetShaCommand(const FencedSet& write) {
-  return Words("EVALSHA", core::kFencedSetScript.sha1, write);
+  return CommandWords("EVALSHA", core::kFencedSetScript.sha1, write);
 }
 
 std::string FenceKey(const std::string& key) { return key + ":fence"; }

@@ -97,7 +97,7 @@ bool LockGroup::Send(int node, std::span<const core::Tag> tags, const core::Scri
   // Q3: only a client that waits in a queue needs to know.
   if (&call.script() == &core::kWaitScript &&
       options_.pause_for_pollers == PauseForPollers::kAuto) {
-    connections_[node]->CheckForEarlierRelease(now);
+    connections_[node]->CheckForOldClients(now);
   }
   return true;
 }

@@ -107,7 +107,9 @@ class LockGroup final : public core::Transport,
   void OnReply(int node, core::Tag tag, core::ReplyView reply) override;
   void OnAnswers(int node, core::Pipeline::Answers& answers) override;
   void OnNoReply(int node, core::Tag tag) override;
-  void OnEarlierRelease(int node, bool found) override { engine_->OnEarlierRelease(node, found); }
+  void OnOldClientsChecked(int node, bool found) override {
+    engine_->OnOldClientsChecked(node, found);
+  }
   std::uint64_t Random() override;
   void Ask() override;
   void ChooseAwaited();

@@ -310,7 +310,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
 
   void OnGap(const std::string& job, const core::JobGap& gap, const std::string& detail) override {
     using Kind = JobEvent::Kind;
-    const JobRecord::Gap words = gap.InWords();
+    const JobRecord::Gap words = gap.AsPublicGap();
     Failure failure = {.kind = Failure::Kind::kUndecided,
                        .summary = detail.empty() ? words.reason : words.reason + ": " + detail};
     Kind kind = Kind::kNotRun;

@@ -35,7 +35,7 @@ class ModelInit : public std::enable_shared_from_this<ModelInit> {
     }
   }
 
-  void Execute(int index, const UnusedProof::Words& words) {
+  void Execute(int index, const UnusedProof::CommandWords& words) {
     if (!done_) return;
     ModelNode& node = *stage_.nodes[index];
     if (node.up()) {

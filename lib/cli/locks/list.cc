@@ -84,7 +84,7 @@ class ListPrinter {
   GrowingTable table_;
 };
 
-std::string NoneText(const std::string& pattern) {
+std::string NoLocksText(const std::string& pattern) {
   return pattern == "*" ? "no locks" : "no lock has a name like " + Printable(pattern);
 }
 
@@ -99,7 +99,7 @@ CommandResult List(const ListCommand& command) {
   if (!last.ok()) return ReportMissing(last.status());
   WarnAboutMissing(last->missing);
   if (printer.any()) return kExitOk;
-  if (!json && !command.only_names) PrintStderr(NoneText(command.pattern));
+  if (!json && !command.only_names) PrintStderr(NoLocksText(command.pattern));
   const std::vector<std::string> others = OtherKeyPrefixes(admin.client);
   if (!others.empty()) PrintStderr(PrefixNote(admin.options.key_prefix, others));
   return kExitOk;

@@ -204,7 +204,7 @@ ExitStatus OnceRun::Run(const absl::Status& opened) {
   if (!is_scheduled()) Sync(std::nullopt);
   Verbosity verbosity = run_.wait.verbose || run_.order ? Verbosity::kAll : Verbosity::kUnusual;
   if (is_scheduled() || run_.wait.is_silent()) verbosity = Verbosity::kNothing;
-  Obtained obtained = ObtainFor(context_, run_, options_, verbosity);
+  Obtained obtained = AcquireForRun(context_, run_, options_, verbosity);
   if (!obtained.lock.ok()) return NotObtained(obtained);
   HeldRun hold(context_, *std::move(obtained.lock), PolicyFor(run_));
   if (const std::optional<std::string> refusal = AskScheduler(hold)) {

@@ -118,7 +118,7 @@ absl::Status OpenAndCheck(CommandContext& context, RunCommand& run, bool is_firs
 // Acquires the lock, runs the command and releases the lock. Prints all errors.
 RunResult HoldOnce(CommandContext& context, const RunCommand& run) {
   const Verbosity verbosity = run.wait.is_silent() ? Verbosity::kNothing : Verbosity::kAll;
-  Obtained obtained = ObtainFor(context, run, OptionsFor(run), verbosity);
+  Obtained obtained = AcquireForRun(context, run, OptionsFor(run), verbosity);
   if (!obtained.lock.ok()) {
     const int code = ReportNotObtained(obtained, run.names, run.wait, run.common.json);
     return {.ending = {code, obtained.signal}};

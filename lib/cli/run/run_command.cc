@@ -62,8 +62,8 @@ AcquireOptions OptionsFor(const RunCommand& run) {
   return options;
 }
 
-Obtained ObtainFor(CommandContext& context, const RunCommand& run, const AcquireOptions& options,
-                   Verbosity verbosity) {
+Obtained AcquireForRun(CommandContext& context, const RunCommand& run,
+                       const AcquireOptions& options, Verbosity verbosity) {
   context.signals().Catch({SIGQUIT, SIGUSR1, SIGUSR2});
   if (run.is_leader && verbosity == Verbosity::kAll) verbosity = Verbosity::kStandby;
   return AcquireInteractive(context, run.names, options, verbosity);

@@ -48,8 +48,8 @@ LossPolicy PolicyFor(const RunCommand& run);
 AcquireOptions OptionsFor(const RunCommand& run);
 
 // As AcquireInteractive(), and catches the other signals that are passed on to the command.
-Obtained ObtainFor(CommandContext& context, const RunCommand& run, const AcquireOptions& options,
-                   Verbosity verbosity);
+Obtained AcquireForRun(CommandContext& context, const RunCommand& run,
+                       const AcquireOptions& options, Verbosity verbosity);
 
 // Returns the value of HOLDFAST_INSTANT. Needs `once_at`.
 std::string InstantText(const RunCommand& run);

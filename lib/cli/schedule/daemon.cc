@@ -319,7 +319,7 @@ void SchedulerDaemon::OnRunElsewhere(const std::string& job, const JobRecord::Ru
 
 void SchedulerDaemon::OnGap(const std::string& job, const core::JobGap& gap,
                             const std::string& detail) {
-  const JobRecord::Gap words = gap.InWords();
+  const JobRecord::Gap words = gap.AsPublicGap();
   const char* const event = GapEvent(words.kind);
   const bool is_one = words.first == words.last;
   const std::string runs =

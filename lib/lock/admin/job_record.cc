@@ -116,7 +116,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
     job.runs.push_back(run->second.run);
   }
   for (auto gap = state.gaps().rbegin(); gap != state.gaps().rend(); ++gap) {
-    job.gaps.push_back(gap->InWords());
+    job.gaps.push_back(gap->AsPublicGap());
   }
   if (state.pause().paused) {
     job.paused_since = state.pause().at;

@@ -132,7 +132,9 @@ class NodeConnectionTest : public ::testing::Test, public NodeConnection::Listen
     heard_.push_back("reply " + std::to_string(tag));
   }
   void OnNoReply(int, Tag tag) override { heard_.push_back("no reply " + std::to_string(tag)); }
-  void OnEarlierRelease(int, bool found) override { heard_.emplace_back(found ? "found" : "none"); }
+  void OnOldClientsChecked(int, bool found) override {
+    heard_.emplace_back(found ? "found" : "none");
+  }
   std::uint64_t Random() override { return 0; }
 
   Loop loop_;
@@ -158,7 +160,7 @@ TEST_F(NodeConnectionTest, TakesCommandsUntilItIsClosed) {
   connection_->SetAwaited(false);
   Send({1, 2});
   Send({3});
-  connection_->CheckForEarlierRelease(loop_.now);
+  connection_->CheckForOldClients(loop_.now);
   link().Receive("*2\r\n:1\r\n:1\r\n");
   connection_->Close({Vote::kDown, "closed"});
   connection_->Close({Vote::kDown, "closed again"});
@@ -280,7 +282,7 @@ TEST_F(NodeConnectionTest, AMissingScriptStartsTheCheckAtOnce) {
 TEST_F(NodeConnectionTest, TheCheckForEarlierReleasesIsRareAndErrsOnTheirSide) {
   Connect("{t}");
   const auto check = [this](nanoseconds after, std::string_view reply) {
-    connection_->CheckForEarlierRelease(loop_.now + after);
+    connection_->CheckForOldClients(loop_.now + after);
     for (const CommandWords& command : link().TakeCommands()) {
       for (const Script* current : {&kAcquireScript, &kAcquireAllScript, &kShareAcquireScript}) {
         EXPECT_THAT(command, Not(Contains(current->sha1))) << current->name;

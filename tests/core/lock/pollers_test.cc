@@ -60,15 +60,15 @@ TEST(PollersTest, ThePauseCanBeForcedOnOrOff) {
 
 TEST(PollersTest, AnEarlierReleaseIsEvidenceUntilItsScriptsAreGone) {
   Holder holder;
-  holder.harness().engine()->OnEarlierRelease(0, true);
+  holder.harness().engine()->OnOldClientsChecked(0, true);
   EXPECT_EQ(holder.WayAfter(9'010ms), "300:P:1");
-  holder.harness().engine()->OnEarlierRelease(0, false);
+  holder.harness().engine()->OnOldClientsChecked(0, false);
   EXPECT_EQ(holder.WayAfter(9'010ms), "300:P:1:if-polled");
 }
 
 TEST(PollersTest, AWaiterPassesThatEvidenceOnToTheNode) {
   Connected h(1);
-  h.engine()->OnEarlierRelease(0, true);
+  h.engine()->OnOldClientsChecked(0, true);
   h.Acquire({.wait = 5s});
   EXPECT_EQ(h.At(0).arguments.back(), "polled");
 }

@@ -6,7 +6,9 @@ namespace {
 // Covers the skew of the clocks and the messages of a run, if nothing fails.
 constexpr milliseconds kLeeway = 1500ms;
 
-bool IsUnknown(const JobGap& gap) { return gap.InWords().kind == JobRecord::Gap::Kind::kUnknown; }
+bool IsUnknown(const JobGap& gap) {
+  return gap.AsPublicGap().kind == JobRecord::Gap::Kind::kUnknown;
+}
 
 }  // namespace
 

@@ -67,7 +67,7 @@ Acquirer::Acquirer(Engine& engine, Context& context, Report& report, NodeTable& 
 
 void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names,
                        const AcquireOptions& options, AcquireDone done, TimePoint now) {
-  const AcquisitionNo number = pool_.Take();
+  const AcquisitionNumber number = pool_.Take();
   Acquisition& call = pool_[number];
   call.number = number;
   static_cast<Progress&>(call) = {};
@@ -150,7 +150,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
   if (call.stage == Stage::kRequeuing) return {};
   if (call.stage == Stage::kQueued) {
-    const int answered = context_.nodes() - round.votes.count(Vote::kPending);
+    const int answered = context_.node_count() - round.votes.count(Vote::kPending);
     if (answered >= context_.quorum()) throttle_.Dismiss(call);
     return queue_.Decide(call, now);
   }
@@ -167,16 +167,16 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
 
 Next Acquirer::DecideFinalise(const Round& round) {
   const int final = round.votes.count(Vote::kGranted);
-  if (context_.nodes() - round.votes.count(Vote::kPending) > final) {
+  if (context_.node_count() - round.votes.count(Vote::kPending) > final) {
     ++context_.counters.finalise_failed;
     return Next::Fail(Failure::Kind::kUndecided, "its fence could not be made final");
   }
-  if (final < context_.nodes() - round.skipped.count()) return {};
+  if (final < context_.node_count() - round.skipped.count()) return {};
   ++context_.counters.finalised;
   return {Next::Step::kProceed};
 }
 
-void Acquirer::OnTimer(AcquisitionNo number, TimePoint now) {
+void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   Acquisition& call = pool_[number];
   if (call.stage == Stage::kBetweenAttempts) return StartAttempt(call, now);
   if (call.stage == Stage::kRequeuing) return Requeue(call, now);
@@ -278,7 +278,7 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
 
 void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
-  pool_.ForEach([&](AcquisitionNo number, Acquisition& call) {
+  pool_.ForEach([&](AcquisitionNumber number, Acquisition& call) {
     const bool waits = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
     if (!waits || call.throttle_state == ThrottleState::kPutOff || !queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
@@ -333,7 +333,7 @@ absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool is_forgotten)
   const std::vector<std::string>& nodes = context_.options.admission.nodes;
   if (call.summary == nullptr) return MakeFailure(Joined(call.names), FailureOf(call.votes, nodes));
   Failure failure = {
-      .kind = call.failed_as, .summary = call.summary, .votes = InWords(call.votes, nodes)};
+      .kind = call.failed_as, .summary = call.summary, .votes = WithReasons(call.votes, nodes)};
   if (is_forgotten) failure.refused_up_to = call.votes.refused_up_to;
   return MakeFailure(Joined(call.names), failure);
 }
@@ -382,7 +382,7 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   if (contended && may_queue) nodes_.Subscribe(now);
   // A client subscribes after its first attempt, and then it will queue.
   permits_.BarReaders(call, may_queue && (call.attempts == 1 || queue_.IsListening()), next, now);
-  const bool at_once = queue_.ChooseName(call);
+  const bool at_once = queue_.ChooseNameToWaitFor(call);
   context_.SetTimer(Timer::kAcquisition, call.number, at_once ? now : next);
   return true;
 }
@@ -394,7 +394,7 @@ void Acquirer::Cancel(std::uint64_t call_id, TimePoint now) {
 
 void Acquirer::CancelAll(TimePoint now) {
   closed_ = true;
-  pool_.ForEach([&](AcquisitionNo, Acquisition& call) { Abort(call, Cancellation(), now); });
+  pool_.ForEach([&](AcquisitionNumber, Acquisition& call) { Abort(call, Cancellation(), now); });
 }
 
 void Acquirer::Abort(Acquisition& call, const Failure& failure, TimePoint now) {
@@ -421,14 +421,14 @@ void Acquirer::Finish(Acquisition& call, absl::StatusOr<LeaseId> result) {
 }
 
 void Acquirer::Abandon(const absl::Status& status) {
-  pool_.ForEach([&](AcquisitionNo, Acquisition& call) {
+  pool_.ForEach([&](AcquisitionNumber, Acquisition& call) {
     if (AcquireDone done = std::exchange(call.done, nullptr)) done(engine_, status);
   });
 }
 
 void Acquirer::CountWaiting(Stats& stats) const {
   stats.waiting = pool_.in_use();
-  pool_.ForEach([&stats](AcquisitionNo, const Acquisition& call) {
+  pool_.ForEach([&stats](AcquisitionNumber, const Acquisition& call) {
     if (!call.waiting.is_listed || call.waiting.position == 0) return;
     ++stats.queued;
     stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.waiting.position);

@@ -37,7 +37,7 @@ class Acquirer {
 
   void Count(Round& round, int node, const answer::Busy& busy, TimePoint now);
   void Decide(Round& round, TimePoint now);
-  void OnTimer(AcquisitionNo number, TimePoint now);
+  void OnTimer(AcquisitionNumber number, TimePoint now);
   // Replaces the attempt of a queued call by a new one with the same ticket.
   void Requeue(Acquisition& call, TimePoint now);
   // Lets callers that poll queue, and callers that queue request their places again.
@@ -82,7 +82,7 @@ class Acquirer {
   Permits& permits_;
   WaitQueue& queue_;
   Throttle throttle_{context_};
-  Pool<Acquisition, AcquisitionNo> pool_;
+  Pool<Acquisition, AcquisitionNumber> pool_;
   absl::flat_hash_map<std::uint64_t, Acquisition*> cancellable_;  // By call id.
   bool closed_ = false;
 };

@@ -10,7 +10,7 @@
 namespace holdfast::core {
 namespace {
 
-constexpr answer::Ballot kUnknown = {Vote::kError, kUnknownAnswer};
+constexpr answer::PlainVote kUnknown = {Vote::kError, kUnknownAnswer};
 
 // The key of another program may have an expiry that does not fit into nanoseconds.
 constexpr milliseconds kLongestRemaining = std::chrono::hours(24 * 365 * 100);
@@ -92,18 +92,19 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
 }
 
 Answer ParseFinalise(const Round&, ReplyView reply) {
-  if (reply.text() == "FINAL") return answer::Ballot{Vote::kGranted};
-  return reply.text() == "GONE" ? answer::Ballot{Vote::kAbsent} : kUnknown;
+  if (reply.text() == "FINAL") return answer::PlainVote{Vote::kGranted};
+  return reply.text() == "GONE" ? answer::PlainVote{Vote::kAbsent} : kUnknown;
 }
 
 Answer ParseRun(const Round&, ReplyView reply) {
   using State = answer::EarlierRun::State;
   const std::string_view word = reply.size() > 0 ? reply.at(0).text() : reply.text();
-  if (word == "FIRED" || word == "FREE") return answer::Ballot{Vote::kGranted};
+  if (word == "FIRED" || word == "FREE") return answer::PlainVote{Vote::kGranted};
   if (word == "UNSURE") return answer::EarlierRun{State::kUnsure};
-  if (word == "GONE") return answer::Ballot{Vote::kAbsent};
+  if (word == "GONE") return answer::PlainVote{Vote::kAbsent};
   if (word == "SHUT") return answer::NotOpen{};
-  if (word == "EARLY") return answer::Ballot{Vote::kLate, "by its clock, the job is not due yet"};
+  if (word == "EARLY")
+    return answer::PlainVote{Vote::kLate, "by its clock, the job is not due yet"};
   const auto time = [&reply](std::size_t i) {
     return Firing::Time(milliseconds(reply.at(i).integer()));
   };
@@ -116,7 +117,7 @@ Answer ParseRun(const Round&, ReplyView reply) {
 }
 
 Answer ParseResize(const Round&, ReplyView reply) {
-  if (reply.text() == "RESIZED") return answer::Ballot{Vote::kGranted};
+  if (reply.text() == "RESIZED") return answer::PlainVote{Vote::kGranted};
   return ParseRefusal(reply);
 }
 

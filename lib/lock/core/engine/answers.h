@@ -15,7 +15,7 @@ namespace holdfast::core {
 namespace answer {
 
 // A vote, and nothing else.
-struct Ballot {
+struct PlainVote {
   Vote vote;
   const char* reason = nullptr;
 };
@@ -67,9 +67,9 @@ struct EarlierRun {
 }  // namespace answer
 
 // Views point into the reply. A ReplyView is the answer to a query.
-using Answer = std::variant<answer::Ballot, answer::NotOpen, answer::Late, answer::Granted, Grant,
-                            answer::OtherLimit, answer::Busy, answer::Extended, answer::Released,
-                            answer::EarlierRun, ReplyView>;
+using Answer = std::variant<answer::PlainVote, answer::NotOpen, answer::Late, answer::Granted,
+                            Grant, answer::OtherLimit, answer::Busy, answer::Extended,
+                            answer::Released, answer::EarlierRun, ReplyView>;
 
 // For the table of kinds (requests.cc). `reply` is not an error.
 Answer ParseAcquire(const Round& round, ReplyView reply);
@@ -80,7 +80,7 @@ Answer ParseExtend(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
 // For an owed request that deletes no lock: any reply confirms it.
 inline Answer ParseConfirmation(const Round&, ReplyView) { return answer::Released{false}; }
-inline Answer ParseNothing(const Round&, ReplyView) { return answer::Ballot{Vote::kGranted}; }
+inline Answer ParseNothing(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 
 // A node's late answer to a request for a place in a queue: <nonce>:<event>:<pass>:<lock key>.

@@ -69,7 +69,7 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
 // Passes an answer to the part that turns it into a vote.
 void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) {
   const Overloaded count = {
-      [&](answer::Ballot ballot) {
+      [&](answer::PlainVote ballot) {
         if (ballot.reason == nullptr) return round.votes.Cast(node, ballot.vote);
         round.votes.Cast(node, ballot.vote, ballot.reason);
       },
@@ -183,15 +183,15 @@ void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
       if (Round* const round = rounds_.OnTimer(number, now)) Decide(*round, now);
       return;
     case Timer::kLoss:
-      leases_.Expire(leases_.at(LeaseNo{number}));
-      return extensions_.Cancel(leases_.at(LeaseNo{number}), now);
+      leases_.Expire(leases_.at(LeaseNumber{number}));
+      return extensions_.Cancel(leases_.at(LeaseNumber{number}), now);
     case Timer::kAutoExtend:
-      return extensions_.OnAutoExtendTimer(leases_.at(LeaseNo{number}), now);
+      return extensions_.OnAutoExtendTimer(leases_.at(LeaseNumber{number}), now);
     case Timer::kPresence:
       if (queue_.ForgetStaleEntries(now)) acquirer_.WakeWaiters(now);
       return queue_.OnPresenceTimer(now);
     case Timer::kAcquisition:
-      return acquirer_.OnTimer(AcquisitionNo{number}, now);
+      return acquirer_.OnTimer(AcquisitionNumber{number}, now);
     case Timer::kRetry:
       return rounds_.OnRetryTimer(static_cast<int>(number), now);
   }

@@ -47,7 +47,7 @@ class Engine {
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
   // Whether an earlier release of Holdfast may use the node (docs/internals/locks.md, Q3).
-  void OnEarlierRelease(int node, bool found) { nodes_.SetEarlierRelease(node, found); }
+  void OnOldClientsChecked(int node, bool found) { nodes_.SetHasOldClients(node, found); }
 
   // Only for speed: loads the records for upcoming replies of a joined call into the CPU cache.
   void ExpectReplies(Tag soon, Tag later) const;
@@ -165,7 +165,7 @@ class Engine {
   Leftover leftover() const { return rounds_.leftover(); }
   TimePoint last_release_due() const { return rounds_.last_release_due(); }
 
-  int node_count() const { return context_.nodes(); }
+  int node_count() const { return context_.node_count(); }
   // Both are 0 if no operation is under way.
   std::size_t leases_in_use() const { return leases_.in_use(); }
   std::size_t rounds_in_use() const { return rounds_.in_use(); }

@@ -26,20 +26,20 @@ void DrawNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce) {
 }  // namespace
 
 Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
-  const LeaseNo number = pool_.Take();
+  const LeaseNumber number = pool_.Take();
   Lease& lease = pool_[number];
   lease.number = number;
   lease.keys.Assign(names, context_.options.key_prefix, context_.options.admission.tags);
   lease.fences.assign(names.size(), 0);
   lease.on_nodes = {};
   lease.extension = {};
-  lease.upkeep = {};
+  lease.repair = {};
   lease.queue = {};
   lease.share = {};
   lease.job = nullptr;
   lease.state_ = {.ttl = ttl, .margin = LossMargin(ttl)};
   ++lease.generation_;
-  lease.validity_.Reset(context_.nodes());
+  lease.validity_.Reset(context_.node_count());
   DrawNonce(context_.randomness, lease.nonce_);
   return lease;
 }
@@ -123,7 +123,7 @@ Lease* Leases::FindOpen(LeaseId id) const {
 
 void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> counters) {
   if (context_.options.fencing) {
-    if (round.counters.empty()) round.counters.resize(counters.size() * context_.nodes());
+    if (round.counters.empty()) round.counters.resize(counters.size() * context_.node_count());
     std::int64_t largest = 0;
     for (std::size_t i = 0; i < counters.size(); ++i) {
       round.counters[node * counters.size() + i] = counters[i];
@@ -237,7 +237,7 @@ void Leases::Lose(Lease& lease, TimePoint at, const char* why) {
 }
 
 void Leases::Abandon() {
-  pool_.ForEach([](LeaseNo, Lease& lease) {
+  pool_.ForEach([](LeaseNumber, Lease& lease) {
     if (auto* const observer = std::exchange(lease.state_.observer, nullptr)) observer->OnLost();
   });
 }
@@ -269,7 +269,7 @@ absl::Status Leases::FailureOf(const Round& round) const {
 absl::Status Leases::Failed(const Lease& lease, Failure::Kind kind, const char* summary,
                             const Round* round) const {
   Failure failure = {.kind = kind, .summary = summary};
-  if (round != nullptr) failure.votes = InWords(round->votes, context_.options.admission.nodes);
+  if (round != nullptr) failure.votes = WithReasons(round->votes, context_.options.admission.nodes);
   return MakeFailure(lease.keys.Text(), failure);
 }
 

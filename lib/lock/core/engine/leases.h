@@ -68,10 +68,10 @@ class Leases {
   void OnRoundFreed(Lease& lease, bool released);
 
   Lease* FindOpen(LeaseId id) const;  // Null if the lease was closed.
-  Lease& at(LeaseNo number) const { return pool_[number]; }
+  Lease& at(LeaseNumber number) const { return pool_[number]; }
   template <class Function>
   void ForEach(const Function& function) const {
-    pool_.ForEach([&](LeaseNo, Lease& lease) { function(lease); });
+    pool_.ForEach([&](LeaseNumber, Lease& lease) { function(lease); });
   }
   bool any_open() const { return open_ > 0; }
   std::size_t in_use() const { return pool_.in_use(); }
@@ -122,7 +122,7 @@ class Leases {
   Context& context_;
   Report& report_;
   NodeTable& nodes_;
-  Pool<Lease, LeaseNo> pool_;
+  Pool<Lease, LeaseNumber> pool_;
   int open_ = 0;
   absl::flat_hash_map<std::string, Lease*> queued_;
   RecentNonces detached_{100'000};

@@ -15,7 +15,9 @@ std::string Of(int count, int nodes) {
   return std::to_string(count) + " of " + std::to_string(nodes) + " nodes";
 }
 
-std::string Needed(int quorum) { return "and " + std::to_string(quorum) + " votes are needed"; }
+std::string VotesNeededText(int quorum) {
+  return "and " + std::to_string(quorum) + " votes are needed";
+}
 
 // Returns the number of nodes that cannot answer questions about the lock.
 int Silent(const Tally& tally) {
@@ -75,13 +77,15 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
       return "permission denied by " + of(Vote::kDenied);
     case Failure::Kind::kMisconfigured:
       return "misconfigured: " + Of(Barred(tally), nodes) + " must not vote for this client, " +
-             Needed(tally.quorum());
+             VotesNeededText(tally.quorum());
     case Failure::Kind::kLost:
       return "lost: no longer held under this token on " + of(Vote::kAbsent);
     case Failure::Kind::kNoQuorum:
-      return "no quorum: " + Of(Silent(tally), nodes) + " cannot vote, " + Needed(tally.quorum());
+      return "no quorum: " + Of(Silent(tally), nodes) + " cannot vote, " +
+             VotesNeededText(tally.quorum());
     default:
-      return "undecided: " + of(Vote::kGranted) + " agreed in time, " + Needed(tally.quorum());
+      return "undecided: " + of(Vote::kGranted) + " agreed in time, " +
+             VotesNeededText(tally.quorum());
   }
 }
 
@@ -121,7 +125,7 @@ Failure::Kind KindOf(const Tally& tally) {
   return Failure::Kind::kUndecided;
 }
 
-std::vector<NodeVote> InWords(const Votes& votes, std::span<const std::string> nodes) {
+std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::string> nodes) {
   std::vector<NodeVote> words;
   for (int node = 0; node < votes.nodes(); ++node) {
     const Vote vote = votes.vote(node);
@@ -138,7 +142,7 @@ std::vector<NodeVote> InWords(const Votes& votes, std::span<const std::string> n
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   Failure failure;
   failure.kind = KindOf(votes);
-  failure.votes = InWords(votes, nodes);
+  failure.votes = WithReasons(votes, nodes);
   failure.max_holders = votes.max_holders;
   if (votes.RefusesLimit()) {
     failure.summary =

@@ -52,7 +52,7 @@ std::optional<milliseconds> FreeIn(const Votes& votes);
 Failure::Kind KindOf(const Tally& tally);
 
 // Returns the votes with their reasons. `nodes` are the names of the nodes.
-std::vector<NodeVote> InWords(const Votes& votes, std::span<const std::string> nodes);
+std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::string> nodes);
 
 // Returns the complete failure that follows from these votes.
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes);

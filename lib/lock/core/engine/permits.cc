@@ -37,7 +37,7 @@ void Permits::PrepareAttempt(Acquisition& call) {
   Lease& lease = call.round->lease();
   Share& share = lease.share = {.shares = true, .limit = call.options->max_holders};
   if (share.limit == 0) return;
-  call.round->slots.assign(context_.nodes(), {});
+  call.round->slots.assign(context_.node_count(), {});
   const int likeliest = std::exchange(call.slot.likeliest, 0);
   share.preferred_slot =
       likeliest > 0 ? likeliest : 1 + static_cast<int>(context_.Random() % share.limit);

@@ -32,7 +32,7 @@ void Queries::Run(Query query, QueryDone done, TimePoint now) {
   round.skipped = context_.all_nodes() - query.nodes;
   round.query = std::make_unique<RunningQuery>();
   round.query->query = std::move(query);
-  round.query->result = {context_.quorum(), std::vector<QueryAnswer>(context_.nodes())};
+  round.query->result = {context_.quorum(), std::vector<QueryAnswer>(context_.node_count())};
   round.query->done = std::move(done);
   round.skipped == context_.all_nodes() ? rounds_.DecideLater(round) : rounds_.Start(round, now);
 }
@@ -124,7 +124,7 @@ void Queries::ContinueProbe(Round& last, TimePoint now) {
   probes_.erase(running);
   rounds_.End(last);
   Lease& lease = last.lease();
-  std::vector<NodeVote> votes = InWords(last.votes, context_.options.admission.nodes);
+  std::vector<NodeVote> votes = WithReasons(last.votes, context_.options.admission.nodes);
   if (last.kind() == RequestKind::kRelease) {
     MergeProbeVotes(std::move(votes), last,
                     "it takes a lock, but does not release it: ", probe.votes);

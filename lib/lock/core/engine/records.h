@@ -35,12 +35,12 @@ class Round;
 struct Acquisition;
 enum class RequestKind : std::uint8_t;  // See requests.h.
 
-enum class LeaseNo : std::uint32_t { kNone = 0xFFFF'FFFF };
-enum class AcquisitionNo : std::uint32_t {};
+enum class LeaseNumber : std::uint32_t { kNone = 0xFFFF'FFFF };
+enum class AcquisitionNumber : std::uint32_t {};
 
 // Identifies a lease while it is open. A request with the id of a closed lease fails as lost.
 struct LeaseId {
-  LeaseNo slot = LeaseNo::kNone;
+  LeaseNumber slot = LeaseNumber::kNone;
   std::uint32_t generation = 0;
 };
 
@@ -173,13 +173,13 @@ class Lease {
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
 
   bool used = false;
-  LeaseNo number = LeaseNo::kNone;
+  LeaseNumber number = LeaseNumber::kNone;
   KeySet keys;
   absl::InlinedVector<std::int64_t, 1> fences;  // Written by Acquirer: one for each name, or 0.
   LeaseOnNodes on_nodes;
   ExtensionState extension;
   HoldTimes times;
-  RepairState upkeep;
+  RepairState repair;
   LeaseInQueue queue;
   Share share;                    // Written by Permits.
   std::unique_ptr<LeaseJob> job;  // Null for most locks.
@@ -370,7 +370,7 @@ struct Progress {
 struct Acquisition : Progress {
   bool used = false;
   ThrottleState throttle_state = ThrottleState::kIdle;
-  AcquisitionNo number = {};
+  AcquisitionNumber number = {};
   AcquireDone done;
   WaitProgress waiting;
   SlotChoice slot;

@@ -95,7 +95,7 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   release.proposed_fence = nodes_.ProposeFence(now);
   const PauseForPollers pause = context_.options.pause_for_pollers;
   if (!entry.may_pause || pause == PauseForPollers::kNever) return;
-  release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_earlier_release();
+  release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
   const std::int64_t period = nodes_.NodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
   if (entry.wanted_since == kNever || nodes_.NodeMicros(entry.wanted_since) < period) {
     release.pause_period_us = period;

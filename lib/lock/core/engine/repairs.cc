@@ -13,7 +13,7 @@ constexpr std::chrono::microseconds kSpacing{200};
 
 // R1: a lock that was taken over by its token lacks its fences, and its acquirer may release it.
 bool MayBeRepaired(const Lease& lease) {
-  return lease.held() && !lease.by_token() && lease.upkeep.removed_on < 0;
+  return lease.held() && !lease.by_token() && lease.repair.removed_on < 0;
 }
 
 // R4: whether the node is known to have had the key before it executed `round`. Replies arrive in
@@ -31,7 +31,7 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   // R4: a node that has lost a confirmed key by accident is still in quarantine.
   const bool removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
-  if ((removed || answer.revoked) && MayBeRepaired(lease)) lease.upkeep.removed_on = node;
+  if ((removed || answer.revoked) && MayBeRepaired(lease)) lease.repair.removed_on = node;
   const bool is_repair = round.kind() == RequestKind::kRepair;
   // Two extensions in flight may each find the key missing.
   const bool is_repeat = is_repair && lease.ConfirmedBeyond(now).test(node);
@@ -47,9 +47,9 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
   // A removal from most nodes is reported as a loss instead.
-  RepairState& upkeep = lease.upkeep;
-  if (upkeep.removed_on >= 0 && lease.held() && !std::exchange(upkeep.reported, true)) {
-    report_.RepairEnded(lease, context_.options.admission.nodes[upkeep.removed_on]);
+  RepairState& repair = lease.repair;
+  if (repair.removed_on >= 0 && lease.held() && !std::exchange(repair.reported, true)) {
+    report_.RepairEnded(lease, context_.options.admission.nodes[repair.removed_on]);
   }
   if (!answer.has_lock) return Start(round, NodeSet().set(node), now);
   if (votes.count(Vote::kGranted) == votes.quorum()) {

@@ -87,7 +87,7 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   round.debt_ = {};
   round.queue = {};
   round.job = {};
-  round.votes.Reset(context_.nodes(), context_.quorum());
+  round.votes.Reset(context_.node_count(), context_.quorum());
   round.counters.resize(0);  // Unlike clear(), it keeps the memory.
   ++lease.on_nodes.rounds;
   return round;
@@ -522,7 +522,7 @@ Leftover Rounds::leftover() const {
     const NodeSet left = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
     const bool overdue = round.state_.overdue || round.lease().on_nodes.release_overdue;
     if (overdue || left.none()) return;
-    const bool keeps_others_out = context_.nodes() - left.count() < context_.quorum();
+    const bool keeps_others_out = context_.node_count() - left.count() < context_.quorum();
     most = std::max(most, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
   });
   return most;
@@ -582,7 +582,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
   const Recipient to = nodes_.PrepareRequest(node, first.kind() == RequestKind::kWait, now);
   if (to.notifies) {
     first.queue.requested.set(node);
-    first.lease().queue.subscribers.resize(context_.nodes());
+    first.lease().queue.subscribers.resize(context_.node_count());
     first.lease().queue.subscribers[node] = to.subscriber;
   }
   // A release that directly follows a new connection has no pass yet, so the node hands nothing

@@ -29,7 +29,7 @@ class Throttle {
  private:
   Context& context_;
   int admitted_ = 0;
-  std::map<std::pair<TimePoint, AcquisitionNo>, Acquisition*> put_off_;  // By their start.
+  std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> put_off_;  // By their start.
 };
 
 }  // namespace holdfast::core

@@ -81,7 +81,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   lease.queue.ticket = waiting.ticket;
   lease.queue.wait = call.round;
   // Q3: the holder may not know, above all if it releases by the token.
-  call.round->expects_pollers = nodes_.any_has_earlier_release();
+  call.round->expects_pollers = nodes_.any_has_old_clients();
   lease.queue.previous = std::exchange(waiting.latest, {{{}, lease.share.slot_argument()}});
   lease.token().copy(waiting.latest->nonce.data(), kNonceDigits);
   if (auto& previous = lease.queue.previous) {
@@ -106,7 +106,7 @@ std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
 
 // If one of several names is held, the caller waits in the queue of that name, and holds nothing
 // meanwhile.
-bool WaitQueue::ChooseName(Acquisition& call) {
+bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.names.size() == 1) return false;
   WaitProgress& waiting = call.waiting;
   const bool was_queued = waiting.is_listed;  // Such an attempt found no place, and needs a pause.

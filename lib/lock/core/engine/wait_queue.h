@@ -37,7 +37,7 @@ class WaitQueue {
   // Returns the ticket that a reader or a permit shows without a place: 0 if the call polls.
   std::int64_t TicketOf(const Acquisition& call, TimePoint now) const;
   // After a failed attempt. Returns whether the call should queue without a pause.
-  bool ChooseName(Acquisition& call);
+  bool ChooseNameToWaitFor(Acquisition& call);
   // The call no longer waits for its name.
   void Leave(Acquisition& call);
 
@@ -59,7 +59,7 @@ class WaitQueue {
   void OnPresenceTimer(TimePoint now);
 
  private:
-  using Line = std::map<std::pair<std::int64_t, AcquisitionNo>, Acquisition*>;  // By ticket.
+  using Line = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;  // By ticket.
 
   bool IsFirstHere(const Acquisition& call) const;
   void WakeAt(const Acquisition& call, TimePoint time);

@@ -62,8 +62,8 @@ struct Context {
     timers.Clear(TimerId(kind, number));
   }
 
-  int nodes() const { return node_count; }
-  NodeSet all_nodes() const { return NodeSet::First(nodes()); }
+  int node_count() const { return node_count_; }
+  NodeSet all_nodes() const { return NodeSet::First(node_count()); }
   int quorum() const { return options.admission.quorum; }
   // The deadline of a request that starts at `now`.
   TimePoint Deadline(TimePoint now) const { return now + options.command_timeout; }
@@ -80,7 +80,7 @@ struct Context {
 
   const EngineOptions options;
   Randomness& randomness;
-  const int node_count = static_cast<int>(options.admission.nodes.size());
+  const int node_count_ = static_cast<int>(options.admission.nodes.size());
   TimerHeap timers = {};
   Stats counters = {};          // Without the latencies, and without the nodes.
   std::uint64_t callbacks = 0;  // See Engine::callbacks().

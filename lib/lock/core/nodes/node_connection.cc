@@ -147,7 +147,7 @@ void NodeConnection::Connect(Endpoint endpoint) {
   }
   retry_at_once_ = false;
   handshake_ = Handshake(policy_.takes_locks);
-  earlier_release_due_ = kLongAgo;
+  old_clients_check_due_ = kLongAgo;
   LinkBase::Owner& owner = *this;
   link_ = io_.make_link(owner, tried_);
   io_.locator->Track(link_);
@@ -260,7 +260,7 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
   if (heartbeat_ && !reply.is_error() && tag != kEarlierReleaseTag) failures_ = 0;
   if (tag == kHeartbeatTag) return;
   if (tag == kIdentityTag) return OnIdentityReply(reply);
-  if (tag == kEarlierReleaseTag) return OnEarlierReleaseReply(reply);
+  if (tag == kEarlierReleaseTag) return OnOldClientsReply(reply);
   // Another server may have taken the place of this one before it answered.
   stale ? listener_.OnNoReply(node_, tag) : listener_.OnReply(node_, tag, reply);
 }
@@ -352,17 +352,17 @@ void NodeConnection::RecordServerChange() {
   ++server_changes_;
 }
 
-void NodeConnection::CheckForEarlierRelease(TimePoint now) {
-  if (now < earlier_release_due_) return;
-  earlier_release_due_ = now + kEarlierReleaseInterval;
+void NodeConnection::CheckForOldClients(TimePoint now) {
+  if (now < old_clients_check_due_) return;
+  old_clients_check_due_ = now + kEarlierReleaseInterval;
   SendOwnCommand(kEarlierReleaseTag, kFindEarlierScripts, now);
 }
 
-void NodeConnection::OnEarlierReleaseReply(ReplyView reply) {
-  if (reply.is_error() && IsDenial(reply.text())) earlier_release_due_ += kPauseAfterDenial;
+void NodeConnection::OnOldClientsReply(ReplyView reply) {
+  if (reply.is_error() && IsDenial(reply.text())) old_clients_check_due_ += kPauseAfterDenial;
   bool found = reply.size() == 0;  // An error rules nothing out.
   for (const ReplyView cached : reply) found = found || cached.integer() != 0;
-  listener_.OnEarlierRelease(node_, found);
+  listener_.OnOldClientsChecked(node_, found);
 }
 
 // --- Ending and retrying ------------------------------------------------------------------------

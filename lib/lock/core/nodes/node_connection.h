@@ -102,8 +102,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
       answers.ForEach([&](Tag tag, ReplyView reply) { OnReply(node, tag, reply); });
     }
     virtual void OnNoReply(int node, Tag tag) = 0;
-    // The result of CheckForEarlierRelease().
-    virtual void OnEarlierRelease(int /*node*/, bool /*found*/) {}
+    // The result of CheckForOldClients().
+    virtual void OnOldClientsChecked(int /*node*/, bool /*found*/) {}
     // Returns a random number for the backoff.
     virtual std::uint64_t Random() = 0;
 
@@ -134,7 +134,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // Q3: checks whether an earlier release uses the server, unless that was done a moment ago. The
   // connection must be ready.
-  void CheckForEarlierRelease(TimePoint now);
+  void CheckForOldClients(TimePoint now);
 
   void SetAwaited(bool awaited) {
     if (link_) link_->SetAwaited(awaited);
@@ -176,7 +176,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void CheckServer();
   void OnErrorReply(std::string_view error);
   void OnIdentityReply(ReplyView reply);
-  void OnEarlierReleaseReply(ReplyView reply);
+  void OnOldClientsReply(ReplyView reply);
   void RecordServerChange();
 
   void EndSoon(NodeProblem problem, bool retry_at_once);
@@ -213,7 +213,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   TimePoint opened_at_;
   Handshake handshake_;
   std::vector<Tag> withheld_;  // Commands that were taken in kEnding.
-  TimePoint earlier_release_due_ = kLongAgo;
+  TimePoint old_clients_check_due_ = kLongAgo;
   std::optional<Heartbeat> heartbeat_;  // Set while is_connected() and may_move().
 };
 

@@ -63,9 +63,9 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
       transport_(transport),
       wall_clock_(wall_clock),
       admission_(context.options.admission),
-      gate_(context.nodes(), ReadyNodes(context.options.admission), now,
+      gate_(context.node_count(), ReadyNodes(context.options.admission), now,
             ConnectWait(context.options)),
-      nodes_(context.nodes()),
+      nodes_(context.node_count()),
       backlogs_(nodes_.size()) {
   context_.SetTimer(Timer::kGate, 0, gate_.opens_at());
 }
@@ -133,7 +133,7 @@ void NodeTable::OnNotOpen(int node, TimePoint now) {
 void NodeTable::Update(int node, TimePoint now) {
   Assert((admission_.voters() - connected_).none(), "voters are connected");
   SendGuardRequests(now);
-  for (int i = 0; i < context_.nodes(); ++i) {
+  for (int i = 0; i < context_.node_count(); ++i) {
     // Another node is reported as down only when its own first try has ended.
     if (i == node || admission_.standing(i) != Standing::kDown) ReportStanding(i, now);
   }
@@ -148,7 +148,7 @@ void NodeTable::Update(int node, TimePoint now) {
 void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
   admission_.SetWitnesses(witnesses);
   SendGuardRequests(now);
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     if (admission_.standing(node) != Standing::kDown) ReportStanding(node, now);
   }
   SettleConnected(now);
@@ -156,7 +156,7 @@ void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
 }
 
 void NodeTable::SendGuardRequests(TimePoint now) {
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     const Admission::Request request = admission_.Next(node, now);
     if (request != Admission::Request::kNone) SendGuardRequest(node, request, false, now);
   }
@@ -227,7 +227,7 @@ void NodeTable::ReportStanding(int node, TimePoint now) {
 // A node that only waited for the witnesses, or for the counters of other nodes, may be settled
 // now.
 void NodeTable::SettleConnected(TimePoint now) {
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     if (connected_.test(node) && admission_.settled(node) && !admission_.opening(node)) {
       EndReconnect(node);
       SettleNode(node, now);
@@ -303,7 +303,7 @@ NodeProblem NodeTable::ProblemOf(int node, TimePoint now) const {
 
 std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
   std::vector<NodeStatus> statuses;
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     NodeStatus& status = statuses.emplace_back();
     status.node = context_.options.admission.nodes[node];
     status.server = admission_.server(node);
@@ -326,7 +326,7 @@ void NodeTable::CountNodes(Stats& stats, TimePoint now) const {
   stats.nodes = nodes_.size();
   stats.nodes_voting = static_cast<std::uint64_t>(admission_.voters().count());
   stats.quorum = static_cast<std::uint64_t>(context_.quorum());
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     NodeStats& each = stats.per_node.emplace_back(nodes_[node].events);
     each.node = context_.options.admission.nodes[node];
     each.connected = connected_.test(node);
@@ -341,7 +341,7 @@ void NodeTable::CountNodes(Stats& stats, TimePoint now) const {
 
 int NodeTable::CountRefusing(Patience patience) const {
   int refusing = 0;
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     const NodeProblem& problem = nodes_[node].problem;
     const bool may_pass = patience.for_fail_over && problem.cause == NodeCause::kReplica;
     // After a connection has worked, the certificates are probably being rotated.
@@ -398,7 +398,7 @@ void NodeTable::Rename(Node& node, std::uint64_t subscriber) {
 
 std::int64_t NodeTable::NodeMicros(TimePoint time) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
-  for (int node = 0; node < context_.nodes(); ++node) {
+  for (int node = 0; node < context_.node_count(); ++node) {
     if (!returning_.test(node)) continue;
     offsets.push_back(nodes_[node].fine_offset_us.value_or(nodes_[node].clock_offset_ms * 1'000));
   }

@@ -200,10 +200,10 @@ class NodeTable {
   NodeSet listening() const { return listening_; }
   std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
 
-  void SetEarlierRelease(int node, bool found) {
-    earlier_release_.Assign(NodeSet().set(node), found);
+  void SetHasOldClients(int node, bool found) {
+    with_old_clients_.Assign(NodeSet().set(node), found);
   }
-  bool any_has_earlier_release() const { return earlier_release_.any(); }
+  bool any_has_old_clients() const { return with_old_clients_.any(); }
 
   // Returns `time` in µs by the median of the nodes' clocks, on which all clients agree. Returns 0
   // before the first connection.
@@ -261,7 +261,7 @@ class NodeTable {
   NodeSet reconnecting_;
   NodeSet one_slot_;
   NodeSet listening_;
-  NodeSet earlier_release_;
+  NodeSet with_old_clients_;
   NodeSet lacking_;  // The server of the present connection lacks a command.
   TimePoint subscribed_at_ = kLongAgo;
   std::vector<StatusesDone> settle_waiters_;

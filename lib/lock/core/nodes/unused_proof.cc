@@ -17,8 +17,8 @@ constexpr std::string_view kMarkers[] = {
     kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
 
-UnusedProof::Words FindMarkersCommand() {
-  UnusedProof::Words words = {"SCRIPT", "EXISTS"};
+UnusedProof::CommandWords FindMarkersCommand() {
+  UnusedProof::CommandWords words = {"SCRIPT", "EXISTS"};
   words.insert(words.end(), std::begin(kMarkers), std::end(kMarkers));
   return words;
 }
@@ -38,7 +38,7 @@ UnusedProof::UnusedProof(const std::vector<std::string>& names, Purpose purpose)
   for (const std::string& name : names) servers_.push_back({.name = name});
 }
 
-std::optional<UnusedProof::Words> UnusedProof::TakeCommand(int index) {
+std::optional<UnusedProof::CommandWords> UnusedProof::TakeCommand(int index) {
   Server& server = servers_[index];
   const bool has_ended = server.step == Step::kDone || server.step == Step::kUnavailable;
   if (doubted_ || has_ended || server.awaits_reply) return std::nullopt;
@@ -50,9 +50,10 @@ std::optional<UnusedProof::Words> UnusedProof::TakeCommand(int index) {
   return ExamineCommand(purpose_ == Purpose::kUse ? "use" : "record", server);
 }
 
-UnusedProof::Words UnusedProof::ExamineCommand(std::string_view action, const Server& server) {
-  Words words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnesses),
-                 std::string(kGuardKey)};
+UnusedProof::CommandWords UnusedProof::ExamineCommand(std::string_view action,
+                                                      const Server& server) {
+  CommandWords words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnesses),
+                        std::string(kGuardKey)};
   for (const std::string_view tag : kWitnessTags) words.push_back("holdfast:" + std::string(tag));
   words.insert(words.end(), {std::string(action), server.stamp});
   return words;

@@ -32,14 +32,14 @@ class UnusedProof {
     kDoubted,      // A server may have been used.
     kInterrupted,  // A server was unavailable, so another attempt may succeed.
   };
-  using Words = std::vector<std::string>;
+  using CommandWords = std::vector<std::string>;
 
   // `names` are those of the servers, for messages.
   UnusedProof(const std::vector<std::string>& names, Purpose purpose);
 
   // Returns the next command for `server`, if one is due. Each reply may make commands for any
   // server due. A returned command must get exactly one of the three calls below.
-  std::optional<Words> TakeCommand(int server);
+  std::optional<CommandWords> TakeCommand(int server);
   void OnReply(int server, const holdfast::Reply& reply);
   // The server cannot be reached, or is loading its data.
   void OnUnavailable(int server, const std::string& why);
@@ -60,7 +60,7 @@ class UnusedProof {
     std::string stamp = {};
   };
 
-  static Words ExamineCommand(std::string_view action, const Server& server);
+  static CommandWords ExamineCommand(std::string_view action, const Server& server);
   bool IsAnyAt(Step step) const;
   bool IsExamining() const;
   bool MayWrite() const;

@@ -8,7 +8,8 @@ packages_for() {
   echo cmake ninja-build g++ libasio-dev libhiredis-dev libabsl-dev libssl-dev \
     libyaml-cpp-dev libcli11-dev nlohmann-json3-dev
   if has_tests "$2" || has_bench "$2"; then echo redis-server; else echo 'redis-server|valkey-server'; fi
-  [[ ! $1 =~ ^(clang|lint)$ ]] || echo clang
+  [[ $1 != lint ]] || echo clang
+  [[ $1 != dev ]] || echo clang lld
   [[ ! $1 =~ ^(coverage|.san)$ ]] || echo clang libclang-rt-dev llvm
   [[ $1 != fuzz* ]] || echo clang libclang-rt-dev
   ! has_tests "$2" || echo libgtest-dev libgmock-dev libjemalloc-dev liblua5.1-0-dev pkgconf \

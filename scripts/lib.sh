@@ -30,11 +30,11 @@ source "$root/scripts/dependencies.sh"
 # By default Ninja runs two compilers more than there are processors, which delays the largest unit.
 export CMAKE_BUILD_PARALLEL_LEVEL=${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}
 
-is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|clang)$ ]]; }
+is_config() { [[ $1 =~ ^(release|portable|debug|asan|tsan|dev)$ ]]; }
 is_folders() { [[ $1, =~ ^((core|net|config|schedule|server|in_memory|c|cli|sim),)+$ ]]; }
 has_tests() { [[ $1 =~ ^(quick|tests|all)$ ]] || is_folders "$1"; }
 has_bench() { [[ $1 =~ ^(bench|all)$ ]]; }
-has_interop() { [[ $1 =~ ^(release|debug|clang)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
+has_interop() { [[ $1 =~ ^(release|debug|dev)$ && $2 =~ ^(tests|all)$ ]]; }  # CONFIG PART
 has_bindings() { [[ $2 == bindings ]] || has_interop "$@"; }  # CONFIG PART
 build_dir() { echo "$root/build/$1"; }
 holdfast_version() { sed -n 's/^#define HOLDFAST_VERSION "\(.*\)"/\1/p' "$root/include/holdfast/version.h"; }
@@ -55,8 +55,9 @@ options_for() {
     # From a compiler's cache may come what names the sources of another checkout.
     coverage) echo "-DCMAKE_BUILD_TYPE=Coverage -DHOLDFAST_DEVELOPER=ON -DHOLDFAST_SANITIZE=address" \
       "-DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_COMPILER_LAUNCHER=" ;;
-    # Each source alone, so that a missing include shows.
-    clang) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_UNITS=OFF" ;;
+    # Each source alone, so that an edit recompiles little, and a missing include shows.
+    dev) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_UNITS=OFF" \
+      -DCMAKE_{EXE,SHARED}_LINKER_FLAGS=-fuse-ld=lld ;;
     lint) echo "$developer -DCMAKE_CXX_COMPILER=clang++" ;;
     fuzz) echo "$developer -DCMAKE_CXX_COMPILER=clang++ -DHOLDFAST_SANITIZE=fuzzer" \
       "-DHOLDFAST_BUILD_PROGRAM=OFF" ;;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks that a name in an unnamed namespace has no other meaning elsewhere in the library.
 
-The compiler takes many sources as one (compile_in_units in CMakeLists.txt). In the sources behind
+The compiler takes many sources as one (scripts/cmake/units.cmake). In the sources behind
 it, a constant in an unnamed namespace would replace a header's constant of the same name. And of
 two functions of one name, a source would call that of another source if the arguments fit better.
 No warning would tell.

@@ -6,7 +6,7 @@ add_compile_options($<$<CONFIG:Release>:-O1>)  # This computes.
 file(GLOB job_sim_sources CONFIGURE_DEPENDS jobs/*.cc)
 list(FILTER job_sim_sources EXCLUDE REGEX "_test\\.cc$")
 add_library(holdfast_job_sim OBJECT ${job_sim_sources})
-compile_in_units(holdfast_job_sim FOLDERS)
+compile_in_units(holdfast_job_sim)
 target_sources(holdfast_job_sim INTERFACE $<TARGET_OBJECTS:holdfast_redis_model>)
 target_include_directories(holdfast_job_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} PRIVATE holdfast_flags)
@@ -14,7 +14,7 @@ target_link_libraries(holdfast_job_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRA
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc sentinel/*.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(_test|/twins|/main)\\.cc$")
 add_library(holdfast_sim OBJECT ${sim_sources})
-compile_in_units(holdfast_sim FOLDERS)
+compile_in_units(holdfast_sim sentinel)
 target_include_directories(holdfast_sim PUBLIC ${HOLDFAST_LUA_INCLUDE_DIR} PRIVATE ..)
 target_link_libraries(holdfast_sim PUBLIC holdfast_core ${HOLDFAST_LUA_LIBRARY} ${HIREDIS_LIBRARY}
   PRIVATE holdfast_flags)

@@ -37,8 +37,8 @@ class Holdfast(ConanFile):
 
     def export_sources(self) -> None:
         root = os.path.join(self.recipe_folder, "../../..")
-        for files in ("CMakeLists.txt", "LICENSE", "include/*", "lib/*", "scripts/package/*.cmake",
-                      "scripts/package/*.in"):
+        for files in ("CMakeLists.txt", "LICENSE", "include/*", "lib/*", "scripts/cmake/*",
+                      "scripts/package/*.cmake", "scripts/package/*.in"):
             copy(self, files, root, self.export_sources_folder)
 
     def layout(self) -> None:

@@ -272,8 +272,8 @@ enum class Unknown : std::uint8_t {
 };
 
 // A planned run of a job that many machines start but only one machine may run. The nodes remember
-// the instants for which each job has run (docs/internals/jobs.md, Once per firing). To run a
-// function this way, see holdfast/sync/run_once.h.
+// the instants for which each job has run (docs/internals/jobs.md). To run a function this way, see
+// holdfast/sync/run_once.h.
 //
 // Acquire fails with IsAlreadyRun in these cases:
 //   - A caller already got the lock for this instant or a later one.

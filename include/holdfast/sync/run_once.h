@@ -8,8 +8,8 @@
 // own timer, set `instant` to the local start time, and `apart` to how much the start times may
 // differ.
 //
-// For coroutines see holdfast/co_schedule.h. docs/internals/jobs.md, Once per firing, has the
-// rules.
+// For coroutines see holdfast/co_schedule.h. docs/internals/jobs.md, Once per scheduled time, has
+// the rules.
 #ifndef HOLDFAST_SYNC_RUN_ONCE_H_
 #define HOLDFAST_SYNC_RUN_ONCE_H_
 

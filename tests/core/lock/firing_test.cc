@@ -1,4 +1,4 @@
-// Jobs that run once for each instant (docs/internals/jobs.md, Once per firing).
+// Jobs that run once for each instant (docs/internals/jobs.md, Once per scheduled time).
 #include "core/suite.h"
 
 namespace holdfast::core::firing_test {

@@ -81,7 +81,9 @@ Utf8Character FirstCharacter(std::string_view text) {
   if (text.empty()) return {};
   const auto first = static_cast<unsigned char>(text.front());
   if (first < 0x80) return {first, 1};
-  const std::size_t bytes = first >= 0xF0 ? 4 : first >= 0xE0 ? 3 : 2;
+  std::size_t bytes = 2;
+  if (first >= 0xE0) bytes = 3;
+  if (first >= 0xF0) bytes = 4;
   if (first < 0xC2 || first > 0xF4 || text.size() < bytes) return {};
   char32_t code = first & (0x7FU >> bytes);
   for (const char c : text.substr(1, bytes - 1)) {

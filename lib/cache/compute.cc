@@ -292,7 +292,12 @@ class Computation : public std::enable_shared_from_this<Computation> {
         });
     if (!overdue_at) {
       flight_ = own;
-      return found_.kind == Lookup::Kind::kAway ? Compute() : TakeClaim();
+      if (found_.kind == Lookup::Kind::kAway) {
+        Compute();
+      } else {
+        TakeClaim();
+      }
+      return;
     }
     const auto until = std::min(*overdue_at, has_stale() ? attempts_.deadline() : core::kNever);
     shared_.reset();
@@ -327,7 +332,11 @@ class Computation : public std::enable_shared_from_this<Computation> {
                                         has_stale() ? std::optional(found_.stored) : std::nullopt,
                                         options_.lock_ttl + kClaimMargin);
     auto done = AfterClaim(&Computation::Compute);
-    lock_ ? claim_->Take(std::move(done)) : claim_->TakeIfFree(std::move(done));
+    if (lock_) {
+      claim_->Take(std::move(done));
+    } else {
+      claim_->TakeIfFree(std::move(done));
+    }
   }
 
   void RenewLater() {

@@ -332,15 +332,16 @@ void ReadNodeRedisOptions(const ConfigValue& map, ConfigReader& reader, const Ta
 // Returns `value` with the variables of this process in the place of each ${NAME}.
 ConfigValue WithVariables(ConfigValue value, ConfigReader& reader) {
   for (ConfigValue& child : value.children) child = WithVariables(child, reader);
-  std::size_t start = 0, end = 0;
-  while ((start = value.text.find("${", end)) != std::string::npos &&
-         (end = value.text.find('}', start)) != std::string::npos) {
+  std::size_t start = value.text.find("${");
+  while (start != std::string::npos) {
+    const std::size_t end = value.text.find('}', start);
+    if (end == std::string::npos) break;
     const std::string name = value.text.substr(start + 2, end - start - 2);
     const char* const found = std::getenv(name.c_str());
     if (found == nullptr) reader.Report(value, "the environment has no variable " + ShownKey(name));
     const std::string text = found == nullptr ? "" : found;
     value.text.replace(start, end + 1 - start, text);
-    end = start + text.size();
+    start = value.text.find("${", start + text.size());
   }
   return value;
 }

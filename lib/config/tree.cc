@@ -121,8 +121,11 @@ std::string ToYaml(std::string_view text, bool json) {
     if (quote == '"' && c == '\\') {
       size = std::min(text.size(), 2UL);
       yaml += text.substr(0, size);
-    } else if (quote != '\0' || (may_begin && (c == '"' || c == '\''))) {
-      quote = quote == '\0' ? c : quote == c ? '\0' : quote;
+    } else if (quote != '\0') {
+      if (c == quote) quote = '\0';
+      yaml += c;
+    } else if (may_begin && (c == '"' || c == '\'')) {
+      quote = c;
       yaml += c;
     } else if (may_begin) {
       size = CopyFront(text, json, yaml);
@@ -230,7 +233,8 @@ ConfigValue::Comment CommentAfter(std::string_view typed, std::string_view text)
   for (const char c : text) {
     if (c == ' ' || c == '\t' || c == '\r' || c == '\n') continue;
     at = typed.find_first_not_of(" \t\r\n", at);
-    if (at == typed.npos || typed[at++] != c) return ConfigValue::Comment::kNone;
+    if (at == typed.npos || typed[at] != c) return ConfigValue::Comment::kNone;
+    ++at;
   }
   at = typed.find_first_not_of(" \t", at);
   if (at == typed.npos || typed[at] != '#') return ConfigValue::Comment::kNone;
@@ -330,8 +334,9 @@ bool HasCrLineEnds(std::string_view text) {
 
 // Returns the line of the first carriage return that is followed by more text, or 0.
 int LineOfLoneCr(std::string_view text) {
-  for (std::size_t at = 0; (at = text.find('\r', at)) != text.npos;) {
-    if (++at == text.size() || text[at] == '\n' || text[at] == '\r') continue;
+  for (std::size_t at = text.find('\r'); at != text.npos; at = text.find('\r', at)) {
+    ++at;
+    if (at == text.size() || text[at] == '\n' || text[at] == '\r') continue;
     return 1 + static_cast<int>(std::ranges::count(text.substr(0, at), '\n'));
   }
   return 0;

@@ -23,9 +23,12 @@ nanoseconds Histogram::Quantile(double q) const {
   // Written so that NaN returns here as well.
   if (!(place < static_cast<double>(count_))) return max();
   const auto wanted = static_cast<std::uint64_t>(std::max(place, 1.0));
-  std::uint64_t seen = 0;
   std::size_t bucket = 0;
-  while ((seen += buckets_[bucket]) < wanted) ++bucket;
+  std::uint64_t seen = buckets_[bucket];
+  while (seen < wanted) {
+    ++bucket;
+    seen += buckets_[bucket];
+  }
   return ToNanoseconds(std::min(MiddleOf(bucket), max_));
 }
 

@@ -164,15 +164,17 @@ Dialer::Dialer(const asio::any_io_executor& executor, core::milliseconds timeout
 void Dialer::Dial(const Endpoint& endpoint, Done done) {
   done_ = std::move(done);
   if (shortcut_) {
-    return asio::post(timer_.get_executor(), [self = shared_from_this(), endpoint] {
+    asio::post(timer_.get_executor(), [self = shared_from_this(), endpoint] {
       if (self->done_) self->TakeShortcut(endpoint);
     });
+    return;
   }
   deadline_ = Now() + timeout_;
   Watch(timeout_);
   if (!endpoint.unix_socket.empty()) {
     addresses_.push_back(asio::local::stream_protocol::endpoint(endpoint.unix_socket));
-    return TryAddress(0);
+    TryAddress(0);
+    return;
   }
   resolver_.Resolve(
       choice_.only.empty() ? endpoint.host : choice_.only, endpoint.port,
@@ -193,7 +195,8 @@ void Dialer::Cancel() {
 void Dialer::TakeShortcut(const Endpoint& endpoint) {
   absl::StatusOr<UniqueFd> socket = shortcut_(endpoint);
   if (!socket.ok()) return Finish(std::string(socket.status().message()));
-  std::exchange(done_, nullptr)("", *std::move(socket));
+  Done done = std::exchange(done_, nullptr);
+  done("", *std::move(socket));
 }
 
 void Dialer::OnAddresses(const std::string& error, const Resolver::Addresses& addresses) {

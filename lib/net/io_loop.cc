@@ -38,12 +38,14 @@ struct Polled {
 template <class Ready>
 Polled PollUntil(core::TimePoint end, const Ready& ready) {
   Polled polled;
-  polled.yielded = polled.resumed = net::Now();
+  polled.resumed = net::Now();
+  polled.yielded = polled.resumed;
   while (polled.resumed < end) {
     polled.ready = ready();
     if (polled.ready) break;
     sched_yield();
-    polled.yielded = std::exchange(polled.resumed, net::Now());
+    polled.yielded = polled.resumed;
+    polled.resumed = net::Now();
   }
   return polled;
 }
@@ -58,11 +60,15 @@ IoLoop::IoLoop(bool busy_poll)
 void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   std::unique_lock lock(mutex_);
   Enqueue(kind, std::move(start));
-  if (driver_ == Driver::kNobody) return Drive(call, lock);
+  if (driver_ == Driver::kNobody) {
+    Drive(call, lock);
+    return;
+  }
   AwaitDriver(call, kind == Kind::kRelease ? release_waits_ : other_waits_, lock);
-  if (--waking_ > 0) return;
+  --waking_;
+  if (waking_ > 0) return;
   StopHoldingBack();
-  nudged_ = nudged_ || start_posted_;
+  if (start_posted_) nudged_ = true;
   if (IsCalledFor()) wake_.notify_one();
 }
 
@@ -87,12 +93,18 @@ void IoLoop::ReleaseWithNext(Start start) noexcept {
 }
 
 void IoLoop::Enqueue(Kind kind, Start start) {
-  (kind == Kind::kRelease ? releases_ : others_).push_back(std::move(start));
+  if (kind == Kind::kRelease) {
+    releases_.push_back(std::move(start));
+  } else {
+    others_.push_back(std::move(start));
+  }
   if (!holds_back_) PostQueued();
 }
 
 void IoLoop::PostQueued() {
-  if ((releases_.empty() && others_.empty()) || std::exchange(start_posted_, true)) return;
+  if (releases_.empty() && others_.empty()) return;
+  if (start_posted_) return;
+  start_posted_ = true;
   asio::post(io_, [this] { StartQueued(); });
 }
 
@@ -202,7 +214,11 @@ void IoLoop::End() noexcept {
 
 void IoLoop::Run() noexcept {
   std::unique_lock lock(mutex_);
-  for (bool waits = true; !ending_; waits = AwaitTurn(lock)) TakeTurn(lock, waits);
+  bool waits = true;
+  while (!ending_) {
+    TakeTurn(lock, waits);
+    waits = AwaitTurn(lock);
+  }
   lock.unlock();
   io_.run();
 }
@@ -210,7 +226,8 @@ void IoLoop::Run() noexcept {
 // Returns whether the thread should wait for events in the loop. After a Nudge() it only runs what
 // is ready now, so that the next call finds the loop free.
 bool IoLoop::AwaitTurn(std::unique_lock<std::mutex>& lock) {
-  return AwaitPause(lock) || waiters_ > 0 || stays_;
+  const bool calls_have_paused = AwaitPause(lock);
+  return calls_have_paused || waiters_ > 0 || stays_;
 }
 
 // Returns false if the thread is needed before the pause is over.
@@ -234,8 +251,10 @@ void IoLoop::TakeTurn(std::unique_lock<std::mutex>& lock, bool waits) {
   nudged_ = false;
   served_ = false;
   lock.unlock();
-  const auto step = [this, waits] { return waits ? RunOne() : io_.poll_one(); };
-  while (!served_ && step() > 0) continue;
+  while (!served_) {
+    const std::size_t handlers_run = waits ? RunOne() : io_.poll_one();
+    if (handlers_run == 0) break;
+  }
   lock.lock();
   driver_ = Driver::kNobody;
 }

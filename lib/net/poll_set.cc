@@ -97,10 +97,11 @@ void PollSet::Renew(int socket, const Joined& joined) {
 
 void PollSet::SetAwaited(int socket, bool awaited) {
   Joined& joined = members_.at(socket);
-  if (joined.awaited == awaited || !(awaited || StartTicking())) return;
+  if (joined.awaited == awaited) return;
   if (awaited) {
     std::erase(unawaited_, socket);
   } else {
+    if (!StartTicking()) return;  // Without the ticker, the data might never be read.
     unawaited_.push_back(socket);
   }
   joined.awaited = awaited;
@@ -155,7 +156,11 @@ class PollSet::PostedTurn {
 
   void operator()() {
     const std::shared_ptr<PollSet> set = set_;
-    if (!std::exchange(in_strand_, true)) return DispatchOn(set->executor_, std::move(*this));
+    if (!in_strand_) {
+      in_strand_ = true;
+      DispatchOn(set->executor_, std::move(*this));
+      return;
+    }
     set_ = nullptr;
     set->RunPostedTurn();
   }
@@ -168,7 +173,9 @@ class PollSet::PostedTurn {
 // Posts the end of a turn behind all handlers that are ready. The post does not go through the
 // strand, which would be occupied until then.
 void PollSet::PostTurn() {
-  if (turn_posted_.load() || turn_posted_.exchange(true)) return;
+  if (turn_posted_.load()) return;  // Cheaper than the exchange.
+  const bool was_posted = turn_posted_.exchange(true);
+  if (was_posted) return;
   PostOn(underlying_, PostedTurn(shared_from_this()));
 }
 
@@ -277,7 +284,10 @@ std::span<const epoll_event> PollSet::Ready(std::span<epoll_event> room) {
 // An earlier callback may have closed this socket, or its number may belong to a new one; then
 // there is nothing to read.
 void PollSet::Deliver(int socket, std::uint32_t events) {
-  if (socket == ticker_.get()) return Tick();
+  if (socket == ticker_.get()) {
+    Tick();
+    return;
+  }
   const auto found = members_.find(socket);
   if (found == members_.end()) return;
   const std::shared_ptr<Member> member = found->second.member.lock();
@@ -331,7 +341,10 @@ void PollSet::Poll() {
   const core::TimePoint now = Now();
   if (!ShouldPoll(now)) return;
   // If several threads run the loop, polls only wake them in turn. That counts as a slow reply.
-  if (posted_by != std::this_thread::get_id()) return busy_poll_.OnWait(now - kPollWindow, now);
+  if (posted_by != std::this_thread::get_id()) {
+    busy_poll_.OnWait(now - kPollWindow, now);
+    return;
+  }
   idle_polls_ = now < last_poll_ + kIdleIteration ? idle_polls_ + 1 : 0;
   last_poll_ = now;
   // The handlers that one iteration finds are queued behind its poll, so only the next one yields.

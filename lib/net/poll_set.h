@@ -81,9 +81,12 @@ class CallQueue {
   // those that an exception has left.
   void Take() {
     Call* first = nullptr;
-    for (Call* latest = latest_.exchange(nullptr); latest != nullptr;) {
-      Call* const earlier = std::exchange(latest->next_, first);
-      first = std::exchange(latest, earlier);
+    Call* latest = latest_.exchange(nullptr);
+    while (latest != nullptr) {  // Reverses the list.
+      Call* const earlier = latest->next_;
+      latest->next_ = first;
+      first = latest;
+      latest = earlier;
     }
     Call** end = &taken_;
     while (*end != nullptr) end = &(*end)->next_;

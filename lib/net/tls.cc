@@ -113,9 +113,13 @@ void TlsSession::Feed(std::string_view ciphertext) {
 }
 
 void TlsSession::FeedEnd() {
-  End(State::kClosed, state_ == State::kReady ? "the server closed the connection"
-                      : heard_ ? "the server closed the connection during the TLS handshake"
-                               : "the server closed the connection (does it speak TLS?)");
+  if (state_ == State::kReady) {
+    End(State::kClosed, "the server closed the connection");
+  } else if (heard_) {
+    End(State::kClosed, "the server closed the connection during the TLS handshake");
+  } else {
+    End(State::kClosed, "the server closed the connection (does it speak TLS?)");
+  }
 }
 
 std::size_t TlsSession::Read(std::span<char> buffer, std::string& outgoing) {

@@ -52,7 +52,13 @@ class Printer {
 
   void PutEscaped(char c) {
     if (c == '"' || c == '\\') out_.push_back('\\');
-    Put(c == '\n' ? "\\n" : c == '\r' ? "\\r" : core::Printable({&c, 1}));
+    if (c == '\n') {
+      Put("\\n");
+    } else if (c == '\r') {
+      Put("\\r");
+    } else {
+      Put(core::Printable({&c, 1}));
+    }
   }
 
   void PutElements(const Reply& array, std::size_t indent) {

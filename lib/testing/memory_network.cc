@@ -172,13 +172,18 @@ class MemoryNetwork::Session final : public std::enable_shared_from_this<Session
   void OnRead(std::size_t size) {
     // A command has the form of a reply: an array of strings.
     commands_.Feed({input_.data(), size});
-    core::ReplyReader::Result result;
-    while ((result = commands_.Next()) == core::ReplyReader::Result::kReply) {
+    core::ReplyReader::Result result = commands_.Next();
+    while (result == core::ReplyReader::Result::kReply) {
       std::vector<std::string_view> words;
       for (const core::ReplyView word : commands_.reply().root()) words.push_back(word.text());
       host_.node.Execute(*this, words, net::SystemWallClock().UnixMicros());
+      result = commands_.Next();
     }
-    result == core::ReplyReader::Result::kError ? Close() : Read();
+    if (result == core::ReplyReader::Result::kError) {
+      Close();
+    } else {
+      Read();
+    }
   }
 
   void Write() {

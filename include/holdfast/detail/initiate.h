@@ -115,7 +115,11 @@ class Operation final : public Queued, public Pending<Result> {
     if constexpr (std::is_same_v<To, Home>) {
       Deliver(std::move(self));
     } else {
-      destination_.is_home() ? Deliver(std::move(self)) : Dispatch(std::move(self));
+      if (destination_.is_home()) {
+        Deliver(std::move(self));
+      } else {
+        Dispatch(std::move(self));
+      }
     }
   }
 

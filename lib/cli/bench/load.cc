@@ -256,7 +256,11 @@ class Load::Worker {
       result_.release.Record(Clock::now() - now);
       worked_ += Clock::now() - asked_;
       lock_ = nullptr;
-      status.ok() ? Next() : OnError(status);
+      if (status.ok()) {
+        Next();
+      } else {
+        OnError(status);
+      }
     });
   }
 

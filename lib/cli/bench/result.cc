@@ -247,7 +247,10 @@ std::string InMs(nanoseconds time) {
   std::array<char, 32> text{};
   const double ms = Ms(time);
   if (ms >= 1'000) return core::FormatDuration(std::chrono::round<std::chrono::milliseconds>(time));
-  const int digits = ms < 1 ? 3 : ms < 10 ? 2 : ms < 100 ? 1 : 0;
+  int digits = 0;
+  if (ms < 100) digits = 1;
+  if (ms < 10) digits = 2;
+  if (ms < 1) digits = 3;
   return {text.data(),
           static_cast<std::size_t>(std::snprintf(text.data(), text.size(), "%.*f ms", digits, ms))};
 }

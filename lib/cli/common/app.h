@@ -27,7 +27,10 @@ struct Sharing {
 
   bool is_exclusive() const { return !shared && max_holders == 0; }
   // The value of HOLDFAST_MODE, and of `mode` in JSON.
-  const char* mode() const { return shared ? "shared" : max_holders > 0 ? "permit" : "exclusive"; }
+  const char* mode() const {
+    if (shared) return "shared";
+    return max_holders > 0 ? "permit" : "exclusive";
+  }
 
   AcquireOptions AppliedTo(AcquireOptions options) const {
     options.shared = shared;

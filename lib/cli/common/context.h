@@ -51,7 +51,9 @@ class Events final : public Observer {
 
   // Says once why the program waits. It is hidden like a warning.
   void OnLongWaitForLastRelease() {
-    if (std::exchange(has_explained_wait_, true) || (!warns_ && !prints_all_)) return;
+    if (has_explained_wait_) return;
+    has_explained_wait_ = true;
+    if (!warns_ && !prints_all_) return;
     PrintStderr(
         "waiting to undo a request that got no answer, because it could still take the lock; "
         "Ctrl-C or SIGTERM ends the wait");

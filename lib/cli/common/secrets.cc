@@ -149,7 +149,9 @@ void HideLogins(std::string& text) {
     const std::size_t colon = login.find(':'), slash = login.find('/');
     const bool port = colon < slash && slash != kNowhere &&
                       core::ParseNumber<int>(login.substr(colon + 1, slash - colon - 1));
-    if ((redis && slash != 0) || (colon < slash && !port)) text.replace(at, login.size(), "***");
+    const bool is_redis_login = redis && slash != 0;
+    const bool has_password = colon < slash && !port;
+    if (is_redis_login || has_password) text.replace(at, login.size(), "***");
   }
 }
 

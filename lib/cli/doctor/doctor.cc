@@ -89,7 +89,8 @@ Finding Examine(std::vector<NodeStatus> nodes, const ClientOptions& options) {
     const std::vector<NodeStatus> group(begin, begin + static_cast<std::ptrdiff_t>(size));
     const auto quorum = static_cast<std::size_t>(finding.quorum);
     if (CountVoting(group) >= quorum) continue;
-    if (finding.short_groups++ == 0) finding.exit_code = ExitCodeOf(group, quorum);
+    if (finding.short_groups == 0) finding.exit_code = ExitCodeOf(group, quorum);
+    ++finding.short_groups;
   }
   for (const NodeStatus& node : nodes) {
     if (!node.ready || !node.warning.empty()) finding.flawless = false;

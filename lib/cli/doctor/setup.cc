@@ -118,16 +118,21 @@ class InitCountdown {
   void operator()(const InitProgress& progress) {
     if (!progress.ready_in) {
       // The first call may just precede the end of the wait, or an error that says the same.
-      if (stalled_++ % 30 != 1) return;
-      return PrintStderr("waiting until locks can be taken (-w TIME bounds the wait)\n    " +
-                         absl::StrJoin(MissingLines(progress.missing), "\n    "));
+      const bool is_due = stalled_ % 30 == 1;
+      ++stalled_;
+      if (!is_due) return;
+      PrintStderr("waiting until locks can be taken (-w TIME bounds the wait)\n    " +
+                  absl::StrJoin(MissingLines(progress.missing), "\n    "));
+      return;
     }
     stalled_ = 0;
     if (counted_ == 0) {
       const std::string why = progress.unproven.empty() ? kStartedRecently : progress.unproven;
       PrintStderr("waiting until any earlier locks have expired: " + why);
     }
-    if (counted_++ % 5 != 0) return;
+    const bool is_due = counted_ % 5 == 0;
+    ++counted_;
+    if (!is_due) return;
     PrintStderr("ready in " +
                 core::FormatDuration(std::chrono::ceil<std::chrono::seconds>(*progress.ready_in)));
   }

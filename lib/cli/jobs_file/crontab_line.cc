@@ -172,7 +172,8 @@ absl::StatusOr<std::string> TakeTimes(std::string_view& line) {
   if (line.starts_with('-')) line.remove_prefix(1);
   std::string times(TakeWord(line));
   const bool is_nickname = times.starts_with('@');
-  const int words = !is_nickname ? kTimeFields : absl::EqualsIgnoreCase(times, "@every") ? 2 : 1;
+  int words = kTimeFields;
+  if (is_nickname) words = absl::EqualsIgnoreCase(times, "@every") ? 2 : 1;
   for (int i = 1; i < words; ++i) absl::StrAppend(&times, " ", core::ToAbsl(TakeWord(line)));
   if (line.empty()) {
     return core::InvalidArgument(
@@ -187,9 +188,12 @@ absl::StatusOr<std::string> TakeTimes(std::string_view& line) {
                      "the program (write its path)"));
   }
   // As in "mon - fri" and "1 ,5".
-  if (!is_nickname && next.find_first_of("-,") == 0 &&
-      (next.size() == 1 || IsWeekdays(next.substr(1)) || IsTimeField(next.substr(1)))) {
-    return core::InvalidArgument("a range or a list of times has no blanks, as in mon-fri or 1,5");
+  if (!is_nickname && next.find_first_of("-,") == 0) {
+    const std::string_view behind_sign = next.substr(1);
+    if (behind_sign.empty() || IsWeekdays(behind_sign) || IsTimeField(behind_sign)) {
+      return core::InvalidArgument(
+          "a range or a list of times has no blanks, as in mon-fri or 1,5");
+    }
   }
   if (!is_nickname && IsTimeField(next)) {
     return core::InvalidArgument(
@@ -227,7 +231,8 @@ CommandAndInput SplitAtPercent(std::string_view text) {
   std::string* part = &result.command;
   for (std::size_t at = 0; at < text.size(); ++at) {
     if (text[at] == '\\' && at + 1 < text.size()) {
-      if (text[++at] != '%') *part += '\\';
+      ++at;
+      if (text[at] != '%') *part += '\\';
       *part += text[at];
     } else if (text[at] != '%') {
       *part += text[at];
@@ -258,7 +263,8 @@ absl::StatusOr<std::vector<Assignment>> ParseSettings(std::string_view text) {
     // As in "name= timeout=1h" and "name=a, timeout=1h".
     const bool is_next_key = !quoted && IsAssignment(text);
     const auto value = quoted ? TakeQuoted(text) : TakeWord(text);
-    if (!key || !value || is_next_key || (!quoted && value->ends_with(','))) {
+    const bool ends_with_comma = !quoted && value && value->ends_with(',');
+    if (!key || !value || is_next_key || ends_with_comma) {
       return core::InvalidArgument(
           "a holdfast comment has key=value pairs with blanks between them, and quotes around "
           "values with blanks or =, as in: "

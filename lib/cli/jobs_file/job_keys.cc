@@ -293,15 +293,18 @@ std::size_t CheckJobTexts(const ConfigValue& map, const Job& job, ConfigReader& 
 bool IsUnfinished(std::string_view line) {
   std::string open;  // The characters that are still to come, the innermost last.
   for (std::size_t at = 0; at < line.size(); ++at) {
-    const char c = line[at], awaited = open.empty() ? '\0' : open.back();
+    const char c = line[at];
+    const char awaited = open.empty() ? '\0' : open.back();
+    const bool opens_quote = c == '"' || c == '`' || (c == '\'' && awaited != '"');
     const bool after_dollar = at > 0 && line[at - 1] == '$';
     if (!open.empty() && c == awaited) {
       open.pop_back();
     } else if (awaited == '\'') {
       continue;
     } else if (c == '\\') {
-      if (++at == line.size()) return true;
-    } else if (c == '"' || c == '`' || (c == '\'' && awaited != '"')) {
+      ++at;  // Skips the escaped character.
+      if (at == line.size()) return true;
+    } else if (opens_quote) {
       open += c;
     } else if (after_dollar && (c == '(' || c == '{')) {
       open += c == '(' ? ')' : '}';

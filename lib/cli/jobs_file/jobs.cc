@@ -65,7 +65,8 @@ bool IsCrontab(const std::string& text) {
     if (BeginsWithTimes(line) || IsAssignment(line)) return true;
     const bool has_key = TakeWord(line).find(':') != line.npos || line.starts_with(':');
     const bool has_sign = WithoutBlanks(core::ToStd(whole)).find_first_of("{[/%&!?-`") == 0;
-    if (std::exchange(is_first, false) && (has_key || has_sign)) return false;
+    if (is_first && (has_key || has_sign)) return false;
+    is_first = false;
   }
   return false;
 }

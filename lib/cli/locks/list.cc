@@ -48,9 +48,14 @@ class ListPrinter {
 
  private:
   bool PrintWaiting() {
-    const std::string text = command_.common.json  ? Lines()
-                             : command_.only_names ? NameLines()
-                                                   : Rows();
+    std::string text;
+    if (command_.common.json) {
+      text = Lines();
+    } else if (command_.only_names) {
+      text = NameLines();
+    } else {
+      text = Rows();
+    }
     any_ = true;
     waiting_.clear();
     return Print(text);

@@ -91,7 +91,8 @@ std::string CutLine(const std::string& line, std::size_t columns) {
   for (std::size_t i = 0; i < line.size(); ++i) {
     if ((static_cast<unsigned char>(line[i]) & 0xC0U) == 0x80U) continue;
     if (characters + 3 < columns) kept = i;
-    if (++characters >= columns) return line.substr(0, kept) + "...";
+    ++characters;
+    if (characters >= columns) return line.substr(0, kept) + "...";
   }
   return line;
 }
@@ -167,7 +168,10 @@ std::vector<std::string> HeadLines(const AdminClient& admin, const RankedLocks& 
     if (node.ready) voters.push_back(node.node);
     if (!node.ready) missing.push_back({node.node, node.vote, node.reason, {}, node.cause});
     if (nodes.size() == 1 && node.ready) lines.push_back(node.node + " grants locks");
-    if (nodes.size() == 1 || ++seen % admin.group_size() != 0) continue;
+    if (nodes.size() == 1) continue;
+    ++seen;
+    const bool ends_group = seen % admin.group_size() == 0;
+    if (!ends_group) continue;
     lines.push_back(absl::StrCat(voters.size(), " of ", admin.group_size(),
                                  " nodes vote (quorum: ", admin.quorum(),
                                  voters.empty() ? ")" : "): ", absl::StrJoin(voters, ", ")));

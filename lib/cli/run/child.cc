@@ -236,8 +236,9 @@ absl::Status Child::Execute() {
   send(socket.get(), &go, 1, MSG_NOSIGNAL);
   StartError failed;
   ssize_t size = 0;
-  while ((size = recv(socket.get(), &failed, sizeof failed, 0)) < 0 && errno == EINTR) {
-  }
+  do {
+    size = recv(socket.get(), &failed, sizeof failed, 0);
+  } while (size < 0 && errno == EINTR);
   if (size != sizeof failed) return absl::OkStatus();  // exec has closed the socket.
   if (failed.step == Step::kStreams) {
     return SystemError("cannot redirect the command", failed.error);

@@ -51,9 +51,15 @@ bool HeldRun::AllowsStartAfter(std::chrono::milliseconds pause) const {
 void HeldRun::Release(RunResult& result) {
   const std::string name = Printable(lock_.name());
   const bool lost = result.lost || lock_.lost().stop_requested();
-  result.outcome.empty() ? lock_.NotRun() : lock_.SetOutcome(result.outcome);
+  if (result.outcome.empty()) {
+    lock_.NotRun();
+  } else {
+    lock_.SetOutcome(result.outcome);
+  }
   context_.signals().OnSignal([&result](int signal) {
-    if (IsExitSignal(signal)) result.is_final = result.interrupted = true;
+    if (!IsExitSignal(signal)) return;
+    result.interrupted = true;
+    result.is_final = true;
   });
   const absl::Status released = context_.Await([&](auto done) { lock_.Release(done); });
   context_.signals().OnSignal(nullptr);

@@ -307,7 +307,8 @@ RunResult OnceRun::Try(HeldRun& hold, const ChildPlan& plan) {
   }
   const auto on_started = [this] {
     if (order_.failed_before) LogStart();
-    if (++tries_ == 1 && is_scheduled()) SendJobMessage(order_.channel, JobMessage::Of(started_));
+    ++tries_;
+    if (tries_ == 1 && is_scheduled()) SendJobMessage(order_.channel, JobMessage::Of(started_));
   };
   RunResult result = hold.Run(plan, {.signal_command_only = run_.signal_command_only,
                                      .timeout = order_.settings.timeout,

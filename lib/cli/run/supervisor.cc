@@ -140,7 +140,8 @@ void Supervisor::OnSignal(int signal, bool by_watchdog) {
   const bool interrupts = signal == SIGTERM || signal == SIGINT;
   // A command that still runs may take these as a request to reload, or to dump its state.
   const bool may_interrupt = signal == SIGHUP || signal == SIGQUIT;
-  if (interrupts || (may_interrupt && (ending_ || stopping_))) interrupted_ = true;
+  const bool is_winding_down = ending_ || stopping_;
+  if (interrupts || (may_interrupt && is_winding_down)) interrupted_ = true;
   if (interrupts || may_interrupt) stop_requested_ = true;
   if (ended_) return;
   if (watchdog_gone_) return KillWithoutWatchdog();
@@ -304,7 +305,8 @@ void Supervisor::OnLost() {
 
 // Without a watchdog, the command would outlive the lock if this process were killed.
 void Supervisor::OnWatchdogGone() {
-  if (ended_ || std::exchange(watchdog_gone_, true)) return;
+  if (ended_ || watchdog_gone_) return;
+  watchdog_gone_ = true;
   if (!stopping_) report_.RecordWatchdogGone();
   if (!HasWorkEnded()) stopping_ = true;
   own_deadlines_.kill_at = net::Now();
@@ -393,7 +395,10 @@ void Supervisor::OnDeadline(bool kills) {
 void Supervisor::OnRefused() {
   const bool held = lock_.valid_for().count() > 0;
   const Refusal refusal = held ? Refusal::kKeepsTheLock : Refusal::kLostTheLock;
-  if (ended_ || !RecordRefusal() || std::exchange(refusal_told_, refusal) == refusal) return;
+  if (ended_) return;
+  if (!RecordRefusal()) return;
+  if (refusal_told_ == refusal) return;
+  refusal_told_ = refusal;
   PrintStderr(
       held ? absl::StrCat(report_.Threat(), "; the command cannot be told to end, and keeps the ",
                           "lock for as long as it can be extended: ", refusal_)

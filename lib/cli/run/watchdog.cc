@@ -34,8 +34,9 @@ constexpr int kGoodbyeMs = 1'000;
 bool AwaitReadable(int fd, int timeout_ms) {
   pollfd readable{fd, POLLIN, 0};
   int ready = 0;
-  while ((ready = poll(&readable, 1, timeout_ms)) < 0 && errno == EINTR) {
-  }
+  do {
+    ready = poll(&readable, 1, timeout_ms);
+  } while (ready < 0 && errno == EINTR);
   return ready > 0;
 }
 

@@ -126,7 +126,8 @@ void JobAttempts::OnExit(JobProcess& process, int status) {
 
 void JobAttempts::Withdraw() {
   for (auto& [pid, process] : processes_) {
-    if (process.allowed || process.over || std::exchange(process.withdrawn, true)) continue;
+    if (process.allowed || process.over || process.withdrawn) continue;
+    process.withdrawn = true;
     kill(pid, SIGTERM);
   }
 }

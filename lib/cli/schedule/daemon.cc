@@ -267,7 +267,11 @@ void SchedulerDaemon::WatchFolder(FileStamps seen) {
   folder_timer_.async_wait([this, seen = std::move(seen)](const asio::error_code& error) {
     if (error || stopping_) return;
     FileStamps now = StampsAt(options_.file).value_or(FileStamps());
-    if (now == seen && std::exchange(stamps_, now) != now) Reload();
+    const bool has_settled = now == seen;
+    if (has_settled && now != stamps_) {
+      stamps_ = now;
+      Reload();
+    }
     WatchFolder(std::move(now));
   });
 }
@@ -277,9 +281,15 @@ void SchedulerDaemon::OnSignal(int signal) {
     attempts_.Reap();
     scheduler_.Wake();
   } else if (signal == SIGHUP) {
-    stopping_ ? OnLogLine("", "not reloading, because the scheduler is stopping") : Reload();
+    if (stopping_) {
+      OnLogLine("", "not reloading, because the scheduler is stopping");
+    } else {
+      Reload();
+    }
+  } else if (stopping_) {
+    attempts_.Terminate();
   } else {
-    stopping_ ? attempts_.Terminate() : Stop();
+    Stop();
   }
 }
 

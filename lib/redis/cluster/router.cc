@@ -75,9 +75,13 @@ class SplitExecution final : public std::enable_shared_from_this<SplitExecution>
         cluster_->nodes->Break(command.address(), why);
       }
     }
-    if (!status.ok() && ++failed_ == 1) first_failure_ = status;
+    if (!status.ok()) {
+      if (failed_ == 0) first_failure_ = status;
+      ++failed_;
+    }
     all_unsent_ = all_unsent_ && WasNotSent(status);
-    if (--missing_ > 0) return;
+    --missing_;
+    if (missing_ > 0) return;
     if (failed_ > 0) return request_.waiter.done(Failure());
     const core::Reply joined = core::JoinReplies(split_, replies_);
     request_.waiter.done(wire::Replies{detail::ReplyAccess::Copy(joined.root())});

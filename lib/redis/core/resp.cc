@@ -229,9 +229,9 @@ struct ReplyReader::Builder {
       self.problem = "no line end behind a text of " + std::to_string(size) + " bytes";
       return nullptr;
     }
-    const ReplyType type = task->type == REDIS_REPLY_ERROR    ? ReplyType::kError
-                           : task->type == REDIS_REPLY_STATUS ? ReplyType::kStatus
-                                                              : ReplyType::kString;
+    ReplyType type = ReplyType::kString;
+    if (task->type == REDIS_REPLY_ERROR) type = ReplyType::kError;
+    if (task->type == REDIS_REPLY_STATUS) type = ReplyType::kStatus;
     return Object(self.reply.AddText(Parent(task), type, {bytes, size}));
   }
 

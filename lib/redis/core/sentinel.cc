@@ -209,7 +209,8 @@ void MasterLocator::Track(const std::shared_ptr<LinkBase>& link) {
 
 // Without a majority of Sentinels, the connections stay where they are.
 void MasterLocator::Recheck() {
-  if (!active_ || std::exchange(rechecking_, true)) return;
+  if (!active_ || rechecking_) return;
+  rechecking_ = true;
   AskAllSentinels(/*counts=*/false, alarm_->Now() + kRecheckInterval,
                   [this](const absl::StatusOr<Endpoint>&) {
                     rechecking_ = false;

@@ -125,7 +125,10 @@ void Link::Authenticate(LinkLogin::State state) {
   if (state == LinkLogin::State::kFailed) return Fail(link_login_->problem());
   const bool fetching = state == LinkLogin::State::kFetching;
   owner_->OnStillConnecting({Vote::kDown, fetching ? kNoPasswordYet : kNoAnswerYet});
-  if (fetching) return Watch(link_login_->next() - now);
+  if (fetching) {
+    Watch(link_login_->next() - now);
+    return;
+  }
   Watch(connect_deadline_ - now);
   ScheduleFlush();
   if (state == LinkLogin::State::kDone) StartHandshake();
@@ -148,7 +151,8 @@ void Link::OnLogin(core::Tag tag, core::ReplyView reply) {
       return;
     case core::Login::State::kDone:
       SetReady(command_timeout_);
-      return owner_->OnLoggedIn();
+      owner_->OnLoggedIn();
+      return;
     case core::Login::State::kNotYet:
       return LogInLater();
     case core::Login::State::kFailed:
@@ -182,14 +186,17 @@ bool Link::IsClosedByPeer() const {
 }
 
 void Link::ScheduleFlush() {
-  if (!std::exchange(flush_scheduled_, true)) polls_->ScheduleFlush(AsMember());
+  if (flush_scheduled_) return;
+  flush_scheduled_ = true;
+  polls_->ScheduleFlush(AsMember());
 }
 
 void Link::Flush() {
   flush_scheduled_ = false;
   while (phase_ != Phase::kDialing && phase_ != Phase::kEnded && unwritten_.empty()) {
     const std::string_view bytes = NextPiece();
-    if (bytes.empty() || !Write(bytes)) return;
+    if (bytes.empty()) return;
+    if (!Write(bytes)) return;
   }
 }
 
@@ -272,8 +279,9 @@ void Link::OnSecuredBytes(std::string_view bytes) {
 }
 
 void Link::Receive(std::string_view bytes) {
-  const bool alert = !std::exchange(heard_, true) && !tls_ && bytes.front() == kTlsAlert;
-  if (alert) return Fail({Vote::kError, kSpeaksTls});
+  const bool is_tls_alert = !heard_ && !tls_ && bytes.front() == kTlsAlert;
+  heard_ = true;
+  if (is_tls_alert) return Fail({Vote::kError, kSpeaksTls});
   if (IsFetchingLogin() && bytes.front() == '-') {
     // A server that turns the connection away says so before any command.
     return Fail(core::ProblemOf(bytes.substr(1, bytes.find('\r') - 1)));
@@ -321,7 +329,10 @@ void Link::Watch(core::nanoseconds pause) {
 void Link::OnWatch() {
   const TimePoint now = net::Now();
   if (phase_ == Phase::kReady) return OnReadyWatch(now);
-  if (std::exchange(logs_in_later_, false)) LogIn();
+  if (logs_in_later_) {
+    logs_in_later_ = false;
+    LogIn();
+  }
   // The timer may have been set again after this call was queued.
   if (now >= connect_deadline_) return Fail({Vote::kNoAnswer, TimeoutReason()});
   if (phase_ == Phase::kAuthenticating) return Authenticate(LinkLogin::State::kFetching);
@@ -337,7 +348,10 @@ void Link::OnReadyWatch(TimePoint now) {
   if (overdue) SetAwaited(true);
   TimePoint next = std::min(pipeline_.deadline(), now + command_timeout_);
   if (link_login_) {
-    if (!link_login_->Renew(now, now + command_timeout_)) return owner_->OnLoginOutdated();
+    if (!link_login_->Renew(now, now + command_timeout_)) {
+      owner_->OnLoginOutdated();
+      return;
+    }
     if (pipeline_.unwritten() > 0) ScheduleFlush();
     next = std::min(next, link_login_->next());
   }

@@ -60,7 +60,8 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
 
   void Connect() {
     state_ = State::kLocating;
-    auto located = [self = shared_from_this(), epoch = ++epoch_](absl::StatusOr<Endpoint> found) {
+    ++epoch_;
+    auto located = [self = shared_from_this(), epoch = epoch_](absl::StatusOr<Endpoint> found) {
       if (self->epoch_ != epoch) return;
       if (!found.ok()) return self->OnFailure(found.status());
       self->state_ = State::kConnecting;

@@ -126,8 +126,8 @@ absl::Status Session::Refusal() const {
   if (state() == State::kReady) return absl::OkStatus();
   // Waiting does not help a user whom the server refuses.
   const bool denied = last_error_.code() == absl::StatusCode::kPermissionDenied;
-  const bool waits = options_.keep_queued || reconnecting_ ||
-                     (is_open() && state() != State::kWaiting && retries_ == 0);
+  const bool is_first_attempt = is_open() && state() != State::kWaiting && retries_ == 0;
+  const bool waits = options_.keep_queued || reconnecting_ || is_first_attempt;
   const bool queues = options_.offline_queue || changing_server_;
   if (!queues || !waits || denied) return NotSent(last_error_);
   if (queue_.size() < options_.max_queued) return absl::OkStatus();
@@ -170,7 +170,9 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
 // Prepares to leave the server for the new master, unless the reconnect strategy would give up: a
 // replica still serves reads.
 void Session::OnReplica(std::string_view error) {
-  if (leaving_ || quitting_ || !core::ShowsReplica(error) || !search_.IsDue(net::Now())) return;
+  if (leaving_ || quitting_) return;
+  if (!core::ShowsReplica(error)) return;
+  if (!search_.IsDue(net::Now())) return;
   const absl::Status cause = core::StatusOf(endpoint_, {Vote::kDown, core::Printable(error)});
   ReconnectDecision decision = options_.reconnect(0, cause);
   if (!decision.pause()) return;
@@ -215,7 +217,9 @@ void Session::DeliverAnswers() {
 void Session::OnFailure(absl::Status error) {
   leaving_.reset();
   reconnecting_ = options_.awaits_reconnect && is_ready();
-  const bool waits = options_.offline_queue || !std::exchange(changing_server_, false);
+  // Without an offline queue, units wait for the first attempt at the new master only.
+  const bool missed_new_master = changing_server_ && !options_.offline_queue;
+  if (missed_new_master) changing_server_ = false;
   ping_timer_.Cancel();
   last_error_ = std::move(error);
   const TimePoint away_from = is_ready() ? net::Now() + kReconnectTime : core::kLongAgo;
@@ -226,7 +230,8 @@ void Session::OnFailure(absl::Status error) {
   if (quitting_) return End(last_error_);
   // Waiting does not help a user whom the server refuses.
   const bool denied = absl::IsPermissionDenied(last_error_);
-  if (denied || !(options_.keep_queued || reconnecting_) || !waits) FailQueued(last_error_);
+  const bool keeps_queue = options_.keep_queued || reconnecting_;
+  if (denied || !keeps_queue || missed_new_master) FailQueued(last_error_);
   RetryOrGiveUp();
 }
 
@@ -236,8 +241,11 @@ void Session::OnRetryScheduled(core::milliseconds pause) {
 
 void Session::Quit() {
   quitting_ = true;
-  // The last commands go to the present server.
-  if (std::exchange(leaving_, std::nullopt)) link_->ScheduleFlush();
+  if (leaving_) {
+    // The last commands go to the present server.
+    leaving_.reset();
+    link_->ScheduleFlush();
+  }
   EndIfDrained();
 }
 

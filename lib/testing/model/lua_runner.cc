@@ -154,10 +154,10 @@ void MakeErrorTable(lua_State* lua) {
 int DescribeError(lua_State* lua) {
   MakeErrorTable(lua);
   lua_Debug place = {};
-  int level = 1;
+  const int level = 1;
   if (lua_getstack(lua, level, &place) == 0) return 1;
   lua_getinfo(lua, "Sl", &place);
-  if (*place.what == 'C' && lua_getstack(lua, ++level, &place) != 0) {
+  if (*place.what == 'C' && lua_getstack(lua, level + 1, &place) != 0) {
     lua_getinfo(lua, "Sl", &place);
   }
   lua_pushfstring(lua, ", on %s:%d.", place.source, place.currentline);

@@ -260,7 +260,8 @@ void RedisModel::PExpire(const Call& call) {
 
 void RedisModel::Persist(const Call& call) {
   Entry* entry = Find(call.argv[1], call.now_ms());
-  const bool had_ttl = entry != nullptr && std::exchange(entry->expires_ms, kForever) != kForever;
+  const bool had_ttl = entry != nullptr && entry->expires_ms != kForever;
+  if (had_ttl) entry->expires_ms = kForever;
   call.AnswerInteger(had_ttl ? 1 : 0);
 }
 

@@ -17,6 +17,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/text.h"
 #include "net/fork.h"
 #include "net/system.h"
@@ -106,6 +107,7 @@ class Resolver::LateLookups {
 };
 
 void Resolver::Resolve(const std::string& host, std::uint16_t port, Done done) {
+  core::Assert(!ready_.is_open(), "a resolver makes one look-up at a time");
   asio::error_code not_numeric;
   const auto address = asio::ip::make_address(host, not_numeric);
   if (!not_numeric) return done("", {asio::ip::tcp::endpoint(address, port)});
@@ -162,6 +164,8 @@ Dialer::Dialer(const asio::any_io_executor& executor, core::milliseconds timeout
       backlog_timer_(executor) {}
 
 void Dialer::Dial(const Endpoint& endpoint, Done done) {
+  core::Assert(!started_, "each try has a new dialer");
+  started_ = true;
   done_ = std::move(done);
   if (shortcut_) {
     asio::post(timer_.get_executor(), [self = shared_from_this(), endpoint] {
@@ -213,6 +217,7 @@ bool Dialer::IsPreferred(const asio::ip::tcp::endpoint& address) const {
 }
 
 void Dialer::TryAddress(std::size_t index) {
+  core::Assert(index <= addresses_.size(), "no address follows the last one");
   if (index == addresses_.size()) return Finish("cannot connect: " + Words(last_error_));
   // An address that does not answer must leave some time for the other addresses.
   const auto left = static_cast<std::int64_t>(addresses_.size() - index);
@@ -287,6 +292,7 @@ std::string Dialer::TimeoutReason() const {
 
 // Releases the socket from Asio, whose loop would watch it otherwise.
 void Dialer::Finish(std::string problem) {
+  core::Assert(done_ != nullptr, "a dialer finishes once, and not after Cancel()");
   Done done = std::exchange(done_, nullptr);
   UniqueFd socket;
   asio::error_code error;

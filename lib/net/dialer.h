@@ -68,7 +68,7 @@ struct Dialed {
 using Shortcut = std::function<absl::StatusOr<UniqueFd>(const Endpoint& endpoint)>;
 
 // Makes a single connection. Each try needs a new Dialer. All calls must be made on one strand,
-// `executor`.
+// `executor`. That is not asserted, because the executor may be of any type.
 class Dialer final : public std::enable_shared_from_this<Dialer> {
  public:
   // If `problem` is empty, the socket is connected and non-blocking. Otherwise `problem` says why
@@ -104,6 +104,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   const core::milliseconds timeout_;
   const AddressChoice choice_;
   const Shortcut shortcut_;
+  bool started_ = false;
   Dialed dialed_;
   core::TimePoint deadline_;
   core::TimePoint watch_until_;

@@ -6,9 +6,11 @@
 #include <asio/post.hpp>
 #include <chrono>
 #include <exception>
+#include <iterator>
 #include <string>
 #include <utility>
 
+#include "base/assert.h"
 #include "net/loss_watch.h"
 #include "net/system.h"
 
@@ -114,8 +116,10 @@ void IoLoop::StopHoldingBack() {
 }
 
 void IoLoop::StartQueued() {
+  core::Assert(starting_.empty(), "handlers of the loop do not nest");
   {
     const std::lock_guard lock(mutex_);
+    core::Assert(start_posted_, "StartQueued() runs once for each post");
     start_posted_ = false;
     starting_.swap(releases_);
     for (Start& start : others_) starting_.push_back(std::move(start));
@@ -134,6 +138,10 @@ void IoLoop::WakeAnswered() {
   bool callers_poll = false;
   {
     const std::lock_guard lock(mutex_);
+    core::Assert(!answered_.empty(), "WakeAnswered() is posted with the first answer");
+    core::Assert(std::ssize(answered_) <= waiters_, "each answered caller counts as waiting");
+    core::Assert(waking_ >= 0, "a woken caller resumes once");
+    if (holds_back_) core::Assert(waking_ > 0, "calls are held back only for woken callers");
     // A caller that is still missing from an earlier wake-up must not delay every later call.
     const auto now = std::chrono::steady_clock::now();
     if (waking_ == 0) held_until_ = now + kLongestHold;
@@ -183,7 +191,14 @@ void IoLoop::Leave() {
 
 void IoLoop::Answer(Call& call) {
   if (forked()) return;
+  if constexpr (core::kAssertions) {
+    core::Assert(io_.get_executor().running_in_this_thread(), "a handler of the loop answers");
+  }
   const std::lock_guard lock(mutex_);
+  core::Assert(!call.answered_, "a call is answered once");
+  core::Assert(!ending_, "no call is under way after End()");
+  core::Assert(driver_ != Driver::kNobody, "the loop has a driver while it runs");
+  if (!call.waits_) core::Assert(driver_ == Driver::kCaller, "a caller waits or drives");
   call.answered_ = true;
   if (!call.waits_) return;
   // The other answers of this turn come first.

@@ -66,6 +66,7 @@ class IoLoop {
   asio::io_context& io() { return io_; }
 
   // Whether this process was forked after the loop was created. Then the loop must not run.
+  // A fork is no mistake of the caller, so the functions return early instead of asserting.
   bool forked() const { return net::ForkGeneration() != fork_generation_; }
 
   // Runs `start`, and returns when the call is answered, or in a child process that a handler has
@@ -76,10 +77,12 @@ class IoLoop {
   // Whether new calls are held back at present. This is only a hint.
   bool holds_back() const { return holds_back_.load(std::memory_order_relaxed); }
 
-  // Runs `start` with the next calls, without waiting. Not in a forked child.
+  // Runs `start` with the next calls, without waiting. It must not be called in a forked child.
+  // That is not asserted, because destructors call it.
   void ReleaseWithNext(Start start) noexcept;
 
-  // Must be called in a handler of the loop. Afterwards `call` may be destroyed.
+  // Must be called once for each call, in a handler of the loop. Afterwards `call` may be
+  // destroyed.
   void Answer(Call& call);
 
   // Makes the thread run the posted handlers, unless another thread runs the loop.
@@ -91,7 +94,7 @@ class IoLoop {
   // The function of the client's thread. Returns when End() was called and no work is left.
   void Run() noexcept;
 
-  // There must be no calls after this one.
+  // No call may be under way or follow, which Answer() asserts.
   void End() noexcept;
 
  private:

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "base/assert.h"
 #include "net/async.h"
 
 namespace holdfast::net {
@@ -68,6 +69,8 @@ asio::error_code PollSet::Add(int socket, std::weak_ptr<Member> member) {
   if (!epoll_.is_open()) error = Open();
   if (!error) error = Control(EPOLL_CTL_ADD, socket, EPOLLIN);
   if (error) return error;
+  // A socket that was closed without Remove() shows when its number is used again.
+  core::Assert(!members_.contains(socket), "a socket is removed before it is closed");
   members_[socket] = {std::move(member)};
   Wait();
   return error;
@@ -81,9 +84,16 @@ void PollSet::Remove(int socket) {
   if (members_.empty() && waiting_) epoll_.cancel(ignored);
 }
 
+PollSet::Joined& PollSet::EntryOf(int socket) {
+  if constexpr (core::kAssertions) {
+    core::Assert(members_.contains(socket), "the socket is in the set");
+  }
+  return members_.at(socket);
+}
+
 void PollSet::AwaitRoom(int socket) {
+  Joined& joined = EntryOf(socket);
   room_awaited_ = true;
-  Joined& joined = members_.at(socket);
   joined.awaits_room = true;
   Renew(socket, joined);
 }
@@ -96,7 +106,7 @@ void PollSet::Renew(int socket, const Joined& joined) {
 }
 
 void PollSet::SetAwaited(int socket, bool awaited) {
-  Joined& joined = members_.at(socket);
+  Joined& joined = EntryOf(socket);
   if (joined.awaited == awaited) return;
   if (awaited) {
     std::erase(unawaited_, socket);
@@ -242,6 +252,7 @@ void PollSet::OnReady(const asio::error_code& error) {
   // spin.
   if (error && error != asio::error::operation_aborted) return;
   try {
+    core::Assert(waiting_, "each wait ends once");
     if (!error) {
       ReadAll();
       EndTurn();
@@ -258,6 +269,9 @@ void PollSet::OnReady(const asio::error_code& error) {
 }
 
 void PollSet::ReadAll() {
+  core::Assert(!in_turn_, "turns do not nest");
+  core::Assert(unawaited_.size() <= members_.size(), "unawaited sockets are in the set");
+  if (!ticking_) core::Assert(unawaited_.empty(), "the ticker runs while a socket is unawaited");
   const Flag in_turn(in_turn_);
   handlers_awaited_ = false;
   if (oldest_request_ != core::kNever) busy_poll_.OnWait(oldest_request_, Now());
@@ -304,6 +318,7 @@ void PollSet::Deliver(int socket, std::uint32_t events) {
 
 // Each step may add work for all of them.
 void PollSet::EndTurn() {
+  core::Assert(!in_turn_, "turns do not nest");
   const Flag in_turn(in_turn_);
   do {
     RunCalls();
@@ -331,6 +346,7 @@ bool PollSet::ShouldPoll(core::TimePoint now) const {
 // While a handler is ready, Asio checks all its sockets and timers without sleeping. So a handler
 // that posts itself makes the loop poll, and lets all other handlers run.
 void PollSet::PostPoll() {
+  core::Assert(polling_thread_ == std::thread::id(), "one poll is posted at a time");
   polling_thread_ = std::this_thread::get_id();
   PostOn(underlying_,
          [self = shared_from_this()] { DispatchOn(self->executor_, [self] { self->Poll(); }); });
@@ -358,6 +374,7 @@ void PollSet::Poll() {
 }
 
 void PollSet::RunCalls() {
+  core::Assert(in_turn_, "calls run only in a turn");
   calls_.Take();
   LookAtTheClock();  // After Take(), because no call may get a time from before its push.
   calls_.RunTaken();

@@ -29,8 +29,8 @@ namespace holdfast::net {
 // Calls from any thread to a strand.
 class CallQueue {
  public:
-  // A call, which can be in one queue at a time. The queue removes the call before it calls one of
-  // these functions, which may destroy the call.
+  // A call, which can be in one queue at a time (not asserted, because Push() is noexcept). The
+  // queue removes the call before it calls one of these functions, which may destroy the call.
   class Call {
    public:
     // Runs the call, on the strand.
@@ -159,8 +159,10 @@ class TurnSlot {
 // The loop waits for one epoll set with all sockets of the strand. A turn reads all sockets that
 // have data, then runs the calls of other threads, lets the locks send their questions, and writes
 // to each socket once. If the loop waited for each socket by itself, there would be more waits, and
-// sockets would be written to before the others were read. All members except Call() and Push() are
-// for the strand, `executor`.
+// sockets would be written to before the others were read.
+//
+// All members except Call() and Push() must be used on the strand, `executor`. That is not
+// asserted, because the executor may be of any type, and cannot be asked.
 class PollSet final : public std::enable_shared_from_this<PollSet> {
  public:
   // An object with questions that are best sent together.
@@ -196,7 +198,7 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
   asio::error_code Add(int socket, std::weak_ptr<Member> member);
   void Remove(int socket);
 
-  // Calls OnWritable() once, when the socket can take data.
+  // Calls OnWritable() once, when the socket can take data. It must be in the set.
   void AwaitRoom(int socket);
 
   // Sets whether data of this socket wakes up the loop, as it does by default. Otherwise the data
@@ -257,6 +259,7 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
 
   asio::error_code Open();
   asio::error_code Control(int operation, int socket, std::uint32_t events);
+  Joined& EntryOf(int socket);
   void Renew(int socket, const Joined& joined);
   void Wait();
   void RunTurn(const asio::error_code& error);

@@ -17,6 +17,7 @@ void Pipeline::Append(std::string_view bytes, std::size_t commands, Tag tag, Tim
 }
 
 void Pipeline::Call(std::span<const Tag> tags, const ScriptCall& call, TimePoint deadline) {
+  Assert(!tags.empty(), "a call has a tag");
   call.AppendTo(outgoing_);
   replies_.push_back({deadline, tags.size()});
   for (const Tag tag : tags) tags_.push_back(tag);
@@ -24,6 +25,7 @@ void Pipeline::Call(std::span<const Tag> tags, const ScriptCall& call, TimePoint
 
 std::string_view Pipeline::StartWrite() {
   if (write_under_way_ || outgoing_.empty()) return {};
+  Assert(writing_.empty(), "no byte is written twice");
   write_under_way_ = true;
   writing_.swap(outgoing_);
   return writing_;
@@ -56,9 +58,17 @@ bool Pipeline::Receive(std::string_view bytes, Receiver& receiver) {
 // The receiver may end the connection, which abandons all unanswered commands.
 void Pipeline::Deliver(ReplyView reply, Receiver& receiver) {
   to_hand_over_ = replies_.pop_front().answers;
+  Assert(to_hand_over_ <= tags_.size(), "each answer has a tag");
   if (to_hand_over_ == 1) return receiver.OnReply(tags_.pop_front(), reply);
   Answers all(*this, reply);
   receiver.OnAnswers(all);
+}
+
+void Pipeline::SkipCommand() {
+  Assert(!replies_.empty(), "there is a command to skip");
+  Assert(replies_.front().answers == 1, "a skipped command has one tag");
+  replies_.pop_front();
+  tags_.pop_front();
 }
 
 void Pipeline::Abandon(Receiver& receiver) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/assert.h"
 #include "base/ring.h"
 #include "base/time.h"
 #include "redis/core/reply.h"
@@ -29,7 +30,7 @@ class Pipeline {
    public:
     virtual void OnReply(Tag tag, ReplyView reply) = 0;
     // Gets the replies to several tags that came as one reply. Must call ForEach(), unless the
-    // connection has ended.
+    // connection has ended. Only the link knows that, so the assertion is in wire::Link.
     virtual void OnAnswers(Answers& answers);
     // Gets messages that are no reply to a command, after ExpectPushes().
     virtual void OnPush(ReplyView) {}
@@ -45,8 +46,9 @@ class Pipeline {
   // Sets the limits for later replies.
   void set_limits(ReplyLimits limits) { reader_.set_limits(limits); }
 
-  // These append commands to the next write. Replies are due by `deadline`, which must not decrease
-  // from one call to the next.
+  // These append commands to the next write. Replies are due by `deadline`. It may be earlier than
+  // that of the command before, because callers read the clock at different moments. It then takes
+  // effect only when the older commands are answered: see deadline().
 
   void Command(Tag tag, std::span<const std::string_view> words, TimePoint deadline);
   // Calls a script for one tag or several. For several, the reply has an answer for each tag, in
@@ -67,16 +69,13 @@ class Pipeline {
   void FinishWrite();
 
   // Reads received bytes, and hands each complete reply to `receiver`. False after a protocol
-  // error: the connection must be closed.
+  // error. The caller must then close the connection, which this class cannot see or assert.
   bool Receive(std::string_view bytes, Receiver& receiver);
   const std::string& error() const { return error_.empty() ? reader_.error() : error_; }
   bool is_other_protocol() const { return error_.empty() && reader_.is_other_protocol(); }
 
   // Forgets the oldest unanswered command, which must have one tag and will get no reply.
-  void SkipCommand() {
-    replies_.pop_front();
-    tags_.pop_front();
-  }
+  void SkipCommand();
 
   // Calls `receiver.OnNoReply()` for each unanswered command.
   void Abandon(Receiver& receiver);
@@ -112,7 +111,10 @@ class Pipeline::Answers {
 
   // Inside ForEach(): the number of answers that are still to come, and their tags.
   std::size_t left() const { return pipeline_.to_hand_over_; }
-  Tag upcoming(std::size_t i) const { return pipeline_.tags_[i]; }
+  Tag upcoming(std::size_t i) const {
+    Assert(i < left(), "the tag belongs to this reply");
+    return pipeline_.tags_[i];
+  }
 
   // The error that answers all tags; empty if the reply is no error.
   std::string_view error() const { return reply_.is_error() ? reply_.text() : std::string_view(); }

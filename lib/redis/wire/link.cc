@@ -10,6 +10,7 @@
 #include <span>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/text.h"
 
 namespace holdfast::wire {
@@ -61,6 +62,7 @@ Link::Link(const asio::any_io_executor& executor, LinkOptions options, Owner& ow
 }
 
 void Link::Start(const Endpoint& endpoint, std::optional<core::LoginOptions> login) {
+  core::Assert(dialer_ == nullptr, "a link is started once");
   endpoint_ = endpoint;
   login_options_ = std::move(login);
   connect_deadline_ = net::Now() + options_.connect_timeout;
@@ -74,6 +76,7 @@ void Link::Start(const Endpoint& endpoint, std::optional<core::LoginOptions> log
 }
 
 void Link::OnConnected(net::UniqueFd socket) {
+  core::Assert(phase_ == Phase::kDialing, "only a dialing link gets a socket");
   socket_ = std::move(socket);
   asio::error_code error = SetSocketOptions();
   if (!error) error = polls_->Add(socket_.get(), AsMember());
@@ -104,6 +107,7 @@ asio::error_code Link::SetSocketOptions() {
 }
 
 void Link::StartTls() {
+  core::Assert(options_.tls != nullptr, "an endpoint with TLS has a TLS context");
   phase_ = Phase::kSecuring;
   tls_.emplace(*options_.tls, endpoint_.host, endpoint_.seed_host);
   tls_->Start(secured_);
@@ -113,6 +117,7 @@ void Link::StartTls() {
 }
 
 void Link::Open() {
+  core::Assert(phase_ <= Phase::kSecuring, "a link opens once");
   if (!options_.logins) return StartHandshake();
   phase_ = Phase::kAuthenticating;
   link_login_.emplace(options_.logins, endpoint_, pipeline_, net::Now());
@@ -120,6 +125,7 @@ void Link::Open() {
 }
 
 void Link::Authenticate(LinkLogin::State state) {
+  core::Assert(phase_ == Phase::kAuthenticating, "the password is sent before the handshake");
   const TimePoint now = net::Now();
   if (state == LinkLogin::State::kFetching) state = link_login_->Advance(now, connect_deadline_);
   if (state == LinkLogin::State::kFailed) return Fail(link_login_->problem());
@@ -141,6 +147,7 @@ void Link::StartHandshake() {
 }
 
 void Link::LogIn() {
+  core::Assert(phase_ == Phase::kHandshaking, "the login is part of the handshake");
   login_.Start(endpoint_, *login_options_, pipeline_, connect_deadline_);
   ScheduleFlush();
 }
@@ -168,6 +175,7 @@ void Link::LogInLater() {
 }
 
 void Link::SetReady(core::milliseconds command_timeout) {
+  core::Assert(phase_ == Phase::kHandshaking, "SetReady() ends a handshake");
   phase_ = Phase::kReady;
   command_timeout_ = command_timeout;
   pipeline_.set_limits(options_.reply_limits);
@@ -298,6 +306,7 @@ void Link::OnReply(core::Tag tag, core::ReplyView reply) {
     return Authenticate(link_login_->OnReply(reply, net::Now()));
   }
   if (phase_ == Phase::kReady && tag == core::kLinkTag) {
+    core::Assert(link_login_.has_value(), "only the link uses kLinkTag");
     if (link_login_->OnRenewed(reply, net::Now())) return;
     return Fail({Vote::kDown, "the new login is in doubt: " + core::Printable(reply.text())});
   }
@@ -306,7 +315,9 @@ void Link::OnReply(core::Tag tag, core::ReplyView reply) {
 }
 
 void Link::OnAnswers(core::Pipeline::Answers& answers) {
-  if (phase_ != Phase::kEnded) owner_->OnAnswers(answers);
+  if (phase_ == Phase::kEnded) return;
+  owner_->OnAnswers(answers);
+  if (phase_ != Phase::kEnded) core::Assert(answers.left() == 0, "the owner takes all answers");
 }
 
 void Link::OnPush(core::ReplyView reply) {
@@ -399,6 +410,7 @@ void Link::FailBroken(const asio::error_code& error) {
 
 void Link::Fail(NodeProblem problem) {
   if (phase_ == Phase::kEnded) return;
+  core::Assert(owner_ != nullptr, "a detached link has ended");
   const auto self = shared_from_this();
   const bool was_ready = phase_ == Phase::kReady;
   Shut();
@@ -412,6 +424,7 @@ void Link::Detach() {
 }
 
 net::UniqueFd Link::DetachSocket() {
+  core::Assert(phase_ == Phase::kReady, "only a ready link gives its socket away");
   polls_->Remove(socket_.get());
   net::UniqueFd socket = std::move(socket_);
   Detach();

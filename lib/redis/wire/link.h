@@ -41,7 +41,8 @@ struct LinkOptions {
 };
 
 // A link on a socket: connects, sets up TLS if the endpoint asks for it, and logs in. Lives on one
-// strand, `executor`, as does its owner.
+// strand, `executor`, as does its owner. That is not asserted, because the executor may be of any
+// type.
 class Link final : public core::LinkBase,
                    public std::enable_shared_from_this<Link>,
                    private net::PollSet::Member,
@@ -61,7 +62,8 @@ class Link final : public core::LinkBase,
   std::string address() const override { return dialer_->dialed().address; }
   bool has_more_addresses() const override { return dialer_->dialed().has_more; }
 
-  // As Detach(), but the server sees the connection open while the caller keeps the socket.
+  // As Detach(), but the server sees the connection open while the caller keeps the socket. The
+  // link must be ready.
   net::UniqueFd DetachSocket();
 
  private:

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/backoff.h"
 #include "holdfast/redis_options.h"
 #include "net/async.h"
@@ -42,7 +43,9 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
 
   ReconnectLoop(const asio::any_io_executor& executor, SessionOptions options,
                 std::shared_ptr<core::Locator> locator)
-      : executor_(executor), options_(std::move(options)), locator_(std::move(locator)) {}
+      : executor_(executor), options_(std::move(options)), locator_(std::move(locator)) {
+    core::Assert(options_.reconnect != nullptr, "there is a reconnect strategy");
+  }
   ~ReconnectLoop() {
     if (link_) link_->Detach();
   }
@@ -53,17 +56,21 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
   virtual void OnFailure(absl::Status error) = 0;
   virtual void OnRetryScheduled(core::milliseconds /*pause*/) {}
   virtual void OnGiveUp(const absl::Status& error) = 0;
-  // Must call WatchDeadline() again for the deadlines that remain.
+  // Must call WatchDeadline() again for the deadlines that remain. That is not asserted, because
+  // only the derived class knows them.
   virtual void OnDeadline() = 0;
 
   State state() const { return state_.load(std::memory_order_relaxed); }
 
   void Connect() {
+    core::Assert(!weak_from_this().expired(), "a shared_ptr owns the loop");
+    core::Assert(link_ == nullptr, "there is one link at a time");
     state_ = State::kLocating;
     ++epoch_;
     auto located = [self = shared_from_this(), epoch = epoch_](absl::StatusOr<Endpoint> found) {
       if (self->epoch_ != epoch) return;
-      if (!found.ok()) return self->OnFailure(found.status());
+      core::Assert(self->state() == State::kLocating, "a locator answers once");
+      if (!found.ok()) return self->FailAttempt(found.status());
       self->state_ = State::kConnecting;
       self->endpoint_ = *std::move(found);
       self->server_ = self->endpoint_.name();
@@ -93,7 +100,9 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
     ++retries_;
     const core::milliseconds pause = core::BoundedPause(*decision.pause());
     retry_timer_.Set(pause, [self = shared_from_this(), epoch = epoch_] {
-      if (self->epoch_ == epoch) self->Connect();
+      if (self->epoch_ != epoch) return;
+      core::Assert(self->state() == State::kWaiting, "only a waiting loop retries");
+      self->Connect();
     });
     OnRetryScheduled(pause);
   }
@@ -125,7 +134,7 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
   void OnEnd(core::NodeProblem problem) final {
     const auto self = shared_from_this();
     link_ = nullptr;
-    OnFailure(core::StatusOf(endpoint_, problem));
+    FailAttempt(core::StatusOf(endpoint_, problem));
   }
   void OnNoReply(core::Tag) final {}  // OnFailure() has answered the callers.
 
@@ -140,6 +149,12 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
   std::shared_ptr<Link> link_;             // Set from kConnecting to kReady.
 
  private:
+  void FailAttempt(absl::Status error) {
+    const std::uint64_t epoch = epoch_;
+    OnFailure(std::move(error));
+    if (epoch_ == epoch) core::Assert(state() == State::kWaiting, "a failed loop waits or stops");
+  }
+
   std::uint64_t epoch_ = 0;  // Each attempt and each stop makes earlier callbacks void.
   core::TimePoint watched_ = core::kNever;
   net::StrandAlarm retry_timer_{executor_};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "base/assert.h"
 #include "base/status.h"
 #include "base/text.h"
 #include "redis/core/errors.h"
@@ -97,6 +98,9 @@ void Session::OnRole(core::ReplyView reply) {
 }
 
 void Session::SetReady() {
+  core::Assert(state() == State::kLoggingIn, "a session logs in before it is ready");
+  core::Assert(sent_.empty(), "sent units end with their connection");
+  core::Assert(!leaving_, "a new connection is not being left");
   state_ = State::kReady;
   away_from_ = core::kNever;
   changing_server_ = false;
@@ -108,6 +112,10 @@ void Session::SetReady() {
 }
 
 void Session::Send(CommandBatch unit) {
+  core::Assert(unit.commands > 0, "a unit has a command");
+  core::Assert((unit.waiter.done == nullptr) != (unit.waiter.one == nullptr),
+               "a unit has one callback");
+  if (unit.waiter.one) core::Assert(unit.commands == 1, "`one` is for a single command");
   const absl::Status refusal = Refusal();
   if (!refusal.ok()) {
     asio::post(executor_, [this, self = shared_from_this(), waiter = std::move(unit.waiter),
@@ -155,6 +163,8 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
   if (state() == State::kLoggingIn) return OnRole(reply);
   if (options_.follows_master && reply.is_error()) OnReplica(reply.text());
   if (reply.is_error() && core::LacksReplicas(reply.text())) locator_->Recheck();
+  core::Assert(state() == State::kReady, "only a ready session gets replies to units");
+  core::Assert(!sent_.empty(), "each reply belongs to a sent unit");
   Sent& sent = sent_.front();
   sent.replies.push_back(detail::ReplyAccess::Copy(reply));
   if (options_.ping_interval.count() > 0) last_reply_ = net::Now();
@@ -194,6 +204,7 @@ void Session::LeaveIfDrained() {
 
 void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
   if (waiter.done) return waiter.done(std::move(replies));
+  core::Assert(waiter.one != nullptr, "a unit is answered once");
   if (answered_.empty()) ScheduleDelivery();
   answered_.push_back({std::move(waiter.one), OneOf(std::move(replies))});
 }
@@ -242,6 +253,7 @@ void Session::OnRetryScheduled(core::milliseconds pause) {
 void Session::Quit() {
   quitting_ = true;
   if (leaving_) {
+    core::Assert(state() == State::kReady, "only a ready session is leaving its server");
     // The last commands go to the present server.
     leaving_.reset();
     link_->ScheduleFlush();

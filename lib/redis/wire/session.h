@@ -53,12 +53,14 @@ struct CommandBatch {
   ReplyCallback waiter = {};
 };
 
-// Is notified of connection events, on the strand. Must not call the session.
+// Is notified of connection events, on the strand. It may read the state of the session, but must
+// not change it. That is not asserted, because it would need a check in every function.
 using EventSink = std::function<void(ConnectionEvent)>;
 
 // Keeps a connection open, by the rules of RedisOptions. Units are sent in order. When the
 // connection breaks, units that were passed to the kernel, even in part, fail; the others wait for
-// the next connection. Nothing is sent twice. Lives on one strand, `executor`.
+// the next connection. Nothing is sent twice. Lives on one strand, `executor`, which cannot be
+// asserted: see Link.
 //
 // Before the session leaves a server for the new master (`follows_master`), it waits for the last
 // replies. New units wait for the next connection.

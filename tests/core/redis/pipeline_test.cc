@@ -237,6 +237,48 @@ TEST_F(PipelineTest, AbandonTellsOfEachTagOfACall) {
   EXPECT_EQ(pipeline_.unanswered(), 0U);
 }
 
+TEST_F(PipelineTest, AnEarlierDeadlineWaitsForOlderCommands) {
+  Push("a", 1, kNow + 2s);
+  Push("b", 2, kNow + 1s);
+  EXPECT_EQ(pipeline_.deadline(), kNow + 2s);
+  Receive("+a\r\n");
+  EXPECT_EQ(pipeline_.deadline(), kNow + 1s);
+}
+
+TEST_F(PipelineTest, ASkippedCommandGetsNoReply) {
+  Push("a", 1);
+  Push("b", 2);
+  pipeline_.SkipCommand();
+  EXPECT_TRUE(Receive("+b\r\n"));
+  EXPECT_THAT(recorder_.heard, ElementsAre("2 +b"));
+}
+
+TEST_F(PipelineTest, AssertsThatACallHasATag) {
+  if (!kAssertions) return;
+  EXPECT_THROW(Call({}), BrokenInvariant);
+}
+
+TEST_F(PipelineTest, AssertsThatASkippedCommandHasOneTag) {
+  if (!kAssertions) return;
+  EXPECT_THROW(pipeline_.SkipCommand(), BrokenInvariant);
+  Call({1, 2});
+  EXPECT_THROW(pipeline_.SkipCommand(), BrokenInvariant);
+}
+
+TEST_F(PipelineTest, AssertsThatAnUpcomingTagBelongsToTheReply) {
+  if (!kAssertions) return;
+  struct Reader final : Recorder {
+    void OnAnswers(Pipeline::Answers& answers) override {
+      EXPECT_EQ(answers.upcoming(1), 2U);
+      answers.upcoming(2);
+    }
+  };
+  Reader reader;
+  Call({1, 2});
+  Call({3});
+  EXPECT_THROW(pipeline_.Receive("*2\r\n+a\r\n+b\r\n", reader), BrokenInvariant);
+}
+
 // The first answer may show that the connection is unusable.
 TEST_F(PipelineTest, ReceiverMayAbandonWhileTheTagsOfACallAreAnswered) {
   for (const char* reply : {"*3\r\n+a\r\n+b\r\n+c\r\n", "-x\r\n", "*1\r\n+a\r\n", "+a\r\n"}) {

@@ -174,7 +174,7 @@ void Dialer::Dial(const Endpoint& endpoint, Done done) {
     return;
   }
   deadline_ = Now() + timeout_;
-  Watch(timeout_);
+  SetTimer(timeout_);
   if (!endpoint.unix_socket.empty()) {
     addresses_.push_back(asio::local::stream_protocol::endpoint(endpoint.unix_socket));
     TryAddress(0);
@@ -221,7 +221,7 @@ void Dialer::TryAddress(std::size_t index) {
   if (index == addresses_.size()) return Finish("cannot connect: " + Words(last_error_));
   // An address that does not answer must leave some time for the other addresses.
   const auto left = static_cast<std::int64_t>(addresses_.size() - index);
-  Watch(std::max<core::nanoseconds>((deadline_ - Now()) / left, core::milliseconds(1)));
+  SetTimer(std::max<core::nanoseconds>((deadline_ - Now()) / left, core::milliseconds(1)));
   Connect(index);
 }
 
@@ -264,24 +264,24 @@ void Dialer::WaitForBacklog(std::size_t index) {
   });
 }
 
-void Dialer::Watch(core::nanoseconds pause) {
-  watch_until_ = Now() + pause;
+void Dialer::SetTimer(core::nanoseconds pause) {
+  timer_due_ = Now() + pause;
   timer_.expires_after(pause);
   timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error && self->done_) self->OnWatch();
+    if (!error && self->done_) self->OnTimer();
   });
 }
 
-void Dialer::OnWatch() {
+void Dialer::OnTimer() {
   // The timer may have been set again while its handler was queued.
-  if (Now() < watch_until_) return Watch(watch_until_ - Now());
+  if (Now() < timer_due_) return SetTimer(timer_due_ - Now());
   if (Now() >= deadline_) {
     resolver_.LeaveForNextTry();
     return Finish(TimeoutReason());
   }
   asio::error_code ignored;
   socket_.cancel(ignored);  // OnConnect() then tries the next address.
-  Watch(deadline_ - Now());
+  SetTimer(deadline_ - Now());
 }
 
 std::string Dialer::TimeoutReason() const {

@@ -96,8 +96,8 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   void OnConnect(std::size_t index, asio::error_code error);
   asio::error_code OpenSocket(const Address& address);
   void WaitForBacklog(std::size_t index);
-  void Watch(core::nanoseconds pause);
-  void OnWatch();
+  void SetTimer(core::nanoseconds pause);
+  void OnTimer();
   std::string TimeoutReason() const;
   void Finish(std::string problem);
 
@@ -107,7 +107,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
   bool started_ = false;
   Dialed dialed_;
   core::TimePoint deadline_;
-  core::TimePoint watch_until_;
+  core::TimePoint timer_due_;
   Resolver resolver_;
   asio::generic::stream_protocol::socket socket_;
   asio::steady_timer timer_;

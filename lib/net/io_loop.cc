@@ -32,11 +32,12 @@ constexpr std::chrono::microseconds kCallerWindow{150};
 
 struct Polled {
   bool ready = false;
-  // The last yield. A long one is always the last.
+  // The start and end of the last yield. A long yield is always the last, because the time is up.
   core::TimePoint yielded;
   core::TimePoint resumed;
 };
 
+// Calls `ready()` until it returns true, or until `end`. Yields the processor between the calls.
 template <class Ready>
 Polled PollUntil(core::TimePoint end, const Ready& ready) {
   Polled polled;
@@ -63,27 +64,28 @@ void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   std::unique_lock lock(mutex_);
   Enqueue(kind, std::move(start));
   if (driver_ == Driver::kNobody) {
-    Drive(call, lock);
+    DriveAsCaller(call, lock);
     return;
   }
-  AwaitDriver(call, kind == Kind::kRelease ? release_waits_ : other_waits_, lock);
-  --waking_;
-  if (waking_ > 0) return;
+  AwaitWakeUp(call, kind == Kind::kRelease ? release_waits_ : other_waits_, lock);
+  --waking_callers_;
+  if (waking_callers_ > 0) return;
   StopHoldingBack();
   if (start_posted_) nudged_ = true;
-  if (IsCalledFor()) wake_.notify_one();
+  if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
-void IoLoop::AwaitDriver(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock) {
+void IoLoop::AwaitWakeUp(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock) {
   call.waits_ = true;
-  ++waiters_;
+  ++waiting_callers_;
   const core::TimePoint start = net::Now();
   // Fewer callers are never held back, and share their requests only if they sleep.
-  const core::TimePoint end = waiters_ + waking_ >= kLeastBatch ? history.PollUntil(start) : start;
+  const core::TimePoint end =
+      waiting_callers_ + waking_callers_ >= kLeastBatch ? history.PollUntil(start) : start;
   call.polls_ = start < end;
   lock.unlock();
-  const Polled polled = PollUntil(end, [&call] { return sem_trywait(&call.told_) == 0; });
-  while (!polled.ready && sem_wait(&call.told_) != 0) continue;  // Interrupted by a signal.
+  const Polled polled = PollUntil(end, [&call] { return sem_trywait(&call.wake_up_) == 0; });
+  while (!polled.ready && sem_wait(&call.wake_up_) != 0) continue;  // Interrupted by a signal.
   lock.lock();
   history.OnYield(polled.yielded, polled.resumed);
   history.OnWait(start, net::Now());
@@ -96,15 +98,15 @@ void IoLoop::ReleaseWithNext(Start start) noexcept {
 
 void IoLoop::Enqueue(Kind kind, Start start) {
   if (kind == Kind::kRelease) {
-    releases_.push_back(std::move(start));
+    queued_releases_.push_back(std::move(start));
   } else {
-    others_.push_back(std::move(start));
+    queued_others_.push_back(std::move(start));
   }
   if (!holds_back_) PostQueued();
 }
 
 void IoLoop::PostQueued() {
-  if (releases_.empty() && others_.empty()) return;
+  if (queued_releases_.empty() && queued_others_.empty()) return;
   if (start_posted_) return;
   start_posted_ = true;
   asio::post(io_, [this] { StartQueued(); });
@@ -121,9 +123,9 @@ void IoLoop::StartQueued() {
     const std::lock_guard lock(mutex_);
     core::Assert(start_posted_, "StartQueued() runs once for each post");
     start_posted_ = false;
-    starting_.swap(releases_);
-    for (Start& start : others_) starting_.push_back(std::move(start));
-    others_.clear();
+    starting_.swap(queued_releases_);
+    for (Start& start : queued_others_) starting_.push_back(std::move(start));
+    queued_others_.clear();
   }
   if (woken_at_ != core::kNever) {
     // Callers may work for any time, which says nothing about the host.
@@ -139,22 +141,24 @@ void IoLoop::WakeAnswered() {
   {
     const std::lock_guard lock(mutex_);
     core::Assert(!answered_.empty(), "WakeAnswered() is posted with the first answer");
-    core::Assert(std::ssize(answered_) <= waiters_, "each answered caller counts as waiting");
-    core::Assert(waking_ >= 0, "a woken caller resumes once");
-    if (holds_back_) core::Assert(waking_ > 0, "calls are held back only for woken callers");
+    core::Assert(std::ssize(answered_) <= waiting_callers_,
+                 "each answered caller counts as waiting");
+    core::Assert(waking_callers_ >= 0, "a woken caller resumes once");
+    if (holds_back_)
+      core::Assert(waking_callers_ > 0, "calls are held back only for woken callers");
     // A caller that is still missing from an earlier wake-up must not delay every later call.
     const auto now = std::chrono::steady_clock::now();
-    if (waking_ == 0) held_until_ = now + kLongestHold;
+    if (waking_callers_ == 0) held_until_ = now + kLongestHold;
     to_wake_.swap(answered_);
     const int count = static_cast<int>(to_wake_.size());
-    waiters_ -= count;
-    waking_ += count;
-    served_ = waiters_ == 0 && waking_ == 1 && !stays_;
-    holds_back_ = waking_ >= kLeastBatch && now < held_until_;
+    waiting_callers_ -= count;
+    waking_callers_ += count;
+    thread_may_leave_ = waiting_callers_ == 0 && waking_callers_ == 1 && !thread_stays_;
+    holds_back_ = waking_callers_ >= kLeastBatch && now < held_until_;
     if (!holds_back_) PostQueued();
     callers_poll = std::ranges::any_of(to_wake_, &Call::polls_);
   }
-  for (Call* const call : to_wake_) sem_post(&call->told_);
+  for (Call* const call : to_wake_) sem_post(&call->wake_up_);
   to_wake_.clear();
   woken_at_ = callers_poll ? net::Now() : core::kNever;
 }
@@ -173,20 +177,20 @@ std::size_t IoLoop::RunOne() {
   return 1;
 }
 
-void IoLoop::Drive(Call& call, std::unique_lock<std::mutex>& lock) {
+void IoLoop::DriveAsCaller(Call& call, std::unique_lock<std::mutex>& lock) {
   driver_ = Driver::kCaller;
-  ++driven_;
+  ++calls_driven_;
   lock.unlock();
   while (!call.answered_ && !forked()) RunOne();
   if (forked()) return;  // Another thread may have held the mutex.
   lock.lock();
-  Leave();
+  StopDriving();
 }
 
-void IoLoop::Leave() {
+void IoLoop::StopDriving() {
   driver_ = Driver::kNobody;
-  if (sleeps_ || IsCalledFor()) wake_.notify_one();
-  sleeps_ = false;
+  if (thread_sleeps_ || IsThreadNeeded()) wake_thread_.notify_one();
+  thread_sleeps_ = false;
 }
 
 void IoLoop::Answer(Call& call) {
@@ -199,9 +203,10 @@ void IoLoop::Answer(Call& call) {
   core::Assert(!ending_, "no call is under way after End()");
   core::Assert(driver_ != Driver::kNobody, "the loop has a driver while it runs");
   if (!call.waits_) core::Assert(driver_ == Driver::kCaller, "a caller waits or drives");
+  if (thread_sleeps_) core::Assert(driver_ == Driver::kCaller, "the thread sleeps for a call");
   call.answered_ = true;
   if (!call.waits_) return;
-  // The other answers of this turn come first.
+  // Posted, so that the callers of all answers of this turn are woken together.
   if (answered_.empty()) asio::post(io_, [this] { WakeAnswered(); });
   answered_.push_back(&call);
 }
@@ -210,29 +215,29 @@ void IoLoop::Nudge() noexcept {
   if (forked()) return;
   const std::lock_guard lock(mutex_);
   nudged_ = true;
-  if (IsCalledFor()) wake_.notify_one();
+  if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
 void IoLoop::Stay() noexcept {
   if (forked()) return;
   const std::lock_guard lock(mutex_);
-  stays_ = true;
-  if (IsCalledFor()) wake_.notify_one();
+  thread_stays_ = true;
+  if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
 void IoLoop::End() noexcept {
   const std::lock_guard lock(mutex_);
   ending_ = true;
   work_.reset();
-  wake_.notify_one();
+  wake_thread_.notify_one();
 }
 
 void IoLoop::Run() noexcept {
   std::unique_lock lock(mutex_);
   bool waits = true;
   while (!ending_) {
-    TakeTurn(lock, waits);
-    waits = AwaitTurn(lock);
+    DriveAsThread(lock, waits);
+    waits = AwaitTurnToDrive(lock);
   }
   lock.unlock();
   io_.run();
@@ -240,33 +245,34 @@ void IoLoop::Run() noexcept {
 
 // Returns whether the thread should wait for events in the loop. After a Nudge() it only runs what
 // is ready now, so that the next call finds the loop free.
-bool IoLoop::AwaitTurn(std::unique_lock<std::mutex>& lock) {
+bool IoLoop::AwaitTurnToDrive(std::unique_lock<std::mutex>& lock) {
   const bool calls_have_paused = AwaitPause(lock);
-  return calls_have_paused || waiters_ > 0 || stays_;
+  return calls_have_paused || waiting_callers_ > 0 || thread_stays_;
 }
 
 // Returns false if the thread is needed before the pause is over.
 bool IoLoop::AwaitPause(std::unique_lock<std::mutex>& lock) {
   while (true) {
-    const std::uint64_t before = driven_;
-    if (wake_.wait_for(lock, kPause, [this] { return IsCalledFor(); })) return false;
-    if (driven_ != before) continue;
+    const std::uint64_t before = calls_driven_;
+    if (wake_thread_.wait_for(lock, kPause, [this] { return IsThreadNeeded(); })) return false;
+    if (calls_driven_ != before) continue;
     if (driver_ == Driver::kNobody) return true;
-    sleeps_ = true;
-    wake_.wait(lock, [this] { return !sleeps_; });
+    thread_sleeps_ = true;
+    wake_thread_.wait(lock, [this] { return !thread_sleeps_; });
   }
 }
 
-bool IoLoop::IsCalledFor() const {
-  return driver_ == Driver::kNobody && (nudged_ || waiters_ > 0 || stays_ || ending_);
+bool IoLoop::IsThreadNeeded() const {
+  return driver_ == Driver::kNobody &&
+         (nudged_ || waiting_callers_ > 0 || thread_stays_ || ending_);
 }
 
-void IoLoop::TakeTurn(std::unique_lock<std::mutex>& lock, bool waits) {
+void IoLoop::DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits) {
   driver_ = Driver::kThread;
   nudged_ = false;
-  served_ = false;
+  thread_may_leave_ = false;
   lock.unlock();
-  while (!served_) {
+  while (!thread_may_leave_) {
     const std::size_t handlers_run = waits ? RunOne() : io_.poll_one();
     if (handlers_run == 0) break;
   }

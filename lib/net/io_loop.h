@@ -37,22 +37,57 @@ namespace holdfast::detail {
 //
 // Callers that are woken together usually make their next calls together. So new calls are held
 // back until these callers run again, and then share their writes and scripts.
+//
+// The thread that runs the loop is the *driver*. "The thread" is the client's own thread.
+//
+//   driver_                made by     when
+//   (new)    -> kThread    the owner   in the constructor, because the thread is starting
+//   kThread  -> kNobody    the thread  it has woken the only caller, and need not stay; or it came
+//                                      for a Nudge(), and no handler is ready; or no work is left
+//   kNobody  -> kCaller    a caller    it makes a call
+//   kCaller  -> kNobody    the caller  it has its answer
+//   kNobody  -> kThread    the thread  IsThreadNeeded(), or no call has driven for a pause
+//
+// After End() there are no callers, so the thread runs the remaining handlers in state kNobody.
+//
+// While the thread does not drive, it looks once in each pause whether calls go on. If one call
+// drives for a whole pause, the thread sets `thread_sleeps_`, and sleeps until that caller clears
+// it.
+//
+// A call that finds a driver goes through these states. One that drives needs only the first two.
+//
+//   state      made by     recorded in
+//   queued     its caller  `queued_releases_` or `queued_others_`; counts in `waiting_callers_`
+//   started    the driver  nothing here; the operation has the call
+//   answered   the driver  `answered_`
+//   woken      the driver  moves from `waiting_callers_` to `waking_callers_`
+//   resumed    its caller  leaves `waking_callers_`
+//
+// The driver sets `holds_back_` when enough callers are waking. The last of them to resume clears
+// it, or the driver does at `held_until_`.
+//
+// Several flags can be set at once, so they are no enum. Only handlers assert invariants, because
+// the other functions are noexcept. Like any exception of a handler, a broken invariant ends the
+// process.
 class IoLoop {
  public:
   // The state of one call, on the stack of its caller.
   class Call {
    public:
-    Call() { sem_init(&told_, 0, 0); }
-    ~Call() { sem_destroy(&told_); }
+    Call() { sem_init(&wake_up_, 0, 0); }
+    ~Call() { sem_destroy(&wake_up_); }
     Call(const Call&) = delete;
     Call& operator=(const Call&) = delete;
 
    private:
     friend class IoLoop;
+    // The loop's mutex guards the flags. A caller that drives reads `answered_` without it, because
+    // only the driver sets it.
     bool answered_ = false;
-    bool waits_ = false;
-    bool polls_ = false;
-    sem_t told_;  // With a condition variable, the woken thread would have to wait for the mutex.
+    bool waits_ = false;  // Another thread drives, and has to wake up the caller.
+    bool polls_ = false;  // The caller polls `wake_up_` before it sleeps.
+    // With a condition variable, the woken thread would have to wait for the mutex.
+    sem_t wake_up_;
   };
 
   // Starts an operation, in a handler of the loop.
@@ -100,54 +135,61 @@ class IoLoop {
  private:
   enum class Driver { kNobody, kCaller, kThread };
 
-  void Drive(Call& call, std::unique_lock<std::mutex>& lock);
-  void AwaitDriver(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock);
-  void Leave();
+  // These run on a caller's thread, with the mutex. Those that take `lock` release it meanwhile.
+  void DriveAsCaller(Call& call, std::unique_lock<std::mutex>& lock);
+  void AwaitWakeUp(Call& call, net::BusyPoll& history, std::unique_lock<std::mutex>& lock);
+  void StopDriving();
+
+  // For the driver, without the mutex. Waits for a handler, and runs it. Returns 0 if no work is
+  // left.
   std::size_t RunOne();
 
   // These need the mutex.
   void Enqueue(Kind kind, Start start);
   void PostQueued();
   void StopHoldingBack();
+  bool IsThreadNeeded() const;
 
   // These are handlers of the loop.
   void StartQueued();
   void WakeAnswered();
 
-  // These run on the client's thread.
-  bool AwaitTurn(std::unique_lock<std::mutex>& lock);
+  // These run on the client's thread, and release `lock` meanwhile.
+  bool AwaitTurnToDrive(std::unique_lock<std::mutex>& lock);
   bool AwaitPause(std::unique_lock<std::mutex>& lock);
-  void TakeTurn(std::unique_lock<std::mutex>& lock, bool waits);
-  bool IsCalledFor() const;
+  void DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits);
 
   asio::io_context io_{1};
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
   const int fork_generation_ = net::ForkGeneration();
 
-  std::mutex mutex_;                 // Guards the members below; not held while handlers run.
-  std::condition_variable wake_;     // Wakes up the client's thread.
-  Driver driver_ = Driver::kThread;  // The thread is starting.
-  int waiters_ = 0;                  // Calls that wait while another thread runs the loop.
-  std::uint64_t driven_ = 0;         // The number of calls that ran the loop so far.
-  bool nudged_ = false;
-  bool stays_ = false;
-  bool sleeps_ = false;  // The thread sleeps until a long call ends.
-  bool ending_ = false;
-  bool served_ = false;  // The thread may leave the loop.
-  std::vector<Start> releases_;
-  std::vector<Start> others_;
-  bool start_posted_ = false;
-  std::vector<Call*> answered_;  // Their callers are about to be woken.
-  int waking_ = 0;               // Callers that were woken, and do not run yet.
-  std::atomic<bool> holds_back_ = false;
+  // The mutex guards the members from here to `other_waits_`. It is not held while handlers run.
+  std::mutex mutex_;
+  std::condition_variable wake_thread_;
+  Driver driver_ = Driver::kThread;
+  int waiting_callers_ = 0;         // They wait while another thread drives.
+  std::uint64_t calls_driven_ = 0;  // Counts the calls that drove, to show whether calls go on.
+  bool nudged_ = false;         // Handlers may be ready. Any thread sets it; the thread clears it.
+  bool thread_stays_ = false;   // Stay() was called, by any thread.
+  bool thread_sleeps_ = false;  // The thread sleeps until a long call ends.
+  bool ending_ = false;         // End() was called, by any thread.
+  // The only caller was woken, and can drive its next call. Only the driver uses this, so it reads
+  // it without the mutex.
+  bool thread_may_leave_ = false;
+  std::vector<Start> queued_releases_;
+  std::vector<Start> queued_others_;
+  bool start_posted_ = false;             // StartQueued() is posted, and will clear this.
+  std::vector<Call*> answered_;           // WakeAnswered() is posted while there are any.
+  int waking_callers_ = 0;                // They were woken, and do not run yet.
+  std::atomic<bool> holds_back_ = false;  // holds_back() reads it without the mutex.
   // Separate, because acquiring a contended lock takes long, and releasing it does not.
   net::BusyPoll release_waits_;
   net::BusyPoll other_waits_;
 
-  // Only for the thread that runs the loop.
+  // Only the driver uses the remaining members. A change of the driver goes through the mutex.
   std::chrono::steady_clock::time_point held_until_;
-  std::vector<Start> starting_;
-  std::vector<Call*> to_wake_;
+  std::vector<Start> starting_;  // Empty outside StartQueued(); a member to keep its memory.
+  std::vector<Call*> to_wake_;   // Likewise for WakeAnswered().
   // From the answer to a polling caller until the next calls start.
   net::BusyPoll caller_waits_;
   core::TimePoint woken_at_ = core::kNever;

@@ -19,7 +19,7 @@ namespace holdfast::net {
 namespace {
 
 // How long data may stay unread in a socket that is not awaited.
-constexpr core::milliseconds kPatience{5};
+constexpr core::milliseconds kLongestUnread{5};
 
 // Beyond this round trip, a wake-up adds little.
 constexpr std::chrono::microseconds kPollWindow{300};
@@ -34,12 +34,12 @@ itimerspec Every(core::nanoseconds period) {
 }
 
 // Sets a flag during its own lifetime.
-class Flag {
+class ScopedFlag {
  public:
-  explicit Flag(bool& flag) : flag_(flag) { flag_ = true; }
-  ~Flag() { flag_ = false; }
-  Flag(const Flag&) = delete;
-  Flag& operator=(const Flag&) = delete;
+  explicit ScopedFlag(bool& flag) : flag_(flag) { flag_ = true; }
+  ~ScopedFlag() { flag_ = false; }
+  ScopedFlag(const ScopedFlag&) = delete;
+  ScopedFlag& operator=(const ScopedFlag&) = delete;
 
  private:
   bool& flag_;
@@ -67,24 +67,24 @@ PollSet::PollSet(const asio::any_io_executor& executor, bool busy_poll)
 asio::error_code PollSet::Add(int socket, std::weak_ptr<Member> member) {
   asio::error_code error;
   if (!epoll_.is_open()) error = Open();
-  if (!error) error = Control(EPOLL_CTL_ADD, socket, EPOLLIN);
+  if (!error) error = EpollControl(EPOLL_CTL_ADD, socket, EPOLLIN);
   if (error) return error;
   // A socket that was closed without Remove() shows when its number is used again.
   core::Assert(!members_.contains(socket), "a socket is removed before it is closed");
   members_[socket] = {std::move(member)};
-  Wait();
+  AwaitEvents();
   return error;
 }
 
 void PollSet::Remove(int socket) {
   if (members_.erase(socket) == 0) return;
   std::erase(unawaited_, socket);
-  Control(EPOLL_CTL_DEL, socket, 0);
+  EpollControl(EPOLL_CTL_DEL, socket, 0);
   asio::error_code ignored;
-  if (members_.empty() && waiting_) epoll_.cancel(ignored);
+  if (members_.empty() && awaits_events_) epoll_.cancel(ignored);
 }
 
-PollSet::Joined& PollSet::EntryOf(int socket) {
+PollSet::Entry& PollSet::EntryOf(int socket) {
   if constexpr (core::kAssertions) {
     core::Assert(members_.contains(socket), "the socket is in the set");
   }
@@ -92,30 +92,30 @@ PollSet::Joined& PollSet::EntryOf(int socket) {
 }
 
 void PollSet::AwaitRoom(int socket) {
-  Joined& joined = EntryOf(socket);
+  Entry& entry = EntryOf(socket);
   room_awaited_ = true;
-  joined.awaits_room = true;
-  Renew(socket, joined);
+  entry.awaits_room = true;
+  UpdateEvents(socket, entry);
 }
 
-void PollSet::Renew(int socket, const Joined& joined) {
+void PollSet::UpdateEvents(int socket, const Entry& entry) {
   std::uint32_t events = 0;
-  if (joined.awaited) events |= EPOLLIN;
-  if (joined.awaits_room) events |= EPOLLOUT;
-  Control(EPOLL_CTL_MOD, socket, events);
+  if (entry.awaited) events |= EPOLLIN;
+  if (entry.awaits_room) events |= EPOLLOUT;
+  EpollControl(EPOLL_CTL_MOD, socket, events);
 }
 
 void PollSet::SetAwaited(int socket, bool awaited) {
-  Joined& joined = EntryOf(socket);
-  if (joined.awaited == awaited) return;
+  Entry& entry = EntryOf(socket);
+  if (entry.awaited == awaited) return;
   if (awaited) {
     std::erase(unawaited_, socket);
   } else {
     if (!StartTicking()) return;  // Without the ticker, the data might never be read.
     unawaited_.push_back(socket);
   }
-  joined.awaited = awaited;
-  Renew(socket, joined);
+  entry.awaited = awaited;
+  UpdateEvents(socket, entry);
 }
 
 // Returns false if no timer can be created.
@@ -123,17 +123,17 @@ bool PollSet::StartTicking() {
   if (ticking_) return true;
   if (!ticker_) {
     UniqueFd ticker(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC));
-    if (!ticker || Control(EPOLL_CTL_ADD, ticker.get(), EPOLLIN)) return false;
+    if (!ticker || EpollControl(EPOLL_CTL_ADD, ticker.get(), EPOLLIN)) return false;
     ticker_ = std::move(ticker);
   }
-  const itimerspec often = Every(kPatience);
+  const itimerspec often = Every(kLongestUnread);
   ticking_ = timerfd_settime(ticker_.get(), 0, &often, nullptr) == 0;
   return ticking_;
 }
 
 // The ticker has started this turn, which reads all sockets. It goes on until no unawaited socket
 // is left.
-void PollSet::Tick() {
+void PollSet::OnTick() {
   std::uint64_t ticks = 0;
   static_cast<void>(!read(ticker_.get(), &ticks, sizeof ticks));
   if (!unawaited_.empty()) return;
@@ -197,7 +197,7 @@ void PollSet::RunPostedTurn() {
     PostTurn();  // Handles the rest, and waits again.
     throw;
   }
-  Wait();
+  AwaitEvents();
 }
 
 asio::error_code PollSet::Open() {
@@ -209,7 +209,7 @@ asio::error_code PollSet::Open() {
   return error;
 }
 
-asio::error_code PollSet::Control(int operation, int socket, std::uint32_t events) {
+asio::error_code PollSet::EpollControl(int operation, int socket, std::uint32_t events) {
   // A forked child shares the epoll set with its parent, and must not change it.
   if (ForkGeneration() != fork_generation_) return asio::error::operation_not_supported;
   epoll_event event = {};
@@ -220,12 +220,12 @@ asio::error_code PollSet::Control(int operation, int socket, std::uint32_t event
 }
 
 // Without a socket there is nothing to wait for, and the loop may end.
-void PollSet::Wait() {
-  if (members_.empty() || waiting_) return;
+void PollSet::AwaitEvents() {
+  if (members_.empty() || awaits_events_) return;
   // The wait is not on the strand, because Asio would create a type-erased strand for each wait.
   auto on_ready = [self = shared_from_this()](asio::error_code error) { self->RunTurn(error); };
   epoll_.async_wait(asio::posix::stream_descriptor::wait_read, std::move(on_ready));
-  waiting_ = true;
+  awaits_events_ = true;
 }
 
 // Runs a turn on the strand, and then the first operation that the turn completed, off the strand.
@@ -252,39 +252,39 @@ void PollSet::OnReady(const asio::error_code& error) {
   // spin.
   if (error && error != asio::error::operation_aborted) return;
   try {
-    core::Assert(waiting_, "each wait ends once");
+    core::Assert(awaits_events_, "each wait ends once");
     if (!error) {
       ReadAll();
       EndTurn();
       if (handlers_awaited_) PostTurn();
     }
   } catch (...) {
-    waiting_ = false;
+    awaits_events_ = false;
     TurnSlot::CountOther();
     PostTurn();
     throw;
   }
-  waiting_ = false;
-  if (!turn_posted_) Wait();
+  awaits_events_ = false;
+  if (!turn_posted_) AwaitEvents();
 }
 
 void PollSet::ReadAll() {
   core::Assert(!in_turn_, "turns do not nest");
   core::Assert(unawaited_.size() <= members_.size(), "unawaited sockets are in the set");
   if (!ticking_) core::Assert(unawaited_.empty(), "the ticker runs while a socket is unawaited");
-  const Flag in_turn(in_turn_);
+  const ScopedFlag in_turn(in_turn_);
   handlers_awaited_ = false;
   if (oldest_request_ != core::kNever) busy_poll_.OnWait(oldest_request_, Now());
   ++reads_;
   std::array<epoll_event, 64> events;
-  for (const epoll_event& event : Ready(events)) Deliver(event.data.fd, event.events);
+  for (const epoll_event& event : ReadySockets(events)) Deliver(event.data.fd, event.events);
   // A callback may add or remove sockets, so this loop uses an index.
   for (std::size_t i = 0; i < unawaited_.size(); ++i) Deliver(unawaited_[i], EPOLLIN);
 }
 
 // If the set has a single socket and nothing else, that socket is ready, and epoll_wait() is not
 // needed.
-std::span<const epoll_event> PollSet::Ready(std::span<epoll_event> room) {
+std::span<const epoll_event> PollSet::ReadySockets(std::span<epoll_event> room) {
   if (members_.size() != 1 || room_awaited_ || ticking_) {
     const int count =
         epoll_wait(epoll_.native_handle(), room.data(), static_cast<int>(room.size()), 0);
@@ -299,7 +299,7 @@ std::span<const epoll_event> PollSet::Ready(std::span<epoll_event> room) {
 // there is nothing to read.
 void PollSet::Deliver(int socket, std::uint32_t events) {
   if (socket == ticker_.get()) {
-    Tick();
+    OnTick();
     return;
   }
   const auto found = members_.find(socket);
@@ -310,7 +310,7 @@ void PollSet::Deliver(int socket, std::uint32_t events) {
   if ((events & EPOLLOUT) != 0) {
     room_awaited_ = members_.size() > 1;  // Other sockets may wait as well.
     found->second.awaits_room = false;
-    Renew(socket, found->second);
+    UpdateEvents(socket, found->second);
     member->OnWritable();
   }
   if ((events & ~EPOLLOUT) != 0) member->OnReadable();
@@ -319,7 +319,7 @@ void PollSet::Deliver(int socket, std::uint32_t events) {
 // Each step may add work for all of them.
 void PollSet::EndTurn() {
   core::Assert(!in_turn_, "turns do not nest");
-  const Flag in_turn(in_turn_);
+  const ScopedFlag in_turn(in_turn_);
   do {
     RunCalls();
     CallAll(askers_, &Asker::Ask);
@@ -330,8 +330,8 @@ void PollSet::EndTurn() {
 
 void PollSet::ExpectReplies() {
   oldest_request_ = core::kNever;
-  for (const auto& [socket, joined] : members_) {
-    if (const std::shared_ptr<Member> member = joined.member.lock()) {
+  for (const auto& [socket, entry] : members_) {
+    if (const std::shared_ptr<Member> member = entry.member.lock()) {
       oldest_request_ = std::min(oldest_request_, member->OldestRequest());
     }
   }

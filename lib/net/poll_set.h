@@ -156,8 +156,8 @@ class TurnSlot {
   Completed completed_;
 };
 
-// The loop waits for one epoll set with all sockets of the strand. A turn reads all sockets that
-// have data, then runs the calls of other threads, lets the locks send their questions, and writes
+// The loop waits for one epoll set with all sockets of the strand. A *turn* reads all sockets that
+// have data, then runs the calls of other threads, lets the locks send their requests, and writes
 // to each socket once. If the loop waited for each socket by itself, there would be more waits, and
 // sockets would be written to before the others were read.
 //
@@ -165,10 +165,10 @@ class TurnSlot {
 // asserted, because the executor may be of any type, and cannot be asked.
 class PollSet final : public std::enable_shared_from_this<PollSet> {
  public:
-  // An object with questions that are best sent together.
+  // An object with requests that are best sent together.
   class Asker {
    public:
-    // Sends the questions; there may be none.
+    // Sends the requests; there may be none.
     virtual void Ask() = 0;
 
    protected:
@@ -251,22 +251,22 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
  private:
   class PostedTurn;
 
-  struct Joined {
+  struct Entry {
     std::weak_ptr<Member> member;
-    bool awaited = true;
-    bool awaits_room = false;
+    bool awaited = true;       // See SetAwaited().
+    bool awaits_room = false;  // See AwaitRoom().
   };
 
   asio::error_code Open();
-  asio::error_code Control(int operation, int socket, std::uint32_t events);
-  Joined& EntryOf(int socket);
-  void Renew(int socket, const Joined& joined);
-  void Wait();
+  asio::error_code EpollControl(int operation, int socket, std::uint32_t events);
+  Entry& EntryOf(int socket);
+  void UpdateEvents(int socket, const Entry& entry);
+  void AwaitEvents();
   void RunTurn(const asio::error_code& error);
   void OnReady(const asio::error_code& error);
-  std::span<const epoll_event> Ready(std::span<epoll_event> room);
+  std::span<const epoll_event> ReadySockets(std::span<epoll_event> room);
   bool StartTicking();
-  void Tick();
+  void OnTick();
   void PostTurn();
   void RunPostedTurn();
   void ReadAll();
@@ -279,29 +279,29 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
   void Poll();
 
   const asio::any_io_executor executor_;
-  const asio::any_io_executor underlying_;
+  const asio::any_io_executor underlying_;  // `executor_` without its strand.
   const int fork_generation_ = ForkGeneration();
-  asio::posix::stream_descriptor epoll_;     // Opened with the first socket.
-  std::unordered_map<int, Joined> members_;  // The keys are the sockets.
+  asio::posix::stream_descriptor epoll_;    // Opened with the first socket.
+  std::unordered_map<int, Entry> members_;  // The keys are the sockets.
   std::vector<int> unawaited_;  // Sockets that do not wake up the loop. The ticker does so.
-  UniqueFd ticker_;
+  UniqueFd ticker_;             // A periodic timer in the epoll set.
   bool ticking_ = false;
   CallQueue calls_;
   std::vector<std::weak_ptr<Asker>> askers_;    // Askers for the end of the turn.
   std::vector<std::weak_ptr<Member>> writers_;  // Members for the end of the turn.
-  std::atomic<bool> turn_posted_ = false;
-  core::TimePoint now_ = core::kLongAgo;
-  bool waiting_ = false;
+  std::atomic<bool> turn_posted_ = false;       // A PostedTurn is on its way.
+  core::TimePoint now_ = core::kLongAgo;        // kLongAgo: now() has to read the clock.
+  bool awaits_events_ = false;  // From the start of a wait for `epoll_` to the end of its turn.
   bool in_turn_ = false;
-  bool handlers_awaited_ = false;
-  bool room_awaited_ = false;  // A socket may be waiting for room.
+  bool handlers_awaited_ = false;  // See AwaitHandlers().
+  bool room_awaited_ = false;      // A socket may be waiting for room.
 
   BusyPoll busy_poll_;
   core::TimePoint oldest_request_ = core::kNever;
   core::TimePoint last_poll_ = core::kLongAgo;
   std::thread::id polling_thread_;  // Set while a Poll() is posted.
   int idle_polls_ = 0;              // Since the last yield, turn or other handler.
-  unsigned reads_ = 0;
+  unsigned reads_ = 0;              // Counts the calls of ReadAll().
 };
 
 }  // namespace holdfast::net

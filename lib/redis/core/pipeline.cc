@@ -57,9 +57,9 @@ bool Pipeline::Receive(std::string_view bytes, Receiver& receiver) {
 
 // The receiver may end the connection, which abandons all unanswered commands.
 void Pipeline::Deliver(ReplyView reply, Receiver& receiver) {
-  to_hand_over_ = replies_.pop_front().answers;
-  Assert(to_hand_over_ <= tags_.size(), "each answer has a tag");
-  if (to_hand_over_ == 1) return receiver.OnReply(tags_.pop_front(), reply);
+  answers_left_ = replies_.pop_front().answers;
+  Assert(answers_left_ <= tags_.size(), "each answer has a tag");
+  if (answers_left_ == 1) return receiver.OnReply(tags_.pop_front(), reply);
   Answers all(*this, reply);
   receiver.OnAnswers(all);
 }
@@ -72,7 +72,7 @@ void Pipeline::SkipCommand() {
 }
 
 void Pipeline::Abandon(Receiver& receiver) {
-  to_hand_over_ = 0;
+  answers_left_ = 0;
   for (std::size_t n = replies_.size(); n > 0; --n) replies_.pop_front();
   // Commands that the receiver adds meanwhile are not told, since they belong to no connection.
   for (std::size_t n = tags_.size(); n > 0; --n) receiver.OnNoReply(tags_.pop_front());

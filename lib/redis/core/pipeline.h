@@ -54,7 +54,7 @@ class Pipeline {
   // Calls a script for one tag or several. For several, the reply has an answer for each tag, in
   // their order.
   void Call(std::span<const Tag> tags, const ScriptCall& call, TimePoint deadline);
-  // Appends `bytes`, which are so many commands. `tag` gets a reply for each of them.
+  // Appends `bytes`, which contain `commands` commands. `tag` gets a reply for each of them.
   void Append(std::string_view bytes, std::size_t commands, Tag tag, TimePoint deadline);
 
   std::size_t unwritten() const { return outgoing_.size(); }  // In bytes.
@@ -86,7 +86,7 @@ class Pipeline {
 
  private:
   // A reply that is still to come.
-  struct Due {
+  struct AwaitedReply {
     TimePoint deadline;
     std::size_t answers = 1;  // The number of tags that it answers.
   };
@@ -94,11 +94,11 @@ class Pipeline {
   void Deliver(ReplyView reply, Receiver& receiver);
 
   ReplyReader reader_;
-  Ring<Due> replies_;
+  Ring<AwaitedReply> replies_;
   Ring<Tag> tags_;                // Of all unanswered commands.
-  std::size_t to_hand_over_ = 0;  // Tags that the current reply has yet to be handed to.
-  std::string outgoing_;
-  std::string writing_;
+  std::size_t answers_left_ = 0;  // Of the current reply, for Answers::ForEach().
+  std::string outgoing_;          // The bytes for the next write.
+  std::string writing_;           // The bytes of the write that is under way.
   bool write_under_way_ = false;
   bool expects_pushes_ = false;
   std::string error_;
@@ -110,7 +110,7 @@ class Pipeline::Answers {
   Tag first() const { return pipeline_.tags_.front(); }
 
   // Inside ForEach(): the number of answers that are still to come, and their tags.
-  std::size_t left() const { return pipeline_.to_hand_over_; }
+  std::size_t left() const { return pipeline_.answers_left_; }
   Tag upcoming(std::size_t i) const {
     Assert(i < left(), "the tag belongs to this reply");
     return pipeline_.tags_[i];
@@ -123,10 +123,10 @@ class Pipeline::Answers {
   template <class Function>
   void ForEach(const Function& function) {
     // If the reply does not have one element for each tag, all tags get nil.
-    const bool fits = reply_.size() == pipeline_.to_hand_over_;
+    const bool fits = reply_.size() == pipeline_.answers_left_;
     ReplyView::Iterator answer = fits ? reply_.begin() : reply_.end();
-    while (pipeline_.to_hand_over_ > 0) {
-      --pipeline_.to_hand_over_;
+    while (pipeline_.answers_left_ > 0) {
+      --pipeline_.answers_left_;
       function(pipeline_.tags_.pop_front(), reply_.is_error() ? reply_ : *answer);
       if (fits) ++answer;
     }

@@ -81,7 +81,7 @@ void Link::OnConnected(net::UniqueFd socket) {
   asio::error_code error = SetSocketOptions();
   if (!error) error = polls_->Add(socket_.get(), AsMember());
   if (error) return Fail({Vote::kDown, "cannot connect: " + net::Words(error)});
-  Watch(connect_deadline_ - net::Now());
+  SetTimer(connect_deadline_ - net::Now());
   if (!endpoint_.tls) {
     Open();
   } else {
@@ -110,7 +110,7 @@ void Link::StartTls() {
   core::Assert(options_.tls != nullptr, "an endpoint with TLS has a TLS context");
   phase_ = Phase::kSecuring;
   tls_.emplace(*options_.tls, endpoint_.host, endpoint_.seed_host);
-  tls_->Start(secured_);
+  tls_->Start(encrypted_);
   // The session may have failed when it was set up.
   if (tls_->state() == net::TlsSession::State::kFailed) return Fail({Vote::kError, tls_->error()});
   owner_->OnStillConnecting({Vote::kDown, "connected, but " + TlsReason()});
@@ -132,10 +132,10 @@ void Link::Authenticate(LinkLogin::State state) {
   const bool fetching = state == LinkLogin::State::kFetching;
   owner_->OnStillConnecting({Vote::kDown, fetching ? kNoPasswordYet : kNoAnswerYet});
   if (fetching) {
-    Watch(link_login_->next() - now);
+    SetTimer(link_login_->next() - now);
     return;
   }
-  Watch(connect_deadline_ - now);
+  SetTimer(connect_deadline_ - now);
   ScheduleFlush();
   if (state == LinkLogin::State::kDone) StartHandshake();
 }
@@ -171,7 +171,7 @@ void Link::LogInLater() {
   owner_->OnNotYet(login_.problem());
   if (net::Now() + core::kLoadingPause >= connect_deadline_) return Fail(login_.problem());
   logs_in_later_ = true;
-  Watch(core::kLoadingPause);
+  SetTimer(core::kLoadingPause);
 }
 
 void Link::SetReady(core::milliseconds command_timeout) {
@@ -179,11 +179,11 @@ void Link::SetReady(core::milliseconds command_timeout) {
   phase_ = Phase::kReady;
   command_timeout_ = command_timeout;
   pipeline_.set_limits(options_.reply_limits);
-  Watch(link_login_ ? core::milliseconds(0) : command_timeout_);
+  SetTimer(link_login_ ? core::milliseconds(0) : command_timeout_);
 }
 
 void Link::SetAwaited(bool awaited) {
-  // An overdue reply may have arrived, and has to be read before the next OnReadyWatch().
+  // An overdue reply may have arrived, and has to be read before the next OnTimerWhileReady().
   if (phase_ != Phase::kReady || (overdue_ && !awaited)) return;
   polls_->SetAwaited(socket_.get(), awaited);
 }
@@ -218,15 +218,15 @@ std::string_view Link::NextPiece() {
   if (phase_ >= Phase::kHandshaking) owner_->BeforeWrite();
   if (!tls_) return pipeline_.StartWrite();
   if (phase_ >= Phase::kAuthenticating) {
-    tls_->Write(pipeline_.StartWrite(), secured_);
+    tls_->Write(pipeline_.StartWrite(), encrypted_);
     pipeline_.FinishWrite();
   }
-  secured_writing_.swap(secured_);
-  return secured_writing_;
+  encrypted_writing_.swap(encrypted_);
+  return encrypted_writing_;
 }
 
 void Link::PieceWritten() {
-  secured_writing_.clear();
+  encrypted_writing_.clear();
   if (!tls_) pipeline_.FinishWrite();
 }
 
@@ -263,17 +263,17 @@ void Link::OnReadable() {
 
 void Link::OnBytes(std::string_view bytes) {
   if (tls_) {
-    OnSecuredBytes(bytes);
+    OnEncryptedBytes(bytes);
   } else {
     Receive(bytes);
   }
 }
 
-void Link::OnSecuredBytes(std::string_view bytes) {
+void Link::OnEncryptedBytes(std::string_view bytes) {
   tls_->Feed(bytes);
   std::size_t size = 0;
   do {
-    size = tls_->Read(received_, secured_);
+    size = tls_->Read(received_, encrypted_);
     if (phase_ == Phase::kSecuring && tls_->state() == net::TlsSession::State::kReady) Open();
     if (size > 0) Receive({received_.data(), size});
     if (phase_ == Phase::kEnded) return;
@@ -287,8 +287,8 @@ void Link::OnSecuredBytes(std::string_view bytes) {
 }
 
 void Link::Receive(std::string_view bytes) {
-  const bool is_tls_alert = !heard_ && !tls_ && bytes.front() == kTlsAlert;
-  heard_ = true;
+  const bool is_tls_alert = !has_received_ && !tls_ && bytes.front() == kTlsAlert;
+  has_received_ = true;
   if (is_tls_alert) return Fail({Vote::kError, kSpeaksTls});
   if (IsFetchingLogin() && bytes.front() == '-') {
     // A server that turns the connection away says so before any command.
@@ -330,16 +330,16 @@ void Link::OnNoReply(core::Tag tag) {
 
 // One timer watches the connection attempt, and then the oldest unanswered command. It is not set
 // again for each command, but checks now and then whether a reply is overdue.
-void Link::Watch(core::nanoseconds pause) {
+void Link::SetTimer(core::nanoseconds pause) {
   timer_.expires_after(pause);
   timer_.async_wait([self = shared_from_this()](asio::error_code error) {
-    if (!error && self->phase_ != Phase::kEnded) self->OnWatch();
+    if (!error && self->phase_ != Phase::kEnded) self->OnTimer();
   });
 }
 
-void Link::OnWatch() {
+void Link::OnTimer() {
   const TimePoint now = net::Now();
-  if (phase_ == Phase::kReady) return OnReadyWatch(now);
+  if (phase_ == Phase::kReady) return OnTimerWhileReady(now);
   if (logs_in_later_) {
     logs_in_later_ = false;
     LogIn();
@@ -347,10 +347,10 @@ void Link::OnWatch() {
   // The timer may have been set again after this call was queued.
   if (now >= connect_deadline_) return Fail({Vote::kNoAnswer, TimeoutReason()});
   if (phase_ == Phase::kAuthenticating) return Authenticate(LinkLogin::State::kFetching);
-  Watch(connect_deadline_ - now);
+  SetTimer(connect_deadline_ - now);
 }
 
-void Link::OnReadyWatch(TimePoint now) {
+void Link::OnTimerWhileReady(TimePoint now) {
   const bool overdue = pipeline_.deadline() <= now;
   if (overdue && overdue_) return Fail({Vote::kNoAnswer, TimeoutReason()});
   // After a stop of the process the timer fires before the waiting replies are read. They get one
@@ -366,7 +366,7 @@ void Link::OnReadyWatch(TimePoint now) {
     if (pipeline_.unwritten() > 0) ScheduleFlush();
     next = std::min(next, link_login_->next());
   }
-  Watch(overdue ? core::milliseconds(1) : next - now);
+  SetTimer(overdue ? core::milliseconds(1) : next - now);
 }
 
 std::string Link::TimeoutReason() const {
@@ -401,8 +401,9 @@ void Link::FailBroken(const asio::error_code& error) {
   if (tls_) tls_->FeedEnd();
   if (phase_ == Phase::kSecuring) reason = TlsReason();
   // A server that expects TLS mostly closes a plain connection without an answer.
-  const bool unheard = phase_ >= Phase::kAuthenticating && phase_ < Phase::kReady && !heard_;
-  if (unheard && !tls_ && endpoint_.unix_socket.empty()) {
+  const bool was_silent =
+      phase_ >= Phase::kAuthenticating && phase_ < Phase::kReady && !has_received_;
+  if (was_silent && !tls_ && endpoint_.unix_socket.empty()) {
     reason += " (does it speak TLS? Then its URL starts with rediss://)";
   }
   Fail({Vote::kDown, std::move(reason)});
@@ -413,14 +414,14 @@ void Link::Fail(NodeProblem problem) {
   core::Assert(owner_ != nullptr, "a detached link has ended");
   const auto self = shared_from_this();
   const bool was_ready = phase_ == Phase::kReady;
-  Shut();
+  Close();
   owner_->OnEnd(std::move(problem));
   if (was_ready) pipeline_.Abandon(*this);
 }
 
 void Link::Detach() {
   owner_ = nullptr;
-  Shut();
+  Close();
 }
 
 net::UniqueFd Link::DetachSocket() {
@@ -434,13 +435,13 @@ net::UniqueFd Link::DetachSocket() {
 // Sends the close_notify of TLS, without which a server may log an error. After a partly written
 // record the server could not read it.
 void Link::CloseTls() {
-  if (!tls_ || !socket_ || !unwritten_.empty() || !secured_.empty()) return;
-  tls_->Close(secured_);
+  if (!tls_ || !socket_ || !unwritten_.empty() || !encrypted_.empty()) return;
+  tls_->Close(encrypted_);
   asio::error_code ignored;
-  if (!secured_.empty()) WriteSome(socket_.get(), secured_, ignored);
+  if (!encrypted_.empty()) WriteSome(socket_.get(), encrypted_, ignored);
 }
 
-void Link::Shut() {
+void Link::Close() {
   if (phase_ != Phase::kEnded) CloseTls();
   phase_ = Phase::kEnded;
   if (dialer_) dialer_->Cancel();

@@ -67,7 +67,15 @@ class Link final : public core::LinkBase,
   net::UniqueFd DetachSocket();
 
  private:
-  enum class Phase { kDialing, kSecuring, kAuthenticating, kHandshaking, kReady, kEnded };
+  // A link goes through its phases in this order, and skips those that it does not need.
+  enum class Phase {
+    kDialing,         // Resolves the name, and connects.
+    kSecuring,        // Sets up TLS.
+    kAuthenticating,  // Fetches a password from `LinkOptions::logins`, and sends it.
+    kHandshaking,     // The link's login, or the owner's handshake.
+    kReady,
+    kEnded,
+  };
 
   std::shared_ptr<Member> AsMember() { return {shared_from_this(), this}; }
   void OnConnected(net::UniqueFd socket);
@@ -87,18 +95,18 @@ class Link final : public core::LinkBase,
   void PieceWritten();
   bool Write(std::string_view bytes);
   void OnBytes(std::string_view bytes);
-  void OnSecuredBytes(std::string_view bytes);
+  void OnEncryptedBytes(std::string_view bytes);
   void Receive(std::string_view bytes);
 
-  void Watch(core::nanoseconds pause);
-  void OnWatch();
-  void OnReadyWatch(core::TimePoint now);
+  void SetTimer(core::nanoseconds pause);
+  void OnTimer();
+  void OnTimerWhileReady(core::TimePoint now);
   std::string TimeoutReason() const;
   std::string TlsReason() const;
   void FailWrite(const asio::error_code& error);
   void FailBroken(const asio::error_code& error);
   void CloseTls();
-  void Shut();
+  void Close();
 
   // PollSet::Member
   void OnReadable() override;
@@ -120,18 +128,18 @@ class Link final : public core::LinkBase,
   std::optional<core::LoginOptions> login_options_;
   std::optional<LinkLogin> link_login_;  // Only with `LinkOptions::logins`.
   core::Login login_;
-  bool logs_in_later_ = false;
+  bool logs_in_later_ = false;  // The server is loading or busy, so the timer repeats the login.
   std::shared_ptr<net::Dialer> dialer_;
   const std::shared_ptr<net::PollSet> polls_;
   net::UniqueFd socket_;
   asio::steady_timer timer_;
   std::optional<net::TlsSession> tls_;
-  std::string secured_;  // Encrypted bytes that are to be written.
-  std::string secured_writing_;
-  std::string_view unwritten_;  // The rest of a piece that the socket had no room for.
-  bool heard_ = false;          // The server has sent something, with TLS: within TLS.
+  std::string encrypted_;          // Encrypted bytes that are to be written.
+  std::string encrypted_writing_;  // Those of the write that is under way.
+  std::string_view unwritten_;     // The rest of a piece that the socket had no room for.
+  bool has_received_ = false;      // The server has sent something, with TLS: within TLS.
   bool flush_scheduled_ = false;
-  bool overdue_ = false;
+  bool overdue_ = false;  // A reply was overdue when the timer last fired.
   std::array<char, 16 * 1024> received_;
 };
 

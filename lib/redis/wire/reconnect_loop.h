@@ -22,8 +22,8 @@ struct SessionOptions {
   core::LoginOptions login = {};
   ReconnectStrategy reconnect = {};  // Must not be empty.
   bool offline_queue = true;
-  // If false, units wait for the first connection only. When a connection fails, unsent units fail,
-  // too, and until the next connection no more are taken.
+  // If false, units (see CommandBatch) wait for the first connection only. When a connection fails,
+  // unsent units fail, too, and until the next connection no more are taken.
   bool keep_queued = true;
   // Without `keep_queued`, units still wait for the first try after a connection has ended.
   bool awaits_reconnect = false;
@@ -39,6 +39,8 @@ struct SessionOptions {
 // and when this is repeated. Must be created by std::make_shared.
 class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protected Link::Owner {
  protected:
+  // An attempt goes from kLocating to kReady. After a failure, the loop is kWaiting for the next
+  // attempt. StopLoop() leads to kIdle or kEnded.
   enum class State { kIdle, kLocating, kConnecting, kLoggingIn, kReady, kWaiting, kEnded };
 
   ReconnectLoop(const asio::any_io_executor& executor, SessionOptions options,
@@ -114,15 +116,15 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
     link_ = nullptr;
     retry_timer_.Cancel();
     deadline_timer_.Cancel();
-    watched_ = core::kNever;
+    watched_deadline_ = core::kNever;
   }
 
   // The timer stays at the earliest deadline even if that is met, because most deadlines are.
   void WatchDeadline(core::TimePoint deadline) {
-    if (deadline >= watched_) return;
-    watched_ = deadline;
+    if (deadline >= watched_deadline_) return;
+    watched_deadline_ = deadline;
     deadline_timer_.Set(deadline - net::Now(), [self = shared_from_this()] {
-      self->watched_ = core::kNever;
+      self->watched_deadline_ = core::kNever;
       self->OnDeadline();
     });
   }
@@ -156,7 +158,7 @@ class ReconnectLoop : public std::enable_shared_from_this<ReconnectLoop>, protec
   }
 
   std::uint64_t epoch_ = 0;  // Each attempt and each stop makes earlier callbacks void.
-  core::TimePoint watched_ = core::kNever;
+  core::TimePoint watched_deadline_ = core::kNever;
   net::StrandAlarm retry_timer_{executor_};
   net::StrandAlarm deadline_timer_{executor_};
 };

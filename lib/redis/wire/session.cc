@@ -29,7 +29,7 @@ constexpr core::milliseconds kReconnectTime{250};
 constexpr core::milliseconds kIdleTime{10};
 
 // Turns the only reply into the result for the user: an error reply becomes a status.
-absl::StatusOr<Reply> OneOf(absl::StatusOr<Replies> replies) {
+absl::StatusOr<Reply> OnlyReplyOf(absl::StatusOr<Replies> replies) {
   RETURN_IF_ERROR(replies.ok() ? replies->front().status() : replies.status());
   return std::move(replies->front());
 }
@@ -50,7 +50,7 @@ ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback wait
   if (!waiter.one) return waiter;
   ReplyCallback made;
   made.done = [strand, one = std::move(waiter.one)](absl::StatusOr<Replies> replies) mutable {
-    asio::post(strand, [one = std::move(one), reply = OneOf(std::move(replies))]() mutable {
+    asio::post(strand, [one = std::move(one), reply = OnlyReplyOf(std::move(replies))]() mutable {
       one(std::move(reply));
     });
   };
@@ -89,7 +89,7 @@ void Session::OnLoggedIn() {
 }
 
 // A server that does not report its role is taken for a master.
-void Session::OnRole(core::ReplyView reply) {
+void Session::OnRoleReply(core::ReplyView reply) {
   if (reply.text().find("\nrole:slave") == std::string_view::npos) return SetReady();
   if (!link_->has_more_addresses()) return link_->Fail({Vote::kDown, "it is a replica"});
   replicas_.push_back(link_->address());
@@ -160,12 +160,12 @@ void Session::BeforeWrite() {
 }
 
 void Session::OnReply(core::Tag, core::ReplyView reply) {
-  if (state() == State::kLoggingIn) return OnRole(reply);
-  if (options_.follows_master && reply.is_error()) OnReplica(reply.text());
+  if (state() == State::kLoggingIn) return OnRoleReply(reply);
+  if (options_.follows_master && reply.is_error()) LeaveIfReplica(reply.text());
   if (reply.is_error() && core::LacksReplicas(reply.text())) locator_->Recheck();
   core::Assert(state() == State::kReady, "only a ready session gets replies to units");
   core::Assert(!sent_.empty(), "each reply belongs to a sent unit");
-  Sent& sent = sent_.front();
+  SentUnit& sent = sent_.front();
   sent.replies.push_back(detail::ReplyAccess::Copy(reply));
   if (options_.ping_interval.count() > 0) last_reply_ = net::Now();
   if (sent.replies.size() < sent.commands) return;
@@ -179,7 +179,7 @@ void Session::OnReply(core::Tag, core::ReplyView reply) {
 
 // Prepares to leave the server for the new master, unless the reconnect strategy would give up: a
 // replica still serves reads.
-void Session::OnReplica(std::string_view error) {
+void Session::LeaveIfReplica(std::string_view error) {
   if (leaving_ || quitting_) return;
   if (!core::ShowsReplica(error)) return;
   if (!search_.IsDue(net::Now())) return;
@@ -206,7 +206,7 @@ void Session::Answer(ReplyCallback waiter, absl::StatusOr<Replies> replies) {
   if (waiter.done) return waiter.done(std::move(replies));
   core::Assert(waiter.one != nullptr, "a unit is answered once");
   if (answered_.empty()) ScheduleDelivery();
-  answered_.push_back({std::move(waiter.one), OneOf(std::move(replies))});
+  answered_.push_back({std::move(waiter.one), OnlyReplyOf(std::move(replies))});
 }
 
 void Session::ScheduleDelivery() {
@@ -263,7 +263,7 @@ void Session::Quit() {
 
 void Session::EndIfDrained() {
   if (!quitting_ || !queue_.empty()) return;
-  for (const Sent& sent : sent_) {
+  for (const SentUnit& sent : sent_) {
     if (sent.waiter) return;  // Units without a waiter ran out of time.
   }
   End(absl::CancelledError("the client was told to quit"));
@@ -288,7 +288,7 @@ void Session::End(absl::Status status) {
 
 void Session::FailSent(const absl::Status& status) {
   const absl::Status error = MayBeExecuted(status.code(), std::string(status.message()));
-  for (Sent& sent : std::exchange(sent_, {})) {
+  for (SentUnit& sent : std::exchange(sent_, {})) {
     if (sent.waiter) Answer(std::move(sent.waiter), error);
   }
 }
@@ -306,7 +306,7 @@ void Session::OnDeadline() {
   // Timed-out units stay in `sent_`, so that their late replies are not matched to other units.
   for (ReplyCallback& waiter : TakeLate(sent_, now)) Answer(std::move(waiter), NoAnswerInTime());
   for (const CommandBatch& unit : queue_) WatchDeadline(unit.deadline);
-  for (const Sent& sent : sent_) {
+  for (const SentUnit& sent : sent_) {
     if (sent.waiter) WatchDeadline(sent.deadline);
   }
   EndIfDrained();

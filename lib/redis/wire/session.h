@@ -28,8 +28,8 @@ namespace holdfast::wire {
 
 using Replies = absl::InlinedVector<Reply, 1>;
 
-// The callback for the result of a unit. One of the two functions is set, and is called once, on
-// the strand, never inside the call that sends the unit.
+// The callback for the result of a CommandBatch. One of the two functions is set, and is called
+// once, on the strand, never inside the call that sends the unit.
 struct ReplyCallback {
   // `done` gets either a reply for each command, including error replies, or a status as described
   // in holdfast/redis_errors.h.
@@ -45,7 +45,7 @@ struct ReplyCallback {
 // Turns `waiter` into one with `done`, for code that has to see the replies before the user does.
 ReplyCallback ForReplies(const asio::any_io_executor& strand, ReplyCallback waiter);
 
-// Commands that are sent together, without other commands in between.
+// A *unit*: commands that are sent together, without other commands in between.
 struct CommandBatch {
   std::string bytes = {};
   std::size_t commands = 1;
@@ -90,13 +90,13 @@ class Session final : public ReconnectLoop {
   core::TimePoint away_from() const { return away_from_.load(std::memory_order_relaxed); }
 
  private:
-  void OnRole(core::ReplyView reply);
+  void OnRoleReply(core::ReplyView reply);
   void SetReady();
 
   absl::Status Refusal() const;
   absl::Status NotSentInTime() const;
   absl::Status NoAnswerInTime() const;
-  void OnReplica(std::string_view error);
+  void LeaveIfReplica(std::string_view error);
   void LeaveIfDrained();
   void End(absl::Status status);
   void FailSent(const absl::Status& status);
@@ -123,7 +123,7 @@ class Session final : public ReconnectLoop {
   void BeforeWrite() override;
   void OnReply(core::Tag tag, core::ReplyView reply) override;
 
-  struct Sent {
+  struct SentUnit {
     std::size_t commands = 1;
     core::TimePoint deadline;
     ReplyCallback waiter;  // Empty once it was called.
@@ -142,10 +142,10 @@ class Session final : public ReconnectLoop {
   core::SearchForMaster search_;
   std::vector<std::string> replicas_;  // The addresses at which this attempt has met replicas.
   std::optional<ReconnectDecision> leaving_;  // Set while the last replies are awaited.
-  bool changing_server_ = false;  // From leaving the server to the end of the next attempt.
-  std::deque<CommandBatch> queue_;
-  std::deque<Sent> sent_;
-  core::Ring<Answered> answered_;  // DeliverAnswers() is scheduled while there are any.
+  bool changing_server_ = false;    // From leaving the server to the end of the next attempt.
+  std::deque<CommandBatch> queue_;  // Not yet passed to the link.
+  std::deque<SentUnit> sent_;       // Passed to the present link, and not fully answered.
+  core::Ring<Answered> answered_;   // DeliverAnswers() is scheduled while there are any.
   core::TimePoint last_reply_;
   core::TimePoint last_write_;
   net::StrandAlarm ping_timer_;

@@ -16,27 +16,122 @@ namespace {
 // How often the guard of a node with another configuration is read again.
 constexpr milliseconds kRefusedAgain{5'000};
 
-// How often the guards of the witnesses are read, to notice a new configuration.
+// How often the guards that store a cluster's configuration are read, to notice a new one.
 constexpr milliseconds kWitnessesAgain{5'000};
 
-// How often the guard of a node is read while init may shorten its quarantine.
+// How often a guard is read while `holdfast init` could still shorten the node's quarantine.
 constexpr milliseconds kProvenAgain{1'000};
 
-// How often a durable node is admitted again, so that its guard records a new replica.
+// How often a durable node is checked again, so that its guard records a newly added replica.
 constexpr milliseconds kDurableAgain{60'000};
 
-// How often a node is admitted again, so that the client's key prefix stays listed.
+// How often a node is checked again, so that its guard keeps listing this client's key prefix.
 constexpr std::chrono::hours kPrefixAgain{1};
 
-// 11 days. Longer times are invalid, and could cause overflows.
+// Durations in a node's answer are cut to these 11 days, because longer ones could cause overflows.
 constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
 
-// A client that does not set nodes up polls an empty node until another client has written the
-// guard. A node that is marked as new is "unused", and votes.
-constexpr std::string_view kUnusedCause = "unused";
+// The words by which admit.lua names the cause of a quarantine.
+constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] = {
+    {"empty", QuarantineCause::kEmpty},
+    {"lost", QuarantineCause::kLostData},
+    {"flushed", QuarantineCause::kFlushed},
+    {"evicted", QuarantineCause::kEvicted},
+    {"flushed or evicted", QuarantineCause::kFlushedOrEvicted},
+    {"started", QuarantineCause::kStartedUnused},
+    {"forced", QuarantineCause::kForced},
+    {"setup", QuarantineCause::kReconfigured},
+    {"copy", QuarantineCause::kCopiedData},
+    {"moved", QuarantineCause::kMoved},
+    {"restart", QuarantineCause::kRestarted},
+    {"unused", QuarantineCause::kUnused}};
 
-// The position of `proven` in the answer of admit.lua.
-constexpr std::size_t kProvenField = 11;
+QuarantineCause ParseQuarantineCause(ReplyView field) {
+  for (const auto& [word, cause] : kQuarantineCauseWords) {
+    if (field.text() == word) return cause;
+  }
+  return QuarantineCause::kUnknown;
+}
+
+milliseconds ParseGuardDuration(ReplyView field_ms) {
+  return milliseconds(std::clamp<std::int64_t>(field_ms.integer(), 0, kLongestLeaseMs));
+}
+
+// Whether a STATE answer has all the fields that are not optional, and a valid counter.
+bool IsValidStateAnswer(ReplyView answer) {
+  return answer.size() > GuardReply::kQuarantineCause &&
+         IsCounter(answer.at(GuardReply::kLargestCounter).integer());
+}
+
+// The arguments of admit.lua that follow the server's identity and the fingerprint, in their order.
+struct AdmitArguments {
+  milliseconds quarantine{0};  // How long a quarantine must last.
+  std::int64_t uptime_s = 0;   // The server's uptime, or 0 if it must not shorten a quarantine.
+  bool trusts_persistence = false;  // A restart alone needs no quarantine.
+  bool is_new_installation = false;
+  bool was_wiped = false;     // If the guard is missing, the node has lost data, and is not new.
+  bool reconfigures = false;  // Our fingerprint replaces the stored one.
+  std::optional<bool> is_durable;  // With nullopt, the guard keeps its value.
+  std::int64_t seen = 0;
+  std::int64_t client_unix_ms = 0;
+  // The guard's end of a quarantine that has passed by this client's own clock, or empty.
+  std::string_view elapsed_quarantine_end;
+  // When reconfiguring: the longest lease under the old configuration, which may be on other nodes.
+  milliseconds replaced_max_ttl{0};
+  milliseconds overlap{0};        // How long the server accepts writes after losing its replicas.
+  bool is_overlap_exact = false;  // `overlap` was just read from the server's configuration.
+  std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
+  bool is_read_only = false;           // The script must not write to a node without a guard.
+  std::string_view seen_till;          // As this client last saw it on the open node.
+  // When another server last served at this address, by the present server's clock.
+  std::optional<std::int64_t> previous_server_unix_ms;
+  // The present server was already running while that other one served, so this is no restart.
+  bool ran_beside_previous_server = false;
+  std::string key_prefix_entry;  // The entry for the guard's list of key prefixes, or empty.
+};
+
+std::string_view FlagArgument(bool flag) { return flag ? "1" : "0"; }
+
+std::string_view OptionalFlagArgument(std::optional<bool> flag) {
+  if (!flag.has_value()) return "";
+  return FlagArgument(*flag);
+}
+
+void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
+  call.Argument(arguments.quarantine.count());
+  call.Argument(arguments.uptime_s);
+  call.Argument(FlagArgument(arguments.trusts_persistence));
+  call.Argument(FlagArgument(arguments.is_new_installation));
+  call.Argument(FlagArgument(arguments.was_wiped));
+  call.Argument(FlagArgument(arguments.reconfigures));
+  call.Argument(OptionalFlagArgument(arguments.is_durable));
+  call.Argument(arguments.seen);
+  call.Argument(arguments.client_unix_ms);
+  call.Argument(arguments.elapsed_quarantine_end);
+  call.Argument(arguments.replaced_max_ttl.count());
+  call.Argument(arguments.overlap.count());
+  call.Argument(FlagArgument(arguments.is_overlap_exact));
+  call.Argument(OptionalFlagArgument(arguments.has_io_threads));
+  call.Argument(FlagArgument(arguments.is_read_only));
+  call.Argument(arguments.seen_till);
+  if (arguments.previous_server_unix_ms.has_value()) {
+    call.Argument(*arguments.previous_server_unix_ms);
+  } else {
+    call.Argument("");
+  }
+  call.Argument(FlagArgument(arguments.ran_beside_previous_server));
+  call.Argument(arguments.key_prefix_entry);
+}
+
+// Sets the arguments from which admit.lua decides whether the node's address has moved between two
+// servers. The times are rounded so that a mere restart never looks like such a move.
+void DescribePreviousServer(const GuardState& node, AdmitArguments& arguments) {
+  if (node.elsewhere == kLongAgo) return;
+  const milliseconds ago = std::chrono::ceil<milliseconds>(node.connected_at - node.elsewhere);
+  const std::chrono::seconds least_uptime(node.handshake.info.uptime_s - 1);
+  arguments.previous_server_unix_ms = node.handshake.unix_ms - ago.count();
+  arguments.ran_beside_previous_server = least_uptime > ago;
+}
 
 }  // namespace
 
@@ -48,56 +143,71 @@ Admission::Admission(AdmissionOptions options)
   if (options_.one_cluster) incarnations_seen_ = count();
 }
 
+// --- Connections --------------------------------------------------------------------------------
+
 void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoint now) {
-  const absl::Cleanup after_all = [this] { UpdateVoters(); };
+  const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   OnDisconnected(index);
   Node& node = nodes_[index];
-  if (IsSeat(index)) RecordChange(node, handshake);
-  if (!IsSeat(index)) guard_keys_[index] = GuardKeyOf(handshake.one_slot ? kOneSlotTag : "");
-  if (!IsSeat(index)) RecordMove(index, handshake, now);
+  if (IsSeat(index)) {
+    RecordChange(node, handshake);
+  } else {
+    guard_keys_[index] = GuardKeyOf(handshake.one_slot ? kOneSlotTag : "");
+    RecordMove(index, handshake, now);
+  }
   node.connected = true;
   node.handshake = handshake;
   node.connected_at = now;
-  const std::uint32_t known = incarnations_seen_;
+
+  const std::uint32_t incarnations_before = incarnations_seen_;
   node.incarnation = IncarnationOf(index, handshake.info.run_id);
-  // Earlier answers of other nodes may have come from this server, so the survey starts again.
-  if (incarnations_seen_ > known) survey_.Restart(now);
+  // A new run_id may belong to a restarted server that has already answered for another node. Its
+  // counters must not count twice, so all guards are read again before a node is opened.
+  if (incarnations_seen_ > incarnations_before) survey_.Restart(now);
+
   node.run_id = handshake.info.run_id;
   node.server = handshake.server;
   node.identity = node.run_id;
-  // A server that became a replica and then a master again has the data of another server, but its
-  // own run_id.
+  // A server that became a replica and then a master again has the data of another server, but
+  // still its own run_id. The replication offset makes it count as a different server.
   if (!handshake.info.promoted.empty()) node.identity += ":" + handshake.info.promoted;
   UpdateRefusals();
 }
 
-// Seats of one cluster count separately, even if they are on one server.
+// Returns the number of the server process with this run_id, which is new if no node has it yet.
+// Each seat of a single cluster has a fixed number, because it votes even if it shares a server.
 std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
   if (options_.one_cluster) return index + 1;
   for (const Node& node : nodes_) {
     if (node.incarnation != 0 && node.run_id == run_id) return node.incarnation;
   }
-  return ++incarnations_seen_;
+  ++incarnations_seen_;
+  return incarnations_seen_;
 }
 
 void Admission::RecordChange(Node& node, const HandshakeResult& handshake) {
   if (node.run_id.empty() || node.run_id == handshake.info.run_id) return;
-  node.change = node.server == handshake.server ? "its server was started again, and may lack locks"
-                                                : "its slot is with another server than before";
+  if (node.server == handshake.server) {
+    node.change = "its server was started again, and may lack locks";
+  } else {
+    node.change = "its slot is with another server than before";
+  }
 }
 
-// Notes when the address last led to another server. The admit script decides whether that was a
-// restart. A seat needs no such note, because its guard moves with its slot.
+// If the node's address leads to another run_id than before, records when the previous one last
+// served. admit.lua decides from this whether the server was restarted or the address has moved. A
+// seat of a cluster needs no such record, because its guard moves with its hash slot.
 void Admission::RecordMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
     node.elsewhere = std::max(node.elsewhere, node.heard);
-    // What a server has done under another of this client's addresses is not lost.
-    const auto has_either = [&](const Node& other) {
-      return &other != &node && !other.run_id.empty() &&
-             (other.run_id == node.run_id || other.run_id == handshake.info.run_id);
+    // If this client reaches the old or the new server by another of its addresses, the locks on
+    // that server are not lost, and so the change is not reported as a move.
+    const auto leads_to_either_server = [&](const Node& other) {
+      if (&other == &node || other.run_id.empty()) return false;
+      return other.run_id == node.run_id || other.run_id == handshake.info.run_id;
     };
-    if (std::ranges::any_of(nodes_, has_either)) {
+    if (std::ranges::any_of(nodes_, leads_to_either_server)) {
       node.elsewhere = kLongAgo;
       node.seen_till.clear();
     }
@@ -105,73 +215,82 @@ void Admission::RecordMove(int index, const HandshakeResult& handshake, TimePoin
   if (!handshake.info.replica) node.heard = now;
 }
 
+// Keeps the node's history, and resets everything that belongs to the connection.
 void Admission::OnDisconnected(int index) {
-  const absl::Cleanup after_all = [this] { UpdateVoters(); };
-  Node forgotten;
-  forgotten.run_id = std::move(nodes_[index].run_id);
-  forgotten.incarnation = nodes_[index].incarnation;
-  forgotten.server = std::move(nodes_[index].server);
-  forgotten.change = std::move(nodes_[index].change);
-  forgotten.had_guard = nodes_[index].had_guard;
-  forgotten.seen = nodes_[index].seen;
-  forgotten.seen_till = std::move(nodes_[index].seen_till);
-  forgotten.heard = nodes_[index].heard;
-  forgotten.elsewhere = nodes_[index].elsewhere;
-  forgotten.till_text = std::move(nodes_[index].till_text);
-  forgotten.till = nodes_[index].till;
-  forgotten.tried = nodes_[index].tried;
-  forgotten.agreed = nodes_[index].agreed;
-  forgotten.differed = std::move(nodes_[index].differed);
-  forgotten.installed = std::move(nodes_[index].installed);
-  forgotten.installed_ttl = nodes_[index].installed_ttl;
-  nodes_[index] = std::move(forgotten);
+  const absl::Cleanup update_voters = [this] { UpdateVoters(); };
+  Node& node = nodes_[index];
+  Node history;
+  history.run_id = std::move(node.run_id);
+  history.incarnation = node.incarnation;
+  history.server = std::move(node.server);
+  history.change = std::move(node.change);
+  history.had_guard = node.had_guard;
+  history.seen = node.seen;
+  history.seen_till = std::move(node.seen_till);
+  history.heard = node.heard;
+  history.elsewhere = node.elsewhere;
+  history.tried = node.tried;
+  history.agreed = node.agreed;
+  history.differed = std::move(node.differed);
+  history.installed = std::move(node.installed);
+  history.installed_ttl = node.installed_ttl;
+  history.till_text = std::move(node.till_text);
+  history.till = node.till;
+  node = std::move(history);
   UpdateRefusals();
 }
 
 void Admission::OnNotOpen(int index) {
-  const absl::Cleanup after_all = [this] { UpdateVoters(); };
+  const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.known = false;
   node.had_guard = true;
-  // The answer to a request that is under way may be from before this change, so it is ignored.
+  // The answer to a pending request may describe the guard before this change, so it is ignored.
   node.sent = kLongAgo;
 }
+
+// --- Witnesses and reconfiguration --------------------------------------------------------------
 
 void Admission::OnTried(int index) {
   nodes_[index].tried = true;
   CountWitnesses();
 }
 
-// Only one configuration can have a majority of witnesses. A disconnected witness keeps its last
-// answer, and an agreement stays valid until most witnesses disagree.
+// If the nodes are the slots that store a cluster's configuration, computes what their majority
+// says about ours. Only one configuration can have that majority. A disconnected node counts with
+// its last answer, and an agreement stays valid until a majority reports another configuration.
 void Admission::CountWitnesses() {
   if (!HasWitnesses()) return;
-  const auto enough = [&](auto is) {
-    return std::count_if(nodes_.begin(), nodes_.end(), is) > count() / 2;
+  const auto is_true_of_majority = [&](auto predicate) {
+    return std::ranges::count_if(nodes_, predicate) > count() / 2;
   };
-  const auto differs = [](const Node& node) { return !node.differed.empty(); };
+  const auto has_other_config = [](const Node& node) { return !node.differed.empty(); };
+  const bool is_refused = is_true_of_majority(has_other_config);
   WitnessState state;
-  if (enough(differs)) {
-    const Node& witness = *std::find_if(nodes_.begin(), nodes_.end(), differs);
+  if (is_refused) {
+    const Node& witness = *std::ranges::find_if(nodes_, has_other_config);
     state.refusal = witness.differed;
     state.cause = MismatchCause(witness.installed, options_.fingerprint);
   } else {
-    state.agreed = witnesses_.agreed || enough([](const Node& node) { return node.agreed; });
+    state.agreed = witnesses_.agreed || is_true_of_majority(&Node::agreed);
   }
-  const bool all_tried =
-      std::all_of(nodes_.begin(), nodes_.end(), [](const Node& node) { return node.tried; });
-  state.tried = witnesses_.tried || state.agreed || !state.refusal.empty() || all_tried;
+  const bool were_all_checked = std::ranges::all_of(nodes_, &Node::tried);
+  state.tried = witnesses_.tried || state.agreed || is_refused || were_all_checked;
   witnesses_ = std::move(state);
 }
 
 void Admission::SetWitnesses(const WitnessState& witnesses) {
-  const absl::Cleanup after_all = [this] { UpdateVoters(); };
-  const bool newly_agreed = witnesses.agreed && !witnesses_.agreed;
+  const absl::Cleanup update_voters = [this] { UpdateVoters(); };
+  const bool is_new_agreement = witnesses.agreed && !witnesses_.agreed;
   witnesses_ = witnesses;
-  for (int i = 0; newly_agreed && i < count(); ++i) {
-    nodes_[i].known = false;
-    nodes_[i].sent = nodes_[i].retry_at = kLongAgo;
-    nodes_[i].problem = {};
+  if (is_new_agreement) {
+    // All nodes repeat their admission check at once.
+    for (Node& node : nodes_) {
+      node.known = false;
+      node.sent = kLongAgo;
+      node.retry_at = kLongAgo;
+      node.problem = {};
+    }
   }
   if (WaitsForWitnesses()) {
     for (Node& node : nodes_) node.install = false;
@@ -181,8 +300,10 @@ void Admission::SetWitnesses(const WitnessState& witnesses) {
 
 void Admission::Install() {
   replaced_ttl_ = milliseconds(0);
-  for (const Node& node : nodes_) {
-    if (rivals_) replaced_ttl_ = std::max(replaced_ttl_, node.installed_ttl);
+  if (rivals_) {
+    for (const Node& node : nodes_) {
+      replaced_ttl_ = std::max(replaced_ttl_, node.installed_ttl);
+    }
   }
   for (Node& node : nodes_) {
     node.install = node.connected && !node.barred && !WaitsForWitnesses();
@@ -196,57 +317,85 @@ bool Admission::installing() const {
   return false;
 }
 
+// --- Requests -----------------------------------------------------------------------------------
+
 Admission::Request Admission::Next(int index, TimePoint now) {
   survey_.StartIfDue(now);
-  Node& node = nodes_[index];
-  if (!node.connected || node.pending() || GetsNoRequest(index)) return Request::kNone;
+  if (!MayGetRequest(index)) return Request::kNone;
   const Request request = Choose(index, now);
   if (request == Request::kNone) return request;
+  Node& node = nodes_[index];
   node.install = false;
   node.request = request;
   node.sent = now;
   return request;
 }
 
+// A node that is refused because of its handshake gets no request. One that is refused because of
+// its configuration does, since that may change.
+bool Admission::MayGetRequest(int index) const {
+  const Node& node = nodes_[index];
+  if (!node.connected || node.pending()) return false;
+  return !node.barred && !WaitsForWitnesses();
+}
+
 Admission::Request Admission::Choose(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (node.install) return Request::kInstall;
   if (now < node.retry_at) return Request::kNone;
-  if (!node.known || !node.refusal.empty() || node.sent < survey_.started()) return Request::kAdmit;
+  if (!node.counts()) return Request::kAdmit;
+  if (node.sent < survey_.started()) return Request::kAdmit;
   if (survey_.IsToBeOpened(index)) return Request::kOpen;
-  return now >= ReadAgainAt(index) ? Request::kAdmit : Request::kNone;
+  if (now >= ReadAgainAt(index)) return Request::kAdmit;
+  return Request::kNone;
 }
 
-// Returns when a guard is read again although no change is known. Witnesses need that, because
-// there may be no locks on them whose errors would show a new configuration.
+// Returns when a guard is read again although no change is known. The slots that store a cluster's
+// configuration need this, because they may get no lock requests whose errors would show a change.
 TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
-  if (node.cause == kUnusedCause) return node.sent + kGuardPoll;
-  if (node.has_proof) return node.sent + kProvenAgain;
-  if (HasWitnesses()) return node.sent + kWitnessesAgain;
-  if (node.handshake.durable && !IsSeat(index)) return node.sent + kDurableAgain;
-  return RecordsPrefix() ? node.sent + kPrefixAgain : kNever;
+  const TimePoint last_read_at = node.sent;
+  if (node.cause == QuarantineCause::kUnused) return last_read_at + kGuardPoll;
+  if (node.has_proof) return last_read_at + kProvenAgain;
+  if (HasWitnesses()) return last_read_at + kWitnessesAgain;
+  if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableAgain;
+  if (RecordsPrefix()) return last_read_at + kPrefixAgain;
+  return kNever;
+}
+
+TimePoint Admission::next_timer() const {
+  TimePoint next = kNever;
+  for (int i = 0; i < count(); ++i) {
+    if (!MayGetRequest(i)) continue;
+    const Node& node = nodes_[i];
+    const bool awaits_retry = !node.known || !node.other_setup.empty();
+    if (awaits_retry) next = std::min(next, node.retry_at);
+    next = std::min(next, std::max(ReadAgainAt(i), node.retry_at));
+    next = std::min(next, survey_.DueAt(node));
+  }
+  return next;
 }
 
 void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoint now,
                       ScriptCall& call) const {
-  const Node& node = nodes_[index];
+  const bool reconfigures = request == Request::kInstall;
+  // admit.lua and open.lua have the same key, and the same first two arguments.
   call.Key(guard_keys_[index]);
-  call.Argument(node.identity);
-  call.Argument(request == Request::kInstall ? options_.fingerprint : fingerprint_);
-  if (request != Request::kOpen) {
-    return WriteAdmit(index, request == Request::kInstall, unix_ms, now, call);
+  call.Argument(nodes_[index].identity);
+  call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
+  if (request == Request::kOpen) {
+    WriteOpenArguments(index, call);
+  } else {
+    WriteAdmit(index, reconfigures, unix_ms, now, call);
   }
-  call.Argument(node.till_text);
-  call.Argument(survey_.Floor());
-  call.Argument(survey_.EnoughGrown(index) ? 0 : QuarantineOf(index).count());
 }
 
-// Returns how long a node must be quarantined. The admit script adds the overlap of a master with
-// replicas (F2), because only the guard shows whether the server has replaced one. On a cluster, a
-// master that is cut off may grant locks for the cluster-node-timeout, and these must have expired,
-// too. If the server and the options have different timeouts, the longer one is used, which can
-// only cost time.
+// Returns how long a node must be quarantined. On a cluster, a master that is cut off may grant
+// locks for the cluster-node-timeout, and these must expire too. If the server and the options have
+// different timeouts, the longer one is used, which can only cost time.
+//
+// Outside a cluster, admit.lua adds the time for which a replaced master may still write, because
+// only the guard shows whether the server has replaced one (F2).
 milliseconds Admission::QuarantineOf(int index) const {
   if (!IsSeat(index)) return options_.max_ttl;
   const milliseconds timeout =
@@ -254,91 +403,112 @@ milliseconds Admission::QuarantineOf(int index) const {
   return options_.max_ttl + (timeout.count() > 0 ? timeout : kDefaultNodeTimeout);
 }
 
-void Admission::WriteAdmit(int index, bool install, std::int64_t unix_ms, TimePoint now,
+void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
+  // If the floor may miss a fencing token, the guard says for this long that the node may lack
+  // counters, so that no other node is opened on its word.
+  const milliseconds may_lack_counters_for =
+      survey_.EnoughGrown(index) ? milliseconds(0) : QuarantineOf(index);
+  call.Argument(nodes_[index].till_text);
+  call.Argument(survey_.Floor());
+  call.Argument(may_lack_counters_for.count());
+}
+
+void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, TimePoint now,
                            ScriptCall& call) const {
   const Node& node = nodes_[index];
-  // The uptime and the persistence of a server say nothing if its data came from elsewhere. This is
-  // so for a server of a cluster, for a master that was a replica, and for a server whose guard has
-  // been replaced since it was read.
-  const bool replaced = IsSeat(index) || node.read || !node.handshake.info.promoted.empty();
-  // A server whose clock was set back was ahead when it loaded its data, and took locks for
-  // expired.
-  const bool trust = options_.trust_persistence && node.handshake.durable && !replaced &&
-                     !node.handshake.info.started_later;
-  const bool wiped = node.had_guard || node.handshake.info.flushed || node.handshake.info.evicted;
-  call.Argument(QuarantineOf(index).count());
+  const HandshakeResult& handshake = node.handshake;
+  const ServerInfo& info = handshake.info;
+  // A server's uptime and persistence prove nothing about data that came from another server. That
+  // is possible in a cluster, on a promoted replica, and if a guard that was already read on this
+  // connection turns out to have been replaced.
+  const bool may_have_foreign_data = IsSeat(index) || node.read || !info.promoted.empty();
   // A server reports whole seconds, which can be up to a second more than its real uptime.
-  const std::int64_t uptime_s = std::max<std::int64_t>(node.handshake.info.uptime_s - 1, 0);
-  call.Argument(replaced ? 0 : uptime_s);
-  call.Argument(trust ? 1 : 0);
-  call.Argument(options_.new_installation ? 1 : 0);
-  call.Argument(wiped ? 1 : 0);
-  call.Argument(install ? 1 : 0);
-  // The persistence may have been changed since the handshake. Then a newer client has noted it.
-  call.Argument(node.read ? "" : node.handshake.durable ? "1" : "0");
-  call.Argument(node.seen);
-  call.Argument(unix_ms);
-  call.Argument(node.till <= now ? std::string_view(node.till_text) : std::string_view());
-  call.Argument(install ? replaced_ttl_.count() : 0);
-  call.Argument(node.handshake.overlap.count());
-  call.Argument(node.handshake.min_replicas && !node.read ? 1 : 0);
-  const ServerInfo& info = node.handshake.info;
-  call.Argument(!info.is_redis_8_or_later() ? "" : info.io_threads ? "1" : "0");
-  call.Argument(options_.sets_up ? 0 : 1);
-  WriteHistory(index, call);
-  call.Argument(RecordsPrefix() ? PrefixEntry(*options_.key_prefix) : "");
+  const std::int64_t least_uptime_s = std::max<std::int64_t>(info.uptime_s - 1, 0);
+
+  AdmitArguments arguments;
+  arguments.quarantine = QuarantineOf(index);
+  arguments.uptime_s = may_have_foreign_data ? 0 : least_uptime_s;
+  // If the server's clock was set back, it was ahead while the server loaded its data, and so valid
+  // locks may have been dropped as expired.
+  arguments.trusts_persistence = options_.trust_persistence && handshake.durable &&
+                                 !may_have_foreign_data && !info.started_later;
+  arguments.is_new_installation = options_.new_installation;
+  arguments.was_wiped = node.had_guard || info.flushed || info.evicted;
+  arguments.reconfigures = reconfigures;
+  // Only the first check of a connection reports the persistence. It may be changed later, and a
+  // client with a more recent handshake may then have recorded that in the guard.
+  if (!node.read) arguments.is_durable = handshake.durable;
+  arguments.seen = node.seen;
+  arguments.client_unix_ms = unix_ms;
+  if (node.till <= now) arguments.elapsed_quarantine_end = node.till_text;
+  if (reconfigures) arguments.replaced_max_ttl = replaced_ttl_;
+  arguments.overlap = handshake.overlap;
+  arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.read;
+  if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
+  arguments.is_read_only = !options_.sets_up;
+  arguments.seen_till = node.seen_till;
+  DescribePreviousServer(node, arguments);
+  if (RecordsPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
+  AppendAdmitArguments(arguments, call);
 }
 
-// The times are rounded so that a restart does not look like a move of the address.
-void Admission::WriteHistory(int index, ScriptCall& call) const {
-  const Node& node = nodes_[index];
-  call.Argument(node.seen_till);
-  if (node.elsewhere == kLongAgo) {
-    call.Argument("");
-    return call.Argument(0);
-  }
-  const milliseconds ago = std::chrono::ceil<milliseconds>(node.connected_at - node.elsewhere);
-  call.Argument(node.handshake.unix_ms - ago.count());
-  call.Argument(std::chrono::seconds(node.handshake.info.uptime_s - 1) > ago ? 1 : 0);
-}
+// --- Answers ------------------------------------------------------------------------------------
 
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
-  const absl::Cleanup after_all = [this] { UpdateVoters(); };
+  const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.request = Request::kNone;
-  if (node.sent == kLongAgo) return;  // The request is outdated.
-  const std::string_view kind = answer.at(0).text();
+  const bool is_outdated = node.sent == kLongAgo;
+  if (is_outdated) return;
+  const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
     // The guard changed or disappeared while the node was being opened.
     node.known = false;
     node.retry_at = now + kGuardPoll;
   } else if (kind == "MISMATCH") {
-    std::string adapted = WithStoredAddress(answer.at(1).text(), options_.fingerprint);
+    const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
+    std::string adapted = WithStoredAddress(stored, options_.fingerprint);
     if (adapted != fingerprint_) {
+      // A single server is the same under any address, so the check is repeated with the address
+      // that the server has stored (rule 15).
       fingerprint_ = std::move(adapted);
-      return OnNotOpen(index);  // Rule 15: the admission starts again.
+      OnNotOpen(index);
+      return;
     }
-    node.known = node.read = node.had_guard = true;
-    node.other_setup = node.differed = MismatchOf(index, answer.at(1).text());
-    node.installed = answer.at(1).text();
-    const std::int64_t ttl_ms =
-        std::clamp<std::int64_t>(answer.at(2).integer(), 0, kLongestLeaseMs);
-    node.installed_ttl = std::max(node.installed_ttl, milliseconds(ttl_ms));
-    node.agreed = false;
-    node.retry_at = now + kRefusedAgain;
-  } else if (kind == "STATE" && answer.size() >= 9 && IsCounter(answer.at(3).integer())) {
+    ReadMismatchAnswer(index, answer, now);
+  } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
     Read(node, answer, now);
   } else if (kind == "EMPTY") {
-    return OnNoAnswer(index, NotSetUp(index, answer.at(1).text()), now);
+    const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyCause));
+    OnNoAnswer(index, NotSetUp(index, cause), now);
+    return;
   } else {
-    return OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
+    OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
+    return;
   }
   CountWitnesses();
   UpdateRefusals();
 }
 
+void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
+  const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
+  const milliseconds stored_max_ttl = ParseGuardDuration(answer.at(GuardReply::kStoredMaxTtlMs));
+  Node& node = nodes_[index];
+  node.had_guard = true;
+  node.read = true;
+  node.known = true;
+  node.differed = MismatchOf(index, stored);
+  node.other_setup = node.differed;
+  node.installed = stored;
+  node.installed_ttl = std::max(node.installed_ttl, stored_max_ttl);
+  node.agreed = false;
+  node.retry_at = now + kRefusedAgain;
+}
+
 void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
-  node.known = node.read = node.had_guard = true;
+  node.had_guard = true;
+  node.read = true;
+  node.known = true;
   node.retry_at = kLongAgo;
   node.other_setup.clear();
   node.differed.clear();
@@ -346,55 +516,77 @@ void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   node.installed_ttl = milliseconds(0);
   node.agreed = true;
   node.problem = {};
-  node.pass = answer.at(1).text();
-  const std::int64_t left = std::clamp<std::int64_t>(answer.at(2).integer(), 0, kLongestLeaseMs);
-  // A quarantine that is over stays over. When the guard is read again for a survey, the quarantine
-  // must not seem to end only now.
-  const bool was_over = node.over && node.till_text == answer.at(7).text();
-  node.over = left == 0;
-  // If the guard is read again during the quarantine, a client whose wall clock is slow must not
-  // start to wait again.
-  const bool waits = now < node.till && node.till_text == answer.at(7).text();
-  const TimePoint till = now + milliseconds(left);
-  if (!was_over || !node.over) node.till = waits ? std::min(node.till, till) : till;
-  node.largest_counter = answer.at(3).integer();
-  // The script has dealt with what the client saw before, so that must not shut the node again.
-  node.seen = node.largest_counter;
-  node.seen_till = node.pass.empty() ? std::string_view() : answer.at(7).text();
-  node.elsewhere = kLongAgo;
-  if (answer.size() > 9) node.hides_info = answer.at(9).text() != node.run_id;
-  if (answer.size() > 10 && options_.key_prefix) {
-    node.other_prefixes = OtherPrefixes(answer.at(10).text(), *options_.key_prefix);
+  node.pass = answer.at(GuardReply::kPass).text();
+  const bool has_pass = !node.pass.empty();
+
+  const std::string_view end_text = answer.at(GuardReply::kQuarantineEnd).text();
+  const milliseconds time_left = ParseGuardDuration(answer.at(GuardReply::kQuarantineLeftMs));
+  const bool is_same_quarantine = node.till_text == end_text;
+  const bool is_over = time_left == milliseconds(0);
+  // A quarantine that was already over keeps its end. Otherwise it would seem to end again each
+  // time that the guard is read.
+  const bool has_ended_earlier = node.over && is_same_quarantine && is_over;
+  if (!has_ended_earlier) {
+    TimePoint ends_at = now + time_left;
+    // Reading the guard during a quarantine never postpones its end. Otherwise a client whose wall
+    // clock is slow would start to wait again.
+    const bool is_already_waiting = now < node.till && is_same_quarantine;
+    if (is_already_waiting) ends_at = std::min(node.till, ends_at);
+    node.till = ends_at;
   }
-  node.has_proof = answer.at(kProvenField).text() == "1";
-  node.young = answer.at(4).text() == "1";
-  node.config = answer.at(6).text();
-  node.till_text = answer.at(7).text();
-  node.cause = answer.at(8).text();
-  if (node.cause == kUnusedCause) node.had_guard = false;
-  if (!node.pass.empty()) node.change.clear();
-  if (!node.pass.empty() || node.largest_counter > 0) OnEarlierUse();
+  node.over = is_over;
+
+  node.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
+  // admit.lua has taken into account what this client saw earlier. Those observations are replaced,
+  // so that they do not cause a second quarantine.
+  node.seen = node.largest_counter;
+  node.seen_till = has_pass ? end_text : std::string_view();
+  node.elsewhere = kLongAgo;
+
+  if (answer.size() > GuardReply::kRunIdSeenByScripts) {
+    node.hides_info = answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
+  }
+  if (answer.size() > GuardReply::kKeyPrefixes && options_.key_prefix) {
+    const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
+    node.other_prefixes = OtherPrefixes(prefixes, *options_.key_prefix);
+  }
+  node.has_proof = answer.at(GuardReply::kIsProvenUnused).text() == "1";
+  node.young = answer.at(GuardReply::kMayLackCounters).text() == "1";
+  node.config = answer.at(GuardReply::kConfigId).text();
+  node.till_text = end_text;
+  node.cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
+  if (node.cause == QuarantineCause::kUnused) node.had_guard = false;
+  if (has_pass) node.change.clear();
+  if (has_pass || node.largest_counter > 0) OnEarlierUse();
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
-  const absl::Cleanup after_all = [this] { UpdateVoters(); };
+  const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.request = Request::kNone;
-  node.known = false;  // Earlier answers do not count any more.
+  node.known = false;
   node.problem = std::move(problem);
   node.retry_at = now + kGuardPoll;
 }
 
+// --- Who may vote -------------------------------------------------------------------------------
+
 void Admission::UpdateRefusals() {
   for (int i = 0; i < count(); ++i) {
-    std::string bar = BarOf(i);
-    nodes_[i].barred = !bar.empty();
-    if (nodes_[i].barred) nodes_[i].install = false;
-    nodes_[i].refusal = nodes_[i].barred ? std::move(bar) : RefusalOf(i);
+    Node& node = nodes_[i];
+    std::string handshake_refusal = BarOf(i);
+    node.barred = !handshake_refusal.empty();
+    if (node.barred) {
+      node.install = false;
+      node.refusal = std::move(handshake_refusal);
+    } else {
+      node.refusal = RefusalOf(i);
+    }
   }
 }
 
-// This also runs if the function before it ended with std::bad_alloc.
+// The event handlers call this through an absl::Cleanup, so that the voters stay correct even if a
+// handler throws std::bad_alloc.
 void Admission::UpdateVoters() {
   rivals_ = HasRivals();
   voters_.reset();
@@ -403,31 +595,14 @@ void Admission::UpdateVoters() {
   }
 }
 
-// Whether so many nodes have the same other configuration that its clients need no further node.
+// Whether so many nodes store the same other configuration that they are a quorum for its clients.
 bool Admission::HasRivals() const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [&](const Node& node) {
-    if (node.installed.empty()) return false;
-    const auto has_it = [&](const Node& other) { return other.installed == node.installed; };
-    return std::count_if(nodes_.begin(), nodes_.end(), has_it) >= QuorumOf(node.installed);
+  return std::ranges::any_of(nodes_, [&](const Node& node) {
+    const std::string& fingerprint = node.installed;
+    if (fingerprint.empty()) return false;
+    const auto nodes_with_it = std::ranges::count(nodes_, fingerprint, &Node::installed);
+    return nodes_with_it >= QuorumOf(fingerprint);
   });
-}
-
-// A node that its handshake bars gets no request. A node with another configuration still gets
-// them.
-bool Admission::GetsNoRequest(int index) const {
-  return nodes_[index].barred || WaitsForWitnesses();
-}
-
-TimePoint Admission::next_timer() const {
-  TimePoint next = kNever;
-  for (int i = 0; i < count(); ++i) {
-    const Node& node = nodes_[i];
-    if (!node.connected || node.pending() || GetsNoRequest(i)) continue;
-    if (!node.known || !node.other_setup.empty()) next = std::min(next, node.retry_at);
-    next = std::min(next, std::max(ReadAgainAt(i), node.retry_at));
-    next = std::min(next, survey_.DueAt(node));
-  }
-  return next;
 }
 
 NodeSet Admission::extenders(TimePoint now) const {
@@ -439,18 +614,18 @@ NodeSet Admission::extenders(TimePoint now) const {
 }
 
 // A quarantined node may extend the locks that it still has, because only its new grants could be
-// wrong. But while the previous master may still be writing, it may grant locks that have expired
-// there, even if they were extended on the new server (F3). That is the time by which a quarantine
-// exceeds max_ttl.
+// wrong. But a master that it has replaced does not see these extensions, and could grant the same
+// locks again for as long as it accepts writes. A quarantine exceeds max_ttl by just that time, so
+// extensions count once at most max_ttl of it is left (F3).
 bool Admission::MayExtend(int index, TimePoint now) const {
   if (standing(index) != Standing::kQuarantined) return false;
   return now + options_.max_ttl >= nodes_[index].till;
 }
 
 bool Admission::settled(int index) const {
-  const Node& node = nodes_[index];
   if (standing(index) != Standing::kUnknown) return true;
-  return WaitsForWitnesses() ? witnesses_.tried : !node.problem.reason.empty();
+  if (WaitsForWitnesses()) return witnesses_.tried;
+  return nodes_[index].has_request_failed();
 }
 
 }  // namespace holdfast::core

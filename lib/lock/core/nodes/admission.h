@@ -1,4 +1,9 @@
 // Decides which nodes may vote (docs/internals/locks.md, Admission).
+//
+// Redlock assumes that nodes never forget a lock. So on each connection, the client runs an
+// *admission check*: admit.lua compares the server with the node's *guard*, a hash of metadata. A
+// node that may have lost locks goes into *quarantine*, and grants none until those have expired.
+// Then open.lua *opens* it. guard_state.h explains the seats and witnesses of a Redis Cluster.
 #ifndef HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
 #define HOLDFAST_LOCK_CORE_NODES_ADMISSION_H_
 
@@ -19,12 +24,14 @@
 
 namespace holdfast::core {
 
-// The answer of most witnesses.
+// What a majority of a cluster's witnesses, the three hash slots that store its configuration, say
+// about this client's configuration.
 struct WitnessState {
-  bool tried = false;                   // Their first admission has ended.
-  bool agreed = false;                  // Our configuration is the one in use.
-  std::string refusal = {};             // How the configuration in use differs from ours.
-  NodeCause cause = NodeCause::kOther;  // Of the refusal.
+  // The witnesses have a majority for or against it, or the first check of each has ended.
+  bool tried = false;
+  bool agreed = false;                  // The majority stores this client's configuration.
+  std::string refusal = {};             // If the majority stores another one, how that differs.
+  NodeCause cause = NodeCause::kOther;  // The kind of difference that `refusal` describes.
 
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
@@ -33,23 +40,23 @@ struct WitnessState {
 enum class InitAdvice {
   kShortensIt,
   kComesTooLate,
-  kNone,  // The servers cannot prove to be unused, or the message is for init itself.
+  kNone,  // The servers cannot be proven unused, or init itself prints the message.
 };
 
-// Explains that `nodes` servers look new, and that a quorum of them votes after `wait`.
+// Returns the message that `nodes` servers look new, and that a quorum of them votes after `wait`.
 std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
                           SettingStyle style);
 
-// The standing of each node, and the next request to each node. The engine sends the requests,
-// one at a time for each node.
+// Tracks whether each node may vote, and chooses the next request to its guard. The caller sends
+// these requests, one at a time for each node, and reports their answers.
 class Admission {
  public:
   enum class Standing {
-    kDown,         // Not connected.
-    kUnknown,      // Connected; its guard was not read yet.
-    kVoting,       // Admitted.
-    kQuarantined,  // May release and extend, but not grant.
-    kRefused,      // Must not vote.
+    kDown,         // The node is not connected.
+    kUnknown,      // The node is connected, but its admission check has no result yet.
+    kVoting,       // The node may grant locks.
+    kQuarantined,  // The node may release and extend locks, but not grant them.
+    kRefused,      // The node must not vote, for example because it has another configuration.
   };
   using Request = GuardState::Request;
 
@@ -59,84 +66,90 @@ class Admission {
 
   void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
   void OnDisconnected(int node);
-  // The node has answered SHUT: its data is gone, or another client has changed its guard.
+  // Repeats the admission check of a node that has answered a lock request with SHUT. Its data is
+  // gone, or another client has changed its guard.
   void OnNotOpen(int node);
-  // The first admission of `node` has ended, with or without success.
+  // Records that the first admission check of `node` has ended, with or without success.
   void OnTried(int node);
-  // The state of the witnesses: from the nodes, or from SetWitnesses().
+  // What the cluster's witnesses say about our configuration. It is computed from the nodes if
+  // they are the witnesses, and otherwise comes from SetWitnesses().
   const WitnessState& witnesses() const { return witnesses_; }
   void SetWitnesses(const WitnessState& witnesses);
-  // Makes all connected nodes take this client's configuration instead of their own.
+  // Starts to replace the configuration in the guards of all connected nodes with this client's.
   void Install();
-  // Whether Install() is still under way.
+  // Whether a request of Install() is still to be sent or answered.
   bool installing() const;
 
-  // Returns the next request to `node`. The request counts as sent from now on.
+  // Returns the next request to `node`, or kNone. The request counts as sent from now on.
   Request Next(int node, TimePoint now);
-  // Writes the arguments of the request. `unix_ms` is this machine's wall clock.
+  // Writes the key and the arguments of `request`. `unix_ms` is this machine's wall clock.
   void Write(int node, Request request, std::int64_t unix_ms, TimePoint now,
              ScriptCall& call) const;
   void OnAnswer(int node, ReplyView answer, TimePoint now);
-  // The node answered with an error, or not at all. The request is repeated after a while if the
-  // node is still connected.
+  // Records that the node answered with an error, or not at all. The request is repeated after a
+  // while if the node is still connected.
   void OnNoAnswer(int node, NodeProblem problem, TimePoint now);
-  // The node has written a fencing counter, which a durable node never forgets.
+  // Records a fencing counter that the node has written. If a later guard has only smaller ones,
+  // the node has lost data.
   void OnCounter(int node, std::int64_t counter) {
     nodes_[node].seen = std::max(nodes_[node].seen, counter);
   }
-  // The node has granted, refused or extended a lock by a request that was sent at `sent`.
-  void OnHeard(int node, TimePoint sent) {
-    nodes_[node].heard = std::max(nodes_[node].heard, sent);
+  // Records that the node has granted, refused or extended a lock, for a request sent at `sent_at`.
+  void OnHeard(int node, TimePoint sent_at) {
+    nodes_[node].heard = std::max(nodes_[node].heard, sent_at);
   }
-  // The client's clock has not counted `missed` since the node was last heard.
+  // Corrects the time of the node's last vote, because the client's clock has stood still for
+  // `missed` since then, as it does in a memory snapshot.
   void OnMissedTime(int node, milliseconds missed) {
     if (nodes_[node].heard != kLongAgo) nodes_[node].heard -= missed;
   }
-  // There is evidence that the nodes are not new. This changes only messages.
+  // Records evidence that the nodes have been used, so that messages do not call them new.
   void OnEarlierUse() { used_ = true; }
-  // Returns when Next() may have a further request.
+  // Returns the earliest time at which Next() may have another request.
   TimePoint next_timer() const;
 
   Standing standing(int index) const {
     const Node& node = nodes_[index];
     if (!node.connected) return Standing::kDown;
-    if (!node.refusal.empty()) return Standing::kRefused;
+    if (node.is_refused()) return Standing::kRefused;
     if (!node.known || WaitsForWitnesses()) return Standing::kUnknown;
-    return node.pass.empty() || rivals_ ? Standing::kQuarantined : Standing::kVoting;
+    if (node.pass.empty() || rivals_) return Standing::kQuarantined;
+    return Standing::kVoting;
   }
-  // The nodes whose standing is kVoting.
+  // The nodes that may grant locks.
   NodeSet voters() const { return voters_; }
-  // Whether the admission on this connection has a result, or has failed.
+  // Whether the node's admission check has a result or has failed. Also true if the node is down.
   bool settled(int node) const;
   // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
   // could not be opened.
   bool opening(int node) const { return !WaitsForWitnesses() && survey_.IsOpening(node); }
-  // The key of the node's guard.
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
-  // The server process that the node last led to (a "run" in Validity). These are numbered from 1,
-  // in the order in which they were first seen.
+  // Returns the number of the incarnation to which the node was last connected. An *incarnation* is
+  // one server process, from its start to its end, as its run_id identifies it. The client numbers
+  // them from 1, in the order in which it first sees them.
   std::uint32_t incarnation(int node) const { return nodes_[node].incarnation; }
   std::uint32_t incarnations_seen() const { return incarnations_seen_; }
-  // host:port of the connected server. For a node that is not a seat and not connected, this is its
-  // name.
+  // Returns host:port of the node's server. Without a connection, it returns the node's name, or an
+  // empty text for a seat of a cluster.
   std::string server(int node) const;
-  // The arguments by which an acquire (`pass`) and an extension (`config`) prove that they know the
-  // node's present state.
+  // An acquire request carries the `pass`, and an extension the `config`. The node compares them
+  // with its guard, and so refuses a client that has missed a quarantine or a reconfiguration.
   std::string_view pass(int node) const { return nodes_[node].pass; }
   std::string_view config(int node) const { return nodes_[node].config; }
-  // The nodes whose extensions count. These are the voters, and quarantined nodes unless another
-  // server may still grant locks in their place.
+  // Returns the nodes whose extensions count. These are the voters, and quarantined nodes unless
+  // the master that they have replaced may still grant locks.
   NodeSet extenders(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
-  // Returns the time until the node votes, if it only has to wait.
+  // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
   std::optional<milliseconds> VotesIn(int node, TimePoint now) const;
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node) const;
   const std::vector<std::string>& other_prefixes(int node) const {
     return nodes_[node].other_prefixes;
   }
-  // Returns an empty text unless the node has other key prefixes, and nobody chose this client's.
+  // Returns a warning if other clients use other key prefixes on the node, and this client's prefix
+  // is only a default. Otherwise returns an empty text.
   std::string PrefixWarning(int node) const;
 
  private:
@@ -146,49 +159,60 @@ class Admission {
 
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
-  milliseconds QuarantineOf(int node) const;
-  TimePoint ReadAgainAt(int node) const;
-  static void RecordChange(Node& node, const HandshakeResult& handshake);
-  void RecordMove(int node, const HandshakeResult& handshake, TimePoint now);
-  std::uint32_t IncarnationOf(int node, const std::string& run_id);
-  void UpdateRefusals();
-  void UpdateVoters();
-  bool MayExtend(int node, TimePoint now) const;
-  std::string BarOf(int node) const;
-  std::string RefusalOf(int node) const;
-  NodeCause RefusalCause(int node) const;
-  std::string MismatchOf(int node, std::string_view stored) const;
-  bool GetsNoRequest(int node) const;
-  bool HasRivals() const;
   bool HasWitnesses() const { return AreHere(options_.witnesses); }
   bool WaitsForWitnesses() const {
     return options_.witnesses == Witnesses::kElsewhere && !witnesses_.agreed;
   }
-  void CountWitnesses();
+
+  // Connections.
+  static void RecordChange(Node& node, const HandshakeResult& handshake);
+  void RecordMove(int node, const HandshakeResult& handshake, TimePoint now);
+  std::uint32_t IncarnationOf(int node, const std::string& run_id);
+
+  // Requests and answers.
+  bool MayGetRequest(int node) const;
   Request Choose(int node, TimePoint now) const;
-  void Read(Node& node, ReplyView answer, TimePoint now);
-  void WriteAdmit(int node, bool install, std::int64_t unix_ms, TimePoint now,
+  TimePoint ReadAgainAt(int node) const;
+  milliseconds QuarantineOf(int node) const;
+  void WriteOpenArguments(int node, ScriptCall& call) const;
+  void WriteAdmit(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
                   ScriptCall& call) const;
-  void WriteHistory(int node, ScriptCall& call) const;
-  NodeProblem NotSetUp(int node, std::string_view cause) const;
+  void Read(Node& node, ReplyView answer, TimePoint now);
+  void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
+
+  // What follows from the answers.
+  void CountWitnesses();
+  void UpdateRefusals();
+  void UpdateVoters();
+  bool HasRivals() const;
+  bool MayExtend(int node, TimePoint now) const;
+
+  // Messages, in admission_messages.cc.
+  std::string BarOf(int node) const;
+  std::string RefusalOf(int node) const;
+  NodeCause RefusalCause(int node) const;
+  std::string MismatchOf(int node, std::string_view stored) const;
+  NodeProblem NotSetUp(int node, QuarantineCause cause) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
   bool MayBeNew(int node) const;
-  std::string FirstWait(TimePoint now) const;
+  bool DoAllNodesLookNew() const;
+  std::string NewServersText(TimePoint now) const;
   std::string QuarantineAdvice(int node) const;
   std::string SharedServer(int node) const;
 
   const AdmissionOptions options_;
-  // That of the options, but with a single server's address as the server has stored it.
+  // The fingerprint that admission checks send. It is that of the options, unless the only node is
+  // a server that has stored another address for itself. Then it has that address (rule 15).
   std::string fingerprint_ = options_.fingerprint;
   WitnessState witnesses_;
   std::vector<std::string> guard_keys_;
   std::vector<Node> nodes_;
   NodeSet voters_;  // Cached, because every request needs them.
-  // Clients of another configuration have a quorum of their own among the nodes. So no node may
-  // grant locks to this client, although some have its configuration.
+  // Clients with another configuration have a quorum of their own among the nodes. Then no node may
+  // grant locks to this client, not even one that has our configuration.
   bool rivals_ = false;
   bool used_ = false;
-  // The longest lease under a configuration that Install() replaces.
+  // The longest lease under a configuration that had a quorum when Install() began to replace it.
   milliseconds replaced_ttl_{0};
   std::uint32_t incarnations_seen_ = 0;
   Survey survey_{options_, nodes_, rivals_};

@@ -1,4 +1,4 @@
-// Messages about the standing of nodes.
+// The part of Admission that explains to users why a node does not vote, or why it is a risk.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -21,20 +21,21 @@ std::string EvictionWarning(const std::string& policy) {
          ", under which it may evict locks: set it to noeviction";
 }
 
-// F1. Only connected replicas can be counted.
+// Warns if the master could go on writing after a fail-over, because it does not need a majority of
+// the servers for that (F1). Only its connected replicas can be counted.
 std::string FailOverWarning(const HandshakeResult& handshake) {
   const int replicas = handshake.info.replicas;
   const int needed = (replicas + 1) / 2;
-  const int known = handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
-  if (known >= needed) return "";
-  const std::string has =
+  const int configured = handshake.info.needs_replicas ? handshake.min_replicas.value_or(1) : 0;
+  if (configured >= needed) return "";
+  const std::string has_replicas =
       "it has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
   const std::string setting = "min-replicas-to-write " + std::to_string(needed);
   if (handshake.info.needs_replicas && !handshake.min_replicas) {
-    return has + ", so a safe fail-over needs " + setting +
+    return has_replicas + ", so a safe fail-over needs " + setting +
            " or more, which cannot be checked without CONFIG GET: allow +config|get";
   }
-  return has +
+  return has_replicas +
          " and would go on writing after a fail-over, so a lock could have two holders: set " +
          setting + " and a min-replicas-max-lag above 0 on the master and all replicas";
 }
@@ -59,19 +60,40 @@ constexpr char kHiddenInfoWarning[] =
 
 constexpr char kForcedQuarantine[] = "an operator has put it into quarantine";
 
-// Returns what has emptied a running server, or an empty text. `cause` is from the admit script,
-// which has the later facts, but may be unable to call INFO.
-std::string HowEmptied(std::string_view cause, const ServerInfo& info) {
-  const bool unnamed = cause == "empty" || cause == "lost";
-  const bool both = cause == "flushed or evicted";
-  const bool flushed = both || cause == "flushed" || (unnamed && info.flushed);
-  const bool evicted = both || cause == "evicted" || (unnamed && info.evicted);
-  if (!evicted) return flushed ? "it lost its data in a flush (FLUSHALL, FLUSHDB or SWAPDB)" : "";
-  return std::string(flushed ? "it was flushed, and" : "it") +
+// What has removed the data of a server while it was running.
+struct DataLoss {
+  bool any() const { return was_flushed || has_evicted; }
+
+  bool was_flushed = false;
+  bool has_evicted = false;
+};
+
+// The `cause` from admit.lua is more recent than the handshake's `info`. But the script may be
+// unable to call INFO, so `info` decides if the script has only found the guard missing.
+DataLoss FindDataLoss(QuarantineCause cause, const ServerInfo& info) {
+  switch (cause) {
+    case QuarantineCause::kFlushed:
+      return {.was_flushed = true};
+    case QuarantineCause::kEvicted:
+      return {.has_evicted = true};
+    case QuarantineCause::kFlushedOrEvicted:
+      return {.was_flushed = true, .has_evicted = true};
+    case QuarantineCause::kEmpty:
+    case QuarantineCause::kLostData:
+      return {.was_flushed = info.flushed, .has_evicted = info.evicted};
+    default:
+      return {};
+  }
+}
+
+// Describes a `loss` for which any() is true.
+std::string DataLossText(DataLoss loss) {
+  if (!loss.has_evicted) return "it lost its data in a flush (FLUSHALL, FLUSHDB or SWAPDB)";
+  return std::string(loss.was_flushed ? "it was flushed, and" : "it") +
          " has evicted keys for lack of memory, so it may have lost locks";
 }
 
-// Returns how to declare a new installation.
+// Returns the name of the setting that declares the servers new, and where to put it.
 std::string NewInstallationAdvice(SettingStyle style) {
   std::string name = kNewInstallationName.In(style);
   if (style != SettingStyle::kKeys) return name;
@@ -80,7 +102,8 @@ std::string NewInstallationAdvice(SettingStyle style) {
 
 }  // namespace
 
-// Servers that all restarted without their data look the same, so the advice has a condition.
+// Servers that have all restarted without their data look new as well. So the message says that the
+// wait may be skipped only if no lock was ever taken.
 std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
                           SettingStyle style) {
   std::string text = nodes == 1 ? "the server looks new, and grants locks in "
@@ -95,7 +118,7 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
          " only if no lock was ever taken on them, never after a restart";
 }
 
-// Returns why the handshake bars the node from voting, or an empty text.
+// Returns why the handshake alone shows that the node must not vote, or an empty text.
 std::string Admission::BarOf(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected) return "";
@@ -109,8 +132,9 @@ std::string Admission::BarOf(int index) const {
     return "it is part of a Redis Cluster: name its cluster in " + kClusterName.In(style) +
            ", not in " + kNodesName.In(style);
   }
-  // Seats of one cluster count separately, even if they are on one server.
-  for (int other = 0; other < index && !options_.one_cluster; ++other) {
+  // Each seat of a single cluster has its own vote, even if several are on one server.
+  if (options_.one_cluster) return "";
+  for (int other = 0; other < index; ++other) {
     if (nodes_[other].connected && nodes_[other].run_id == node.run_id) {
       return "it is the same server as " + options_.nodes[other] + ", and has one vote only";
     }
@@ -118,6 +142,7 @@ std::string Admission::BarOf(int index) const {
   return "";
 }
 
+// Returns how the stored configuration of the node or its cluster differs from ours, or "".
 std::string Admission::RefusalOf(int index) const {
   if (!nodes_[index].connected) return "";
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) {
@@ -128,7 +153,9 @@ std::string Admission::RefusalOf(int index) const {
 
 NodeCause Admission::RefusalCause(int index) const {
   const Node& node = nodes_[index];
-  if (node.barred) return node.handshake.info.replica ? NodeCause::kReplica : NodeCause::kOther;
+  if (node.barred) {
+    return node.handshake.info.replica ? NodeCause::kReplica : NodeCause::kOther;
+  }
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) return witnesses_.cause;
   return MismatchCause(node.installed, fingerprint_);
 }
@@ -136,72 +163,88 @@ NodeCause Admission::RefusalCause(int index) const {
 std::string Admission::MismatchOf(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, fingerprint_);
   if (!AreOfOtherSeats(stored, options_.fingerprint)) return difference;
+  // No reconfiguration can change a cluster's seats, so the message names the guards to delete:
+  // those of all three witness slots if this node is one of them, and otherwise its own.
   std::vector<std::string> guards;
   for (const std::string_view tag : kWitnessTags) guards.push_back(GuardKeyOf(tag));
-  if (!std::count(guards.begin(), guards.end(), guard_keys_[index])) guards = {guard_keys_[index]};
+  const bool is_witness = std::ranges::count(guards, guard_keys_[index]) > 0;
+  if (!is_witness) guards = {guard_keys_[index]};
   return difference + "; to change that, stop all clients and delete " + Joined(guards);
 }
 
 NodeProblem Admission::Problem(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!node.refusal.empty()) return {Vote::kRefused, node.refusal, RefusalCause(index)};
+  if (node.is_refused()) return {Vote::kRefused, node.refusal, RefusalCause(index)};
   if (WaitsForWitnesses()) {
     return {Vote::kQuarantined,
             "it waits for two of {54h}, {fjl} and {1x3} to "
             "say how its cluster is set up"};
   }
-  if (!node.known && !node.problem.reason.empty()) return node.problem;
+  if (!node.known && node.has_request_failed()) return node.problem;
   if (node.known && rivals_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
   if (!node.known) return {Vote::kQuarantined, "connected, but not admitted yet"};
-  const auto left = VotesIn(index, now);
-  if (!left && opening(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
-  if (!left) return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
-  if (std::string wait = FirstWait(now); !wait.empty()) {
-    return {Vote::kQuarantined, std::move(wait), NodeCause::kFirstWait};
+  const std::optional<milliseconds> time_left = VotesIn(index, now);
+  if (!time_left) {
+    if (opening(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
+    return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   }
+  if (DoAllNodesLookNew()) return {Vote::kQuarantined, NewServersText(now), NodeCause::kFirstWait};
   return {Vote::kQuarantined, WhyQuarantined(index, now) +
                                   (count() == 1 ? ", grants locks in " : ", votes in ") +
-                                  FormatDuration(*left) + QuarantineAdvice(index)};
+                                  FormatDuration(*time_left) + QuarantineAdvice(index)};
 }
 
 // Whether this may be the node's first use, which only the user can confirm.
 bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
-  return node.cause == "empty" && HowEmptied(node.cause, node.handshake.info).empty() &&
-         !options_.new_installation && !used_;
+  if (node.cause != QuarantineCause::kEmpty) return false;
+  if (FindDataLoss(node.cause, node.handshake.info).any()) return false;
+  return !options_.new_installation && !used_;
 }
 
-NodeProblem Admission::NotSetUp(int index, std::string_view cause) const {
-  const std::string how =
-      cause == "forced" ? kForcedQuarantine : HowEmptied("empty", nodes_[index].handshake.info);
-  if (how.empty()) {
+// Explains to a read-only client why a node without a guard does not vote.
+NodeProblem Admission::NotSetUp(int index, QuarantineCause cause) const {
+  const DataLoss loss = FindDataLoss(QuarantineCause::kEmpty, nodes_[index].handshake.info);
+  std::string reason;
+  if (cause == QuarantineCause::kForced) {
+    reason = kForcedQuarantine;
+  } else if (loss.any()) {
+    reason = DataLossText(loss);
+  } else {
     return {Vote::kQuarantined, "it is new, or lost its data, and is not set up yet",
             NodeCause::kNotSetUp};
   }
   return {Vote::kQuarantined,
-          how + "; its quarantine begins when a client that takes locks connects"};
+          reason + "; its quarantine begins when a client that takes locks connects"};
 }
 
-// Returns an empty text unless all nodes answer, and look new.
-std::string Admission::FirstWait(TimePoint now) const {
-  std::vector<milliseconds> waits;
+bool Admission::DoAllNodesLookNew() const {
   for (int i = 0; i < count(); ++i) {
-    if (!nodes_[i].connected || !nodes_[i].in_quarantine() || !MayBeNew(i)) return "";
-    waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
+    if (!nodes_[i].connected || !nodes_[i].in_quarantine() || !MayBeNew(i)) return false;
   }
+  return true;
+}
+
+// Returns the message about the first quarantine of nodes that all look new.
+std::string Admission::NewServersText(TimePoint now) const {
+  std::vector<milliseconds> waits;
+  for (int i = 0; i < count(); ++i) waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
   std::ranges::sort(waits);
+  const milliseconds wait_for_quorum = waits[options_.quorum - 1];
+
   InitAdvice advice = InitAdvice::kComesTooLate;
   if (std::ranges::all_of(nodes_, &Node::has_proof)) advice = InitAdvice::kShortensIt;
-  const auto cannot_be_proven = [](const Node& node) {
+  const auto cannot_be_proven_unused = [](const Node& node) {
     return node.handshake.info.cluster || node.handshake.group;
   };
-  if (std::ranges::any_of(nodes_, cannot_be_proven)) advice = InitAdvice::kNone;
-  return FirstWaitText(nodes_.size(), waits[options_.quorum - 1], advice, options_.setting_style);
+  if (std::ranges::any_of(nodes_, cannot_be_proven_unused)) advice = InitAdvice::kNone;
+  return FirstWaitText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
 }
 
-// Returns a hint on how to skip the quarantine at the nodes' first use, or why that has failed.
+// Returns how the user can skip the quarantine of a new node, or why declaring it new has had no
+// effect. Returns an empty text if neither applies.
 std::string Admission::QuarantineAdvice(int index) const {
   const Node& node = nodes_[index];
   const SettingStyle style = options_.setting_style;
@@ -209,41 +252,45 @@ std::string Admission::QuarantineAdvice(int index) const {
     return ", or at once with " + NewInstallationAdvice(style) +
            ": once, and only if no lock was ever taken here; never after a restart";
   }
-  const bool only_looks_new =
-      node.cause == "forced" || !HowEmptied(node.cause, node.handshake.info).empty();
-  if (!options_.new_installation || !only_looks_new) return "";
+  const bool is_known_not_new =
+      node.cause == QuarantineCause::kForced || FindDataLoss(node.cause, node.handshake.info).any();
+  if (!options_.new_installation || !is_known_not_new) return "";
   return "; " + kNewInstallationName.In(style) + " has no effect on such a server";
 }
 
 std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   const ServerInfo& info = node.handshake.info;
-  if (std::string how = HowEmptied(node.cause, info); !how.empty()) return how;
+  const QuarantineCause cause = node.cause;
+  const DataLoss loss = FindDataLoss(cause, info);
+  if (loss.any()) return DataLossText(loss);
   if (!node.change.empty()) return node.change;
   // Servers report their uptime in whole seconds.
-  const auto up = std::chrono::seconds(info.uptime_s) +
-                  std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
-  if (node.cause == "started") return "it started recently, and may have had locks before";
-  if (node.cause == "forced") return kForcedQuarantine;
-  if (node.cause == "setup") return "its configuration was changed";
-  // A restarted master that had replicas cannot be told from a promoted replica.
-  if (node.cause == "copy" || !info.promoted.empty()) {
+  const auto uptime = std::chrono::seconds(info.uptime_s) +
+                      std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
+  if (cause == QuarantineCause::kStartedUnused) {
+    return "it started recently, and may have had locks before";
+  }
+  if (cause == QuarantineCause::kForced) return kForcedQuarantine;
+  if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
+  // A restarted master that had replicas looks the same as a promoted replica.
+  if (cause == QuarantineCause::kCopiedData || !info.promoted.empty()) {
     return "it may have the data of a replica, and lack locks";
   }
-  if (node.cause == "moved") {
+  if (cause == QuarantineCause::kMoved) {
     return "its address has led to another server, or its data has gone back, so it may lack locks";
   }
   if (IsSeat(index)) return "it may have lost its locks";
-  if (node.handshake.durable && node.cause == "restart") {
+  if (node.handshake.durable && cause == QuarantineCause::kRestarted) {
     return "it was restarted, and may lack its last locks";
   }
-  if (node.handshake.durable || up > options_.max_ttl) {
-    if (node.cause == "lost") return "it lost its data";
-    const bool is_empty = node.handshake.durable || node.cause == "empty";
+  if (node.handshake.durable || uptime > options_.max_ttl) {
+    if (cause == QuarantineCause::kLostData) return "it lost its data";
+    const bool is_empty = node.handshake.durable || cause == QuarantineCause::kEmpty;
     if (is_empty) return "it is new, or lost its data";
     return "it was restarted, and may have lost its locks";
   }
-  return "started " + (up.count() == 0 ? "less than 1 s" : FormatDuration(up)) +
+  return "started " + (uptime.count() == 0 ? "less than 1 s" : FormatDuration(uptime)) +
          " ago without durable locks";
 }
 
@@ -255,16 +302,18 @@ std::optional<milliseconds> Admission::VotesIn(int index, TimePoint now) const {
 
 std::string Admission::server(int index) const {
   const Node& node = nodes_[index];
-  const std::string& server = node.connected ? node.handshake.server : std::string();
-  return server.empty() && !IsSeat(index) ? options_.nodes[index] : server;
+  if (node.connected && !node.handshake.server.empty()) return node.handshake.server;
+  return IsSeat(index) ? "" : options_.nodes[index];
 }
 
 std::string Admission::Warning(int index) const {
   const HandshakeResult& handshake = nodes_[index].handshake;
-  std::string all;
+  std::string warnings;
   const auto add = [&](WarningKind kind, const std::string& text) {
     const std::string warning = NamedWarning(kind, text, options_.acknowledged_warnings);
-    if (!warning.empty()) all += (all.empty() ? "" : "; ") + warning;
+    if (warning.empty()) return;
+    if (!warnings.empty()) warnings += "; ";
+    warnings += warning;
   };
   add(WarningKind::kEviction, EvictionWarning(handshake.info.maxmemory_policy));
   if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
@@ -274,7 +323,7 @@ std::string Admission::Warning(int index) const {
     add(WarningKind::kIoThreads, kThreadsWarning);
   }
   add(WarningKind::kSharedMaster, SharedServer(index));
-  return all;
+  return warnings;
 }
 
 std::string Admission::PrefixWarning(int index) const {
@@ -287,6 +336,7 @@ std::string Admission::PrefixWarning(int index) const {
                       options_.acknowledged_warnings);
 }
 
+// Warns if other seats of the cluster are on the same master, because they would fail together.
 std::string Admission::SharedServer(int index) const {
   const Node& node = nodes_[index];
   if (!options_.one_cluster || !node.connected) return "";

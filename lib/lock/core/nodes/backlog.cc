@@ -7,31 +7,36 @@
 namespace holdfast::core {
 namespace {
 
-// From this many open requests on, wake up only for the deciding node.
+// With at least this many unanswered requests, the client wakes up only for the node whose answers
+// complete the quorums.
 constexpr std::size_t kCrowd = 96;
 
 }  // namespace
 
 bool Backlogs::IsLeftBehind(int node, NodeSet others, int quorum) const {
   if (!of_[node].IsStuck(heard_)) return false;
-  int moving = 0;
+  int responsive_nodes = 0;
   for (int other = 0; other < static_cast<int>(of_.size()); ++other) {
-    if (others.test(other) && !of_[other].IsStuck(heard_)) ++moving;
+    if (others.test(other) && !of_[other].IsStuck(heard_)) ++responsive_nodes;
   }
-  return moving >= quorum;
+  return responsive_nodes >= quorum;
 }
 
 std::optional<int> Backlogs::DecidingNode(NodeSet voters, int quorum) const {
   if (voters.count() < quorum) return std::nullopt;
-  std::array<std::pair<std::size_t, int>, kMaxNodes> left;
-  auto end = left.begin();
+  // Pairs of a backlog's length and its node, which compare by the length first.
+  std::array<std::pair<std::size_t, int>, kMaxNodes> lengths;
+  auto end = lengths.begin();
   for (int node = 0; node < static_cast<int>(of_.size()); ++node) {
-    if (voters.test(node)) *end++ = {of_[node].requests(), node};
+    if (!voters.test(node)) continue;
+    *end = {of_[node].requests(), node};
+    ++end;
   }
-  const auto deciding = left.begin() + quorum - 1;
-  std::nth_element(left.begin(), deciding, end);
-  if (deciding->first < kCrowd) return std::nullopt;
-  return deciding->second;
+  const auto deciding = lengths.begin() + quorum - 1;
+  std::nth_element(lengths.begin(), deciding, end);
+  const auto [request_count, deciding_node] = *deciding;
+  if (request_count < kCrowd) return std::nullopt;
+  return deciding_node;
 }
 
 }  // namespace holdfast::core

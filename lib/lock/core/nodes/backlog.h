@@ -1,4 +1,5 @@
-// The unanswered requests of the nodes.
+// Counts the unanswered requests of each node. The counts show which nodes have stalled, and which
+// node is worth waking up for.
 #ifndef HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 #define HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 
@@ -11,15 +12,15 @@
 
 namespace holdfast::core {
 
-// The unanswered requests of one node. They need memory, and if there are very many, the last
-// answers usually come too late to be of use.
+// The unanswered requests of one node. A long backlog needs memory, and its last answers usually
+// come too late to be of use.
 class Backlog {
  public:
   void OnSent(std::size_t requests, TimePoint now) {
     if (requests_ == 0) moved_ = now;
     requests_ += requests;
   }
-  // Also called when it is known that no answer will come.
+  // Removes one request, which was answered or is known to get no answer.
   void OnAnswer(TimePoint now) {
     --requests_;
     moved_ = now;
@@ -27,19 +28,22 @@ class Backlog {
 
   std::size_t requests() const { return requests_; }
 
-  // Whether many requests are open, and none was answered for a while before `heard`. `heard` is
-  // the time of the last answer of any node. The time after that does not count, because the client
-  // may not have read its sockets since then.
-  bool IsStuck(TimePoint heard) const { return requests_ >= kMany && heard - moved_ >= kWhile; }
+  // Whether the node has many unanswered requests, and has been silent for a while. The silence is
+  // measured only up to `last_answer_at`, the latest answer of any node, because the client may not
+  // have read its sockets since then.
+  bool IsStuck(TimePoint last_answer_at) const {
+    return requests_ >= kMany && last_answer_at - moved_ >= kWhile;
+  }
 
+  // A node with fewer unanswered requests than this never counts as stalled.
   static constexpr std::size_t kMany = 1024;
-  // A busy node answers a request every few milliseconds, but the first answers of a distant node
-  // take a round trip.
+  // Nor does a node that has been silent for less than this. A busy node answers every few
+  // milliseconds, but the first answers of a distant node take a round trip.
   static constexpr milliseconds kWhile{50};
 
  private:
   std::size_t requests_ = 0;
-  TimePoint moved_ = kLongAgo;
+  TimePoint moved_ = kLongAgo;  // The latest answer, or the start of the backlog.
 };
 
 // The backlogs of all nodes.
@@ -55,18 +59,18 @@ class Backlogs {
   }
   void OnNoAnswer(int node, TimePoint now) { of_[node].OnAnswer(now); }
 
-  // Whether `node` is stuck, while a quorum of `others` is not. Then locks can do without it.
+  // Whether `node` has stalled, while a quorum of `others` has not. A request can then skip it.
   bool IsLeftBehind(int node, NodeSet others, int quorum) const;
 
-  // Returns the one of `voters` whose answers will decide the open requests if all nodes agree.
-  // Answers come in the order of the requests, so faster nodes do not decide yet, and slower nodes
-  // answer after the decision. Returns nullopt if there are few requests, because then any node
-  // may decide.
+  // Returns the voter whose answers will complete the quorums of the unanswered requests, if all
+  // nodes agree. Each node answers in order, so this is the voter with the quorum-th shortest
+  // backlog: faster ones are too few to decide, and slower ones answer after the decision. Returns
+  // nullopt if there are few requests, because then any node may be the deciding one.
   std::optional<int> DecidingNode(NodeSet voters, int quorum) const;
 
  private:
-  std::vector<Backlog> of_;     // One for each node.
-  TimePoint heard_ = kLongAgo;  // The latest answer of any node.
+  std::vector<Backlog> of_;
+  TimePoint heard_ = kLongAgo;  // When any node last answered.
 };
 
 }  // namespace holdfast::core

@@ -21,7 +21,7 @@ namespace holdfast::core {
 class LabelTable;
 
 struct EngineOptions {
-  AdmissionOptions admission;  // Names the nodes and the quorum.
+  AdmissionOptions admission;  // Also has the nodes' names and the quorum.
   std::string key_prefix;
   std::string owner;
   double drift_factor = 0.01;
@@ -30,11 +30,11 @@ struct EngineOptions {
   bool fencing = true;
   PauseForPollers pause_for_pollers = PauseForPollers::kAuto;
   Observer* observer = nullptr;
-  std::shared_ptr<LabelTable> labels = {};  // Shared by a client's engines. Null: one of its own.
+  // The table of labels that all engines of a client share. If null, the engine makes its own.
+  std::shared_ptr<LabelTable> labels = {};
 };
 
-// Engine::OnTimer() passes each kind of timer to its part. The id of a timer in the heap is
-// number * kTimerKinds + kind, where `number` is that of its round, lease, acquisition or node.
+// The kinds of timers. Engine::OnTimer() passes each kind to the part of the engine that sets it.
 enum class Timer {
   kGate,
   kAdmission,
@@ -49,6 +49,7 @@ enum class Timer {
 inline constexpr std::uint32_t kTimerKinds = 9;
 
 struct Context {
+  // Returns a timer's ID in `timers`. `number` is that of its round, lease, acquisition or node.
   template <class Number>
   static std::uint32_t TimerId(Timer kind, Number number) {
     return static_cast<std::uint32_t>(number) * kTimerKinds + static_cast<std::uint32_t>(kind);
@@ -82,8 +83,8 @@ struct Context {
   Randomness& randomness;
   const int node_count_ = static_cast<int>(options.admission.nodes.size());
   TimerHeap timers = {};
-  Stats counters = {};          // Without the latencies, and without the nodes.
-  std::uint64_t callbacks = 0;  // See Engine::callbacks().
+  Stats counters = {};          // The statistics, except for latencies and those about nodes.
+  std::uint64_t callbacks = 0;  // How many acquisitions, extensions and releases have ended.
 };
 
 }  // namespace holdfast::core

@@ -10,25 +10,27 @@
 namespace holdfast::core {
 namespace {
 
-// Fifteen nodes with long names fit into this limit, but a text from an unknown program cannot fill
-// a log.
+// Messages cut a fingerprint to this length. Fifteen nodes with long names still fit, but a text
+// from an unknown program cannot fill a log.
 constexpr std::size_t kMaxShownBytes = 1024;
 
+// One `key=value` of a fingerprint, and the words with which a message reports that it differs:
+// "<before_theirs>THEIRS<after_theirs>, not <before_ours>OURS<after_ours>".
 struct Field {
-  std::string_view key;  // The text before its value.
-  // "<before>THEIRS<after>, not <open>OURS<close>".
-  std::string_view before;
-  std::string_view after;
-  std::string_view open = "";
-  std::string_view close = "";
+  std::string_view key;  // The fingerprint's text before the value.
+  std::string_view before_theirs;
+  std::string_view after_theirs;
+  std::string_view before_ours = "";
+  std::string_view after_ours = "";
 };
 
-// The fields are in the order of the text. The membership comes last because its value may contain
-// spaces.
 constexpr Field kSchema = {"schema=", "for version ", " of the keys"};
 constexpr Field kQuorum = {" quorum=", "for quorum ", ""};
 constexpr Field kMaxTtl = {" max_ttl=", "for a maxTtl of ", " ms"};
 constexpr Field kMembership = {" membership=", "for other members (", ")", "(", ")"};
+
+// The fields of the two forms of a fingerprint, in their order. The membership comes last because
+// its value may contain spaces.
 constexpr Field kOfNodes[] = {
     kSchema, {" nodes=", "for ", " nodes"}, kQuorum, kMaxTtl, kMembership};
 constexpr Field kOfSeats[] = {kSchema,
@@ -37,6 +39,7 @@ constexpr Field kOfSeats[] = {kSchema,
                               kQuorum,
                               kMaxTtl,
                               kMembership};
+constexpr std::size_t kNodeCountIndex = 1;
 constexpr std::size_t kSeats = 1;
 constexpr std::size_t kGroups = 2;
 
@@ -49,8 +52,8 @@ Values ValuesIn(std::string_view text, std::span<const Field> fields) {
   for (const Field& field : fields) {
     if (!text.starts_with(field.key)) return {};
     text.remove_prefix(field.key.size());
-    const bool last = values.size() + 1 == fields.size();
-    values.push_back(text.substr(0, last ? text.size() : text.find(' ')));
+    const bool is_last = values.size() + 1 == fields.size();
+    values.push_back(text.substr(0, is_last ? text.size() : text.find(' ')));
     text.remove_prefix(values.back().size());
   }
   return values;
@@ -62,23 +65,24 @@ std::string Difference(const Values& theirs, const Values& wanted, std::span<con
     if (theirs[i] == wanted[i]) continue;
     const Field& field = fields[i];
     difference += difference.empty() ? "it is configured " : "; ";
-    difference += field.before;
+    difference += field.before_theirs;
     difference += Printable(theirs[i], kMaxShownBytes);
-    difference += field.after;
+    difference += field.after_theirs;
     difference += ", not ";
-    difference += field.open;
+    difference += field.before_ours;
     difference += Printable(wanted[i], kMaxShownBytes);
-    difference += field.close;
+    difference += field.after_ours;
   }
   return difference;
 }
 
-// Describes the use of a cluster: all its seats vote, or it is one of several voters.
+// Describes how a fingerprint uses a cluster: for several voting seats, or as one of several nodes.
 std::string UseOf(std::string_view text) {
   if (const Values seats = ValuesIn(text, kOfSeats); !seats.empty()) {
     return "for " + Printable(seats[kSeats], kMaxShownBytes) + " seats of one cluster";
   }
-  return "as one of " + Printable(ValuesIn(text, kOfNodes)[1], kMaxShownBytes) + " nodes";
+  return "as one of " + Printable(ValuesIn(text, kOfNodes)[kNodeCountIndex], kMaxShownBytes) +
+         " nodes";
 }
 
 bool IsOfSeats(std::string_view text) { return !ValuesIn(text, kOfSeats).empty(); }
@@ -87,29 +91,36 @@ bool IsUnderstood(std::string_view text) {
   return IsOfSeats(text) || !ValuesIn(text, kOfNodes).empty();
 }
 
-// Returns the address of the only server, or an empty text. Clusters and Sentinel groups end with a
-// bracket, so they have no port.
+// Returns the server's address if the fingerprint has just one node, and names it by its address.
+// Otherwise returns an empty text. The names of clusters and Sentinel groups end with a bracket, so
+// they never seem to have a port.
 std::string_view OnlyAddressIn(std::string_view text) {
   const Values values = ValuesIn(text, kOfNodes);
-  if (values.empty() || values[1] != "1") return {};
+  if (values.empty() || values[kNodeCountIndex] != "1") return {};
   const std::string_view name = values.back();
   const std::size_t colon = name.rfind(':');
   const bool has_port = colon != name.npos && ParseNumber<int>(name.substr(colon + 1));
-  return has_port || name.starts_with("unix:") ? name : std::string_view();
+  const bool is_address = has_port || name.starts_with("unix:");
+  return is_address ? name : std::string_view();
 }
 
 }  // namespace
 
 std::string WithStoredAddress(std::string_view stored, std::string_view ours) {
-  const std::string_view theirs = OnlyAddressIn(stored), own = OnlyAddressIn(ours);
-  if (theirs.empty() || own.empty()) return std::string(ours);
-  return std::string(ours.substr(0, ours.size() - own.size())).append(theirs);
+  const std::string_view stored_address = OnlyAddressIn(stored);
+  const std::string_view our_address = OnlyAddressIn(ours);
+  if (stored_address.empty() || our_address.empty()) return std::string(ours);
+  const std::string_view before_address = ours.substr(0, ours.size() - our_address.size());
+  return std::string(before_address).append(stored_address);
 }
 
 std::string MembershipOf(std::vector<std::string> names) {
   std::sort(names.begin(), names.end());
   std::string list;
-  for (const std::string& name : names) list += (list.empty() ? "" : ",") + name;
+  for (const std::string& name : names) {
+    if (!list.empty()) list += ",";
+    list += name;
+  }
   return list;
 }
 
@@ -127,9 +138,9 @@ std::string MakeClusterFingerprint(int seats, int groups, int quorum, millisecon
 }
 
 int QuorumOf(std::string_view fingerprint) {
-  const std::size_t at = fingerprint.find(kQuorum.key);
-  if (at == std::string_view::npos) return 1;
-  fingerprint.remove_prefix(at + kQuorum.key.size());
+  const std::size_t key_position = fingerprint.find(kQuorum.key);
+  if (key_position == std::string_view::npos) return 1;
+  fingerprint.remove_prefix(key_position + kQuorum.key.size());
   return ParseNumber<int>(fingerprint.substr(0, fingerprint.find(' '))).value_or(1);
 }
 
@@ -142,12 +153,12 @@ bool AreOfOtherSeats(std::string_view stored, std::string_view ours) {
 
 NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
   if (AreOfOtherSeats(stored, ours)) return NodeCause::kOther;
-  const auto members = [](std::string_view text) {
+  const auto membership_of = [](std::string_view text) {
     return text.substr(text.find(kMembership.key));
   };
-  const bool differ =
-      IsUnderstood(stored) && IsUnderstood(ours) && members(stored) != members(ours);
-  return differ ? NodeCause::kOtherMembers : NodeCause::kOtherSettings;
+  const bool do_members_differ =
+      IsUnderstood(stored) && IsUnderstood(ours) && membership_of(stored) != membership_of(ours);
+  return do_members_differ ? NodeCause::kOtherMembers : NodeCause::kOtherSettings;
 }
 
 std::string FingerprintDifference(std::string_view stored, std::string_view ours) {

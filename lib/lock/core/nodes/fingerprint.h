@@ -1,4 +1,6 @@
-// The configuration that all clients of the same nodes must share, as a text that each node stores.
+// A *fingerprint* is the configuration that all clients of the same nodes must share, as a text.
+// Each node stores one, and refuses clients with another, because two configurations could each
+// reach a quorum (docs/internals/locks.md, The configuration differs).
 #ifndef HOLDFAST_LOCK_CORE_NODES_FINGERPRINT_H_
 #define HOLDFAST_LOCK_CORE_NODES_FINGERPRINT_H_
 
@@ -20,20 +22,20 @@ std::string MembershipOf(std::vector<std::string> names);
 std::string MakeFingerprint(int nodes, int quorum, milliseconds max_ttl,
                             std::string_view membership);
 
-// Returns the same for the seats of one cluster, with all their groups: `schema=1 seats=3 groups=1
-// quorum=2 max_ttl=30000 membership=cluster`.
+// Returns the fingerprint for a single Redis Cluster, whose voters are `groups` groups of `seats`
+// hash slots each: `schema=1 seats=3 groups=1 quorum=2 max_ttl=30000 membership=cluster`.
 std::string MakeClusterFingerprint(int seats, int groups, int quorum, milliseconds max_ttl,
                                    std::string_view membership);
 
-// Rule 15: returns `ours` with the address in `stored` if each names one plain server by its
-// address, and otherwise unchanged.
+// If both fingerprints name a single server by its address, returns `ours` with the address from
+// `stored`, because one server is the same under any address. Otherwise returns `ours` (rule 15).
 std::string WithStoredAddress(std::string_view stored, std::string_view ours);
 
 // Returns the quorum of a fingerprint, or 1 if the text is not understood.
 int QuorumOf(std::string_view fingerprint);
 
-// Whether the fingerprints have different seats or groups, or only one of them has seats. Then the
-// locks are in different places, and neither configuration may replace the other.
+// Whether the fingerprints have different numbers of seats or groups, or only one of them has
+// seats. Their locks are then under different keys, so neither configuration may replace the other.
 bool AreOfOtherSeats(std::string_view stored, std::string_view ours);
 
 // Returns how a node's fingerprint differs from ours, for people: "it is configured for quorum 2,
@@ -41,7 +43,8 @@ bool AreOfOtherSeats(std::string_view stored, std::string_view ours);
 // `stored` may be any text.
 std::string FingerprintDifference(std::string_view stored, std::string_view ours);
 
-// Classifies that difference. Other seats are kOther, because no reconfiguration changes them.
+// Returns the kind of difference between two fingerprints. Different seats count as kOther, because
+// no reconfiguration can change them.
 NodeCause MismatchCause(std::string_view stored, std::string_view ours);
 
 }  // namespace holdfast::core

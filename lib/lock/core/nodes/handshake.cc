@@ -13,17 +13,19 @@
 namespace holdfast::core {
 namespace {
 
-// The year 5138. Later times are invalid, and could cause overflows.
+// A server time after this one, in the year 5138, is rejected, because it could cause overflows.
 constexpr std::int64_t kMaxUnixSeconds = 100'000'000'000;
 
-// 11 days. Longer times could cause overflows.
+// Timeouts in a server's settings are cut to these 11 days, to avoid overflows.
 constexpr std::int64_t kLongestNodeTimeoutMs = 1'000'000'000;
 
 // The default min-replicas-max-lag of Redis, for servers that do not report theirs.
 constexpr std::chrono::seconds kDefaultLag{10};
-// A master counts the lag of its replicas in whole seconds, and checks it once per second.
+// A master may accept writes for this much longer than min-replicas-max-lag, because it counts the
+// lag in whole seconds, and checks it once per second.
 constexpr std::chrono::seconds kLagSlack{2};
 
+// The tags of the handshake's commands. kLoad to kLastLoad load the kHandshakeScripts.
 struct HandshakeStep {
   enum : Tag {
     kAuth,
@@ -44,7 +46,7 @@ struct HandshakeStep {
   };
 };
 
-// Whether an error reply to AUTH says that the server takes no such login at all.
+// Whether an error reply to AUTH says that the server does not support this kind of login at all.
 bool TakesNoLogin(std::string_view error) {
   return LacksCommand(error) || error.starts_with("ERR AUTH <password> called without") ||
          error.starts_with("ERR Client sent AUTH") || error.starts_with("ERR wrong number of");
@@ -58,12 +60,13 @@ bool MayBeSentinel(Tag tag, std::string_view error) {
          error.starts_with("ERR unknown command");
 }
 
-// If the server does not answer one of these questions, the client assumes the worst and goes on.
+// Whether the handshake goes on if the server refuses this command. It then assumes the worst.
 bool IsOptional(Tag tag) { return tag >= HandshakeStep::kFsync && tag <= HandshakeStep::kReceipt; }
 
+// Returns the script that the SCRIPT LOAD with this tag loads.
 const Script& ScriptOf(Tag tag) {
-  return tag < HandshakeStep::kLoad ? kMarkerScript
-                                    : *kHandshakeScripts[tag - HandshakeStep::kLoad];
+  if (tag < HandshakeStep::kLoad) return kMarkerScript;
+  return *kHandshakeScripts[tag - HandshakeStep::kLoad];
 }
 
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.
@@ -91,13 +94,13 @@ void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline) {
 }
 
 NodeProblem LackOf(std::string_view error_reply) {
-  // The quoted arguments may be a whole script, or a lock's token.
+  // The arguments that the server quotes are cut off: they may be a script, or a lock's token.
   const std::string_view words = error_reply.substr(0, error_reply.find(", with args beginning"));
   return {Vote::kRefused,
           "it lacks a command that locks need (docs/servers.md): " + Printable(words)};
 }
 
-void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool seat,
+void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool is_seat,
                       Pipeline& pipeline, TimePoint now, TimePoint deadline) {
   sent_ = now;
   deadline_ = deadline;
@@ -109,7 +112,7 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
   PushCommand(pipeline, HandshakeStep::kInfo, deadline, {"INFO"});
   PushCommand(pipeline, HandshakeStep::kCommandStats, deadline, {"INFO", "commandstats"});
   PushCommand(pipeline, HandshakeStep::kFsync, deadline, {"CONFIG", "GET", "*appendfsync*"});
-  if (seat) {
+  if (is_seat) {
     PushCommand(pipeline, HandshakeStep::kNodeTimeout, deadline,
                 {"CONFIG", "GET", "cluster-node-timeout"});
   } else {
@@ -125,20 +128,17 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
 
 Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline) {
   if (state_ != State::kUnderWay) return state_;
-  if (reply.is_error() && MayBeSentinel(tag, reply.text())) {
-    if (doubt_.reason.empty()) doubt_ = ProblemAt(tag, reply.text());
+  if (reply.is_error() && !IsOptional(tag)) {
+    // Later errors may only be consequences of the first one.
+    if (!doubt_) doubt_ = ProblemAt(tag, reply.text());
+    if (!MayBeSentinel(tag, reply.text())) Fail(*doubt_);
     return state_;
   }
-  if (reply.is_error() && !IsOptional(tag)) {
-    // The first error is the cause.
-    if (doubt_.reason.empty()) doubt_ = ProblemAt(tag, reply.text());
-    Fail(doubt_);
-  } else {
-    Read(tag, reply);
-  }
+  Read(tag, reply);
   if (state_ != State::kUnderWay) return state_;
   const Tag first_trip_end = loads_marker_ ? HandshakeStep::kMarker : HandshakeStep::kReceipt;
-  if (tag == (has_scripts_ ? first_trip_end : HandshakeStep::kLastLoad)) {
+  const Tag last_step = has_scripts_ ? first_trip_end : HandshakeStep::kLastLoad;
+  if (tag == last_step) {
     state_ = State::kDone;
   } else if (tag == first_trip_end) {
     for (Tag load = HandshakeStep::kLoad; load <= HandshakeStep::kLastLoad; ++load) {
@@ -168,12 +168,12 @@ NodeProblem Handshake::ProblemAt(Tag tag, std::string_view error) const {
 }
 
 void Handshake::Read(Tag tag, ReplyView reply) {
-  if (tag == HandshakeStep::kTime) return ReadTime(reply);
-  if (tag == HandshakeStep::kInfo || tag == HandshakeStep::kCommandStats) {
+  if (tag == HandshakeStep::kTime) {
+    ReadTime(reply);
+  } else if (tag == HandshakeStep::kInfo || tag == HandshakeStep::kCommandStats) {
     ReadInfo(reply);
-    return CheckKind();
-  }
-  if (tag == HandshakeStep::kFsync) {
+    CheckKind();
+  } else if (tag == HandshakeStep::kFsync) {
     ReadFsync(reply);
   } else if (tag == HandshakeStep::kMinReplicas) {
     ReadMinReplicas(reply);
@@ -198,7 +198,7 @@ void Handshake::ReadFsync(ReplyView reply) {
                     SettingOf(reply, "no-appendfsync-on-rewrite") == "no";
 }
 
-// A lag of 0 turns the limit off, so the default is as good a guess as any.
+// A min-replicas-max-lag of 0 turns the limit off. Then the default is as good a guess as any.
 void Handshake::ReadMinReplicas(ReplyView reply) {
   result_.min_replicas = ParseNumber<int>(SettingOf(reply, "min-replicas-to-write"));
   const int lag_s = ParseNumber<int>(SettingOf(reply, "min-replicas-max-lag")).value_or(0);
@@ -206,7 +206,7 @@ void Handshake::ReadMinReplicas(ReplyView reply) {
   result_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagSlack;
 }
 
-// INFO shows the threads too, in case CONFIG does not.
+// If CONFIG GET does not show io-threads, the value from INFO stays.
 void Handshake::ReadThreads(ReplyView reply) {
   ServerInfo& info = result_.info;
   if (ParseNumber<int>(SettingOf(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
@@ -215,15 +215,16 @@ void Handshake::ReadThreads(ReplyView reply) {
 }
 
 void Handshake::ReadNodeTimeout(ReplyView reply) {
-  const auto timeout_ms = ParseNumber<std::int64_t>(reply.at(1).text()).value_or(0);
+  constexpr std::size_t kValueField = 1;  // CONFIG GET answers with the name and the value.
+  const auto timeout_ms = ParseNumber<std::int64_t>(reply.at(kValueField).text()).value_or(0);
   result_.cluster_node_timeout =
       milliseconds(std::clamp<std::int64_t>(timeout_ms, 0, kLongestNodeTimeoutMs));
 }
 
 void Handshake::ReadInfo(ReplyView reply) {
   if (!ParseInfo(reply.text(), result_.info)) {
-    return Fail(
-        {Vote::kError, "not a Redis server: its answer to INFO is none", NodeCause::kNotRedis});
+    Fail({Vote::kError, "not a Redis server: its answer to INFO is none", NodeCause::kNotRedis});
+    return;
   }
   if (!result_.info.run_id.empty()) return;
   Fail({Vote::kRefused,
@@ -231,28 +232,29 @@ void Handshake::ReadInfo(ReplyView reply) {
         "locks need another server"});
 }
 
+// Called after INFO, which shows whether an earlier error came from a Sentinel.
 void Handshake::CheckKind() {
   if (state_ == State::kFailed) return;
   if (result_.info.sentinel) {
-    return Fail(
-        {Vote::kRefused,
-         "it is a Sentinel, which keeps no locks: name it with --sentinel and --sentinel-master, "
-         "or as `sentinel` in the configuration (docs/servers.md; SENTINEL MASTERS lists the "
-         "groups)"});
+    Fail({Vote::kRefused,
+          "it is a Sentinel, which keeps no locks: name it with --sentinel and --sentinel-master, "
+          "or as `sentinel` in the configuration (docs/servers.md; SENTINEL MASTERS lists the "
+          "groups)"});
+  } else if (doubt_) {
+    Fail(*doubt_);
   }
-  if (!doubt_.reason.empty()) Fail(doubt_);
 }
 
 void Handshake::ReadTime(ReplyView reply) {
   const auto seconds = ParseNumber<std::int64_t>(reply.at(0).text());
   const auto micros = ParseNumber<std::int64_t>(reply.at(1).text());
   if (!seconds || !micros || *seconds < 0 || *seconds > kMaxUnixSeconds) {
-    return Fail(
-        {Vote::kError, "not a Redis server: its answer to TIME is no time", NodeCause::kNotRedis});
+    Fail({Vote::kError, "not a Redis server: its answer to TIME is no time", NodeCause::kNotRedis});
+    return;
   }
-  // The node read its clock after `sent_`, so the offset is too large by at most the time that the
-  // request took.
   result_.unix_ms = *seconds * 1000 + *micros / 1000;
+  // The node read its clock after the request was sent, and the 1 rounds its time up. So the offset
+  // is never too small, and too large by at most the time that the request took.
   result_.clock_offset_ms = result_.unix_ms + 1 - FloorMs(sent_);
 }
 

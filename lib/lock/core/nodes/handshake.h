@@ -1,4 +1,5 @@
-// The commands on a new connection before it is used for locks.
+// The *handshake*: the commands that a new connection sends before it is used for locks. They log
+// in, find out whether the server can be trusted to keep locks, and load the scripts.
 #ifndef HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_
 #define HOLDFAST_LOCK_CORE_NODES_HANDSHAKE_H_
 
@@ -18,24 +19,24 @@
 
 namespace holdfast::core {
 
-// Support for services that spread their keys over several servers behind one address, and want all
-// keys of a script in one hash slot (docs/internals/failover.md, One slot).
-
-// The hash tag of all keys on such a service. It is the same for all clients.
+// Some services spread their keys over several servers behind one address, and require all keys of
+// a script to be in one hash slot. On such a service, every client starts all its keys with this
+// hash tag (docs/internals/failover.md, One slot).
 inline constexpr std::string_view kOneSlotTag = "{holdfast}";
 
 // Whether an error reply says that the keys of a script are in too many slots.
 bool IsCrossSlot(std::string_view error_reply);
 
-// Sends a script that does nothing, with keys in three slots. Only an IsCrossSlot() error matters
-// as an answer.
+// Tests whether the server requires one hash slot, by sending an empty script with keys in three
+// slots. It does if the answer is an error for which IsCrossSlot() is true.
 void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline);
 
 // The default cluster-node-timeout of Redis, for servers that do not report theirs.
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
 
-// A node that lacks a script may miss a lock that the other nodes grant meanwhile. The receipt
-// stands for the others, so it must be last.
+// The scripts that the handshake loads. Loading them on demand would delay a node, which could then
+// miss a lock that the others grant meanwhile. The receipt script does nothing, but a server that
+// has it is assumed to have all the others, so it must be last.
 inline constexpr const Script* kHandshakeScripts[] = {
     &kAdmitScript,   &kOpenScript,   &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
     &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript,       &kReceiptScript};
@@ -47,52 +48,50 @@ struct HandshakeResult {
   std::int64_t clock_offset_ms = 0;
   ServerInfo info = {};
   bool durable = false;     // The server persists each write, and so survives a restart.
-  bool one_slot = false;    // The server wants all keys of a script in one slot.
-  std::string server = {};  // host:port; set by the connection.
-  // The time after which a cluster takes a silent node for dead; 0 if the server does not report
-  // it.
+  bool one_slot = false;    // The server requires all keys of a script to be in one hash slot.
+  std::string server = {};  // The server's host:port, which NodeConnection fills in.
+  // The time after which a cluster declares a silent server dead, or 0 if that is not reported.
   milliseconds cluster_node_timeout{0};
   // The server would be durable, but its I/O threads acknowledge writes before their fsync.
   bool answers_early = false;
-  // min-replicas-to-write; nullopt if the server does not show its configuration.
+  // The value of min-replicas-to-write, or nullopt if the server does not show its configuration.
   std::optional<int> min_replicas = {};
-  // How long the server goes on writing after its replicas have left it
-  // (docs/internals/failover.md, F2).
-  // 0 for a seat.
+  // How long the server still accepts writes after losing its replicas, and so may overlap with a
+  // new master (docs/internals/failover.md, F2). It is 0 for a server of a cluster.
   milliseconds overlap{0};
-  // Set by the connection if Sentinels have named the server.
+  // What the Sentinels report about the server's group, if it has one. NodeConnection fills it in.
   std::optional<GroupView> group = {};
   std::int64_t unix_ms = 0;  // The node's time during the handshake.
 };
 
-// The problem behind an error reply for which LacksCommand() is true.
+// Returns the problem to report for an error reply for which LacksCommand() is true.
 NodeProblem LackOf(std::string_view error_reply);
 
-// Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO, CONFIG GET and the marker in one round trip, and
+// Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO and CONFIG GET in one round trip, and loads
 // kHandshakeScripts in a second one if the server lacks them. Servers execute commands in order,
-// and refuse all commands after a failed AUTH, so the first error is the cause. A server that can
-// never hold locks is kRefused.
+// and refuse all commands after a failed AUTH, so the first error is reported as the problem. Its
+// vote is kRefused if the server can never hold locks.
 class Handshake {
  public:
   enum class State { kUnderWay, kDone, kFailed };
 
   Handshake() = default;
-  // Only a client that takes no locks may leave the marker out, which shows that the server has
-  // been used (rule 14).
+  // The marker is a script whose presence in the server's cache shows `holdfast init` that the
+  // server has been used. Only a client that takes no locks may omit it (rule 14).
   explicit Handshake(bool loads_marker) : loads_marker_(loads_marker) {}
 
-  // Appends the commands to `pipeline`, with tags that only this class knows. A `seat` is on a
-  // server of a cluster, which is also asked for its cluster-node-timeout.
-  void Start(const Endpoint& endpoint, std::string_view client_name, bool seat, Pipeline& pipeline,
-             TimePoint now, TimePoint deadline);
+  // Appends the commands to `pipeline`, with tags that only this class knows. `is_seat` says that
+  // the node is a hash slot of a cluster, whose server is also asked for its cluster-node-timeout.
+  void Start(const Endpoint& endpoint, std::string_view client_name, bool is_seat,
+             Pipeline& pipeline, TimePoint now, TimePoint deadline);
 
-  // May append further commands to `pipeline`.
+  // Handles one reply, and returns the new state. May append further commands to `pipeline`.
   State OnReply(Tag tag, ReplyView reply, Pipeline& pipeline);
 
   State state() const { return state_; }
   const NodeProblem& problem() const { return problem_; }
 
-  // Valid after kDone. After kFailed it has the facts that were read until then.
+  // The result is complete in state kDone. In kFailed, it has the facts read before the failure.
   const HandshakeResult& result() const { return result_; }
 
  private:
@@ -112,10 +111,12 @@ class Handshake {
   TimePoint sent_;
   TimePoint deadline_;
   bool has_scripts_ = false;
-  bool only_user_ = false;
+  bool only_user_ = false;  // The login has a user name, but no password.
   HandshakeResult result_;
   NodeProblem problem_;
-  NodeProblem doubt_;  // An error that a Sentinel would answer, until INFO says what the server is.
+  // The first error reply. One that a Sentinel would give fails the handshake only after INFO, so
+  // that the message can say if the server is a Sentinel.
+  std::optional<NodeProblem> doubt_;
 };
 
 }  // namespace holdfast::core

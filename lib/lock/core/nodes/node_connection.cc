@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/assert.h"
 #include "base/backoff.h"
 #include "base/text.h"
 #include "lock/core/scripts/scripts.h"
@@ -13,27 +14,29 @@
 namespace holdfast::core {
 namespace {
 
-// A node with this many unanswered commands gets only releases.
+// A node with this many unanswered commands gets only urgent ones, such as releases.
 constexpr std::size_t kMaxUnanswered = 16 * 1024;
 
-// The engine does not use these tags.
+// The tags of the connection's own commands. The engine's tags are all below kEarlierReleaseTag.
 constexpr Tag kHeartbeatTag = kLinkTag + 2;
 constexpr Tag kIdentityTag = kLinkTag + 1;
-constexpr Tag kEarlierReleaseTag = kLinkTag - 1;  // The smallest one.
+constexpr Tag kEarlierReleaseTag = kLinkTag - 1;
 
 // After a connection that lasted for this time, the next one may be made at once.
 constexpr milliseconds kStableAfter{1'000};
 // The longest pause between two attempts while a caller waits.
 constexpr milliseconds kShortBackoff{50};
 
-// More frequent heartbeats would be a burden, and rarer ones would show too little.
+// The limits of the heartbeat's interval. More frequent heartbeats would burden the server, and
+// rarer ones would say too little about it.
 constexpr milliseconds kMinHeartbeatInterval{20};
 constexpr milliseconds kMaxHeartbeatInterval{5'000};
-// With a shorter timeout, each short delay would end the connection.
+// The heartbeat never cuts the command timeout below this, or any brief delay would end the link.
 constexpr milliseconds kMinCappedTimeout{50};
 
-// Polling callers of earlier releases leave no mark, but the server caches their scripts: acquire
-// of 1f7ebf5; acquire, acquire_all and share_acquire of 98848d2.
+// Older versions of Holdfast poll for a lock without setting a flag, but their scripts stay in the
+// server's cache. These are the hashes of acquire.lua in build 1f7ebf5, and of acquire.lua,
+// acquire_all.lua and share_acquire.lua in build 98848d2.
 constexpr std::string_view kFindEarlierScripts[] = {"SCRIPT",
                                                     "EXISTS",
                                                     "c971a617ed40406868f43b6fd1fa821e589e6474",
@@ -41,10 +44,11 @@ constexpr std::string_view kFindEarlierScripts[] = {"SCRIPT",
                                                     "a32f84505629d37955d6d7490e10920298f37d2b",
                                                     "90a2cc42e29339f27b660ed235d28db5ac36fe17"};
 constexpr milliseconds kEarlierReleaseInterval{1'000};
-constexpr milliseconds kPauseAfterDenial{60'000};  // The server logs each denial.
+// If the ACL denies the check for old clients, it pauses this long, as the server logs each denial.
+constexpr milliseconds kPauseAfterDenial{60'000};
 
-// Whether the slot is on another server, or cannot be served at present. A slot that is being moved
-// is still on this server.
+// Whether a cluster's error says that the slot is on another server, or cannot be served at
+// present. A slot that is being migrated (ASK, TRYAGAIN) is still on this server.
 bool LeadsElsewhere(Redirect::Kind kind) {
   return kind != Redirect::Kind::kNone && kind != Redirect::Kind::kAsk &&
          kind != Redirect::Kind::kTryAgain;
@@ -57,14 +61,15 @@ Vote VoteForLocatorError(const absl::Status& error) {
 
 }  // namespace
 
-Heartbeat::Heartbeat(milliseconds node_timeout, TimePoint asked) : sent_(asked), heard_(asked) {
+Heartbeat::Heartbeat(milliseconds node_timeout, TimePoint first_sent_at)
+    : sent_(first_sent_at), heard_(first_sent_at) {
   const milliseconds timeout = node_timeout.count() > 0 ? node_timeout : kDefaultNodeTimeout;
   interval_ = std::clamp<nanoseconds>(timeout / 4, kMinHeartbeatInterval, kMaxHeartbeatInterval);
   limit_ = std::max<nanoseconds>(timeout / 2, 2 * interval_);
 }
 
-// Only one command at a time is watched, so that no state is needed for each command. Commands to a
-// stale server prove nothing.
+// Only one command at a time serves as proof of life, so that no state is needed for each command.
+// A command to a server that is already stale proves nothing.
 void Heartbeat::OnSent(TimePoint now, std::size_t answers) {
   sent_ = now;
   unanswered_ += answers;
@@ -75,7 +80,9 @@ void Heartbeat::OnSent(TimePoint now, std::size_t answers) {
 
 void Heartbeat::OnReply() {
   if (unanswered_ > 0) --unanswered_;
-  if (awaited_ > 0 && --awaited_ == 0) heard_ = asked_;
+  if (awaited_ == 0) return;
+  --awaited_;
+  if (awaited_ == 0) heard_ = asked_;
 }
 
 milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
@@ -84,12 +91,14 @@ milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
 }
 
 std::string GroupRefusal(const HandshakeResult& master) {
+  Assert(master.group.has_value(), "the master belongs to a Sentinel group");
   const ServerInfo& info = master.info;
   const int servers = std::max(master.group->servers, 1 + info.replicas);
   const int needed = std::max(servers / 2, 1);
-  // INFO shows that both settings are above 0, but not their values.
-  const int known = info.needs_replicas ? master.min_replicas.value_or(1) : 0;
-  if (known >= needed) return "";
+  // Without CONFIG GET, INFO shows only that min-replicas-to-write and min-replicas-max-lag are
+  // above 0, so the smallest such value is assumed.
+  const int configured = info.needs_replicas ? master.min_replicas.value_or(1) : 0;
+  if (configured >= needed) return "";
   const std::string setting = absl::StrCat("min-replicas-to-write ", needed);
   if (servers == 1) {
     return "the group has no replica: add two, and set " + setting +
@@ -99,11 +108,12 @@ std::string GroupRefusal(const HandshakeResult& master) {
     return absl::StrCat("a group of ", servers, " servers needs ", setting,
                         " or more, which cannot be checked without CONFIG GET: allow +config|get");
   }
-  const bool counts_absent = servers > 1 + info.replicas;
+  const bool counts_disconnected_servers = servers > 1 + info.replicas;
   return absl::StrCat(
       "the master would go on writing after a fail-over, so a lock could have two holders: set ",
       setting, " and min-replicas-max-lag 2 on all ", servers, " servers of the group",
-      counts_absent ? " (if some are gone for good, SENTINEL RESET forgets them)" : "");
+      counts_disconnected_servers ? " (if some are gone for good, SENTINEL RESET forgets them)"
+                                  : "");
 }
 
 NodeConnection::NodeConnection(int node, std::string_view tag, ConnectionPolicy policy, Io io,
@@ -118,9 +128,21 @@ NodeConnection::~NodeConnection() {
   if (link_) link_->Detach();
 }
 
+void NodeConnection::CheckInvariants() const {
+  // A link exists from the start of an attempt to connect until that link has ended.
+  const bool needs_link = state_ == State::kConnecting || is_connected();
+  Assert((link_ != nullptr) == needs_link, "there is a link exactly while connecting or connected");
+  // A master that may be replaced is watched for as long as it is connected, and no other one is.
+  const bool needs_heartbeat = is_connected() && may_move();
+  Assert(heartbeat_.has_value() == needs_heartbeat,
+         "there is a heartbeat exactly while a replaceable master is connected");
+}
+
 // --- Connecting ---------------------------------------------------------------------------------
 
 void NodeConnection::Start() {
+  // Callbacks refer to the connection through shared and weak pointers.
+  Assert(!weak_from_this().expired(), "a connection is owned by a std::shared_ptr");
   std::string pending = io_.locator->pending();
   if (!pending.empty()) listener_.OnConnecting(node_, {Vote::kDown, std::move(pending)});
   Locate();
@@ -128,14 +150,18 @@ void NodeConnection::Start() {
 
 void NodeConnection::Locate() {
   state_ = State::kLocating;
-  auto located = [weak = weak_from_this()](absl::StatusOr<Endpoint> found) {
+  CheckInvariants();
+  auto on_located = [weak = weak_from_this()](absl::StatusOr<Endpoint> found) {
     const auto self = weak.lock();
     if (!self || self->state_ != State::kLocating) return;
-    if (found.ok()) return self->Connect(*std::move(found));
+    if (found.ok()) {
+      self->Connect(*std::move(found));
+      return;
+    }
     self->OnFailure({VoteForLocatorError(found.status()), std::string(found.status().message()),
                      detail::CauseOf(found.status())});
   };
-  io_.locator->Locate(Now() + io_.locate_timeout, std::move(located));
+  io_.locator->Locate(Now() + io_.locate_timeout, std::move(on_located));
 }
 
 void NodeConnection::Connect(Endpoint endpoint) {
@@ -150,16 +176,18 @@ void NodeConnection::Connect(Endpoint endpoint) {
   old_clients_check_due_ = kLongAgo;
   LinkBase::Owner& owner = *this;
   link_ = io_.make_link(owner, tried_);
+  CheckInvariants();
   io_.locator->Track(link_);
   link_->Start(endpoint_, std::nullopt);
 }
 
-// In later attempts, the reason why the last one failed is more useful.
+// Only the first attempt reports its progress. Later, the reason for the last failure says more.
 void NodeConnection::OnStillConnecting(NodeProblem missing) {
   if (failures_ == 0) listener_.OnConnecting(node_, std::move(missing));
 }
 
 void NodeConnection::OnOpen() {
+  Assert(state_ == State::kConnecting, "a link opens only while connecting");
   opened_at_ = Now();
   handshake_.Start(link_->endpoint(), policy_.client_name, is_seat(), link_->pipeline(), opened_at_,
                    link_->connect_deadline());
@@ -167,43 +195,67 @@ void NodeConnection::OnOpen() {
 
 void NodeConnection::OnHandshakeReply(Tag tag, ReplyView reply) {
   const Handshake::State state = handshake_.OnReply(tag, reply, link_->pipeline());
-  if (state == Handshake::State::kFailed) return link_->Fail(handshake_.problem());
+  if (state == Handshake::State::kFailed) {
+    link_->Fail(handshake_.problem());
+    return;
+  }
   if (link_->pipeline().unwritten() > 0) link_->ScheduleFlush();
   if (state != Handshake::State::kDone) return;
   HandshakeResult handshake = handshake_.result();
   handshake.server = endpoint_.name();
   handshake.group = group_;
-  if (!handshake.info.replica) return group_ ? ConfirmMaster(handshake) : BecomeReady(handshake);
+  if (handshake.info.replica) {
+    OnReplicaFound(handshake);
+  } else if (group_) {
+    ConfirmMaster(handshake);
+  } else {
+    BecomeReady(handshake);
+  }
+}
+
+void NodeConnection::OnReplicaFound(const HandshakeResult& handshake) {
   retry_at_once_ = may_move();
-  if (may_move()) return link_->Fail({Vote::kDown, "it is a replica"});
+  if (may_move()) {
+    link_->Fail({Vote::kDown, "it is a replica"});
+    return;
+  }
   const bool expects_master = had_master_ || link_->has_more_addresses();
-  if (policy_.reads_replicas && !expects_master) return BecomeReady(handshake);
+  if (policy_.reads_replicas && !expects_master) {
+    BecomeReady(handshake);
+    return;
+  }
   // If there was a master before, this is a failover, which will end. Otherwise it looks like a
   // mistake in the configuration. In both cases the next attempt may find a master.
   link_->Fail({had_master_ ? Vote::kDown : Vote::kRefused,
                "it is a replica, and only masters can hold locks", NodeCause::kReplica});
 }
 
-// F6: the master may have been frozen, and replaced, before it answered the handshake.
+// Asks the Sentinels again after the handshake, because the master may have been frozen and
+// replaced before it answered (F6).
 void NodeConnection::ConfirmMaster(const HandshakeResult& handshake) {
-  auto confirmed = [weak = weak_from_this(), link = link_,
-                    handshake](const absl::StatusOr<Endpoint>& found) {
+  auto on_confirmed = [weak = weak_from_this(), link = link_,
+                       handshake](const absl::StatusOr<Endpoint>& found) {
     const auto self = weak.lock();
     // If the Sentinels name another master, the locator has ended the link.
     if (!self || self->link_ != link) return;
     if (!found.ok()) {
-      return link->Fail(
+      link->Fail(
           {Vote::kDown, std::string(found.status().message()), detail::CauseOf(found.status())});
+      return;
     }
     // Each attempt reads the settings again, so a running client recovers when they are corrected.
     std::string refusal = GroupRefusal(handshake);
-    if (!refusal.empty()) return link->Fail({Vote::kRefused, std::move(refusal)});
+    if (!refusal.empty()) {
+      link->Fail({Vote::kRefused, std::move(refusal)});
+      return;
+    }
     self->BecomeReady(handshake);
   };
-  io_.locator->Locate(link_->connect_deadline(), std::move(confirmed));
+  io_.locator->Locate(link_->connect_deadline(), std::move(on_confirmed));
 }
 
 void NodeConnection::BecomeReady(HandshakeResult handshake) {
+  Assert(state_ == State::kConnecting, "a link becomes ready only once, after connecting");
   state_ = State::kReady;
   had_master_ = !handshake.info.replica;
   tried_.clear();
@@ -211,13 +263,15 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     const milliseconds reported = handshake.cluster_node_timeout;
     heartbeat_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout, opened_at_);
   } else if (group_) {
-    // F7: the heartbeat tolerates a silence of T/2. A master that was frozen for so long reads old
-    // acknowledgments of its replicas when it resumes, and then writes for T.
+    // The heartbeat tolerates a silence of half the overlap. A master that was frozen for so long
+    // reads old acknowledgments of its replicas when it resumes, and then accepts writes for a
+    // whole overlap. So quarantines must allow for one and a half (F7).
     heartbeat_.emplace(handshake.overlap, opened_at_);
     handshake.overlap += handshake.overlap / 2;
   } else {
     failures_ = server_changes_;
   }
+  CheckInvariants();
   ScheduleCheck(heartbeat_ ? heartbeat_->due() : opened_at_ + policy_.identity_interval);
   const milliseconds timeout = link_->command_timeout();
   link_->SetReady(heartbeat_ ? heartbeat_->CapCommandTimeout(timeout) : timeout);
@@ -229,10 +283,13 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
 bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, bool urgent,
                           TimePoint now) {
   if (!is_connected()) return false;
+  CheckInvariants();
   if (!urgent && link_->pipeline().unanswered() >= kMaxUnanswered) return false;
-  if (heartbeat_ && (state_ == State::kEnding || (!urgent && EndIfStale()))) {
+  if (!urgent && state_ == State::kReady) EndIfStale();
+  if (heartbeat_ && state_ == State::kEnding) {
     if (retry_at_once_) return false;
-    // Rule 13: the command must fail after OnDown(), which announces the reconnect.
+    // The command fails only after OnDown() has announced the reconnect, so that its caller can
+    // wait for the new link (rule 13).
     withheld_.insert(withheld_.end(), tags.begin(), tags.end());
     return true;
   }
@@ -250,30 +307,46 @@ void NodeConnection::SendOwnCommand(Tag tag, std::span<const std::string_view> w
 }
 
 void NodeConnection::OnReply(Tag tag, ReplyView reply) {
-  if (state_ == State::kConnecting) return OnHandshakeReply(tag, reply);
+  if (state_ == State::kConnecting) {
+    OnHandshakeReply(tag, reply);
+    return;
+  }
   if (reply.is_error()) OnErrorReply(reply.text());
-  // An answer that ends too long a silence must not make the server fresh again.
-  const bool stale = heartbeat_ && EndIfStale();
-  if (heartbeat_ && !stale) heartbeat_->OnReply();
-  // Only an answer without an error ends the row of failures. Otherwise two servers that redirect
-  // to each other would cause reconnects without any pause.
-  if (heartbeat_ && !reply.is_error() && tag != kEarlierReleaseTag) failures_ = 0;
+  // The silence is checked before this reply is counted, so that a stale server stays stale.
+  const bool is_stale = EndIfStale();
+  if (heartbeat_) {
+    if (!is_stale) heartbeat_->OnReply();
+    // Only a reply without an error resets the backoff. Otherwise two servers that redirect to each
+    // other would cause reconnects without any pause.
+    if (!reply.is_error() && tag != kEarlierReleaseTag) failures_ = 0;
+  }
   if (tag == kHeartbeatTag) return;
-  if (tag == kIdentityTag) return OnIdentityReply(reply);
-  if (tag == kEarlierReleaseTag) return OnOldClientsReply(reply);
-  // Another server may have taken the place of this one before it answered.
-  stale ? listener_.OnNoReply(node_, tag) : listener_.OnReply(node_, tag, reply);
+  if (tag == kIdentityTag) {
+    OnIdentityReply(reply);
+  } else if (tag == kEarlierReleaseTag) {
+    OnOldClientsReply(reply);
+  } else if (is_stale) {
+    // The reply does not count, because the server may have been replaced before it answered.
+    listener_.OnNoReply(node_, tag);
+  } else {
+    listener_.OnReply(node_, tag, reply);
+  }
 }
 
 void NodeConnection::OnAnswers(Pipeline::Answers& answers) {
-  // Each answer is a sign of life, and may be the first one that came too late.
-  if (heartbeat_) return Owner::OnAnswers(answers);
+  if (heartbeat_) {
+    // Each answer goes through OnReply(), because the heartbeat counts them, and any of them may be
+    // the first that comes too late.
+    Owner::OnAnswers(answers);
+    return;
+  }
   if (!answers.error().empty()) OnErrorReply(answers.error());
   listener_.OnAnswers(node_, answers);
 }
 
 void NodeConnection::OnNoReply(Tag tag) {
-  if (tag < kEarlierReleaseTag) listener_.OnNoReply(node_, tag);
+  const bool is_listeners_command = tag < kEarlierReleaseTag;
+  if (is_listeners_command) listener_.OnNoReply(node_, tag);
 }
 
 void NodeConnection::OnErrorReply(std::string_view error) {
@@ -283,12 +356,15 @@ void NodeConnection::OnErrorReply(std::string_view error) {
   if (error.starts_with("NOSCRIPT")) SendOwnCommand(kIdentityTag, {{"INFO"}}, Now());
   if (is_seat()) {
     const Redirect::Kind kind = ReadRedirect(error).kind;
-    if (!LeadsElsewhere(kind)) return;
-    return EndSoon({Vote::kDown, Printable(error)}, kind == Redirect::Kind::kMoved);
+    if (LeadsElsewhere(kind)) {
+      EndSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/kind == Redirect::Kind::kMoved);
+    }
+    return;
   }
   if (LacksReplicas(error)) io_.locator->Recheck();
-  // The address of a demoted master may lead to another server by now. A service that has got a
-  // second shard needs other keys (docs/internals/failover.md, One slot).
+  // Two errors need a new link. If the master was demoted, its address may lead to another server
+  // by now. If a service rejects keys in several slots, it has gained a second shard, and a new
+  // handshake switches to keys with a hash tag (docs/internals/failover.md, One slot).
   if (state_ == State::kReady && (ShowsReplica(error) || IsCrossSlot(error))) {
     RecordServerChange();
     EndSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/true);
@@ -303,47 +379,55 @@ void NodeConnection::ScheduleCheck(TimePoint due) {
   });
 }
 
+// Sends a heartbeat if one is due. A server without a heartbeat is asked for its identity instead.
 void NodeConnection::CheckServer() {
+  CheckInvariants();
   const TimePoint now = Now();
   if (!heartbeat_) {
     SendOwnCommand(kIdentityTag, {{"INFO"}}, now);
-    return ScheduleCheck(now + policy_.identity_interval);
+    ScheduleCheck(now + policy_.identity_interval);
+    return;
   }
   if (now >= heartbeat_->due()) {
     if (EndIfStale()) return;
-    // A key also shows whether the server still has the seat's slot.
-    is_seat() ? SendOwnCommand(kHeartbeatTag, {{"EXISTS", guard_key_}}, now)
-              : SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
+    if (is_seat()) {
+      // A command with a key also shows whether the server still owns the seat's slot.
+      SendOwnCommand(kHeartbeatTag, {{"EXISTS", guard_key_}}, now);
+    } else {
+      SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
+    }
   }
   ScheduleCheck(heartbeat_->due());
 }
 
-// Asks for the time itself, because the process may have been stopped since the caller did.
+// Reads the clock itself, because the process may have been suspended since the caller read it.
 bool NodeConnection::EndIfStale() {
   if (!heartbeat_) return false;
   const TimePoint now = Now();
   if (!heartbeat_->IsStale(now)) return false;
-  EndSoon({Vote::kDown, "silent for " + FormatDuration(heartbeat_->SilenceAt(now))}, false);
+  EndSoon({Vote::kDown, "silent for " + FormatDuration(heartbeat_->SilenceAt(now))},
+          /*retry_at_once=*/false);
   return true;
 }
 
 void NodeConnection::OnIdentityReply(ReplyView reply) {
   ServerInfo info;
   if (reply.is_error() || !ParseInfo(reply.text(), info)) return;
-  const ServerInfo& known = handshake_.result().info;
+  const ServerInfo& at_handshake = handshake_.result().info;
   std::string change;
-  if (info.replica && !known.replica) {
+  if (info.replica && !at_handshake.replica) {
     change = "it has become a replica";
-  } else if (info.run_id != known.run_id) {
+  } else if (info.run_id != at_handshake.run_id) {
     change = "it is another server than before, or was restarted";
-  } else if (!info.promoted.empty() && info.promoted != known.promoted) {
+  } else if (!info.promoted.empty() && info.promoted != at_handshake.promoted) {
     change = "it was a replica meanwhile";
   } else {
     return;
   }
   RecordServerChange();
   retry_at_once_ = true;
-  link_->Fail({Vote::kDown, std::move(change)});  // Later answers do not count.
+  // The link ends at once, not by EndSoon(), because later answers of this server must not count.
+  link_->Fail({Vote::kDown, std::move(change)});
 }
 
 // Makes the backoff grow if each new link leads to a server that soon changes.
@@ -353,6 +437,7 @@ void NodeConnection::RecordServerChange() {
 }
 
 void NodeConnection::CheckForOldClients(TimePoint now) {
+  Assert(is_connected(), "only a connected server is checked for old clients");
   if (now < old_clients_check_due_) return;
   old_clients_check_due_ = now + kEarlierReleaseInterval;
   SendOwnCommand(kEarlierReleaseTag, kFindEarlierScripts, now);
@@ -360,15 +445,18 @@ void NodeConnection::CheckForOldClients(TimePoint now) {
 
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
   if (reply.is_error() && IsDenial(reply.text())) old_clients_check_due_ += kPauseAfterDenial;
-  bool found = reply.size() == 0;  // An error rules nothing out.
-  for (const ReplyView cached : reply) found = found || cached.integer() != 0;
+  // An error reply has no elements. It counts as a find, because it does not rule old clients out.
+  bool found = reply.size() == 0;
+  for (const ReplyView is_cached : reply) {
+    if (is_cached.integer() != 0) found = true;
+  }
   listener_.OnOldClientsChecked(node_, found);
 }
 
 // --- Ending and retrying ------------------------------------------------------------------------
 
-// The link ends later, because this may be inside a call of the listener, and because answers that
-// were read together with this one must still be delivered.
+// Ends the link after the current handler. It cannot end at once, because the listener may be
+// calling, and because the replies that have already been read must still be delivered.
 void NodeConnection::EndSoon(NodeProblem problem, bool retry_at_once) {
   if (state_ != State::kReady) return;
   io_.alarm->Post([self = shared_from_this(), link = link_, problem = std::move(problem)] {
@@ -376,11 +464,17 @@ void NodeConnection::EndSoon(NodeProblem problem, bool retry_at_once) {
   });
   state_ = State::kEnding;
   retry_at_once_ = retry_at_once;
+  CheckInvariants();
 }
 
 void NodeConnection::OnEnd(NodeProblem problem) {
-  if (!may_move() && state_ == State::kConnecting && TryNextAddress(problem)) return;
-  // Rule 13: a timeout or a change of the server is more than a closed connection.
+  Assert(link_ != nullptr, "only the present link reports its end");
+  if (!may_move() && state_ == State::kConnecting) {
+    const bool has_started_next_attempt = TryNextAddress(problem);
+    if (has_started_next_attempt) return;
+  }
+  // Callers wait for the reconnect if a working connection was merely closed or went stale. They do
+  // not after a command's timeout, or after a change of the server (rule 13).
   problem.reconnects = is_connected() && problem.vote == Vote::kDown && !retry_at_once_;
   if (is_connected() && Now() >= opened_at_ + kStableAfter) {
     failures_ = 0;
@@ -391,24 +485,26 @@ void NodeConnection::OnEnd(NodeProblem problem) {
   if (may_move() && state_ != State::kClosed) {
     problem.reason = endpoint_.name() + ": " + problem.reason;
   }
-  const auto self = shared_from_this();
+  const auto keep_alive = shared_from_this();
   OnFailure(std::move(problem));
-  for (const Tag tag : std::exchange(withheld_, {})) OnNoReply(tag);
+  const std::vector<Tag> unsent = std::exchange(withheld_, {});
+  for (const Tag tag : unsent) OnNoReply(tag);
 }
 
-// After a replica or a silent server, the next attempt prefers the other addresses of the host
-// name. Returns true if that attempt has begun, because a replica beside its master is no failure.
+// If the failed link led to a replica or a silent server, makes the next attempt prefer the host
+// name's other addresses. After a replica, it starts that attempt at once and returns true, because
+// a host name that covers both a master and its replicas is no failure.
 bool NodeConnection::TryNextAddress(const NodeProblem& problem) {
-  // If the server has answered with an error, the reason is the server's own text.
-  const bool replica = handshake_.result().info.replica || ShowsReplica(problem.reason);
-  const bool silent = problem.vote == Vote::kDown || problem.vote == Vote::kNoAnswer;
-  if (!link_->has_more_addresses() || !(replica || silent)) {
+  // If the server has answered with an error such as MASTERDOWN, `reason` is the server's own text.
+  const bool is_replica = handshake_.result().info.replica || ShowsReplica(problem.reason);
+  const bool is_silent = problem.vote == Vote::kDown || problem.vote == Vote::kNoAnswer;
+  if (!link_->has_more_addresses() || !(is_replica || is_silent)) {
     tried_.clear();
     return false;
   }
   tried_.push_back(link_->address());
-  if (replica) Connect(endpoint_);
-  return replica;
+  if (is_replica) Connect(endpoint_);
+  return is_replica;
 }
 
 void NodeConnection::OnFailure(NodeProblem problem) {
@@ -417,12 +513,15 @@ void NodeConnection::OnFailure(NodeProblem problem) {
     ++failures_;
     ScheduleRetry();
   }
+  CheckInvariants();
   listener_.OnDown(node_, std::move(problem));
 }
 
 void NodeConnection::ScheduleRetry() {
-  const bool at_once = std::exchange(retry_at_once_, false) && failures_ == 1;
-  nanoseconds pause = at_once ? nanoseconds(0) : ReconnectPause(failures_, listener_.Random());
+  const bool skips_backoff = retry_at_once_ && failures_ == 1;
+  retry_at_once_ = false;
+  nanoseconds pause(0);
+  if (!skips_backoff) pause = ReconnectPause(failures_, listener_.Random());
   if (Now() < short_backoff_until_) pause = std::min<nanoseconds>(pause, kShortBackoff);
   io_.alarm->Set(pause, [self = shared_from_this()] { self->EndBackoff(); });
 }
@@ -440,7 +539,11 @@ void NodeConnection::Close(const NodeProblem& why) {
   if (state_ == State::kClosed) return;
   state_ = State::kClosed;
   io_.alarm->Cancel();
-  link_ ? link_->Fail(why) : listener_.OnDown(node_, why);
+  if (link_) {
+    link_->Fail(why);  // The link calls OnEnd(), which notifies the listener.
+  } else {
+    listener_.OnDown(node_, why);
+  }
   io_.locator->Stop();
 }
 

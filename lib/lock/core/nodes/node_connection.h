@@ -1,4 +1,6 @@
-// The life cycle of the connection to one node.
+// The life cycle of the connection to one node: finding its server, connecting, watching the server
+// and reconnecting. A *link* is one socket, so each attempt to connect has a new one. A *seat* is a
+// node that is a fixed hash slot of a Redis Cluster, whichever server owns that slot.
 #ifndef HOLDFAST_LOCK_CORE_NODES_NODE_CONNECTION_H_
 #define HOLDFAST_LOCK_CORE_NODES_NODE_CONNECTION_H_
 
@@ -20,89 +22,99 @@
 
 namespace holdfast::core {
 
-// Detects that the master of a seat or a Sentinel group is silent (docs/internals/failover.md,
-// Clusters, F7).
-// The time of the last sign of life is the time when a command was sent, not when its answer came:
-// the server ran at some time after the command was sent, while the answer may have waited in a
-// local buffer. After half a node timeout without a sign of life the server is stale, because
-// another server may take its place after a whole one. A stale server stays stale, even if it runs
-// again, and must not be asked any more. Each connection has its own Heartbeat.
+// Detects that the master of a seat or a Sentinel group has gone silent, and so may have been
+// replaced (docs/internals/failover.md, Clusters and F7). Each link has its own Heartbeat.
+//
+// An answer proves only that the server was alive when the command was sent, because the answer may
+// have waited in a local buffer. After half a node timeout without such proof the server is
+// *stale*, because another server may replace it after a whole one. It stays stale even if it
+// answers again.
 class Heartbeat {
  public:
-  // `node_timeout` is the time after which a cluster takes a silent node for dead; 0: the default
-  // of Redis. `asked` is when the first command was sent on this connection.
-  Heartbeat(milliseconds node_timeout, TimePoint asked);
+  // `node_timeout` is the time after which a silent server may be replaced, or 0 for the default of
+  // Redis Cluster. `first_sent_at` is when the first command was sent on this link.
+  Heartbeat(milliseconds node_timeout, TimePoint first_sent_at);
 
-  // Commands are answered in the order in which they were sent. `answers` is the number of calls of
-  // OnReply() for this command.
+  // Records a command for which OnReply() will be called `answers` times. Commands are answered in
+  // the order in which they were sent.
   void OnSent(TimePoint now, std::size_t answers);
   void OnReply();
 
-  // Returns when a command must be sent, if none is sent before.
+  // Returns when the next heartbeat is due, unless another command is sent before then.
   TimePoint due() const { return sent_ + interval_; }
 
-  // Whether the server must not be asked any more.
+  // Whether the server has been silent for so long that its answers no longer count. OnSent() does
+  // not assert the opposite, because urgent commands, such as releases, are still sent to it.
   bool IsStale(TimePoint now) const { return SilenceAt(now) > limit_; }
   nanoseconds SilenceAt(TimePoint now) const { return now - heard_; }
 
-  // How long a command may remain without an answer.
+  // Returns `command_timeout`, shortened to about the silence after which the server is stale.
   milliseconds CapCommandTimeout(milliseconds command_timeout) const;
 
  private:
   nanoseconds interval_;
   nanoseconds limit_;
-  TimePoint sent_;             // The latest command.
-  TimePoint heard_;            // The server ran at this instant or later.
-  TimePoint asked_;            // When the watched command was sent.
-  std::uint64_t awaited_ = 0;  // Answers up to its first one; 0: no command is watched.
+  TimePoint sent_;
+  TimePoint heard_;  // The server is known to have been alive at this time or later.
+  // One command at a time is *watched*: its first answer proves that the server was alive at this
+  // time, when it was sent.
+  TimePoint asked_;
+  // How many answers are due up to and including that one, or 0 if no command is watched.
+  std::uint64_t awaited_ = 0;
   std::uint64_t unanswered_ = 0;
 };
 
-// F8: returns why `master`, which has a `group`, must not vote, or an empty text.
+// Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
+// if its settings would let it go on writing after a fail-over (F8). `master.group` must be set.
 std::string GroupRefusal(const HandshakeResult& master);
 
 struct ConnectionPolicy {
-  std::string client_name = {};  // The name in CLIENT LIST; empty: no name.
-  // For seats whose servers do not report their cluster-node-timeout. 0: the default of Redis.
+  std::string client_name = {};  // The connection's name in CLIENT LIST, or empty for none.
+  // The cluster-node-timeout to assume if a server does not report it, or 0 for Redis's default.
   milliseconds cluster_node_timeout{0};
   // How often a node with a fixed address is asked whether it is still the same master. An idle
   // connection gets no errors that would show a change, and a replica that accepts writes never
   // returns such errors.
   milliseconds identity_interval{30'000};
-  // Stays connected to a replica if the host name has no further address. A replica never votes.
+  // Whether to stay connected to a replica if the host name has no other address. It never votes.
   bool reads_replicas = false;
-  // False for a client that only reads, which leaves a new server unused (rule 14).
+  // False for a client that only reads. Its handshake does not mark a new server as used (rule 14).
   bool takes_locks = true;
 };
 
 // Asks a locator for the node's server, connects, makes the handshake and transports commands.
 // After each failure it starts again, with backoff, until Close(). Commands without an answer then
-// fail, because nothing is ever sent twice. Must be created by std::make_shared.
+// fail, because nothing is ever sent twice. It must be owned by a std::shared_ptr.
 //
 // If a host name has several addresses, the connection goes to the first one that is a master.
 //
-// The connection also ends when its server becomes a replica, because the address may lead to
-// another server by then; when another server answers, because a proxy may have kept the
-// connection; and when the master of a seat or a Sentinel group is stale (see Heartbeat).
+// A working link is also ended in these cases:
+//   - Its server becomes a replica, because the address may lead to another server by then.
+//   - Another server answers on it, which happens if a proxy has kept the connection open.
+//   - The master of a seat or a Sentinel group has been silent for too long (see Heartbeat).
+//
+// Invariants, which CheckInvariants() asserts:
+//   - There is a link exactly in the states kConnecting, kReady and kEnding.
+//   - There is a heartbeat exactly in kReady and kEnding, if the node's master may be replaced.
 class NodeConnection final : public std::enable_shared_from_this<NodeConnection>,
                              private LinkBase::Owner {
  public:
-  // Close() makes the last calls.
+  // Receives the connection's events. It gets none after Close() has returned.
   class Listener {
    public:
-    // The first try to connect is not complete. `missing` says why.
+    // The first attempt to connect is still in progress. `missing` says what it is waiting for.
     virtual void OnConnecting(int /*node*/, NodeProblem /*missing*/) {}
     virtual void OnReady(int node, const HandshakeResult& handshake) = 0;
-    // The connection, or the try to connect, has failed. After this come the calls of OnNoReply for
-    // its commands.
+    // The connection, or the attempt to connect, has failed. OnNoReply() follows for each of its
+    // unanswered commands.
     virtual void OnDown(int node, NodeProblem problem) = 0;
     virtual void OnReply(int node, Tag tag, ReplyView reply) = 0;
-    // Several answers that came in one reply.
+    // Delivers the answers to several requests that were sent as one script call.
     virtual void OnAnswers(int node, Pipeline::Answers& answers) {
       answers.ForEach([&](Tag tag, ReplyView reply) { OnReply(node, tag, reply); });
     }
     virtual void OnNoReply(int node, Tag tag) = 0;
-    // The result of CheckForOldClients().
+    // Reports whether CheckForOldClients() has found signs of an older version of Holdfast.
     virtual void OnOldClientsChecked(int /*node*/, bool /*found*/) {}
     // Returns a random number for the backoff.
     virtual std::uint64_t Random() = 0;
@@ -111,12 +123,13 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     ~Listener() = default;
   };
 
-  // All access to the outside world.
+  // The connection does all its I/O through these objects, so that a simulator can replace them.
   struct Io {
     std::shared_ptr<Locator> locator;
     milliseconds locate_timeout;
     std::unique_ptr<Alarm> alarm;  // For the next attempt, heartbeat or identity check.
-    // The link must try the given addresses of a host name last.
+    // Makes a link, which must try the given IP addresses of a host name last. That is not
+    // asserted, because a link does not reveal the order in which it tries addresses.
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
   };
 
@@ -127,23 +140,30 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   void Start();
 
-  // Takes a command. Returns false if the connection is not ready. Unless the command is urgent,
-  // also returns false if the server has too many unanswered commands. A command for a stale server
-  // is taken but not sent, and gets OnNoReply().
+  // Sends a command, and returns whether the listener will get its outcome. Returns false if there
+  // is no connection, or if the server has too many unanswered commands and this one is not
+  // `urgent`. Once a seat's or Sentinel group's link is about to end, as when its server is stale,
+  // nothing more is sent: the command is refused, or gets OnNoReply() after OnDown().
   bool Send(std::span<const Tag> tags, const ScriptCall& call, bool urgent, TimePoint now);
 
-  // Q3: checks whether an earlier release uses the server, unless that was done a moment ago. The
-  // connection must be ready.
+  // Checks whether an older version of Holdfast, which polls for locks without announcing it, uses
+  // the server (Q3). Does nothing if that was checked a moment ago. There must be a connection, as
+  // there is after Send() has returned true.
   void CheckForOldClients(TimePoint now);
 
+  // Sets whether the event loop wakes up for this node's replies.
   void SetAwaited(bool awaited) {
     if (link_) link_->SetAwaited(awaited);
   }
 
-  // The IP address of a connected server, if the node has a fixed address. Else empty.
-  std::string address() const { return is_connected() && !may_move() ? link_->address() : ""; }
+  // Returns the server's IP address if the node is connected, and is neither a seat nor a Sentinel
+  // group. Otherwise returns an empty text.
+  std::string address() const {
+    if (!is_connected() || may_move()) return "";
+    return link_->address();
+  }
 
-  // Ends the connection if its server is stale, and returns whether that is so.
+  // Returns whether the server has been silent for too long, and if so, ends the link soon.
   bool EndIfStale();
 
   // Keeps the pauses between attempts short until `until`, because a caller waits for the node.
@@ -155,19 +175,30 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void Close(const NodeProblem& why);
 
  private:
-  // The states follow in this order. Each failure leads to kWaiting, and then to kLocating. In
-  // kEnding the link is about to end, but still delivers the replies that it has read.
-  enum class State { kIdle, kLocating, kConnecting, kReady, kEnding, kWaiting, kClosed };
+  // A connection goes through these states from top to bottom. Each failure leads to kWaiting, and
+  // from there back to kLocating. Close() leads to kClosed from any state.
+  enum class State {
+    kIdle,        // Start() has not been called yet.
+    kLocating,    // The locator is looking for the node's server.
+    kConnecting,  // The link is connecting, making its handshake, or awaiting the Sentinels' word.
+    kReady,       // The link transports commands.
+    kEnding,      // The link is about to end, but still delivers the replies that it has read.
+    kWaiting,     // The connection pauses before its next attempt.
+    kClosed,
+  };
 
   TimePoint Now() const { return io_.alarm->Now(); }
   bool is_connected() const { return state_ == State::kReady || state_ == State::kEnding; }
   bool is_seat() const { return !guard_key_.empty(); }
-  // The master of a seat or a Sentinel group may be replaced at any time.
+  // Whether the node is a seat or a Sentinel group, whose master may be replaced at any time.
   bool may_move() const { return is_seat() || group_.has_value(); }
+
+  void CheckInvariants() const;
 
   void Locate();
   void Connect(Endpoint endpoint);
   void OnHandshakeReply(Tag tag, ReplyView reply);
+  void OnReplicaFound(const HandshakeResult& handshake);
   void ConfirmMaster(const HandshakeResult& handshake);
   void BecomeReady(HandshakeResult handshake);
 
@@ -199,22 +230,23 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   Listener& listener_;
 
   State state_ = State::kIdle;
-  int failures_ = 0;            // In a row.
-  int server_changes_ = 0;      // Links in a row whose servers were soon replaced or demoted.
-  bool had_master_ = false;     // The locator has led to a master.
-  bool retry_at_once_ = false;  // Applies only to the first failure in a row.
+  int failures_ = 0;  // Determines the length of the backoff.
+  // How many links in a row have ended because their server was soon replaced or demoted.
+  int server_changes_ = 0;
+  bool had_master_ = false;     // The latest link that became ready led to a master.
+  bool retry_at_once_ = false;  // The next failure has no backoff, if it is the first in a row.
   TimePoint short_backoff_until_ = kLongAgo;
-  std::vector<std::string> tried_;  // Addresses of the host name at which no master answered.
+  std::vector<std::string> tried_;  // The host name's IP addresses at which no master answered.
 
-  // These describe the latest link.
-  std::shared_ptr<LinkBase> link_;  // Set from kConnecting to kEnding.
+  // The remaining members describe the latest link.
+  std::shared_ptr<LinkBase> link_;
   Endpoint endpoint_;
   std::optional<GroupView> group_;
   TimePoint opened_at_;
   Handshake handshake_;
-  std::vector<Tag> withheld_;  // Commands that were taken in kEnding.
+  std::vector<Tag> withheld_;  // Commands that Send() has accepted in kEnding, but not sent.
   TimePoint old_clients_check_due_ = kLongAgo;
-  std::optional<Heartbeat> heartbeat_;  // Set while is_connected() and may_move().
+  std::optional<Heartbeat> heartbeat_;
 };
 
 }  // namespace holdfast::core

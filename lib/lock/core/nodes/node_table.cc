@@ -14,15 +14,15 @@ namespace {
 
 using Standing = Admission::Standing;
 
-// The tag of an admission request is kGuardTag + its kind, + kWithText if it has the script's text.
+// The tag of a request to a guard is kGuardTag plus its Admission::Request. This bit is added if
+// the request is an EVAL with the script's text.
 constexpr Tag kWithText = 16;
 
 constexpr char kChannelPrefix[] = "holdfast:to:";
 constexpr milliseconds kSubscribeAgain{5'000};
 
-// Returns how many nodes must be ready before the first operations start without the others. At a
-// first start these are all nodes, because a node that is not set up then would be quarantined
-// later.
+// Returns how many nodes must be ready before the first operations start without the others. A new
+// installation waits for all nodes, because one that is not set up now would be quarantined later.
 int ReadyNodes(const AdmissionOptions& options) {
   return options.new_installation ? static_cast<int>(options.nodes.size()) : options.quorum;
 }
@@ -34,7 +34,7 @@ milliseconds ConnectWait(const EngineOptions& options) {
 
 std::int64_t MicrosOf(TimePoint time) { return time.time_since_epoch().count() / 1'000; }
 
-// Returns what follows the reason for a refused certificate, or an empty text.
+// Returns the advice to append to a message about a TLS certificate, or "" for any other cause.
 std::string CertificateAdvice(NodeCause cause, SettingStyle style) {
   switch (cause) {
     case NodeCause::kUnknownAuthority:
@@ -71,7 +71,8 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
 }
 
 void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint now) {
-  // Rule 11: this process may be one of several copies of a memory snapshot.
+  // This process may be one of several copies of a memory snapshot, which must not share random
+  // values. So each connection gets new random bytes, and a new ID in the node's queues (rule 11).
   context_.randomness.Discard();
   if (has_subscribed()) {
     Rename(nodes_[node], context_.Random());
@@ -80,9 +81,10 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   connected_.set(node);
   returning_.set(node);
   lacking_.reset(node);
-  handshake.one_slot ? one_slot_.set(node) : one_slot_.reset(node);
-  // The boot clock may stand still in a memory snapshot, so an old restart would look like a move
-  // of the address. Both wall clocks must show the gap, because either may have been set.
+  one_slot_.Assign(NodeSet().set(node), handshake.one_slot);
+  // This machine's boot clock may stand still in a memory snapshot. The node's last vote would then
+  // seem too recent, and a restart of its server would look like a move of its address. Such a gap
+  // counts only if both our wall clock and the node's show it, because either may have been set.
   const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
   const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
                                      handshake.clock_offset_ms - nodes_[node].clock_offset_ms));
@@ -101,7 +103,8 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
     context_.SetTimer(Timer::kReconnect, node, now + ConnectWait(context_.options));
   }
   connected_.reset(node);
-  // If the address has led to a Redis server before, it may soon do so again.
+  // An address at which something other than Redis answers is refused, unless it has led to a Redis
+  // server before. Then it may soon do so again.
   if (!returning_.test(node) && problem.cause == NodeCause::kNotRedis) {
     problem.vote = Vote::kRefused;
   }
@@ -112,7 +115,8 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   Update(node, now);
 }
 
-// Any node that comes or goes may decide whether a reconnect is still worth waiting for.
+// Stops waiting for `node` to reconnect. Waiting requests are reconsidered even if another node is
+// reconnecting, because any node that comes or goes may decide whether they still need that one.
 void NodeTable::EndReconnect(int node) {
   if (reconnecting_.any()) gate_event_ = true;
   if (!reconnecting_.test(node)) return;
@@ -134,7 +138,8 @@ void NodeTable::Update(int node, TimePoint now) {
   Assert((admission_.voters() - connected_).none(), "voters are connected");
   SendGuardRequests(now);
   for (int i = 0; i < context_.node_count(); ++i) {
-    // Another node is reported as down only when its own first try has ended.
+    // Other nodes are not reported as down here, because they may still be making their first
+    // attempt to connect.
     if (i == node || admission_.standing(i) != Standing::kDown) ReportStanding(i, now);
   }
   if (admission_.settled(node)) {
@@ -158,7 +163,8 @@ void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
 void NodeTable::SendGuardRequests(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
     const Admission::Request request = admission_.Next(node, now);
-    if (request != Admission::Request::kNone) SendGuardRequest(node, request, false, now);
+    if (request == Admission::Request::kNone) continue;
+    SendGuardRequest(node, request, /*with_text=*/false, now);
   }
   context_.SetTimer(Timer::kAdmission, 0, admission_.next_timer());
 }
@@ -169,19 +175,23 @@ void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with
   admission_.Write(node, request, wall_clock_.UnixMicros() / 1000, now, call);
   nodes_[node].guard_sent = now;
   const Tag tag = kGuardTag + static_cast<Tag>(request) + (with_text ? kWithText : 0);
-  transport_.Send(node, std::span(&tag, 1), call, true, now);
+  transport_.Send(node, std::span(&tag, 1), call, /*urgent=*/true, now);
 }
 
 void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   if (!reply.is_error()) {
     admission_.OnAnswer(node, reply, now);
-    // The clock offset is too large if the server was slow in the handshake.
-    if (const std::int64_t node_ms = reply.at(5).integer(); node_ms > 0) {
+    // The handshake overestimates the clock offset if the server was slow then. The time in this
+    // reply may give a smaller, and so better, estimate.
+    const std::int64_t node_ms = reply.at(GuardReply::kNodeUnixMs).integer();
+    if (node_ms > 0) {
       std::int64_t& offset_ms = nodes_[node].clock_offset_ms;
       offset_ms = std::min(offset_ms, node_ms + 1 - FloorMs(nodes_[node].guard_sent));
     }
   } else if (reply.text().starts_with("NOSCRIPT") && (tag & kWithText) == 0) {
-    return SendGuardRequest(node, static_cast<Admission::Request>(tag % kWithText), true, now);
+    const auto request = static_cast<Admission::Request>(tag % kWithText);
+    SendGuardRequest(node, request, /*with_text=*/true, now);
+    return;
   } else if (LacksCommand(reply.text())) {
     OnLackOfCommand(node);
     admission_.OnNoAnswer(node, LackOf(reply.text()), now);
@@ -219,13 +229,17 @@ void NodeTable::ReportStanding(int node, TimePoint now) {
     return;
   }
   const std::string why = ProblemOf(node, now).reason;
-  if (standing == Standing::kDown) return observer->OnNodeDown(name, why);
-  if (standing == Standing::kRefused) return observer->OnNodeRefused(name, why);
-  observer->OnNodeQuarantined(name, why, admission_.VotesIn(node, now).value_or(milliseconds(0)));
+  if (standing == Standing::kDown) {
+    observer->OnNodeDown(name, why);
+  } else if (standing == Standing::kRefused) {
+    observer->OnNodeRefused(name, why);
+  } else {
+    observer->OnNodeQuarantined(name, why, admission_.VotesIn(node, now).value_or(milliseconds(0)));
+  }
 }
 
-// A node that only waited for the witnesses, or for the counters of other nodes, may be settled
-// now.
+// Stops waiting for each connected node whose admission check is complete. An event on one node can
+// complete the check of another, which may have waited for its counters or for its configuration.
 void NodeTable::SettleConnected(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
     if (connected_.test(node) && admission_.settled(node) && !admission_.opening(node)) {
@@ -243,7 +257,10 @@ void NodeTable::SettleNode(int node, TimePoint now) {
 
 void NodeTable::OnGateTimer(TimePoint now) {
   if (!gate_.open() && gate_.opens_at() <= now) OpenGate();
-  if (gate_.all_settled_at() <= now) return SettleAll(now);
+  if (gate_.all_settled_at() <= now) {
+    SettleAll(now);
+    return;
+  }
   context_.SetTimer(Timer::kGate, 0, gate_.open() ? gate_.all_settled_at() : gate_.opens_at());
 }
 
@@ -257,13 +274,22 @@ void NodeTable::SettleAll(TimePoint now) {
   context_.ClearTimer(Timer::kGate, 0);
   gate_.SettleAll();
   OpenGate();
-  for (StatusesDone& done : std::exchange(settle_waiters_, {})) done(Statuses(now));
+  CompleteWaiters(settle_waiters_, now);
   if (!reconfigurers_.empty()) Install(now);
 }
 
+// Empties the list before it calls the callbacks, because they may add new ones.
+void NodeTable::CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now) {
+  std::vector<StatusesDone> callbacks = std::exchange(waiters, {});
+  for (StatusesDone& done : callbacks) done(Statuses(now));
+}
+
 void NodeTable::WhenSettled(StatusesDone done, TimePoint now) {
-  if (gate_.all_settled()) return done(Statuses(now));
-  settle_waiters_.push_back(std::move(done));
+  if (gate_.all_settled()) {
+    done(Statuses(now));
+  } else {
+    settle_waiters_.push_back(std::move(done));
+  }
 }
 
 void NodeTable::Reconfigure(StatusesDone done, TimePoint now) {
@@ -279,18 +305,20 @@ void NodeTable::Install(TimePoint now) {
 
 void NodeTable::FinishReconfigure(TimePoint now) {
   if (reconfigurers_.empty() || !gate_.all_settled() || admission_.installing()) return;
-  for (StatusesDone& done : std::exchange(reconfigurers_, {})) done(Statuses(now));
+  CompleteWaiters(reconfigurers_, now);
 }
 
 void NodeTable::CancelAll(TimePoint now) {
   for (const int node : context_.all_nodes()) EndReconnect(node);
   SettleAll(now);
-  for (StatusesDone& done : std::exchange(reconfigurers_, {})) done(Statuses(now));
+  CompleteWaiters(reconfigurers_, now);
 }
 
 void NodeTable::Abandon() {
-  for (StatusesDone& done : std::exchange(settle_waiters_, {})) done({});
-  for (StatusesDone& done : std::exchange(reconfigurers_, {})) done({});
+  for (std::vector<StatusesDone>* waiters : {&settle_waiters_, &reconfigurers_}) {
+    std::vector<StatusesDone> callbacks = std::exchange(*waiters, {});
+    for (StatusesDone& done : callbacks) done({});
+  }
 }
 
 std::optional<int> NodeTable::DecidingNode() const {
@@ -327,37 +355,41 @@ void NodeTable::CountNodes(Stats& stats, TimePoint now) const {
   stats.nodes_voting = static_cast<std::uint64_t>(admission_.voters().count());
   stats.quorum = static_cast<std::uint64_t>(context_.quorum());
   for (int node = 0; node < context_.node_count(); ++node) {
-    NodeStats& each = stats.per_node.emplace_back(nodes_[node].events);
-    each.node = context_.options.admission.nodes[node];
-    each.connected = connected_.test(node);
-    each.voting = admission_.voters().test(node);
-    each.warning = !admission_.Warning(node).empty();
-    each.votes_in = admission_.VotesIn(node, now).value_or(milliseconds(0));
-    stats.node_ups += each.ups;
-    stats.node_downs += each.downs;
-    stats.node_quarantines += each.quarantines;
+    NodeStats& node_stats = stats.per_node.emplace_back(nodes_[node].events);
+    node_stats.node = context_.options.admission.nodes[node];
+    node_stats.connected = connected_.test(node);
+    node_stats.voting = admission_.voters().test(node);
+    node_stats.warning = !admission_.Warning(node).empty();
+    node_stats.votes_in = admission_.VotesIn(node, now).value_or(milliseconds(0));
+    stats.node_ups += node_stats.ups;
+    stats.node_downs += node_stats.downs;
+    stats.node_quarantines += node_stats.quarantines;
   }
 }
 
 int NodeTable::CountRefusing(Patience patience) const {
   int refusing = 0;
   for (int node = 0; node < context_.node_count(); ++node) {
-    const NodeProblem& problem = nodes_[node].problem;
-    const bool may_pass = patience.for_fail_over && problem.cause == NodeCause::kReplica;
-    // After a connection has worked, the certificates are probably being rotated.
-    const bool awaits_certificate = patience.for_certificate || returning_.test(node);
-    const bool untrusted = !awaits_certificate && detail::IsAboutCertificate(problem.cause);
-    const bool refused = untrusted || (problem.vote == Vote::kRefused && !may_pass);
-    const bool refuses = connected_.test(node) ? admission_.standing(node) == Standing::kRefused ||
-                                                     lacking_.test(node)
-                                               : refused || problem.vote == Vote::kDenied;
-    refusing += refuses ? 1 : 0;
+    if (IsRefusing(node, patience)) ++refusing;
   }
   return refusing;
 }
 
-Recipient NodeTable::PrepareRequest(int node, bool queues, TimePoint now) {
-  const bool notifies = queues && listening_.test(node);
+bool NodeTable::IsRefusing(int node, Patience patience) const {
+  if (connected_.test(node)) {
+    return admission_.standing(node) == Standing::kRefused || lacking_.test(node);
+  }
+  const NodeProblem& problem = nodes_[node].problem;
+  // If a connection has worked before, the certificates are probably just being rotated.
+  const bool awaits_certificate = patience.for_certificate || returning_.test(node);
+  if (!awaits_certificate && detail::IsAboutCertificate(problem.cause)) return true;
+  const bool awaits_fail_over = patience.for_fail_over && problem.cause == NodeCause::kReplica;
+  if (problem.vote == Vote::kRefused) return !awaits_fail_over;
+  return problem.vote == Vote::kDenied;
+}
+
+Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
+  const bool notifies = joins_queue && listening_.test(node);
   if (notifies) nodes_[node].queue_pass = admission_.pass(node);
   return {.node = node,
           .guard_key = admission_.guard_key(node),
@@ -382,7 +414,9 @@ bool NodeTable::Send(int node, std::span<const Tag> tags, const ScriptCall& call
 
 void NodeTable::Subscribe(TimePoint now) {
   if (has_subscribed() && now < subscribed_at_ + kSubscribeAgain) return;
-  if (std::exchange(subscribed_at_, now) == kLongAgo) {
+  const bool is_first_call = !has_subscribed();
+  subscribed_at_ = now;
+  if (is_first_call) {
     const std::uint64_t subscriber = context_.Random();
     for (Node& node : nodes_) Rename(node, subscriber);
   }
@@ -408,34 +442,39 @@ std::int64_t NodeTable::NodeMicros(TimePoint time) const {
   return MicrosOf(time) + *middle;
 }
 
-void NodeTable::ResetClock(int node, std::int64_t node_ms, TimePoint sent) {
-  nodes_[node].clock_offset_ms = node_ms + 1 - FloorMs(sent);
+void NodeTable::ResetClock(int node, std::int64_t node_ms, TimePoint sent_at) {
+  nodes_[node].clock_offset_ms = node_ms + 1 - FloorMs(sent_at);
 }
 
-// The handshake measures a clock only to some milliseconds. Tickets need more, or one client could
-// overtake the others at each turn.
-void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent, TimePoint now) {
-  std::optional<std::int64_t>& offset = nodes_[node].fine_offset_us;
-  const std::int64_t known = offset.value_or(nodes_[node].clock_offset_ms * 1'000);
-  offset = std::min(std::max(known, node_us - MicrosOf(now)), node_us - MicrosOf(sent));
+// The handshake measures a clock only to some milliseconds. Queues are sorted by the nodes' time,
+// and need more precision, or one client could overtake the others at each turn.
+void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now) {
+  std::optional<std::int64_t>& offset_us = nodes_[node].fine_offset_us;
+  const std::int64_t estimate_us = offset_us.value_or(nodes_[node].clock_offset_ms * 1'000);
+  // The node read its clock between the request and the reply, which bounds the true offset.
+  const std::int64_t lower_bound_us = node_us - MicrosOf(now);
+  const std::int64_t upper_bound_us = node_us - MicrosOf(sent_at);
+  offset_us = std::min(std::max(estimate_us, lower_bound_us), upper_bound_us);
 }
 
-// Attempts with the same `now` share one reading of the clock, but each gets a larger hint. If two
-// names are new to a node, the counter of the second one is above that of the first one. All nodes
-// agree on that counter only if the second hint is larger as well.
+// Attempts with the same `now` share one reading of the wall clock, but each proposes a larger
+// fence. If two locks are new to a node, it gives the second a larger counter than the first. All
+// nodes agree on that counter only if the second proposal is larger as well.
 std::int64_t NodeTable::ProposeFence(TimePoint now) {
   if (!context_.options.fencing) return 0;
-  const bool again = std::exchange(proposed_at_, now) == now;
-  return std::max(again ? last_proposed_fence_ + 1 : wall_clock_.UnixMicros(),
-                  largest_counter_ + 1);
+  const bool is_same_moment = proposed_at_ == now;
+  proposed_at_ = now;
+  const std::int64_t by_clock =
+      is_same_moment ? last_proposed_fence_ + 1 : wall_clock_.UnixMicros();
+  return std::max(by_clock, largest_counter_ + 1);
 }
 
-// The next hint must be above this counter. But a node ignores hints that are far ahead of its
-// clock, so a single wrong counter must not spoil all later hints.
+// A counter that is over a day ahead of the clock is ignored. Nodes ignore proposed fences that are
+// so far ahead, so a single wrong counter would otherwise spoil all later proposals.
 void NodeTable::ObserveCounter(std::int64_t counter) {
   constexpr std::int64_t kDayUs = 86'400'000'000;
   if (counter <= largest_counter_) return;
-  // Usually the counter is this client's own hint. Then the clock need not be read again.
+  // Usually the counter is this client's own proposal. Then the clock need not be read again.
   if (counter <= last_proposed_fence_ || counter < wall_clock_.UnixMicros() + kDayUs) {
     largest_counter_ = counter;
   }

@@ -1,8 +1,9 @@
-// NodeTable: what an engine knows of its nodes. It knows no lock.
-// Owns: each node's connection state, subscription, clock offset and backlog; the admission, whose
-//   requests it sends itself; the gate; the hints for fencing counters.
+// NodeTable is the part of the engine that knows the nodes, but no locks.
+// Owns: each node's connection state, subscription, clock offset and backlog; the Admission, which
+//   decides who may vote, and whose requests to the nodes' guards the table sends; the gate that
+//   delays a new client's first operations; the values that requests propose as fencing tokens.
 // Calls: Transport.
-// Invariants: voters are connected. The gate never closes again.
+// Invariants: voters are connected. Once the gate is open, it never closes again.
 #ifndef HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 #define HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 
@@ -37,8 +38,8 @@ class Transport {
   virtual bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
                     TimePoint now) = 0;
 
-  // Keeps the pauses between tries to connect to `node` short until `until`, because a caller waits
-  // for the node.
+  // Keeps the pauses between attempts to connect to `node` short until `until`, because a caller
+  // waits for the node.
   virtual void Hurry(int /*node*/, TimePoint /*until*/) {}
 
   // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
@@ -51,37 +52,38 @@ class Transport {
   ~Transport() = default;
 };
 
-// A node that is not connected votes "down" at once, which would make the first attempt of each
-// client fail. So the first operations wait until one of these conditions is met, and then the gate
-// stays open:
-//   - the first try to connect has ended for all nodes, and those whose quarantine was over were
-//     opened;
-//   - a quorum is ready, and the other nodes had as much time again (20 to 200 ms);
-//   - `longest` is over.
+// Delays a new client's first operations while it connects. A node that is not connected votes
+// "down" at once, so these operations would otherwise always fail.
 //
-// Operations that are about the nodes themselves need an answer for each node. They wait until the
-// first try has ended for all nodes, or until `longest` is over.
+// A node's *first check* has ended when the first attempt to connect to it has failed, or when it
+// is known whether the node may vote. If its quarantine was over, that includes opening it. The
+// gate opens for good as soon as one of these conditions is met:
+//   - The first check of all nodes has ended.
+//   - A quorum may vote, and the other nodes have had as much time again, from 20 to 200 ms.
+//   - `max_wait` has passed.
+//
+// Operations that report on the nodes need an answer for each one. They wait for the end of the
+// *startup*, which is when the first check of all nodes has ended, or `max_wait` has passed.
 class Gate {
  public:
-  Gate(int nodes, int quorum, TimePoint now, milliseconds longest)
+  Gate(int nodes, int quorum, TimePoint now, milliseconds max_wait)
       : nodes_(nodes),
         quorum_(quorum),
         started_(now),
-        opens_at_(now + longest),
-        all_settled_at_(now + longest) {}
+        opens_at_(now + max_wait),
+        all_settled_at_(now + max_wait) {}
 
-  // The first try to connect to `node` has ended, and `ready` nodes may vote now.
-  void Settle(int node, int ready, TimePoint now) {
+  // Records that the first check of `node` has ended, and that `voter_count` nodes may vote now.
+  void Settle(int node, int voter_count, TimePoint now) {
     settled_.set(node);
     if (static_cast<int>(settled_.count()) == nodes_) {
       opens_at_ = std::min(opens_at_, now);
       all_settled_at_ = std::min(all_settled_at_, now);
     }
-    if (ready < quorum_ || quorum_seen_) return;
+    if (voter_count < quorum_ || quorum_seen_) return;
     quorum_seen_ = true;
-    const nanoseconds again =
-        std::clamp<nanoseconds>(now - started_, milliseconds(20), milliseconds(200));
-    opens_at_ = std::min(opens_at_, now + again);
+    const nanoseconds grace = std::clamp<nanoseconds>(now - started_, kMinGrace, kMaxGrace);
+    opens_at_ = std::min(opens_at_, now + grace);
   }
 
   TimePoint opens_at() const { return opens_at_; }
@@ -90,11 +92,15 @@ class Gate {
 
   TimePoint all_settled_at() const { return all_settled_at_; }
   bool all_settled() const { return all_settled_; }
-  // Whether the first try of some node is still awaited.
+  // Whether the client still waits for some node's first connection and admission check.
   bool awaits_nodes(TimePoint now) const { return !all_settled_ && now < all_settled_at_; }
   void SettleAll() { all_settled_ = true; }
 
  private:
+  // The limits of how long the gate waits for the other nodes once a quorum may vote.
+  static constexpr milliseconds kMinGrace{20};
+  static constexpr milliseconds kMaxGrace{200};
+
   int nodes_;
   int quorum_;
   TimePoint started_;
@@ -108,56 +114,64 @@ class Gate {
 
 using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 
-// Admission requests have tags from here on, and rounds have the smaller ones.
+// Requests to a node's guard have this tag or a larger one. All other requests have smaller tags.
 inline constexpr Tag kGuardTag = 0x8000'0000;
 
-// Returns a client's name in queues as the nodes store it.
+// Formats the random ID under which a client waits in queues, as the nodes store it.
 std::string SubscriberText(std::uint64_t subscriber);
 
 // The arguments of a request that depend on its node or on this client.
 struct Recipient {
   int node = 0;
   std::string_view guard_key;
-  // These two prove that the client knows the node's present state (Admission).
+  // The node compares `pass` and `config` with its guard, and so refuses a client that has missed a
+  // quarantine or a reconfiguration.
   std::string_view pass;  // Empty if the node does not vote.
   std::string_view config;
-  std::int64_t clock_offset_ms = 0;
-  bool one_slot = false;         // The node needs all keys in one hash slot.
-  std::string_view owner;        // This client's name for people.
-  std::uint64_t subscriber = 0;  // This client's name in the node's queues.
-  std::string_view queue_pass;   // The pass under which this client has queued on the node.
+  std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's clock.
+  bool one_slot = false;             // The node needs all keys in one hash slot.
+  std::string_view owner;            // The text that others see as the holder of a lock.
+  std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
+  std::string_view queue_pass;       // The `pass` with which this client last joined a queue there.
   TimePoint now;
-  bool notifies = false;  // The request queues, and the node can send a notification.
+  bool notifies = false;  // The request joins a queue, and the node can notify this client.
 };
 
 class NodeTable {
  public:
   NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
 
-  // Events. Update() must follow OnReady(), after the owed releases were queued. The calls with
-  // `now` may open the gate: see TakeGateEvent().
+  // The event handlers. Each one that takes `now` may open the gate, which TakeGateEvent() reports.
   void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
+  // Sends the admission requests that are due, and reports changes to the observer. The caller of
+  // OnReady() must call this next, once it has queued the releases that it still owes the node.
   void Update(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
   void OnNotOpen(int node, TimePoint now);
   void OnLackOfCommand(int node) { lacking_.set(node); }
-  void OnHeard(int node, TimePoint sent) { admission_.OnHeard(node, sent); }
+  void OnHeard(int node, TimePoint sent_at) { admission_.OnHeard(node, sent_at); }
   void OnEarlierUse() { admission_.OnEarlierUse(); }
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnGateTimer(TimePoint now);
   void OnReconnectTimer(int node, TimePoint now);
   void SendGuardRequests(TimePoint now);
-  // Returns whether the gate has opened, all nodes have settled, or a node has come or gone
-  // during a reconnect, since the last call.
+  // Returns whether requests that wait for connections should be reconsidered. That is so if, since
+  // the last call, the gate has opened, the startup has ended, or a node has connected or failed
+  // while some node was reconnecting.
   bool TakeGateEvent() { return std::exchange(gate_event_, false); }
 
-  // See the functions of Engine.
+  // Passes on what another engine has read about the cluster's configuration.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
+  // Calls `done` once each node's first connection and admission check have ended or timed out.
   void WhenSettled(StatusesDone done, TimePoint now);
+  // Stores this client's configuration on all connected nodes, and then calls `done`.
   void Reconfigure(StatusesDone done, TimePoint now);
+  // Stops waiting for connections, and calls all waiting callbacks with the present statuses.
   void CancelAll(TimePoint now);
+  // Stops expecting disconnected nodes to come back, so that no release waits for one.
   void Stop() { returning_.reset(); }
+  // Calls all waiting callbacks with an empty list, after an exception in the engine.
   void Abandon();
 
   const Admission& admission() const { return admission_; }
@@ -167,7 +181,8 @@ class NodeTable {
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
   NodeSet returning() const { return returning_; }
-  // Rule 13: former voters whose first reconnect is under way.
+  // The voters that have lost their connection, and are making their first attempt to reconnect.
+  // Calls that need them for a quorum wait for that attempt (rule 13).
   NodeSet reconnecting() const { return reconnecting_; }
   bool any_needs_one_slot() const { return one_slot_.any(); }
   // Returns why the node does not vote.
@@ -177,17 +192,18 @@ class NodeTable {
   std::vector<NodeStatus> Statuses(TimePoint now) const;
   // Sets the members of `stats` that are about nodes.
   void CountNodes(Stats& stats, TimePoint now) const;
-  // The troubles of a node that a caller is willing to wait out.
+  // The problems of a node that a caller is willing to wait out.
   struct Patience {
-    bool for_fail_over = false;    // The server is a replica.
-    bool for_certificate = false;  // The TLS handshake has never succeeded.
+    bool for_fail_over = false;    // The server is a replica, which may become a master.
+    bool for_certificate = false;  // TLS fails on a certificate, and has never succeeded.
   };
-  // Counts the nodes that refuse this client or its login for good.
+  // Counts the nodes that refuse this client or its login, and for which waiting will not help.
   int CountRefusing(Patience patience) const;
 
-  // `queues`: the request asks for a place in a queue.
-  Recipient PrepareRequest(int node, bool queues, TimePoint now);
-  // See Transport.
+  // Returns the arguments for a request to `node`. If the request joins a queue, also records the
+  // pass that the node's notifications must then carry.
+  Recipient PrepareRequest(int node, bool joins_queue, TimePoint now);
+  // Calls Transport::Send(), and adds the requests to the node's backlog if they were accepted.
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
             TimePoint now);
   void Hurry(int node, TimePoint until) { transport_.Hurry(node, until); }
@@ -196,7 +212,10 @@ class NodeTable {
   // time, where a server has refused.
   void Subscribe(TimePoint now);
   bool has_subscribed() const { return subscribed_at_ != kLongAgo; }
-  void SetListening(int node, bool on) { on ? listening_.set(node) : listening_.reset(node); }
+  void SetListening(int node, bool is_listening) {
+    listening_.Assign(NodeSet().set(node), is_listening);
+  }
+  // The nodes on which the subscription works, so that they can notify this client.
   NodeSet listening() const { return listening_; }
   std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
 
@@ -205,38 +224,47 @@ class NodeTable {
   }
   bool any_has_old_clients() const { return with_old_clients_.any(); }
 
-  // Returns `time` in µs by the median of the nodes' clocks, on which all clients agree. Returns 0
-  // before the first connection.
+  // Converts `time` to Unix microseconds by the median of the nodes' clocks, on which all clients
+  // agree. Returns 0 before the first connection.
   std::int64_t NodeMicros(TimePoint time) const;
-  // The node's clock showed this time while it ran a request that was sent at `sent`.
-  void ResetClock(int node, std::int64_t node_ms, TimePoint sent);
-  void RefineClock(int node, std::int64_t node_us, TimePoint sent, TimePoint now);
+  // Replaces the estimate of the node's clock, which showed `node_ms` at `sent_at` or later.
+  void ResetClock(int node, std::int64_t node_ms, TimePoint sent_at);
+  // Improves the estimate of the node's clock, which showed `node_us` between `sent_at` and `now`.
+  void RefineClock(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
 
-  // Return the value that a request proposes for new fencing counters, or 0 without fencing.
+  // Returns the value that a request proposes for new fencing counters, or 0 without fencing. The
+  // proposal helps all nodes to arrive at the same counter.
   std::int64_t ProposeFence(TimePoint now);
+  // Returns a proposal for an acquire attempt, and remembers it, so that the next one is larger.
   std::int64_t ProposeFenceForAttempt(TimePoint now) {
-    return last_proposed_fence_ = ProposeFence(now);
+    last_proposed_fence_ = ProposeFence(now);
+    return last_proposed_fence_;
   }
+  // Records a fencing counter that a node has reported, so that later proposals exceed it.
   void ObserveCounter(std::int64_t counter);
   void OnCounterWritten(int node, std::int64_t counter);
 
  private:
   struct Node {
-    std::int64_t clock_offset_ms = 0;
-    std::int64_t wall_offset_ms = 0;  // Of the client's wall clock, at the last handshake.
-    std::optional<std::int64_t> fine_offset_us;  // See RefineClock().
-    std::string queue_pass;
-    std::uint64_t subscriber = 0;  // 0 before Subscribe().
-    std::string channel;
+    std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's boot clock.
+    // This machine's wall clock minus its boot clock, at the node's last handshake.
+    std::int64_t wall_offset_ms = 0;
+    // A more precise `clock_offset_ms`, once RefineClock() has been called on this connection.
+    std::optional<std::int64_t> fine_offset_us;
+    std::string queue_pass;        // The pass with which this client last joined a queue there.
+    std::uint64_t subscriber = 0;  // This client's ID in the node's queues; 0 before Subscribe().
+    std::string channel;           // The Pub/Sub channel on which the node notifies this client.
     TimePoint guard_sent;
-    Admission::Standing reported = Admission::Standing::kUnknown;  // To the observer.
-    NodeStats events;                                              // Only the counters are set.
+    // The state of the node that the observer was last notified of.
+    Admission::Standing reported = Admission::Standing::kUnknown;
+    NodeStats events;  // Only `ups`, `downs` and `quarantines` are set.
     NodeProblem problem{Vote::kDown,
                         "still connecting: no connection, or no answer to the handshake"};
   };
 
   static void Rename(Node& node, std::uint64_t subscriber);
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
+  bool IsRefusing(int node, Patience patience) const;
   void ReportPrefixes(int node);
   void ReportStanding(int node, TimePoint now);
   void SettleNode(int node, TimePoint now);
@@ -244,6 +272,7 @@ class NodeTable {
   void SettleAll(TimePoint now);
   void OpenGate();
   void EndReconnect(int node);
+  void CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now);
   void Install(TimePoint now);
   void FinishReconfigure(TimePoint now);
 
@@ -262,12 +291,12 @@ class NodeTable {
   NodeSet one_slot_;
   NodeSet listening_;
   NodeSet with_old_clients_;
-  NodeSet lacking_;  // The server of the present connection lacks a command.
+  NodeSet lacking_;  // The nodes whose present server lacks a command that locks need.
   TimePoint subscribed_at_ = kLongAgo;
   std::vector<StatusesDone> settle_waiters_;
   std::vector<StatusesDone> reconfigurers_;
-  std::int64_t largest_counter_ = 0;      // On any node.
-  std::int64_t last_proposed_fence_ = 0;  // Of an attempt.
+  std::int64_t largest_counter_ = 0;      // The largest fencing counter seen on any node.
+  std::int64_t last_proposed_fence_ = 0;  // The proposal of the latest acquire attempt.
   TimePoint proposed_at_ = kLongAgo;
 };
 

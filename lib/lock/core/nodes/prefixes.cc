@@ -16,11 +16,13 @@ namespace {
 
 constexpr std::size_t kWholePrefixBytes = 64;
 
-// The FNV-1a hash keeps long prefixes apart that begin alike.
+// Cuts a long prefix, and appends its FNV-1a hash, so that prefixes that begin alike still differ.
 std::string ShortenedPrefix(std::string_view prefix) {
   if (prefix.size() <= kWholePrefixBytes) return std::string(prefix);
-  std::uint32_t hash = 2'166'136'261U;
-  for (const char byte : prefix) hash = (hash ^ static_cast<unsigned char>(byte)) * 16'777'619U;
+  constexpr std::uint32_t kFnvOffsetBasis = 2'166'136'261U;
+  constexpr std::uint32_t kFnvPrime = 16'777'619U;
+  std::uint32_t hash = kFnvOffsetBasis;
+  for (const char byte : prefix) hash = (hash ^ static_cast<unsigned char>(byte)) * kFnvPrime;
   return absl::StrCat(ToAbsl(prefix.substr(0, kWholePrefixBytes)), "...",
                       absl::Hex(hash, absl::kZeroPad8));
 }
@@ -37,10 +39,13 @@ std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view o
   const std::string own_entry = PrefixEntry(own);
   std::vector<std::string> others;
   for (const absl::string_view entry : absl::StrSplit(ToAbsl(list), ' ')) {
-    if (entry.size() % 2 == 0 || entry == own_entry) continue;
+    // A valid entry is "=" and two digits for each byte.
+    const bool has_valid_length = entry.size() % 2 == 1;
+    if (!has_valid_length || entry == own_entry) continue;
     const absl::string_view digits = entry.substr(1);
     if (!std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) continue;
-    // Abseil has deprecated the only HexStringToBytes that its old versions have.
+    // The digits are decoded by hand, because the only absl::HexStringToBytes that old versions of
+    // Abseil have is deprecated in new ones.
     std::string& prefix = others.emplace_back();
     for (std::size_t at = 0; at < digits.size(); at += 2) {
       unsigned char byte = 0;

@@ -1,4 +1,5 @@
-// The key prefixes that a guard lists (docs/internals/locks.md, Key prefixes).
+// Clients with different key prefixes do not exclude each other. So that they can warn about this,
+// each node lists the prefixes in use (docs/internals/locks.md, Key prefixes).
 #ifndef HOLDFAST_LOCK_CORE_NODES_PREFIXES_H_
 #define HOLDFAST_LOCK_CORE_NODES_PREFIXES_H_
 
@@ -9,13 +10,14 @@
 
 namespace holdfast::core {
 
-// Returns the word that stands for `prefix` in the list.
+// Returns the entry for `prefix` in a node's list: "=" and its bytes in hexadecimal.
 std::string PrefixEntry(std::string_view prefix);
 
-// Returns the prefixes in the admit script's `list`, except `own`. Long ones are shortened.
+// Decodes the `list` of entries that admit.lua returns, and leaves out the prefix `own`. Long
+// prefixes appear in their shortened form.
 std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view own);
 
-// Returns the sentence that says that clients with the `others` miss this client's locks.
+// Returns the warning that clients with the prefixes `others` do not see this client's locks.
 std::string PrefixSplitText(std::string_view own, std::span<const std::string> others);
 
 }  // namespace holdfast::core

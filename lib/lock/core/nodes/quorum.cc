@@ -14,14 +14,15 @@ void Tally::Reset(int nodes, int quorum) {
 }
 
 void Tally::Cast(int node, Vote vote, std::string reason, NodeCause cause) {
-  if (!Count(node, vote)) return;
+  const bool is_first_vote = Count(node, vote);
+  if (!is_first_vote) return;
   reasons_.resize(nodes_);
   reasons_[node] = {std::move(reason), cause};
 }
 
 const std::string& Tally::reason(int node) const {
   static const std::string none;
-  return reasons_.empty() ? none : reasons_[node].first;
+  return reasons_.empty() ? none : reasons_[node].text;
 }
 
 Verdict Tally::verdict() const {

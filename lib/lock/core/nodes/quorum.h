@@ -1,4 +1,5 @@
-// Counts votes (docs/internals/locks.md, rules 2 and 8).
+// Sets of nodes, and the counting of their votes in a *round*: one request that is sent to several
+// nodes in parallel (docs/internals/locks.md, rules 2 and 8).
 #ifndef HOLDFAST_LOCK_CORE_NODES_QUORUM_H_
 #define HOLDFAST_LOCK_CORE_NODES_QUORUM_H_
 
@@ -8,7 +9,6 @@
 #include <cstdint>
 #include <limits>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "holdfast/errors.h"
@@ -19,15 +19,16 @@ inline constexpr int kMaxNodes = 15;
 inline constexpr std::size_t kVotes = static_cast<std::size_t>(Vote::kRefused) + 1;
 
 // Returns how many of `nodes` a holder needs. This is a majority, or more if `forgetful` nodes may
-// lose their data within one ttl, because two quorums must share one node more than may forget.
+// lose their data within one TTL: any two quorums must share a node that has not lost its data.
 constexpr int QuorumSize(int nodes, int forgetful) {
   return (nodes + forgetful + 2) / 2;  // ceil((nodes + forgetful + 1) / 2)
 }
 
-// Like a std::bitset, but with a quarter of its memory, because each round has many of these sets.
+// A set of node indexes. It works like a std::bitset, but takes a quarter of the memory, because
+// each request keeps many of these sets.
 class NodeSet {
  public:
-  // The first `count` nodes.
+  // Returns the set of the nodes 0 to `count` - 1.
   static NodeSet First(int count) {
     NodeSet first;
     first.bits_ = static_cast<std::uint16_t>(Bit(count) - 1);
@@ -44,7 +45,13 @@ class NodeSet {
   }
   void reset() { bits_ = 0; }
   // Adds `nodes` if `value` is true, and removes them otherwise.
-  void Assign(NodeSet nodes, bool value) { *this = value ? *this | nodes : *this - nodes; }
+  void Assign(NodeSet nodes, bool value) {
+    if (value) {
+      *this |= nodes;
+    } else {
+      *this = *this - nodes;
+    }
+  }
 
   bool test(int node) const { return (bits_ & Bit(node)) != 0; }
   bool any() const { return bits_ != 0; }
@@ -82,14 +89,14 @@ class NodeSet {
 
 enum class Verdict { kUndecided, kWon, kLost };
 
-// The votes of all nodes in one round. The verdict comes as early as possible: a round is won at q
-// grants, and lost as soon as q grants are impossible, whatever the other nodes will answer.
+// The votes of all nodes on one request. The verdict comes as early as possible: the request is won
+// once a quorum has granted it, and lost once that is impossible, whatever the others will answer.
 class Tally {
  public:
   // Sets all nodes to kPending.
   void Reset(int nodes, int quorum);
 
-  // The first vote of a node counts; a later one is ignored.
+  // Records a node's vote. Only its first one counts, and later ones are ignored.
   void Cast(int node, Vote vote) { Count(node, vote); }
   void Cast(int node, Vote vote, std::string reason, NodeCause cause = NodeCause::kOther);
 
@@ -108,7 +115,7 @@ class Tally {
   Vote vote(int node) const { return votes_[node]; }
   const std::string& reason(int node) const;
   NodeCause cause(int node) const {
-    return reasons_.empty() ? NodeCause::kOther : reasons_[node].second;
+    return reasons_.empty() ? NodeCause::kOther : reasons_[node].cause;
   }
   NodeSet nodes_with(Vote vote) const {
     NodeSet found;
@@ -117,10 +124,16 @@ class Tally {
     }
     return found;
   }
-  // Whether no quorum is left without so many nodes.
+  // Whether a quorum is impossible if `count` nodes do not grant.
   bool Blocks(int count) const { return nodes_ - count < quorum_; }
 
  private:
+  struct Reason {
+    std::string text;
+    NodeCause cause = NodeCause::kOther;
+  };
+
+  // Records the vote and returns true, unless the node has already voted.
   bool Count(int node, Vote vote) {
     if (votes_[node] != Vote::kPending) return false;
     --counts_[static_cast<std::size_t>(Vote::kPending)];
@@ -129,12 +142,11 @@ class Tally {
     return true;
   }
 
-  std::vector<std::pair<std::string, NodeCause>>
-      reasons_;  // For each node; empty if there are none.
+  std::vector<Reason> reasons_;  // One for each node, or empty if no vote has had a reason.
   std::uint8_t quorum_ = 0;
   std::uint8_t nodes_ = 0;
   std::array<Vote, kMaxNodes> votes_ = {};
-  std::array<std::uint8_t, kVotes> counts_ = {};  // For each kind of vote.
+  std::array<std::uint8_t, kVotes> counts_ = {};  // How many nodes have each kind of vote.
 };
 
 }  // namespace holdfast::core

@@ -2,53 +2,61 @@
 
 #include <array>
 #include <cstddef>
-#include <utility>
 
 #include "redis/core/slots.h"
 
 namespace holdfast::core {
 namespace {
 
+// A seat's hash tag has three characters, which are the digits of its number in base 36.
 constexpr std::string_view kCharacters = "0123456789abcdefghijklmnopqrstuvwxyz";
-constexpr int kTexts = 36 * 36 * 36;
+constexpr int kTagBase = 36;
+constexpr int kTexts = kTagBase * kTagBase * kTagBase;
+constexpr int kNoTag = kTexts;
 
-// Returns one of all texts of three of these characters, in their order.
+// Returns the hash tag with this number, without its braces.
 std::string TextOf(int number) {
-  return {kCharacters[number / (36 * 36)], kCharacters[number / 36 % 36], kCharacters[number % 36]};
+  return {kCharacters[number / (kTagBase * kTagBase)], kCharacters[number / kTagBase % kTagBase],
+          kCharacters[number % kTagBase]};
 }
 
-// The first text in each slot; kTexts where there is none.
+// For each hash slot, the smallest number of a tag that hashes to it, or kNoTag.
 using Texts = std::array<int, kSlots>;
 
 Texts FindTexts() {
-  Texts texts;
-  texts.fill(kTexts);
-  for (int number = kTexts - 1; number >= 0; --number) texts[SlotOf(TextOf(number))] = number;
-  return texts;
+  Texts tags;
+  tags.fill(kNoTag);
+  for (int number = kTexts - 1; number >= 0; --number) tags[SlotOf(TextOf(number))] = number;
+  return tags;
 }
 
-// Returns the middle of the seat's part of the key space. Each further group is moved by the same
-// step towards the next seat.
+// Returns the ideal hash slot for a seat. The slots are divided evenly among the seats, and group 0
+// gets the middle of each part. Each further group is shifted by an equal step towards the next
+// seat.
 int WantedSlot(int seat, int group, int seats, int groups) {
   const int steps = 2 * groups * seats;
   const int step = ((2 * seat + 1) * groups + 2 * group) % steps;
   return step * kSlots / steps;
 }
 
-// Removes the text from `texts`, so that no other seat gets it.
-std::string TakeTag(Texts& texts, int slot) {
-  while (texts[slot] == kTexts) slot = (slot + 1) % kSlots;
-  return "{" + TextOf(std::exchange(texts[slot], kTexts)) + "}";
+// Returns the tag of the first slot from `slot` on that has one. Removes it from the table, so that
+// no other seat gets that slot.
+std::string TakeTag(Texts& tags, int slot) {
+  while (tags[slot] == kNoTag) slot = (slot + 1) % kSlots;
+  const int number = tags[slot];
+  tags[slot] = kNoTag;
+  return "{" + TextOf(number) + "}";
 }
 
 }  // namespace
 
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups) {
-  Texts free = FindTexts();  // A fork during the initialization of a static would block the child.
+  // The table is not static, because a fork during its initialization would block the child.
+  Texts free_tags = FindTexts();
   std::vector<std::vector<std::string>> tags(static_cast<std::size_t>(groups));
   for (int group = 0; group < groups; ++group) {
     for (int seat = 0; seat < seats; ++seat) {
-      tags[group].push_back(TakeTag(free, WantedSlot(seat, group, seats, groups)));
+      tags[group].push_back(TakeTag(free_tags, WantedSlot(seat, group, seats, groups)));
     }
   }
   return tags;

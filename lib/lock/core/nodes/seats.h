@@ -1,5 +1,6 @@
-// The seats of a Redis Cluster: fixed slots that vote, whichever server owns them
-// (docs/internals/failover.md, Clusters).
+// In a Redis Cluster, servers come and go, so the voters are *seats*: fixed hash slots, whichever
+// server owns them. A cluster may have several independent *groups* of seats, and a lock's name
+// determines which group votes on it (docs/internals/failover.md, Clusters).
 #ifndef HOLDFAST_LOCK_CORE_NODES_SEATS_H_
 #define HOLDFAST_LOCK_CORE_NODES_SEATS_H_
 
@@ -12,18 +13,18 @@ namespace holdfast::core {
 inline constexpr int kMaxSeats = 7;
 inline constexpr int kMaxSeatGroups = 16;
 
-// The witnesses are seats that all clients of a cluster have in common, whatever seats they vote
-// by.
+// The *witnesses* are three fixed hash slots that store a cluster's configuration. All clients
+// check them, so that clients with different seats notice each other.
 inline constexpr int kWitnesses = 3;
 inline constexpr std::string_view kWitnessTags[kWitnesses] = {"{54h}", "{fjl}", "{1x3}"};
 
 // Returns the hash tags of the seats of each group, with their braces. Each seat has its own slot,
 // and the seats of a group are spread evenly over all slots. Group 0 does not depend on the number
 // of groups; with three seats it consists of the witnesses. The tags must be the same in all
-// versions, because they decide where the locks are.
+// versions, because they are part of the locks' keys.
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups);
 
-// Returns the group of a lock's name. It depends on the hash tag of the name, if there is one.
+// Returns the group that votes on the lock `name`. If the name has a hash tag, only that counts.
 int SeatGroupOf(std::string_view name, int groups);
 
 }  // namespace holdfast::core

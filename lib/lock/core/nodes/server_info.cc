@@ -14,7 +14,8 @@ namespace {
 constexpr std::size_t kRunIdDigits = 40;
 constexpr std::size_t kMaxOffsetBytes = 24;
 constexpr std::size_t kMaxPolicyBytes = 40;
-// 3000 years. A longer uptime is invalid, and could cause overflows.
+constexpr std::size_t kMaxShownWarningNameBytes = 40;
+// An uptime above these 3000 years counts as invalid, because it could cause overflows.
 constexpr std::int64_t kMaxUptimeSeconds = 100'000'000'000;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
@@ -38,7 +39,7 @@ Line ParseLine(std::string_view line) {
   return {.key = key, .value = line.substr(colon + 1)};
 }
 
-// Removes the first line from `text`, and returns it without its end.
+// Removes the first line from `text`, and returns it without its line break.
 std::string_view TakeLine(std::string_view& text) {
   const std::size_t end = std::min(text.find('\n'), text.size());
   std::string_view line = text.substr(0, end);
@@ -48,15 +49,16 @@ std::string_view TakeLine(std::string_view& text) {
 }
 
 std::string RunId(std::string_view value) {
-  const bool valid =
+  const bool is_valid =
       value.size() == kRunIdDigits && std::all_of(value.begin(), value.end(), IsHexDigit);
-  return std::string(valid ? value : "");
+  return std::string(is_valid ? value : "");
 }
 
-// An invalid uptime counts as 0, so that the node waits too long rather than too short.
+// An invalid uptime counts as 0, so that a quarantine is too long rather than too short.
 std::int64_t Uptime(std::string_view value) {
   const std::int64_t seconds = ParseNumber<std::int64_t>(value).value_or(0);
-  return seconds >= 0 && seconds <= kMaxUptimeSeconds ? seconds : 0;
+  const bool is_valid = seconds >= 0 && seconds <= kMaxUptimeSeconds;
+  return is_valid ? seconds : 0;
 }
 
 // Whether the line is about a command that can remove all data while the run_id stays the same.
@@ -64,7 +66,7 @@ bool Forgets(std::string_view key) {
   return key == "cmdstat_flushall" || key == "cmdstat_flushdb" || key == "cmdstat_swapdb";
 }
 
-// Whether `calls=1,usec=3,...` shows any calls.
+// Whether a command's statistics, such as `calls=1,usec=3,...`, show any calls.
 bool WasCalled(std::string_view statistics) {
   constexpr std::string_view kCalls = "calls=";
   if (!statistics.starts_with(kCalls)) return false;
@@ -72,8 +74,8 @@ bool WasCalled(std::string_view statistics) {
   return statistics.substr(0, statistics.find(',')) != "0";
 }
 
-// `redis-cli --rdb` shows as a replica without a port. It never comes online, so it does not help
-// a master to keep writing.
+// Whether the line describes a backup with `redis-cli --rdb`, which INFO lists as a replica without
+// a port. It never comes online, so it does not count towards min-replicas-to-write.
 bool IsBackup(const Line& line) {
   return line.key.starts_with("slave") && line.value.find(",port=0,") != line.value.npos &&
          line.value.find(",state=online") == line.value.npos;
@@ -116,7 +118,8 @@ void Apply(const Line& line, ServerInfo& into) {
   }
 }
 
-// In the order of WarningKind. Users' files have these names, so they never change.
+// The name of each WarningKind, in that order. Users' configurations contain these names, so they
+// must never change.
 constexpr const char* kWarningNames[] = {"eviction",         "fail-over",    "few-sentinels",
                                          "hidden-fail-over", "io-threads",   "key-prefix",
                                          "several-masters",  "shared-master"};
@@ -130,7 +133,7 @@ bool ParseInfo(std::string_view text, ServerInfo& into) {
     const Line line = ParseLine(text_line);
     Apply(line, into);
     // A section may consist of its heading only.
-    is_info = is_info || !line.key.empty() || text_line.starts_with("# ");
+    if (!line.key.empty() || text_line.starts_with("# ")) is_info = true;
   }
   return is_info;
 }
@@ -146,9 +149,9 @@ std::string NamedWarning(WarningKind kind, const std::string& text,
 absl::Status CheckWarningNames(std::span<const std::string> names) {
   for (const std::string& name : names) {
     if (std::ranges::count(kWarningNames, name) > 0) continue;
-    return InvalidArgument(absl::StrCat("acknowledged warnings: \"", Printable(name, 40),
-                                        "\" is no warning; the names are ",
-                                        absl::StrJoin(kWarningNames, ", ")));
+    return InvalidArgument(
+        absl::StrCat("acknowledged warnings: \"", Printable(name, kMaxShownWarningNameBytes),
+                     "\" is no warning; the names are ", absl::StrJoin(kWarningNames, ", ")));
   }
   return absl::OkStatus();
 }

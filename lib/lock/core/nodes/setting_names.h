@@ -1,4 +1,5 @@
-// What messages call the settings that they advise, in each SettingStyle.
+// The names by which messages refer to settings. A setting has one name for each SettingStyle, so
+// that the advice fits the way in which the user has configured the client.
 #ifndef HOLDFAST_LOCK_CORE_NODES_SETTING_NAMES_H_
 #define HOLDFAST_LOCK_CORE_NODES_SETTING_NAMES_H_
 
@@ -11,12 +12,13 @@ namespace holdfast::core {
 struct SettingName {
   std::string In(SettingStyle style) const {
     if (style == SettingStyle::kFlags) return flag;
-    return style == SettingStyle::kKeys ? key : member;
+    if (style == SettingStyle::kKeys) return key;
+    return member;
   }
 
-  const char* member;
-  const char* key;
-  const char* flag;
+  const char* member;  // The name in the C++ options.
+  const char* key;     // The name in a configuration file or object.
+  const char* flag;    // The name on the command line.
 };
 
 inline constexpr SettingName kNodesName = {"`nodes`", "`nodes` or HOLDFAST_NODES",

@@ -6,79 +6,88 @@ namespace holdfast::core {
 
 bool Survey::IsToBeOpened(int index) const {
   const GuardState& node = nodes_[index];
-  return OpensNodes() && node.in_quarantine() && node.till <= started_ && Surveyed() &&
-         CanOpen(index);
+  if (!OpensNodes() || !node.in_quarantine()) return false;
+  const bool has_ended_before_reread = node.till <= started_;
+  return has_ended_before_reread && Surveyed() && CanOpen(index);
 }
 
 bool Survey::IsOpening(int index) const {
   const GuardState& node = nodes_[index];
   if (!OpensNodes() || !node.in_quarantine() || !node.over) return false;
-  return node.pending() || node.till > started_ || !Surveyed() || CanOpen(index);
+  const bool are_answers_outstanding = node.pending() || node.till > started_ || !Surveyed();
+  return are_answers_outstanding || CanOpen(index);
 }
 
 void Survey::StartIfDue(TimePoint now) {
   if (!OpensNodes()) return;
   if (started_ != kLongAgo && now < started_ + kGuardPoll) return;
-  if (AnyPending()) return;  // A survey is still under way.
+  if (AnyPending()) return;  // The guards may still be being read.
   for (int i = 0; i < count(); ++i) {
-    if (IsToBeOpened(i)) return;  // The last survey is still needed.
+    // Starting again would discard the answers with which this node can be opened.
+    if (IsToBeOpened(i)) return;
   }
-  const auto due = [&](const GuardState& node) { return node.in_quarantine() && node.till <= now; };
-  if (std::any_of(nodes_.begin(), nodes_.end(), due)) started_ = now;
+  const auto has_served_quarantine = [&](const GuardState& node) {
+    return node.in_quarantine() && node.till <= now;
+  };
+  if (std::ranges::any_of(nodes_, has_served_quarantine)) started_ = now;
 }
 
 TimePoint Survey::DueAt(const GuardState& node) const {
   if (!node.in_quarantine() || AnyPending() || !OpensNodes()) return kNever;
-  return started_ == kLongAgo ? node.till : std::max(node.till, started_ + kGuardPoll);
+  if (started_ == kLongAgo) return node.till;
+  return std::max(node.till, started_ + kGuardPoll);
 }
 
-bool Survey::AnyPending() const {
-  return std::any_of(nodes_.begin(), nodes_.end(),
-                     [](const GuardState& node) { return node.pending(); });
-}
+bool Survey::AnyPending() const { return std::ranges::any_of(nodes_, &GuardState::pending); }
 
+// Whether each node that can answer has answered a request sent since `started_`.
 bool Survey::Surveyed() const {
-  const auto missing = [&](const GuardState& node) {
-    if (!node.connected || !node.refusal.empty()) return false;
-    // A node that cannot answer counts as down.
-    const bool failed = !node.known && !node.pending() && !node.problem.reason.empty();
-    return !failed && (!node.known || node.pending() || node.sent < started_);
+  const auto is_awaited = [&](const GuardState& node) {
+    if (!node.connected || node.is_refused()) return false;
+    if (node.pending()) return true;
+    // A node whose request has failed is treated like one that is down.
+    if (!node.known) return !node.has_request_failed();
+    return node.sent < started_;
   };
-  return std::none_of(nodes_.begin(), nodes_.end(), missing);
+  return std::ranges::none_of(nodes_, is_awaited);
 }
 
-// A token that was made final while this node had a vote is known to the other nodes of that
-// quorum, and any N-q+1 other nodes that forgot nothing include one of them. If there are not
-// enough such nodes, the answers of all other nodes will do, because more cannot be asked. If no
-// node has a history, as at a first start, a quorum of answers will do.
+// Whether enough nodes have reported their counters to open this one. Any of these sets will do:
+//   1. N-q+1 other nodes that have lost no counters, where N is the number of nodes and q the
+//      quorum. Each fencing token is stored on a quorum, and they include a node of that quorum.
+//   2. All nodes, because there is nobody else to ask.
+//   3. A quorum, if the others in it are new or have lost data as well, as at a first start.
 bool Survey::CanOpen(int index) const {
   if (rivals_) return false;
   if (EnoughGrown(index)) return true;
-  int answering = 0;
-  bool all_new = true;
+  int answer_count = 0;
+  bool are_others_new = true;
   for (int i = 0; i < count(); ++i) {
     const GuardState& other = nodes_[i];
     if (!other.counts()) continue;
-    ++answering;
+    ++answer_count;
     if (i == index) continue;
-    all_new = all_new && (other.open() ? other.young : other.till <= started_);
+    const bool is_new = other.open() ? other.young : other.till <= started_;
+    if (!is_new) are_others_new = false;
   }
-  return answering == count() || (all_new && answering >= options_.quorum);
+  if (answer_count == count()) return true;
+  return are_others_new && answer_count >= options_.quorum;
 }
 
 bool Survey::EnoughGrown(int index) const {
-  int grown = 0;
+  int complete_nodes = 0;
   for (int i = 0; i < count(); ++i) {
-    grown += i != index && nodes_[i].open() && !nodes_[i].young ? 1 : 0;
+    if (i != index && nodes_[i].open() && !nodes_[i].young) ++complete_nodes;
   }
-  return grown >= count() - options_.quorum + 1;
+  return complete_nodes >= count() - options_.quorum + 1;
 }
 
 // A floor that is too high does no harm, because counters may always be raised.
 std::int64_t Survey::Floor() const {
   std::int64_t floor = 0;
-  for (const GuardState& node : nodes_)
-    floor = std::max(floor, node.counts() ? node.largest_counter : 0);
+  for (const GuardState& node : nodes_) {
+    if (node.counts()) floor = std::max(floor, node.largest_counter);
+  }
   return floor;
 }
 

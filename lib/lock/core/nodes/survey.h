@@ -1,5 +1,9 @@
-// Decides when a node may be opened after its quarantine, and with which floor. A survey reads all
-// guards again first, because only counters that were read after the quarantine make a safe floor.
+// Decides when a node may be opened after its quarantine, and with which *floor*: the number that
+// all its new fencing counters must exceed (docs/internals/locks.md, Ending a quarantine).
+//
+// The node may have lost counters, so its floor is the largest counter on any node. Only counters
+// that were read after the end of the quarantine make a safe floor. So a *reread* comes first, in
+// which Admission reads the guards of all nodes again.
 #ifndef HOLDFAST_LOCK_CORE_NODES_SURVEY_H_
 #define HOLDFAST_LOCK_CORE_NODES_SURVEY_H_
 
@@ -12,28 +16,35 @@ namespace holdfast::core {
 
 class Survey {
  public:
-  // The arguments are members of the Admission that owns the survey.
-  Survey(const AdmissionOptions& options, const std::vector<GuardState>& nodes, const bool& rivals)
-      : options_(options), nodes_(nodes), rivals_(rivals) {}
+  // Keeps references to the arguments, which are members of the Admission that owns this object.
+  Survey(const AdmissionOptions& options, const std::vector<GuardState>& nodes,
+         const bool& has_conflicting_quorum)
+      : options_(options), nodes_(nodes), rivals_(has_conflicting_quorum) {}
 
+  // Starts to read all guards again if the quarantine of some node has ended.
   void StartIfDue(TimePoint now);
-  // The answers so far do not count any more.
+  // Discards the counters that have been read so far, so that all guards are read once more.
   void Restart(TimePoint now) {
     if (started_ != kLongAgo) started_ = now;
   }
+  // A guard that was last requested before this time must be read again.
   TimePoint started() const { return started_; }
-  // Returns when a survey is due for this node, or kNever.
+  // Returns when all guards must be read again in order to open `node`, or kNever.
   TimePoint DueAt(const GuardState& node) const;
 
+  // Whether open.lua should be sent to the node now.
   bool IsToBeOpened(int node) const;
-  bool IsOpening(int node) const;  // See Admission::opening().
-  // Whether enough other nodes have a history to vouch for the floor.
+  // Whether the node's quarantine is over, and nothing is known that would keep it from opening.
+  bool IsOpening(int node) const;
+  // Whether so many other nodes have all their counters that Floor() covers every fencing token.
   bool EnoughGrown(int node) const;
+  // Returns the largest fencing counter that any node has reported.
   std::int64_t Floor() const;
 
  private:
   int count() const { return static_cast<int>(nodes_.size()); }
-  // An engine without locks on these seats knows no safe floor for them.
+  // An engine that only reads a cluster's configuration from these nodes, and takes no locks on
+  // them, cannot compute a safe floor for them.
   bool OpensNodes() const { return options_.witnesses != Witnesses::kOnly; }
   bool AnyPending() const;
   bool Surveyed() const;

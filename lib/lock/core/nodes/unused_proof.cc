@@ -11,8 +11,8 @@
 namespace holdfast::core {
 namespace {
 
-// Each client that takes locks loads one of these scripts. The three builds of 0.1.0 have no
-// marker, but load their admit script.
+// Each client that takes locks loads one of the scripts with these hashes. The three builds of
+// Holdfast 0.1.0 have no marker script, so their admit.lua serves as one.
 constexpr std::string_view kMarkers[] = {
     kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
@@ -62,8 +62,12 @@ UnusedProof::CommandWords UnusedProof::ExamineCommand(std::string_view action,
 void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
   Server& server = servers_[index];
   server.awaits_reply = false;
-  if (server.step != Step::kFindMarker) return ReadExamination(server, reply);
-  // The marker may be that of a health check, which has recorded its proof since step 1.
+  if (server.step != Step::kFindMarker) {
+    ReadExamination(server, reply);
+    return;
+  }
+  // A marker does not end the attempt yet. A health check may have loaded it, after recording its
+  // own proof since this attempt wrote its stamp.
   server.step = ShowsNoMarker(reply) ? Step::kWrite : Step::kFindRecord;
 }
 
@@ -118,7 +122,8 @@ bool UnusedProof::IsExamining() const {
                              [](const Server& server) { return server.step < Step::kWrite; });
 }
 
-// An unused server beside a used one may have replaced a server on which locks are held.
+// Whether results may be written. That needs all servers to have been examined, because an unused
+// server beside a used one may have replaced a server on which locks are held.
 bool UnusedProof::MayWrite() const {
   if (IsExamining()) return false;
   return purpose_ == Purpose::kRecord || !IsAnyAt(Step::kUnavailable);

@@ -1,4 +1,6 @@
-// The proof that servers have had no lock since their start (docs/internals/locks.md, rule 14).
+// Proves that servers have had no lock since their start, so that their first quarantine can count
+// from then (docs/internals/locks.md, rule 14). The proof relies on the *marker*, a script that
+// each client that takes locks loads into a server's script cache when it connects.
 #ifndef HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
 #define HOLDFAST_LOCK_CORE_NODES_UNUSED_PROOF_H_
 
@@ -14,12 +16,12 @@ namespace holdfast::core {
 // One attempt at the proof. The caller sends its commands on connections that have made no
 // handshake, because a handshake loads the marker script. Each server goes through three steps:
 //
-//   1. examine.lua checks the server, and stamps its empty guard.
+//   1. examine.lua checks the server, and writes a stamp into its still empty guard.
 //   2. SCRIPT EXISTS shows that no client has loaded the marker.
-//   3. examine.lua checks again, and writes the result if the stamp remains.
+//   3. examine.lua checks again, and writes the result if the stamp is still there.
 //
-// A server with a recorded proof skips step 2. No server takes step 3 before all have passed
-// step 2.
+// A server on which a health check has recorded the proof skips step 2. No server takes step 3
+// before all have passed step 2.
 class UnusedProof {
  public:
   enum class Purpose {
@@ -34,11 +36,12 @@ class UnusedProof {
   };
   using CommandWords = std::vector<std::string>;
 
-  // `names` are those of the servers, for messages.
+  // `names` has the name of each server, for messages.
   UnusedProof(const std::vector<std::string>& names, Purpose purpose);
 
-  // Returns the next command for `server`, if one is due. Each reply may make commands for any
-  // server due. A returned command must get exactly one of the three calls below.
+  // Returns the next command for `server`, if one is due. A reply from one server may make commands
+  // for the others due. The caller reports the outcome of each command by exactly one call of
+  // OnReply(), OnUnavailable() or OnRefused().
   std::optional<CommandWords> TakeCommand(int server);
   void OnReply(int server, const holdfast::Reply& reply);
   // The server cannot be reached, or is loading its data.
@@ -51,8 +54,15 @@ class UnusedProof {
   const std::string& obstacle() const { return obstacle_; }
 
  private:
-  // In the order in which a server passes them.
-  enum class Step { kStamp, kFindMarker, kFindRecord, kWrite, kDone, kUnavailable };
+  // The steps are in the order in which a server takes them.
+  enum class Step {
+    kStamp,        // Step 1 writes the stamp.
+    kFindMarker,   // Step 2 looks for the marker.
+    kFindRecord,   // The marker was found, so only a recorded proof can still help.
+    kWrite,        // Step 3 writes the result.
+    kDone,         // The result is written.
+    kUnavailable,  // The server could not be examined.
+  };
   struct Server {
     std::string name;
     Step step = Step::kStamp;

@@ -72,7 +72,7 @@ struct AdmitArguments {
   bool was_wiped = false;     // If the guard is missing, the node has lost data, and is not new.
   bool reconfigures = false;  // Our fingerprint replaces the stored one.
   std::optional<bool> is_durable;  // With nullopt, the guard keeps its value.
-  std::int64_t seen = 0;
+  std::int64_t largest_counter_seen = 0;
   std::int64_t client_unix_ms = 0;
   // The guard's end of a quarantine that has passed by this client's own clock, or empty.
   std::string_view elapsed_quarantine_end;
@@ -82,7 +82,7 @@ struct AdmitArguments {
   bool is_overlap_exact = false;  // `overlap` was just read from the server's configuration.
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
   bool is_read_only = false;           // The script must not write to a node without a guard.
-  std::string_view seen_till;          // As this client last saw it on the open node.
+  std::string_view quarantine_end_when_open;  // As this client last saw it on the open node.
   // When another server last served at this address, by the present server's clock.
   std::optional<std::int64_t> previous_server_unix_ms;
   // The present server was already running while that other one served, so this is no restart.
@@ -105,7 +105,7 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   call.Argument(FlagArgument(arguments.was_wiped));
   call.Argument(FlagArgument(arguments.reconfigures));
   call.Argument(OptionalFlagArgument(arguments.is_durable));
-  call.Argument(arguments.seen);
+  call.Argument(arguments.largest_counter_seen);
   call.Argument(arguments.client_unix_ms);
   call.Argument(arguments.elapsed_quarantine_end);
   call.Argument(arguments.replaced_max_ttl.count());
@@ -113,7 +113,7 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   call.Argument(FlagArgument(arguments.is_overlap_exact));
   call.Argument(OptionalFlagArgument(arguments.has_io_threads));
   call.Argument(FlagArgument(arguments.is_read_only));
-  call.Argument(arguments.seen_till);
+  call.Argument(arguments.quarantine_end_when_open);
   if (arguments.previous_server_unix_ms.has_value()) {
     call.Argument(*arguments.previous_server_unix_ms);
   } else {
@@ -126,8 +126,9 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
 // Sets the arguments from which admit.lua decides whether the node's address has moved between two
 // servers. The times are rounded so that a mere restart never looks like such a move.
 void DescribePreviousServer(const GuardState& node, AdmitArguments& arguments) {
-  if (node.elsewhere == kLongAgo) return;
-  const milliseconds ago = std::chrono::ceil<milliseconds>(node.connected_at - node.elsewhere);
+  if (node.previous_server_served_at == kLongAgo) return;
+  const milliseconds ago =
+      std::chrono::ceil<milliseconds>(node.connected_at - node.previous_server_served_at);
   const std::chrono::seconds least_uptime(node.handshake.info.uptime_s - 1);
   arguments.previous_server_unix_ms = node.handshake.unix_ms - ago.count();
   arguments.ran_beside_previous_server = least_uptime > ago;
@@ -167,10 +168,10 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 
   node.run_id = handshake.info.run_id;
   node.server = handshake.server;
-  node.identity = node.run_id;
+  node.server_identity = node.run_id;
   // A server that became a replica and then a master again has the data of another server, but
   // still its own run_id. The replication offset makes it count as a different server.
-  if (!handshake.info.promoted.empty()) node.identity += ":" + handshake.info.promoted;
+  if (!handshake.info.promoted.empty()) node.server_identity += ":" + handshake.info.promoted;
   UpdateRefusals();
 }
 
@@ -188,9 +189,9 @@ std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
 void Admission::RecordChange(Node& node, const HandshakeResult& handshake) {
   if (node.run_id.empty() || node.run_id == handshake.info.run_id) return;
   if (node.server == handshake.server) {
-    node.change = "its server was started again, and may lack locks";
+    node.server_change = "its server was started again, and may lack locks";
   } else {
-    node.change = "its slot is with another server than before";
+    node.server_change = "its slot is with another server than before";
   }
 }
 
@@ -200,7 +201,7 @@ void Admission::RecordChange(Node& node, const HandshakeResult& handshake) {
 void Admission::RecordMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
-    node.elsewhere = std::max(node.elsewhere, node.heard);
+    node.previous_server_served_at = std::max(node.previous_server_served_at, node.last_served_at);
     // If this client reaches the old or the new server by another of its addresses, the locks on
     // that server are not lost, and so the change is not reported as a move.
     const auto leads_to_either_server = [&](const Node& other) {
@@ -208,11 +209,11 @@ void Admission::RecordMove(int index, const HandshakeResult& handshake, TimePoin
       return other.run_id == node.run_id || other.run_id == handshake.info.run_id;
     };
     if (std::ranges::any_of(nodes_, leads_to_either_server)) {
-      node.elsewhere = kLongAgo;
-      node.seen_till.clear();
+      node.previous_server_served_at = kLongAgo;
+      node.quarantine_end_when_open.clear();
     }
   }
-  if (!handshake.info.replica) node.heard = now;
+  if (!handshake.info.replica) node.last_served_at = now;
 }
 
 // Keeps the node's history, and resets everything that belongs to the connection.
@@ -223,19 +224,19 @@ void Admission::OnDisconnected(int index) {
   history.run_id = std::move(node.run_id);
   history.incarnation = node.incarnation;
   history.server = std::move(node.server);
-  history.change = std::move(node.change);
+  history.server_change = std::move(node.server_change);
   history.had_guard = node.had_guard;
-  history.seen = node.seen;
-  history.seen_till = std::move(node.seen_till);
-  history.heard = node.heard;
-  history.elsewhere = node.elsewhere;
-  history.tried = node.tried;
-  history.agreed = node.agreed;
-  history.differed = std::move(node.differed);
-  history.installed = std::move(node.installed);
-  history.installed_ttl = node.installed_ttl;
-  history.till_text = std::move(node.till_text);
-  history.till = node.till;
+  history.largest_counter_seen = node.largest_counter_seen;
+  history.quarantine_end_when_open = std::move(node.quarantine_end_when_open);
+  history.last_served_at = node.last_served_at;
+  history.previous_server_served_at = node.previous_server_served_at;
+  history.has_first_check_ended = node.has_first_check_ended;
+  history.had_our_fingerprint = node.had_our_fingerprint;
+  history.last_mismatch = std::move(node.last_mismatch);
+  history.other_fingerprint = std::move(node.other_fingerprint);
+  history.other_max_ttl = node.other_max_ttl;
+  history.quarantine_end_text = std::move(node.quarantine_end_text);
+  history.quarantine_ends_at = node.quarantine_ends_at;
   node = std::move(history);
   UpdateRefusals();
 }
@@ -243,16 +244,16 @@ void Admission::OnDisconnected(int index) {
 void Admission::OnNotOpen(int index) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.known = false;
+  node.is_answer_current = false;
   node.had_guard = true;
   // The answer to a pending request may describe the guard before this change, so it is ignored.
-  node.sent = kLongAgo;
+  node.request_sent_at = kLongAgo;
 }
 
 // --- Witnesses and reconfiguration --------------------------------------------------------------
 
 void Admission::OnTried(int index) {
-  nodes_[index].tried = true;
+  nodes_[index].has_first_check_ended = true;
   CountWitnesses();
 }
 
@@ -264,17 +265,17 @@ void Admission::CountWitnesses() {
   const auto is_true_of_majority = [&](auto predicate) {
     return std::ranges::count_if(nodes_, predicate) > count() / 2;
   };
-  const auto has_other_config = [](const Node& node) { return !node.differed.empty(); };
+  const auto has_other_config = [](const Node& node) { return !node.last_mismatch.empty(); };
   const bool is_refused = is_true_of_majority(has_other_config);
   WitnessState state;
   if (is_refused) {
     const Node& witness = *std::ranges::find_if(nodes_, has_other_config);
-    state.refusal = witness.differed;
-    state.cause = MismatchCause(witness.installed, options_.fingerprint);
+    state.refusal = witness.last_mismatch;
+    state.cause = MismatchCause(witness.other_fingerprint, options_.fingerprint);
   } else {
-    state.agreed = witnesses_.agreed || is_true_of_majority(&Node::agreed);
+    state.agreed = witnesses_.agreed || is_true_of_majority(&Node::had_our_fingerprint);
   }
-  const bool were_all_checked = std::ranges::all_of(nodes_, &Node::tried);
+  const bool were_all_checked = std::ranges::all_of(nodes_, &Node::has_first_check_ended);
   state.tried = witnesses_.tried || state.agreed || is_refused || were_all_checked;
   witnesses_ = std::move(state);
 }
@@ -286,14 +287,14 @@ void Admission::SetWitnesses(const WitnessState& witnesses) {
   if (is_new_agreement) {
     // All nodes repeat their admission check at once.
     for (Node& node : nodes_) {
-      node.known = false;
-      node.sent = kLongAgo;
+      node.is_answer_current = false;
+      node.request_sent_at = kLongAgo;
       node.retry_at = kLongAgo;
-      node.problem = {};
+      node.request_problem = {};
     }
   }
   if (WaitsForWitnesses()) {
-    for (Node& node : nodes_) node.install = false;
+    for (Node& node : nodes_) node.needs_reconfiguration = false;
   }
   UpdateRefusals();
 }
@@ -302,17 +303,18 @@ void Admission::Install() {
   replaced_ttl_ = milliseconds(0);
   if (rivals_) {
     for (const Node& node : nodes_) {
-      replaced_ttl_ = std::max(replaced_ttl_, node.installed_ttl);
+      replaced_ttl_ = std::max(replaced_ttl_, node.other_max_ttl);
     }
   }
   for (Node& node : nodes_) {
-    node.install = node.connected && !node.barred && !WaitsForWitnesses();
+    node.needs_reconfiguration =
+        node.connected && !node.is_refused_by_handshake && !WaitsForWitnesses();
   }
 }
 
 bool Admission::installing() const {
   for (const Node& node : nodes_) {
-    if (node.install || node.request == Request::kInstall) return true;
+    if (node.needs_reconfiguration || node.pending_request == Request::kInstall) return true;
   }
   return false;
 }
@@ -325,9 +327,9 @@ Admission::Request Admission::Next(int index, TimePoint now) {
   const Request request = Choose(index, now);
   if (request == Request::kNone) return request;
   Node& node = nodes_[index];
-  node.install = false;
-  node.request = request;
-  node.sent = now;
+  node.needs_reconfiguration = false;
+  node.pending_request = request;
+  node.request_sent_at = now;
   return request;
 }
 
@@ -335,16 +337,16 @@ Admission::Request Admission::Next(int index, TimePoint now) {
 // its configuration does, since that may change.
 bool Admission::MayGetRequest(int index) const {
   const Node& node = nodes_[index];
-  if (!node.connected || node.pending()) return false;
-  return !node.barred && !WaitsForWitnesses();
+  if (!node.connected || node.has_pending_request()) return false;
+  return !node.is_refused_by_handshake && !WaitsForWitnesses();
 }
 
 Admission::Request Admission::Choose(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (node.install) return Request::kInstall;
+  if (node.needs_reconfiguration) return Request::kInstall;
   if (now < node.retry_at) return Request::kNone;
-  if (!node.counts()) return Request::kAdmit;
-  if (node.sent < survey_.started()) return Request::kAdmit;
+  if (!node.has_usable_answer()) return Request::kAdmit;
+  if (node.request_sent_at < survey_.started()) return Request::kAdmit;
   if (survey_.IsToBeOpened(index)) return Request::kOpen;
   if (now >= ReadAgainAt(index)) return Request::kAdmit;
   return Request::kNone;
@@ -354,9 +356,9 @@ Admission::Request Admission::Choose(int index, TimePoint now) const {
 // configuration need this, because they may get no lock requests whose errors would show a change.
 TimePoint Admission::ReadAgainAt(int index) const {
   const Node& node = nodes_[index];
-  const TimePoint last_read_at = node.sent;
-  if (node.cause == QuarantineCause::kUnused) return last_read_at + kGuardPoll;
-  if (node.has_proof) return last_read_at + kProvenAgain;
+  const TimePoint last_read_at = node.request_sent_at;
+  if (node.quarantine_cause == QuarantineCause::kUnused) return last_read_at + kGuardPollInterval;
+  if (node.is_proven_unused) return last_read_at + kProvenAgain;
   if (HasWitnesses()) return last_read_at + kWitnessesAgain;
   if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableAgain;
   if (RecordsPrefix()) return last_read_at + kPrefixAgain;
@@ -368,7 +370,7 @@ TimePoint Admission::next_timer() const {
   for (int i = 0; i < count(); ++i) {
     if (!MayGetRequest(i)) continue;
     const Node& node = nodes_[i];
-    const bool awaits_retry = !node.known || !node.other_setup.empty();
+    const bool awaits_retry = !node.is_answer_current || !node.config_mismatch.empty();
     if (awaits_retry) next = std::min(next, node.retry_at);
     next = std::min(next, std::max(ReadAgainAt(i), node.retry_at));
     next = std::min(next, survey_.DueAt(node));
@@ -381,7 +383,7 @@ void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoin
   const bool reconfigures = request == Request::kInstall;
   // admit.lua and open.lua have the same key, and the same first two arguments.
   call.Key(guard_keys_[index]);
-  call.Argument(nodes_[index].identity);
+  call.Argument(nodes_[index].server_identity);
   call.Argument(reconfigures ? options_.fingerprint : fingerprint_);
   if (request == Request::kOpen) {
     WriteOpenArguments(index, call);
@@ -408,7 +410,7 @@ void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
   // counters, so that no other node is opened on its word.
   const milliseconds may_lack_counters_for =
       survey_.EnoughGrown(index) ? milliseconds(0) : QuarantineOf(index);
-  call.Argument(nodes_[index].till_text);
+  call.Argument(nodes_[index].quarantine_end_text);
   call.Argument(survey_.Floor());
   call.Argument(may_lack_counters_for.count());
 }
@@ -421,7 +423,7 @@ void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, T
   // A server's uptime and persistence prove nothing about data that came from another server. That
   // is possible in a cluster, on a promoted replica, and if a guard that was already read on this
   // connection turns out to have been replaced.
-  const bool may_have_foreign_data = IsSeat(index) || node.read || !info.promoted.empty();
+  const bool may_have_foreign_data = IsSeat(index) || node.was_guard_read || !info.promoted.empty();
   // A server reports whole seconds, which can be up to a second more than its real uptime.
   const std::int64_t least_uptime_s = std::max<std::int64_t>(info.uptime_s - 1, 0);
 
@@ -437,16 +439,16 @@ void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, T
   arguments.reconfigures = reconfigures;
   // Only the first check of a connection reports the persistence. It may be changed later, and a
   // client with a more recent handshake may then have recorded that in the guard.
-  if (!node.read) arguments.is_durable = handshake.durable;
-  arguments.seen = node.seen;
+  if (!node.was_guard_read) arguments.is_durable = handshake.durable;
+  arguments.largest_counter_seen = node.largest_counter_seen;
   arguments.client_unix_ms = unix_ms;
-  if (node.till <= now) arguments.elapsed_quarantine_end = node.till_text;
+  if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
   if (reconfigures) arguments.replaced_max_ttl = replaced_ttl_;
   arguments.overlap = handshake.overlap;
-  arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.read;
+  arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.was_guard_read;
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
   arguments.is_read_only = !options_.sets_up;
-  arguments.seen_till = node.seen_till;
+  arguments.quarantine_end_when_open = node.quarantine_end_when_open;
   DescribePreviousServer(node, arguments);
   if (RecordsPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
   AppendAdmitArguments(arguments, call);
@@ -457,14 +459,14 @@ void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, T
 void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.request = Request::kNone;
-  const bool is_outdated = node.sent == kLongAgo;
+  node.pending_request = Request::kNone;
+  const bool is_outdated = node.request_sent_at == kLongAgo;
   if (is_outdated) return;
   const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
     // The guard changed or disappeared while the node was being opened.
-    node.known = false;
-    node.retry_at = now + kGuardPoll;
+    node.is_answer_current = false;
+    node.retry_at = now + kGuardPollInterval;
   } else if (kind == "MISMATCH") {
     const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
     std::string adapted = WithStoredAddress(stored, options_.fingerprint);
@@ -495,78 +497,78 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   const milliseconds stored_max_ttl = ParseGuardDuration(answer.at(GuardReply::kStoredMaxTtlMs));
   Node& node = nodes_[index];
   node.had_guard = true;
-  node.read = true;
-  node.known = true;
-  node.differed = MismatchOf(index, stored);
-  node.other_setup = node.differed;
-  node.installed = stored;
-  node.installed_ttl = std::max(node.installed_ttl, stored_max_ttl);
-  node.agreed = false;
+  node.was_guard_read = true;
+  node.is_answer_current = true;
+  node.last_mismatch = MismatchOf(index, stored);
+  node.config_mismatch = node.last_mismatch;
+  node.other_fingerprint = stored;
+  node.other_max_ttl = std::max(node.other_max_ttl, stored_max_ttl);
+  node.had_our_fingerprint = false;
   node.retry_at = now + kRefusedAgain;
 }
 
 void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
   node.had_guard = true;
-  node.read = true;
-  node.known = true;
+  node.was_guard_read = true;
+  node.is_answer_current = true;
   node.retry_at = kLongAgo;
-  node.other_setup.clear();
-  node.differed.clear();
-  node.installed.clear();
-  node.installed_ttl = milliseconds(0);
-  node.agreed = true;
-  node.problem = {};
+  node.config_mismatch.clear();
+  node.last_mismatch.clear();
+  node.other_fingerprint.clear();
+  node.other_max_ttl = milliseconds(0);
+  node.had_our_fingerprint = true;
+  node.request_problem = {};
   node.pass = answer.at(GuardReply::kPass).text();
   const bool has_pass = !node.pass.empty();
 
   const std::string_view end_text = answer.at(GuardReply::kQuarantineEnd).text();
   const milliseconds time_left = ParseGuardDuration(answer.at(GuardReply::kQuarantineLeftMs));
-  const bool is_same_quarantine = node.till_text == end_text;
+  const bool is_same_quarantine = node.quarantine_end_text == end_text;
   const bool is_over = time_left == milliseconds(0);
   // A quarantine that was already over keeps its end. Otherwise it would seem to end again each
   // time that the guard is read.
-  const bool has_ended_earlier = node.over && is_same_quarantine && is_over;
+  const bool has_ended_earlier = node.was_quarantine_over && is_same_quarantine && is_over;
   if (!has_ended_earlier) {
     TimePoint ends_at = now + time_left;
     // Reading the guard during a quarantine never postpones its end. Otherwise a client whose wall
     // clock is slow would start to wait again.
-    const bool is_already_waiting = now < node.till && is_same_quarantine;
-    if (is_already_waiting) ends_at = std::min(node.till, ends_at);
-    node.till = ends_at;
+    const bool is_already_waiting = now < node.quarantine_ends_at && is_same_quarantine;
+    if (is_already_waiting) ends_at = std::min(node.quarantine_ends_at, ends_at);
+    node.quarantine_ends_at = ends_at;
   }
-  node.over = is_over;
+  node.was_quarantine_over = is_over;
 
   node.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
   // admit.lua has taken into account what this client saw earlier. Those observations are replaced,
   // so that they do not cause a second quarantine.
-  node.seen = node.largest_counter;
-  node.seen_till = has_pass ? end_text : std::string_view();
-  node.elsewhere = kLongAgo;
+  node.largest_counter_seen = node.largest_counter;
+  node.quarantine_end_when_open = has_pass ? end_text : std::string_view();
+  node.previous_server_served_at = kLongAgo;
 
   if (answer.size() > GuardReply::kRunIdSeenByScripts) {
-    node.hides_info = answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
+    node.is_info_hidden = answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
   }
   if (answer.size() > GuardReply::kKeyPrefixes && options_.key_prefix) {
     const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
     node.other_prefixes = OtherPrefixes(prefixes, *options_.key_prefix);
   }
-  node.has_proof = answer.at(GuardReply::kIsProvenUnused).text() == "1";
-  node.young = answer.at(GuardReply::kMayLackCounters).text() == "1";
+  node.is_proven_unused = answer.at(GuardReply::kIsProvenUnused).text() == "1";
+  node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
   node.config = answer.at(GuardReply::kConfigId).text();
-  node.till_text = end_text;
-  node.cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
-  if (node.cause == QuarantineCause::kUnused) node.had_guard = false;
-  if (has_pass) node.change.clear();
+  node.quarantine_end_text = end_text;
+  node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
+  if (node.quarantine_cause == QuarantineCause::kUnused) node.had_guard = false;
+  if (has_pass) node.server_change.clear();
   if (has_pass || node.largest_counter > 0) OnEarlierUse();
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.request = Request::kNone;
-  node.known = false;
-  node.problem = std::move(problem);
-  node.retry_at = now + kGuardPoll;
+  node.pending_request = Request::kNone;
+  node.is_answer_current = false;
+  node.request_problem = std::move(problem);
+  node.retry_at = now + kGuardPollInterval;
 }
 
 // --- Who may vote -------------------------------------------------------------------------------
@@ -575,9 +577,9 @@ void Admission::UpdateRefusals() {
   for (int i = 0; i < count(); ++i) {
     Node& node = nodes_[i];
     std::string handshake_refusal = BarOf(i);
-    node.barred = !handshake_refusal.empty();
-    if (node.barred) {
-      node.install = false;
+    node.is_refused_by_handshake = !handshake_refusal.empty();
+    if (node.is_refused_by_handshake) {
+      node.needs_reconfiguration = false;
       node.refusal = std::move(handshake_refusal);
     } else {
       node.refusal = RefusalOf(i);
@@ -598,9 +600,9 @@ void Admission::UpdateVoters() {
 // Whether so many nodes store the same other configuration that they are a quorum for its clients.
 bool Admission::HasRivals() const {
   return std::ranges::any_of(nodes_, [&](const Node& node) {
-    const std::string& fingerprint = node.installed;
+    const std::string& fingerprint = node.other_fingerprint;
     if (fingerprint.empty()) return false;
-    const auto nodes_with_it = std::ranges::count(nodes_, fingerprint, &Node::installed);
+    const auto nodes_with_it = std::ranges::count(nodes_, fingerprint, &Node::other_fingerprint);
     return nodes_with_it >= QuorumOf(fingerprint);
   });
 }
@@ -619,7 +621,7 @@ NodeSet Admission::extenders(TimePoint now) const {
 // extensions count once at most max_ttl of it is left (F3).
 bool Admission::MayExtend(int index, TimePoint now) const {
   if (standing(index) != Standing::kQuarantined) return false;
-  return now + options_.max_ttl >= nodes_[index].till;
+  return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;
 }
 
 bool Admission::settled(int index) const {

@@ -92,16 +92,16 @@ class Admission {
   // Records a fencing counter that the node has written. If a later guard has only smaller ones,
   // the node has lost data.
   void OnCounter(int node, std::int64_t counter) {
-    nodes_[node].seen = std::max(nodes_[node].seen, counter);
+    nodes_[node].largest_counter_seen = std::max(nodes_[node].largest_counter_seen, counter);
   }
   // Records that the node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnHeard(int node, TimePoint sent_at) {
-    nodes_[node].heard = std::max(nodes_[node].heard, sent_at);
+    nodes_[node].last_served_at = std::max(nodes_[node].last_served_at, sent_at);
   }
   // Corrects the time of the node's last vote, because the client's clock has stood still for
   // `missed` since then, as it does in a memory snapshot.
   void OnMissedTime(int node, milliseconds missed) {
-    if (nodes_[node].heard != kLongAgo) nodes_[node].heard -= missed;
+    if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
   // Records evidence that the nodes have been used, so that messages do not call them new.
   void OnEarlierUse() { used_ = true; }
@@ -112,7 +112,7 @@ class Admission {
     const Node& node = nodes_[index];
     if (!node.connected) return Standing::kDown;
     if (node.is_refused()) return Standing::kRefused;
-    if (!node.known || WaitsForWitnesses()) return Standing::kUnknown;
+    if (!node.is_answer_current || WaitsForWitnesses()) return Standing::kUnknown;
     if (node.pass.empty() || rivals_) return Standing::kQuarantined;
     return Standing::kVoting;
   }

@@ -148,16 +148,16 @@ std::string Admission::RefusalOf(int index) const {
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) {
     return "by its witnesses, " + witnesses_.refusal;
   }
-  return nodes_[index].other_setup;
+  return nodes_[index].config_mismatch;
 }
 
 NodeCause Admission::RefusalCause(int index) const {
   const Node& node = nodes_[index];
-  if (node.barred) {
+  if (node.is_refused_by_handshake) {
     return node.handshake.info.replica ? NodeCause::kReplica : NodeCause::kOther;
   }
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) return witnesses_.cause;
-  return MismatchCause(node.installed, fingerprint_);
+  return MismatchCause(node.other_fingerprint, fingerprint_);
 }
 
 std::string Admission::MismatchOf(int index, std::string_view stored) const {
@@ -180,11 +180,11 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
             "it waits for two of {54h}, {fjl} and {1x3} to "
             "say how its cluster is set up"};
   }
-  if (!node.known && node.has_request_failed()) return node.problem;
-  if (node.known && rivals_) {
+  if (!node.is_answer_current && node.has_request_failed()) return node.request_problem;
+  if (node.is_answer_current && rivals_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
-  if (!node.known) return {Vote::kQuarantined, "connected, but not admitted yet"};
+  if (!node.is_answer_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
   const std::optional<milliseconds> time_left = VotesIn(index, now);
   if (!time_left) {
     if (opening(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
@@ -199,8 +199,8 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
 // Whether this may be the node's first use, which only the user can confirm.
 bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
-  if (node.cause != QuarantineCause::kEmpty) return false;
-  if (FindDataLoss(node.cause, node.handshake.info).any()) return false;
+  if (node.quarantine_cause != QuarantineCause::kEmpty) return false;
+  if (FindDataLoss(node.quarantine_cause, node.handshake.info).any()) return false;
   return !options_.new_installation && !used_;
 }
 
@@ -222,7 +222,7 @@ NodeProblem Admission::NotSetUp(int index, QuarantineCause cause) const {
 
 bool Admission::DoAllNodesLookNew() const {
   for (int i = 0; i < count(); ++i) {
-    if (!nodes_[i].connected || !nodes_[i].in_quarantine() || !MayBeNew(i)) return false;
+    if (!nodes_[i].connected || !nodes_[i].is_quarantined() || !MayBeNew(i)) return false;
   }
   return true;
 }
@@ -235,7 +235,7 @@ std::string Admission::NewServersText(TimePoint now) const {
   const milliseconds wait_for_quorum = waits[options_.quorum - 1];
 
   InitAdvice advice = InitAdvice::kComesTooLate;
-  if (std::ranges::all_of(nodes_, &Node::has_proof)) advice = InitAdvice::kShortensIt;
+  if (std::ranges::all_of(nodes_, &Node::is_proven_unused)) advice = InitAdvice::kShortensIt;
   const auto cannot_be_proven_unused = [](const Node& node) {
     return node.handshake.info.cluster || node.handshake.group;
   };
@@ -252,8 +252,8 @@ std::string Admission::QuarantineAdvice(int index) const {
     return ", or at once with " + NewInstallationAdvice(style) +
            ": once, and only if no lock was ever taken here; never after a restart";
   }
-  const bool is_known_not_new =
-      node.cause == QuarantineCause::kForced || FindDataLoss(node.cause, node.handshake.info).any();
+  const bool is_known_not_new = node.quarantine_cause == QuarantineCause::kForced ||
+                                FindDataLoss(node.quarantine_cause, node.handshake.info).any();
   if (!options_.new_installation || !is_known_not_new) return "";
   return "; " + kNewInstallationName.In(style) + " has no effect on such a server";
 }
@@ -261,10 +261,10 @@ std::string Admission::QuarantineAdvice(int index) const {
 std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   const ServerInfo& info = node.handshake.info;
-  const QuarantineCause cause = node.cause;
+  const QuarantineCause cause = node.quarantine_cause;
   const DataLoss loss = FindDataLoss(cause, info);
   if (loss.any()) return DataLossText(loss);
-  if (!node.change.empty()) return node.change;
+  if (!node.server_change.empty()) return node.server_change;
   // Servers report their uptime in whole seconds.
   const auto uptime = std::chrono::seconds(info.uptime_s) +
                       std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
@@ -296,8 +296,8 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
 
 std::optional<milliseconds> Admission::VotesIn(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (!node.in_quarantine() || node.till <= now) return std::nullopt;
-  return std::chrono::ceil<milliseconds>(node.till - now);
+  if (!node.is_quarantined() || node.quarantine_ends_at <= now) return std::nullopt;
+  return std::chrono::ceil<milliseconds>(node.quarantine_ends_at - now);
 }
 
 std::string Admission::server(int index) const {
@@ -317,7 +317,7 @@ std::string Admission::Warning(int index) const {
   };
   add(WarningKind::kEviction, EvictionWarning(handshake.info.maxmemory_policy));
   if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
-  if (nodes_[index].hides_info) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
+  if (nodes_[index].is_info_hidden) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
   if (handshake.group) add(WarningKind::kFewSentinels, SentinelsWarning(*handshake.group));
   if (handshake.answers_early && options_.trust_persistence) {
     add(WarningKind::kIoThreads, kThreadsWarning);

@@ -19,7 +19,7 @@
 namespace holdfast::core {
 
 // How often a guard is polled while its node cannot be opened yet, or fails to answer.
-inline constexpr milliseconds kGuardPoll{500};
+inline constexpr milliseconds kGuardPollInterval{500};
 
 // The *witnesses* are three fixed hash slots of a Redis Cluster. A configuration is valid only if
 // two of them store it, so that clients that vote on different slots still notice each other
@@ -115,13 +115,13 @@ struct GuardState {
     kOpen,     // open.lua ends a quarantine whose time is over.
   };
 
-  bool pending() const { return request != Request::kNone; }
-  bool has_request_failed() const { return !problem.reason.empty(); }
+  bool has_pending_request() const { return pending_request != Request::kNone; }
+  bool has_request_failed() const { return !request_problem.reason.empty(); }
   bool is_refused() const { return !refusal.empty(); }
   // Whether the members from the node's last answer can be relied on.
-  bool counts() const { return known && !is_refused(); }
-  bool open() const { return counts() && !pass.empty(); }
-  bool in_quarantine() const { return counts() && pass.empty(); }
+  bool has_usable_answer() const { return is_answer_current && !is_refused(); }
+  bool is_open() const { return has_usable_answer() && !pass.empty(); }
+  bool is_quarantined() const { return has_usable_answer() && pass.empty(); }
 
   // --- The node's history, which is kept while it is disconnected ---
 
@@ -129,34 +129,34 @@ struct GuardState {
   std::uint32_t incarnation = 0;  // This client's number for that run_id; 0 before any connection.
   std::string server;             // That server's host:port.
   // For messages: how the server of a cluster's seat has changed. Cleared when the seat is open.
-  std::string change;
+  std::string server_change;
   bool had_guard = false;  // The node has had a guard, so a missing one means that data was lost.
 
   // admit.lua compares the guard with the next two members, to detect data that was rolled back.
   // The largest fencing counter that the node is known to have written.
-  std::int64_t seen = 0;
-  // The `till_text` of the last answer if the node was open then, and otherwise empty.
-  std::string seen_till;
+  std::int64_t largest_counter_seen = 0;
+  // The `quarantine_end_text` of the last answer if the node was open then, and otherwise empty.
+  std::string quarantine_end_when_open;
 
   // The latest time at which a master is known to have served at the node's address.
-  TimePoint heard = kLongAgo;
+  TimePoint last_served_at = kLongAgo;
   // If the address has led to another server before, the latest time at which that one served.
   // Reset to kLongAgo once admit.lua on the present server has taken this into account.
-  TimePoint elsewhere = kLongAgo;
+  TimePoint previous_server_served_at = kLongAgo;
 
-  bool tried = false;   // The first admission check has succeeded or failed.
-  bool agreed = false;  // The guard stored our configuration when it was last read.
+  bool has_first_check_ended = false;  // The first admission check has succeeded or failed.
+  bool had_our_fingerprint = false;    // The guard stored our configuration when it was last read.
   // If the guard stored another configuration when it was last read, the next three members have
   // the difference as a message, that configuration's fingerprint, and its longest lease.
-  std::string differed;
-  std::string installed;
-  milliseconds installed_ttl{0};
+  std::string last_mismatch;
+  std::string other_fingerprint;
+  milliseconds other_max_ttl{0};
 
   // The end of the node's latest quarantine as the guard stores it, by the node's clock. The
   // scripts also use this text to identify the quarantine.
-  std::string till_text;
+  std::string quarantine_end_text;
   // The end of that quarantine by this machine's clock. Time passes without a connection, too.
-  TimePoint till;
+  TimePoint quarantine_ends_at;
 
   // --- The present connection ---
 
@@ -164,37 +164,37 @@ struct GuardState {
   HandshakeResult handshake;
   TimePoint connected_at;
   // The run_id, followed by the replication offset if the server is a promoted replica.
-  std::string identity;
+  std::string server_identity;
 
-  Request request = Request::kNone;  // The request that awaits its answer.
+  Request pending_request = Request::kNone;  // The request that awaits its answer.
   // When the last request was sent. Setting this to kLongAgo makes Admission ignore the answer.
-  TimePoint sent = kLongAgo;
+  TimePoint request_sent_at = kLongAgo;
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
-  bool install = false;           // The next request stores our configuration in the guard.
+  bool needs_reconfiguration = false;  // The next request stores our configuration in the guard.
 
-  bool read = false;        // The guard has been read on this connection.
-  bool known = false;       // The guard was read, and is not known to have changed since.
-  NodeProblem problem;      // Why the last request failed.
-  std::string other_setup;  // How the guard's configuration differs from ours, or empty.
-  std::string refusal;      // Why the node must not vote, or empty.
+  bool was_guard_read = false;     // The guard has been read on this connection.
+  bool is_answer_current = false;  // The guard was read, and is not known to have changed since.
+  NodeProblem request_problem;     // Why the last request failed.
+  std::string config_mismatch;     // How the guard's configuration differs from ours, or empty.
+  std::string refusal;             // Why the node must not vote, or empty.
   // The refusal follows from the handshake alone, for example because the server is a replica.
-  bool barred = false;
+  bool is_refused_by_handshake = false;
 
   // --- The node's last answer on the present connection ---
 
   std::string pass;    // The value that requests for a grant must carry. Empty in quarantine.
   std::string config;  // The ID of the stored configuration, which extensions must carry.
-  QuarantineCause cause = QuarantineCause::kUnknown;
-  bool over = false;                 // No quarantine time was left when the node answered.
+  QuarantineCause quarantine_cause = QuarantineCause::kUnknown;
+  bool was_quarantine_over = false;  // No quarantine time was left when the node answered.
   std::int64_t largest_counter = 0;  // The largest fencing counter that the guard records.
   // The node was opened less than one quarantine ago, and too few nodes with complete data could
   // supply the fencing counters that it may have lost. The guard calls such a node `young`.
-  bool young = false;
+  bool may_lack_counters = false;
   // Scripts on the node cannot call INFO, or see another run_id in it than the handshake did.
-  bool hides_info = false;
+  bool is_info_hidden = false;
   // The guard has a proof that the server has never had a lock, so `holdfast init` can shorten its
   // quarantine (rule 14).
-  bool has_proof = false;
+  bool is_proven_unused = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
 };
 

@@ -6,48 +6,51 @@ namespace holdfast::core {
 
 bool Survey::IsToBeOpened(int index) const {
   const GuardState& node = nodes_[index];
-  if (!OpensNodes() || !node.in_quarantine()) return false;
-  const bool has_ended_before_reread = node.till <= started_;
+  if (!OpensNodes() || !node.is_quarantined()) return false;
+  const bool has_ended_before_reread = node.quarantine_ends_at <= started_;
   return has_ended_before_reread && Surveyed() && CanOpen(index);
 }
 
 bool Survey::IsOpening(int index) const {
   const GuardState& node = nodes_[index];
-  if (!OpensNodes() || !node.in_quarantine() || !node.over) return false;
-  const bool are_answers_outstanding = node.pending() || node.till > started_ || !Surveyed();
+  if (!OpensNodes() || !node.is_quarantined() || !node.was_quarantine_over) return false;
+  const bool are_answers_outstanding =
+      node.has_pending_request() || node.quarantine_ends_at > started_ || !Surveyed();
   return are_answers_outstanding || CanOpen(index);
 }
 
 void Survey::StartIfDue(TimePoint now) {
   if (!OpensNodes()) return;
-  if (started_ != kLongAgo && now < started_ + kGuardPoll) return;
+  if (started_ != kLongAgo && now < started_ + kGuardPollInterval) return;
   if (AnyPending()) return;  // The guards may still be being read.
   for (int i = 0; i < count(); ++i) {
     // Starting again would discard the answers with which this node can be opened.
     if (IsToBeOpened(i)) return;
   }
   const auto has_served_quarantine = [&](const GuardState& node) {
-    return node.in_quarantine() && node.till <= now;
+    return node.is_quarantined() && node.quarantine_ends_at <= now;
   };
   if (std::ranges::any_of(nodes_, has_served_quarantine)) started_ = now;
 }
 
 TimePoint Survey::DueAt(const GuardState& node) const {
-  if (!node.in_quarantine() || AnyPending() || !OpensNodes()) return kNever;
-  if (started_ == kLongAgo) return node.till;
-  return std::max(node.till, started_ + kGuardPoll);
+  if (!node.is_quarantined() || AnyPending() || !OpensNodes()) return kNever;
+  if (started_ == kLongAgo) return node.quarantine_ends_at;
+  return std::max(node.quarantine_ends_at, started_ + kGuardPollInterval);
 }
 
-bool Survey::AnyPending() const { return std::ranges::any_of(nodes_, &GuardState::pending); }
+bool Survey::AnyPending() const {
+  return std::ranges::any_of(nodes_, &GuardState::has_pending_request);
+}
 
 // Whether each node that can answer has answered a request sent since `started_`.
 bool Survey::Surveyed() const {
   const auto is_awaited = [&](const GuardState& node) {
     if (!node.connected || node.is_refused()) return false;
-    if (node.pending()) return true;
+    if (node.has_pending_request()) return true;
     // A node whose request has failed is treated like one that is down.
-    if (!node.known) return !node.has_request_failed();
-    return node.sent < started_;
+    if (!node.is_answer_current) return !node.has_request_failed();
+    return node.request_sent_at < started_;
   };
   return std::ranges::none_of(nodes_, is_awaited);
 }
@@ -64,10 +67,11 @@ bool Survey::CanOpen(int index) const {
   bool are_others_new = true;
   for (int i = 0; i < count(); ++i) {
     const GuardState& other = nodes_[i];
-    if (!other.counts()) continue;
+    if (!other.has_usable_answer()) continue;
     ++answer_count;
     if (i == index) continue;
-    const bool is_new = other.open() ? other.young : other.till <= started_;
+    const bool is_new =
+        other.is_open() ? other.may_lack_counters : other.quarantine_ends_at <= started_;
     if (!is_new) are_others_new = false;
   }
   if (answer_count == count()) return true;
@@ -77,7 +81,7 @@ bool Survey::CanOpen(int index) const {
 bool Survey::EnoughGrown(int index) const {
   int complete_nodes = 0;
   for (int i = 0; i < count(); ++i) {
-    if (i != index && nodes_[i].open() && !nodes_[i].young) ++complete_nodes;
+    if (i != index && nodes_[i].is_open() && !nodes_[i].may_lack_counters) ++complete_nodes;
   }
   return complete_nodes >= count() - options_.quorum + 1;
 }
@@ -86,7 +90,7 @@ bool Survey::EnoughGrown(int index) const {
 std::int64_t Survey::Floor() const {
   std::int64_t floor = 0;
   for (const GuardState& node : nodes_) {
-    if (node.counts()) floor = std::max(floor, node.largest_counter);
+    if (node.has_usable_answer()) floor = std::max(floor, node.largest_counter);
   }
   return floor;
 }

@@ -14,19 +14,19 @@ namespace holdfast::core {
 namespace {
 
 // How often the guard of a node with another configuration is read again.
-constexpr milliseconds kRefusedAgain{5'000};
+constexpr milliseconds kMismatchPollInterval{5'000};
 
 // How often the guards that store a cluster's configuration are read, to notice a new one.
-constexpr milliseconds kWitnessesAgain{5'000};
+constexpr milliseconds kWitnessPollInterval{5'000};
 
 // How often a guard is read while `holdfast init` could still shorten the node's quarantine.
-constexpr milliseconds kProvenAgain{1'000};
+constexpr milliseconds kProvenUnusedPollInterval{1'000};
 
 // How often a durable node is checked again, so that its guard records a newly added replica.
-constexpr milliseconds kDurableAgain{60'000};
+constexpr milliseconds kDurableRecheckInterval{60'000};
 
 // How often a node is checked again, so that its guard keeps listing this client's key prefix.
-constexpr std::chrono::hours kPrefixAgain{1};
+constexpr std::chrono::hours kPrefixRefreshInterval{1};
 
 // Durations in a node's answer are cut to these 11 days, because longer ones could cause overflows.
 constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
@@ -138,10 +138,10 @@ void DescribePreviousServer(const GuardState& node, AdmitArguments& arguments) {
 
 Admission::Admission(AdmissionOptions options)
     : options_(std::move(options)), nodes_(options_.nodes.size()) {
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     guard_keys_.push_back(GuardKeyOf(IsSeat(i) ? options_.tags[i] : ""));
   }
-  if (options_.one_cluster) incarnations_seen_ = count();
+  if (options_.one_cluster) incarnations_seen_ = node_count();
 }
 
 // --- Connections --------------------------------------------------------------------------------
@@ -151,17 +151,17 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   OnDisconnected(index);
   Node& node = nodes_[index];
   if (IsSeat(index)) {
-    RecordChange(node, handshake);
+    RecordSeatServerChange(node, handshake);
   } else {
     guard_keys_[index] = GuardKeyOf(handshake.one_slot ? kOneSlotTag : "");
-    RecordMove(index, handshake, now);
+    RecordAddressMove(index, handshake, now);
   }
   node.connected = true;
   node.handshake = handshake;
   node.connected_at = now;
 
   const std::uint32_t incarnations_before = incarnations_seen_;
-  node.incarnation = IncarnationOf(index, handshake.info.run_id);
+  node.incarnation = AssignIncarnation(index, handshake.info.run_id);
   // A new run_id may belong to a restarted server that has already answered for another node. Its
   // counters must not count twice, so all guards are read again before a node is opened.
   if (incarnations_seen_ > incarnations_before) survey_.Restart(now);
@@ -177,7 +177,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 
 // Returns the number of the server process with this run_id, which is new if no node has it yet.
 // Each seat of a single cluster has a fixed number, because it votes even if it shares a server.
-std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
+std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id) {
   if (options_.one_cluster) return index + 1;
   for (const Node& node : nodes_) {
     if (node.incarnation != 0 && node.run_id == run_id) return node.incarnation;
@@ -186,7 +186,7 @@ std::uint32_t Admission::IncarnationOf(int index, const std::string& run_id) {
   return incarnations_seen_;
 }
 
-void Admission::RecordChange(Node& node, const HandshakeResult& handshake) {
+void Admission::RecordSeatServerChange(Node& node, const HandshakeResult& handshake) {
   if (node.run_id.empty() || node.run_id == handshake.info.run_id) return;
   if (node.server == handshake.server) {
     node.server_change = "its server was started again, and may lack locks";
@@ -198,7 +198,7 @@ void Admission::RecordChange(Node& node, const HandshakeResult& handshake) {
 // If the node's address leads to another run_id than before, records when the previous one last
 // served. admit.lua decides from this whether the server was restarted or the address has moved. A
 // seat of a cluster needs no such record, because its guard moves with its hash slot.
-void Admission::RecordMove(int index, const HandshakeResult& handshake, TimePoint now) {
+void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
     node.previous_server_served_at = std::max(node.previous_server_served_at, node.last_served_at);
@@ -254,16 +254,16 @@ void Admission::OnNotOpen(int index) {
 
 void Admission::OnTried(int index) {
   nodes_[index].has_first_check_ended = true;
-  CountWitnesses();
+  UpdateWitnessState();
 }
 
 // If the nodes are the slots that store a cluster's configuration, computes what their majority
 // says about ours. Only one configuration can have that majority. A disconnected node counts with
 // its last answer, and an agreement stays valid until a majority reports another configuration.
-void Admission::CountWitnesses() {
+void Admission::UpdateWitnessState() {
   if (!HasWitnesses()) return;
   const auto is_true_of_majority = [&](auto predicate) {
-    return std::ranges::count_if(nodes_, predicate) > count() / 2;
+    return std::ranges::count_if(nodes_, predicate) > node_count() / 2;
   };
   const auto has_other_config = [](const Node& node) { return !node.last_mismatch.empty(); };
   const bool is_refused = is_true_of_majority(has_other_config);
@@ -300,10 +300,10 @@ void Admission::SetWitnesses(const WitnessState& witnesses) {
 }
 
 void Admission::Install() {
-  replaced_ttl_ = milliseconds(0);
-  if (rivals_) {
+  replaced_max_ttl_ = milliseconds(0);
+  if (has_conflicting_quorum_) {
     for (const Node& node : nodes_) {
-      replaced_ttl_ = std::max(replaced_ttl_, node.other_max_ttl);
+      replaced_max_ttl_ = std::max(replaced_max_ttl_, node.other_max_ttl);
     }
   }
   for (Node& node : nodes_) {
@@ -324,7 +324,7 @@ bool Admission::installing() const {
 Admission::Request Admission::Next(int index, TimePoint now) {
   survey_.StartIfDue(now);
   if (!MayGetRequest(index)) return Request::kNone;
-  const Request request = Choose(index, now);
+  const Request request = ChooseRequest(index, now);
   if (request == Request::kNone) return request;
   Node& node = nodes_[index];
   node.needs_reconfiguration = false;
@@ -341,38 +341,38 @@ bool Admission::MayGetRequest(int index) const {
   return !node.is_refused_by_handshake && !WaitsForWitnesses();
 }
 
-Admission::Request Admission::Choose(int index, TimePoint now) const {
+Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (node.needs_reconfiguration) return Request::kInstall;
   if (now < node.retry_at) return Request::kNone;
   if (!node.has_usable_answer()) return Request::kAdmit;
   if (node.request_sent_at < survey_.started()) return Request::kAdmit;
   if (survey_.IsToBeOpened(index)) return Request::kOpen;
-  if (now >= ReadAgainAt(index)) return Request::kAdmit;
+  if (now >= NextPeriodicReadAt(index)) return Request::kAdmit;
   return Request::kNone;
 }
 
 // Returns when a guard is read again although no change is known. The slots that store a cluster's
 // configuration need this, because they may get no lock requests whose errors would show a change.
-TimePoint Admission::ReadAgainAt(int index) const {
+TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
   if (node.quarantine_cause == QuarantineCause::kUnused) return last_read_at + kGuardPollInterval;
-  if (node.is_proven_unused) return last_read_at + kProvenAgain;
-  if (HasWitnesses()) return last_read_at + kWitnessesAgain;
-  if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableAgain;
-  if (RecordsPrefix()) return last_read_at + kPrefixAgain;
+  if (node.is_proven_unused) return last_read_at + kProvenUnusedPollInterval;
+  if (HasWitnesses()) return last_read_at + kWitnessPollInterval;
+  if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
+  if (RecordsPrefix()) return last_read_at + kPrefixRefreshInterval;
   return kNever;
 }
 
 TimePoint Admission::next_timer() const {
   TimePoint next = kNever;
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     if (!MayGetRequest(i)) continue;
     const Node& node = nodes_[i];
     const bool awaits_retry = !node.is_answer_current || !node.config_mismatch.empty();
     if (awaits_retry) next = std::min(next, node.retry_at);
-    next = std::min(next, std::max(ReadAgainAt(i), node.retry_at));
+    next = std::min(next, std::max(NextPeriodicReadAt(i), node.retry_at));
     next = std::min(next, survey_.DueAt(node));
   }
   return next;
@@ -388,7 +388,7 @@ void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoin
   if (request == Request::kOpen) {
     WriteOpenArguments(index, call);
   } else {
-    WriteAdmit(index, reconfigures, unix_ms, now, call);
+    WriteAdmitArguments(index, reconfigures, unix_ms, now, call);
   }
 }
 
@@ -398,7 +398,7 @@ void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoin
 //
 // Outside a cluster, admit.lua adds the time for which a replaced master may still write, because
 // only the guard shows whether the server has replaced one (F2).
-milliseconds Admission::QuarantineOf(int index) const {
+milliseconds Admission::QuarantineLength(int index) const {
   if (!IsSeat(index)) return options_.max_ttl;
   const milliseconds timeout =
       std::max(options_.cluster_node_timeout, nodes_[index].handshake.cluster_node_timeout);
@@ -409,14 +409,14 @@ void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
   // If the floor may miss a fencing token, the guard says for this long that the node may lack
   // counters, so that no other node is opened on its word.
   const milliseconds may_lack_counters_for =
-      survey_.EnoughGrown(index) ? milliseconds(0) : QuarantineOf(index);
+      survey_.EnoughGrown(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
   call.Argument(survey_.Floor());
   call.Argument(may_lack_counters_for.count());
 }
 
-void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, TimePoint now,
-                           ScriptCall& call) const {
+void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t unix_ms,
+                                    TimePoint now, ScriptCall& call) const {
   const Node& node = nodes_[index];
   const HandshakeResult& handshake = node.handshake;
   const ServerInfo& info = handshake.info;
@@ -428,7 +428,7 @@ void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, T
   const std::int64_t least_uptime_s = std::max<std::int64_t>(info.uptime_s - 1, 0);
 
   AdmitArguments arguments;
-  arguments.quarantine = QuarantineOf(index);
+  arguments.quarantine = QuarantineLength(index);
   arguments.uptime_s = may_have_foreign_data ? 0 : least_uptime_s;
   // If the server's clock was set back, it was ahead while the server loaded its data, and so valid
   // locks may have been dropped as expired.
@@ -443,7 +443,7 @@ void Admission::WriteAdmit(int index, bool reconfigures, std::int64_t unix_ms, T
   arguments.largest_counter_seen = node.largest_counter_seen;
   arguments.client_unix_ms = unix_ms;
   if (node.quarantine_ends_at <= now) arguments.elapsed_quarantine_end = node.quarantine_end_text;
-  if (reconfigures) arguments.replaced_max_ttl = replaced_ttl_;
+  if (reconfigures) arguments.replaced_max_ttl = replaced_max_ttl_;
   arguments.overlap = handshake.overlap;
   arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.was_guard_read;
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
@@ -479,16 +479,16 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     }
     ReadMismatchAnswer(index, answer, now);
   } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
-    Read(node, answer, now);
+    ReadStateAnswer(node, answer, now);
   } else if (kind == "EMPTY") {
     const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyCause));
-    OnNoAnswer(index, NotSetUp(index, cause), now);
+    OnNoAnswer(index, NotSetUpProblem(index, cause), now);
     return;
   } else {
     OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
     return;
   }
-  CountWitnesses();
+  UpdateWitnessState();
   UpdateRefusals();
 }
 
@@ -499,15 +499,15 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   node.had_guard = true;
   node.was_guard_read = true;
   node.is_answer_current = true;
-  node.last_mismatch = MismatchOf(index, stored);
+  node.last_mismatch = MismatchText(index, stored);
   node.config_mismatch = node.last_mismatch;
   node.other_fingerprint = stored;
   node.other_max_ttl = std::max(node.other_max_ttl, stored_max_ttl);
   node.had_our_fingerprint = false;
-  node.retry_at = now + kRefusedAgain;
+  node.retry_at = now + kMismatchPollInterval;
 }
 
-void Admission::Read(Node& node, ReplyView answer, TimePoint now) {
+void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.had_guard = true;
   node.was_guard_read = true;
   node.is_answer_current = true;
@@ -574,15 +574,15 @@ void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
 // --- Who may vote -------------------------------------------------------------------------------
 
 void Admission::UpdateRefusals() {
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     Node& node = nodes_[i];
-    std::string handshake_refusal = BarOf(i);
+    std::string handshake_refusal = HandshakeRefusal(i);
     node.is_refused_by_handshake = !handshake_refusal.empty();
     if (node.is_refused_by_handshake) {
       node.needs_reconfiguration = false;
       node.refusal = std::move(handshake_refusal);
     } else {
-      node.refusal = RefusalOf(i);
+      node.refusal = ConfigRefusal(i);
     }
   }
 }
@@ -590,27 +590,27 @@ void Admission::UpdateRefusals() {
 // The event handlers call this through an absl::Cleanup, so that the voters stay correct even if a
 // handler throws std::bad_alloc.
 void Admission::UpdateVoters() {
-  rivals_ = HasRivals();
+  has_conflicting_quorum_ = HasConflictingQuorum();
   voters_.reset();
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     if (standing(i) == Standing::kVoting) voters_.set(i);
   }
 }
 
 // Whether so many nodes store the same other configuration that they are a quorum for its clients.
-bool Admission::HasRivals() const {
+bool Admission::HasConflictingQuorum() const {
   return std::ranges::any_of(nodes_, [&](const Node& node) {
     const std::string& fingerprint = node.other_fingerprint;
     if (fingerprint.empty()) return false;
     const auto nodes_with_it = std::ranges::count(nodes_, fingerprint, &Node::other_fingerprint);
-    return nodes_with_it >= QuorumOf(fingerprint);
+    return nodes_with_it >= QuorumInFingerprint(fingerprint);
   });
 }
 
 NodeSet Admission::extenders(TimePoint now) const {
   NodeSet found = voters_;
-  for (int i = 0; i < count(); ++i) {
-    if (MayExtend(i, now)) found.set(i);
+  for (int i = 0; i < node_count(); ++i) {
+    if (MayExtendInQuarantine(i, now)) found.set(i);
   }
   return found;
 }
@@ -619,7 +619,7 @@ NodeSet Admission::extenders(TimePoint now) const {
 // wrong. But a master that it has replaced does not see these extensions, and could grant the same
 // locks again for as long as it accepts writes. A quarantine exceeds max_ttl by just that time, so
 // extensions count once at most max_ttl of it is left (F3).
-bool Admission::MayExtend(int index, TimePoint now) const {
+bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
   if (standing(index) != Standing::kQuarantined) return false;
   return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;
 }

@@ -104,7 +104,7 @@ class Admission {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
   // Records evidence that the nodes have been used, so that messages do not call them new.
-  void OnEarlierUse() { used_ = true; }
+  void OnEarlierUse() { were_nodes_used_ = true; }
   // Returns the earliest time at which Next() may have another request.
   TimePoint next_timer() const;
 
@@ -113,7 +113,7 @@ class Admission {
     if (!node.connected) return Standing::kDown;
     if (node.is_refused()) return Standing::kRefused;
     if (!node.is_answer_current || WaitsForWitnesses()) return Standing::kUnknown;
-    if (node.pass.empty() || rivals_) return Standing::kQuarantined;
+    if (node.pass.empty() || has_conflicting_quorum_) return Standing::kQuarantined;
     return Standing::kVoting;
   }
   // The nodes that may grant locks.
@@ -122,7 +122,7 @@ class Admission {
   bool settled(int node) const;
   // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
   // could not be opened.
-  bool opening(int node) const { return !WaitsForWitnesses() && survey_.IsOpening(node); }
+  bool is_about_to_open(int node) const { return !WaitsForWitnesses() && survey_.IsOpening(node); }
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
   // Returns the number of the incarnation to which the node was last connected. An *incarnation* is
   // one server process, from its start to its end, as its run_id identifies it. The client numbers
@@ -155,7 +155,7 @@ class Admission {
  private:
   using Node = GuardState;
 
-  int count() const { return static_cast<int>(nodes_.size()); }
+  int node_count() const { return static_cast<int>(nodes_.size()); }
 
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
@@ -165,40 +165,40 @@ class Admission {
   }
 
   // Connections.
-  static void RecordChange(Node& node, const HandshakeResult& handshake);
-  void RecordMove(int node, const HandshakeResult& handshake, TimePoint now);
-  std::uint32_t IncarnationOf(int node, const std::string& run_id);
+  static void RecordSeatServerChange(Node& node, const HandshakeResult& handshake);
+  void RecordAddressMove(int node, const HandshakeResult& handshake, TimePoint now);
+  std::uint32_t AssignIncarnation(int node, const std::string& run_id);
 
   // Requests and answers.
   bool MayGetRequest(int node) const;
-  Request Choose(int node, TimePoint now) const;
-  TimePoint ReadAgainAt(int node) const;
-  milliseconds QuarantineOf(int node) const;
+  Request ChooseRequest(int node, TimePoint now) const;
+  TimePoint NextPeriodicReadAt(int node) const;
+  milliseconds QuarantineLength(int node) const;
   void WriteOpenArguments(int node, ScriptCall& call) const;
-  void WriteAdmit(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
-                  ScriptCall& call) const;
-  void Read(Node& node, ReplyView answer, TimePoint now);
+  void WriteAdmitArguments(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
+                           ScriptCall& call) const;
+  void ReadStateAnswer(Node& node, ReplyView answer, TimePoint now);
   void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
 
   // What follows from the answers.
-  void CountWitnesses();
+  void UpdateWitnessState();
   void UpdateRefusals();
   void UpdateVoters();
-  bool HasRivals() const;
-  bool MayExtend(int node, TimePoint now) const;
+  bool HasConflictingQuorum() const;
+  bool MayExtendInQuarantine(int node, TimePoint now) const;
 
   // Messages, in admission_messages.cc.
-  std::string BarOf(int node) const;
-  std::string RefusalOf(int node) const;
+  std::string HandshakeRefusal(int node) const;
+  std::string ConfigRefusal(int node) const;
   NodeCause RefusalCause(int node) const;
-  std::string MismatchOf(int node, std::string_view stored) const;
-  NodeProblem NotSetUp(int node, QuarantineCause cause) const;
+  std::string MismatchText(int node, std::string_view stored) const;
+  NodeProblem NotSetUpProblem(int node, QuarantineCause cause) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
   bool MayBeNew(int node) const;
   bool DoAllNodesLookNew() const;
   std::string NewServersText(TimePoint now) const;
   std::string QuarantineAdvice(int node) const;
-  std::string SharedServer(int node) const;
+  std::string SharedMasterWarning(int node) const;
 
   const AdmissionOptions options_;
   // The fingerprint that admission checks send. It is that of the options, unless the only node is
@@ -210,12 +210,12 @@ class Admission {
   NodeSet voters_;  // Cached, because every request needs them.
   // Clients with another configuration have a quorum of their own among the nodes. Then no node may
   // grant locks to this client, not even one that has our configuration.
-  bool rivals_ = false;
-  bool used_ = false;
+  bool has_conflicting_quorum_ = false;
+  bool were_nodes_used_ = false;
   // The longest lease under a configuration that had a quorum when Install() began to replace it.
-  milliseconds replaced_ttl_{0};
+  milliseconds replaced_max_ttl_{0};
   std::uint32_t incarnations_seen_ = 0;
-  Survey survey_{options_, nodes_, rivals_};
+  Survey survey_{options_, nodes_, has_conflicting_quorum_};
 };
 
 }  // namespace holdfast::core

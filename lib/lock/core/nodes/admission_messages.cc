@@ -48,7 +48,7 @@ std::string SentinelsWarning(const GroupView& group) {
          "them (dead Sentinels count until SENTINEL RESET)";
 }
 
-constexpr char kThreadsWarning[] =
+constexpr char kIoThreadsWarning[] =
     "it is not durable, and is quarantined after each restart, because Redis 8 or later with "
     "io-threads above 1 may acknowledge a write before its fsync in spite of appendfsync always: "
     "set io-threads 1";
@@ -119,7 +119,7 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
 }
 
 // Returns why the handshake alone shows that the node must not vote, or an empty text.
-std::string Admission::BarOf(int index) const {
+std::string Admission::HandshakeRefusal(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected) return "";
   if (node.handshake.info.replica) return "it is a replica, and only masters can hold locks";
@@ -143,7 +143,7 @@ std::string Admission::BarOf(int index) const {
 }
 
 // Returns how the stored configuration of the node or its cluster differs from ours, or "".
-std::string Admission::RefusalOf(int index) const {
+std::string Admission::ConfigRefusal(int index) const {
   if (!nodes_[index].connected) return "";
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) {
     return "by its witnesses, " + witnesses_.refusal;
@@ -160,7 +160,7 @@ NodeCause Admission::RefusalCause(int index) const {
   return MismatchCause(node.other_fingerprint, fingerprint_);
 }
 
-std::string Admission::MismatchOf(int index, std::string_view stored) const {
+std::string Admission::MismatchText(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, fingerprint_);
   if (!AreOfOtherSeats(stored, options_.fingerprint)) return difference;
   // No reconfiguration can change a cluster's seats, so the message names the guards to delete:
@@ -181,18 +181,18 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
             "say how its cluster is set up"};
   }
   if (!node.is_answer_current && node.has_request_failed()) return node.request_problem;
-  if (node.is_answer_current && rivals_) {
+  if (node.is_answer_current && has_conflicting_quorum_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
   if (!node.is_answer_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
   const std::optional<milliseconds> time_left = VotesIn(index, now);
   if (!time_left) {
-    if (opening(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
+    if (is_about_to_open(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
     return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   }
   if (DoAllNodesLookNew()) return {Vote::kQuarantined, NewServersText(now), NodeCause::kFirstWait};
   return {Vote::kQuarantined, WhyQuarantined(index, now) +
-                                  (count() == 1 ? ", grants locks in " : ", votes in ") +
+                                  (node_count() == 1 ? ", grants locks in " : ", votes in ") +
                                   FormatDuration(*time_left) + QuarantineAdvice(index)};
 }
 
@@ -201,11 +201,11 @@ bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
   if (node.quarantine_cause != QuarantineCause::kEmpty) return false;
   if (FindDataLoss(node.quarantine_cause, node.handshake.info).any()) return false;
-  return !options_.new_installation && !used_;
+  return !options_.new_installation && !were_nodes_used_;
 }
 
 // Explains to a read-only client why a node without a guard does not vote.
-NodeProblem Admission::NotSetUp(int index, QuarantineCause cause) const {
+NodeProblem Admission::NotSetUpProblem(int index, QuarantineCause cause) const {
   const DataLoss loss = FindDataLoss(QuarantineCause::kEmpty, nodes_[index].handshake.info);
   std::string reason;
   if (cause == QuarantineCause::kForced) {
@@ -221,7 +221,7 @@ NodeProblem Admission::NotSetUp(int index, QuarantineCause cause) const {
 }
 
 bool Admission::DoAllNodesLookNew() const {
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     if (!nodes_[i].connected || !nodes_[i].is_quarantined() || !MayBeNew(i)) return false;
   }
   return true;
@@ -230,7 +230,7 @@ bool Admission::DoAllNodesLookNew() const {
 // Returns the message about the first quarantine of nodes that all look new.
 std::string Admission::NewServersText(TimePoint now) const {
   std::vector<milliseconds> waits;
-  for (int i = 0; i < count(); ++i) waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
+  for (int i = 0; i < node_count(); ++i) waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
   std::ranges::sort(waits);
   const milliseconds wait_for_quorum = waits[options_.quorum - 1];
 
@@ -320,9 +320,9 @@ std::string Admission::Warning(int index) const {
   if (nodes_[index].is_info_hidden) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
   if (handshake.group) add(WarningKind::kFewSentinels, SentinelsWarning(*handshake.group));
   if (handshake.answers_early && options_.trust_persistence) {
-    add(WarningKind::kIoThreads, kThreadsWarning);
+    add(WarningKind::kIoThreads, kIoThreadsWarning);
   }
-  add(WarningKind::kSharedMaster, SharedServer(index));
+  add(WarningKind::kSharedMaster, SharedMasterWarning(index));
   return warnings;
 }
 
@@ -337,11 +337,11 @@ std::string Admission::PrefixWarning(int index) const {
 }
 
 // Warns if other seats of the cluster are on the same master, because they would fail together.
-std::string Admission::SharedServer(int index) const {
+std::string Admission::SharedMasterWarning(int index) const {
   const Node& node = nodes_[index];
   if (!options_.one_cluster || !node.connected) return "";
   std::vector<std::string> others;
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     const Node& other = nodes_[i];
     if (i != index && other.connected && other.run_id == node.run_id) {
       others.push_back(options_.nodes[i]);

@@ -137,7 +137,7 @@ std::string MakeClusterFingerprint(int seats, int groups, int quorum, millisecon
          " membership=" + std::string(membership);
 }
 
-int QuorumOf(std::string_view fingerprint) {
+int QuorumInFingerprint(std::string_view fingerprint) {
   const std::size_t key_position = fingerprint.find(kQuorum.key);
   if (key_position == std::string_view::npos) return 1;
   fingerprint.remove_prefix(key_position + kQuorum.key.size());

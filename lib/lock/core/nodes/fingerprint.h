@@ -32,7 +32,7 @@ std::string MakeClusterFingerprint(int seats, int groups, int quorum, millisecon
 std::string WithStoredAddress(std::string_view stored, std::string_view ours);
 
 // Returns the quorum of a fingerprint, or 1 if the text is not understood.
-int QuorumOf(std::string_view fingerprint);
+int QuorumInFingerprint(std::string_view fingerprint);
 
 // Whether the fingerprints have different numbers of seats or groups, or only one of them has
 // seats. Their locks are then under different keys, so neither configuration may replace the other.

@@ -144,7 +144,7 @@ void NodeTable::Update(int node, TimePoint now) {
   }
   if (admission_.settled(node)) {
     admission_.OnTried(node);
-    if (!admission_.opening(node)) SettleNode(node, now);
+    if (!admission_.is_about_to_open(node)) SettleNode(node, now);
   }
   SettleConnected(now);
   FinishReconfigure(now);
@@ -242,7 +242,7 @@ void NodeTable::ReportStanding(int node, TimePoint now) {
 // complete the check of another, which may have waited for its counters or for its configuration.
 void NodeTable::SettleConnected(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (connected_.test(node) && admission_.settled(node) && !admission_.opening(node)) {
+    if (connected_.test(node) && admission_.settled(node) && !admission_.is_about_to_open(node)) {
       EndReconnect(node);
       SettleNode(node, now);
     }

@@ -23,7 +23,7 @@ void Survey::StartIfDue(TimePoint now) {
   if (!OpensNodes()) return;
   if (started_ != kLongAgo && now < started_ + kGuardPollInterval) return;
   if (AnyPending()) return;  // The guards may still be being read.
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     // Starting again would discard the answers with which this node can be opened.
     if (IsToBeOpened(i)) return;
   }
@@ -61,11 +61,11 @@ bool Survey::Surveyed() const {
 //   2. All nodes, because there is nobody else to ask.
 //   3. A quorum, if the others in it are new or have lost data as well, as at a first start.
 bool Survey::CanOpen(int index) const {
-  if (rivals_) return false;
+  if (has_conflicting_quorum_) return false;
   if (EnoughGrown(index)) return true;
   int answer_count = 0;
   bool are_others_new = true;
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     const GuardState& other = nodes_[i];
     if (!other.has_usable_answer()) continue;
     ++answer_count;
@@ -74,16 +74,16 @@ bool Survey::CanOpen(int index) const {
         other.is_open() ? other.may_lack_counters : other.quarantine_ends_at <= started_;
     if (!is_new) are_others_new = false;
   }
-  if (answer_count == count()) return true;
+  if (answer_count == node_count()) return true;
   return are_others_new && answer_count >= options_.quorum;
 }
 
 bool Survey::EnoughGrown(int index) const {
   int complete_nodes = 0;
-  for (int i = 0; i < count(); ++i) {
+  for (int i = 0; i < node_count(); ++i) {
     if (i != index && nodes_[i].is_open() && !nodes_[i].may_lack_counters) ++complete_nodes;
   }
-  return complete_nodes >= count() - options_.quorum + 1;
+  return complete_nodes >= node_count() - options_.quorum + 1;
 }
 
 // A floor that is too high does no harm, because counters may always be raised.

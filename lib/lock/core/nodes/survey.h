@@ -19,7 +19,7 @@ class Survey {
   // Keeps references to the arguments, which are members of the Admission that owns this object.
   Survey(const AdmissionOptions& options, const std::vector<GuardState>& nodes,
          const bool& has_conflicting_quorum)
-      : options_(options), nodes_(nodes), rivals_(has_conflicting_quorum) {}
+      : options_(options), nodes_(nodes), has_conflicting_quorum_(has_conflicting_quorum) {}
 
   // Starts to read all guards again if the quarantine of some node has ended.
   void StartIfDue(TimePoint now);
@@ -42,7 +42,7 @@ class Survey {
   std::int64_t Floor() const;
 
  private:
-  int count() const { return static_cast<int>(nodes_.size()); }
+  int node_count() const { return static_cast<int>(nodes_.size()); }
   // An engine that only reads a cluster's configuration from these nodes, and takes no locks on
   // them, cannot compute a safe floor for them.
   bool OpensNodes() const { return options_.witnesses != Witnesses::kOnly; }
@@ -52,7 +52,7 @@ class Survey {
 
   const AdmissionOptions& options_;
   const std::vector<GuardState>& nodes_;
-  const bool& rivals_;
+  const bool& has_conflicting_quorum_;
   TimePoint started_ = kLongAgo;
 };
 

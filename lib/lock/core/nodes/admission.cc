@@ -164,7 +164,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   node.incarnation = AssignIncarnation(index, handshake.info.run_id);
   // A new run_id may belong to a restarted server that has already answered for another node. Its
   // counters must not count twice, so all guards are read again before a node is opened.
-  if (incarnations_seen_ > incarnations_before) survey_.Restart(now);
+  if (incarnations_seen_ > incarnations_before) opening_policy_.RestartReread(now);
 
   node.run_id = handshake.info.run_id;
   node.server = handshake.server;
@@ -322,7 +322,7 @@ bool Admission::installing() const {
 // --- Requests -----------------------------------------------------------------------------------
 
 Admission::Request Admission::Next(int index, TimePoint now) {
-  survey_.StartIfDue(now);
+  opening_policy_.StartRereadIfDue(now);
   if (!MayGetRequest(index)) return Request::kNone;
   const Request request = ChooseRequest(index, now);
   if (request == Request::kNone) return request;
@@ -346,8 +346,8 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   if (node.needs_reconfiguration) return Request::kInstall;
   if (now < node.retry_at) return Request::kNone;
   if (!node.has_usable_answer()) return Request::kAdmit;
-  if (node.request_sent_at < survey_.started()) return Request::kAdmit;
-  if (survey_.IsToBeOpened(index)) return Request::kOpen;
+  if (node.request_sent_at < opening_policy_.reread_started_at()) return Request::kAdmit;
+  if (opening_policy_.ShouldOpen(index)) return Request::kOpen;
   if (now >= NextPeriodicReadAt(index)) return Request::kAdmit;
   return Request::kNone;
 }
@@ -373,7 +373,7 @@ TimePoint Admission::next_timer() const {
     const bool awaits_retry = !node.is_answer_current || !node.config_mismatch.empty();
     if (awaits_retry) next = std::min(next, node.retry_at);
     next = std::min(next, std::max(NextPeriodicReadAt(i), node.retry_at));
-    next = std::min(next, survey_.DueAt(node));
+    next = std::min(next, opening_policy_.RereadDueAt(node));
   }
   return next;
 }
@@ -409,9 +409,9 @@ void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
   // If the floor may miss a fencing token, the guard says for this long that the node may lack
   // counters, so that no other node is opened on its word.
   const milliseconds may_lack_counters_for =
-      survey_.EnoughGrown(index) ? milliseconds(0) : QuarantineLength(index);
+      opening_policy_.IsFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
-  call.Argument(survey_.Floor());
+  call.Argument(opening_policy_.Floor());
   call.Argument(may_lack_counters_for.count());
 }
 

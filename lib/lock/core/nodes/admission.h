@@ -122,7 +122,9 @@ class Admission {
   bool settled(int node) const;
   // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
   // could not be opened.
-  bool is_about_to_open(int node) const { return !WaitsForWitnesses() && survey_.IsOpening(node); }
+  bool is_about_to_open(int node) const {
+    return !WaitsForWitnesses() && opening_policy_.IsAboutToOpen(node);
+  }
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
   // Returns the number of the incarnation to which the node was last connected. An *incarnation* is
   // one server process, from its start to its end, as its run_id identifies it. The client numbers
@@ -215,7 +217,7 @@ class Admission {
   // The longest lease under a configuration that had a quorum when Install() began to replace it.
   milliseconds replaced_max_ttl_{0};
   std::uint32_t incarnations_seen_ = 0;
-  Survey survey_{options_, nodes_, has_conflicting_quorum_};
+  OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};
 };
 
 }  // namespace holdfast::core

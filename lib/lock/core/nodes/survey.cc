@@ -4,53 +4,54 @@
 
 namespace holdfast::core {
 
-bool Survey::IsToBeOpened(int index) const {
+bool OpeningPolicy::ShouldOpen(int index) const {
   const GuardState& node = nodes_[index];
-  if (!OpensNodes() || !node.is_quarantined()) return false;
-  const bool has_ended_before_reread = node.quarantine_ends_at <= started_;
-  return has_ended_before_reread && Surveyed() && CanOpen(index);
+  if (!MayOpenNodes() || !node.is_quarantined()) return false;
+  const bool has_ended_before_reread = node.quarantine_ends_at <= reread_started_at_;
+  return has_ended_before_reread && IsRereadComplete() && HasEnoughAnswers(index);
 }
 
-bool Survey::IsOpening(int index) const {
+bool OpeningPolicy::IsAboutToOpen(int index) const {
   const GuardState& node = nodes_[index];
-  if (!OpensNodes() || !node.is_quarantined() || !node.was_quarantine_over) return false;
-  const bool are_answers_outstanding =
-      node.has_pending_request() || node.quarantine_ends_at > started_ || !Surveyed();
-  return are_answers_outstanding || CanOpen(index);
+  if (!MayOpenNodes() || !node.is_quarantined() || !node.was_quarantine_over) return false;
+  const bool are_answers_outstanding = node.has_pending_request() ||
+                                       node.quarantine_ends_at > reread_started_at_ ||
+                                       !IsRereadComplete();
+  return are_answers_outstanding || HasEnoughAnswers(index);
 }
 
-void Survey::StartIfDue(TimePoint now) {
-  if (!OpensNodes()) return;
-  if (started_ != kLongAgo && now < started_ + kGuardPollInterval) return;
-  if (AnyPending()) return;  // The guards may still be being read.
+void OpeningPolicy::StartRereadIfDue(TimePoint now) {
+  if (!MayOpenNodes()) return;
+  if (reread_started_at_ != kLongAgo && now < reread_started_at_ + kGuardPollInterval) return;
+  if (IsAnyRequestPending()) return;  // The guards may still be being read.
   for (int i = 0; i < node_count(); ++i) {
     // Starting again would discard the answers with which this node can be opened.
-    if (IsToBeOpened(i)) return;
+    if (ShouldOpen(i)) return;
   }
   const auto has_served_quarantine = [&](const GuardState& node) {
     return node.is_quarantined() && node.quarantine_ends_at <= now;
   };
-  if (std::ranges::any_of(nodes_, has_served_quarantine)) started_ = now;
+  if (std::ranges::any_of(nodes_, has_served_quarantine)) reread_started_at_ = now;
 }
 
-TimePoint Survey::DueAt(const GuardState& node) const {
-  if (!node.is_quarantined() || AnyPending() || !OpensNodes()) return kNever;
-  if (started_ == kLongAgo) return node.quarantine_ends_at;
-  return std::max(node.quarantine_ends_at, started_ + kGuardPollInterval);
+TimePoint OpeningPolicy::RereadDueAt(const GuardState& node) const {
+  if (!node.is_quarantined() || IsAnyRequestPending() || !MayOpenNodes()) return kNever;
+  if (reread_started_at_ == kLongAgo) return node.quarantine_ends_at;
+  return std::max(node.quarantine_ends_at, reread_started_at_ + kGuardPollInterval);
 }
 
-bool Survey::AnyPending() const {
+bool OpeningPolicy::IsAnyRequestPending() const {
   return std::ranges::any_of(nodes_, &GuardState::has_pending_request);
 }
 
-// Whether each node that can answer has answered a request sent since `started_`.
-bool Survey::Surveyed() const {
+// Whether each node that can answer has answered a request sent since `reread_started_at_`.
+bool OpeningPolicy::IsRereadComplete() const {
   const auto is_awaited = [&](const GuardState& node) {
     if (!node.connected || node.is_refused()) return false;
     if (node.has_pending_request()) return true;
     // A node whose request has failed is treated like one that is down.
     if (!node.is_answer_current) return !node.has_request_failed();
-    return node.request_sent_at < started_;
+    return node.request_sent_at < reread_started_at_;
   };
   return std::ranges::none_of(nodes_, is_awaited);
 }
@@ -60,9 +61,9 @@ bool Survey::Surveyed() const {
 //      quorum. Each fencing token is stored on a quorum, and they include a node of that quorum.
 //   2. All nodes, because there is nobody else to ask.
 //   3. A quorum, if the others in it are new or have lost data as well, as at a first start.
-bool Survey::CanOpen(int index) const {
+bool OpeningPolicy::HasEnoughAnswers(int index) const {
   if (has_conflicting_quorum_) return false;
-  if (EnoughGrown(index)) return true;
+  if (IsFloorCertain(index)) return true;
   int answer_count = 0;
   bool are_others_new = true;
   for (int i = 0; i < node_count(); ++i) {
@@ -71,14 +72,14 @@ bool Survey::CanOpen(int index) const {
     ++answer_count;
     if (i == index) continue;
     const bool is_new =
-        other.is_open() ? other.may_lack_counters : other.quarantine_ends_at <= started_;
+        other.is_open() ? other.may_lack_counters : other.quarantine_ends_at <= reread_started_at_;
     if (!is_new) are_others_new = false;
   }
   if (answer_count == node_count()) return true;
   return are_others_new && answer_count >= options_.quorum;
 }
 
-bool Survey::EnoughGrown(int index) const {
+bool OpeningPolicy::IsFloorCertain(int index) const {
   int complete_nodes = 0;
   for (int i = 0; i < node_count(); ++i) {
     if (i != index && nodes_[i].is_open() && !nodes_[i].may_lack_counters) ++complete_nodes;
@@ -87,7 +88,7 @@ bool Survey::EnoughGrown(int index) const {
 }
 
 // A floor that is too high does no harm, because counters may always be raised.
-std::int64_t Survey::Floor() const {
+std::int64_t OpeningPolicy::Floor() const {
   std::int64_t floor = 0;
   for (const GuardState& node : nodes_) {
     if (node.has_usable_answer()) floor = std::max(floor, node.largest_counter);

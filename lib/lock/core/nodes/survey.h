@@ -14,30 +14,30 @@
 
 namespace holdfast::core {
 
-class Survey {
+class OpeningPolicy {
  public:
   // Keeps references to the arguments, which are members of the Admission that owns this object.
-  Survey(const AdmissionOptions& options, const std::vector<GuardState>& nodes,
-         const bool& has_conflicting_quorum)
+  OpeningPolicy(const AdmissionOptions& options, const std::vector<GuardState>& nodes,
+                const bool& has_conflicting_quorum)
       : options_(options), nodes_(nodes), has_conflicting_quorum_(has_conflicting_quorum) {}
 
   // Starts to read all guards again if the quarantine of some node has ended.
-  void StartIfDue(TimePoint now);
+  void StartRereadIfDue(TimePoint now);
   // Discards the counters that have been read so far, so that all guards are read once more.
-  void Restart(TimePoint now) {
-    if (started_ != kLongAgo) started_ = now;
+  void RestartReread(TimePoint now) {
+    if (reread_started_at_ != kLongAgo) reread_started_at_ = now;
   }
   // A guard that was last requested before this time must be read again.
-  TimePoint started() const { return started_; }
+  TimePoint reread_started_at() const { return reread_started_at_; }
   // Returns when all guards must be read again in order to open `node`, or kNever.
-  TimePoint DueAt(const GuardState& node) const;
+  TimePoint RereadDueAt(const GuardState& node) const;
 
   // Whether open.lua should be sent to the node now.
-  bool IsToBeOpened(int node) const;
+  bool ShouldOpen(int node) const;
   // Whether the node's quarantine is over, and nothing is known that would keep it from opening.
-  bool IsOpening(int node) const;
+  bool IsAboutToOpen(int node) const;
   // Whether so many other nodes have all their counters that Floor() covers every fencing token.
-  bool EnoughGrown(int node) const;
+  bool IsFloorCertain(int node) const;
   // Returns the largest fencing counter that any node has reported.
   std::int64_t Floor() const;
 
@@ -45,15 +45,15 @@ class Survey {
   int node_count() const { return static_cast<int>(nodes_.size()); }
   // An engine that only reads a cluster's configuration from these nodes, and takes no locks on
   // them, cannot compute a safe floor for them.
-  bool OpensNodes() const { return options_.witnesses != Witnesses::kOnly; }
-  bool AnyPending() const;
-  bool Surveyed() const;
-  bool CanOpen(int node) const;
+  bool MayOpenNodes() const { return options_.witnesses != Witnesses::kOnly; }
+  bool IsAnyRequestPending() const;
+  bool IsRereadComplete() const;
+  bool HasEnoughAnswers(int node) const;
 
   const AdmissionOptions& options_;
   const std::vector<GuardState>& nodes_;
   const bool& has_conflicting_quorum_;
-  TimePoint started_ = kLongAgo;
+  TimePoint reread_started_at_ = kLongAgo;
 };
 
 }  // namespace holdfast::core

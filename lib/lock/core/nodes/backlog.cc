@@ -9,15 +9,15 @@ namespace {
 
 // With at least this many unanswered requests, the client wakes up only for the node whose answers
 // complete the quorums.
-constexpr std::size_t kCrowd = 96;
+constexpr std::size_t kMinBacklogForDecidingNode = 96;
 
 }  // namespace
 
 bool Backlogs::IsLeftBehind(int node, NodeSet others, int quorum) const {
-  if (!of_[node].IsStuck(heard_)) return false;
+  if (!per_node_[node].IsStalled(any_answered_at_)) return false;
   int responsive_nodes = 0;
-  for (int other = 0; other < static_cast<int>(of_.size()); ++other) {
-    if (others.test(other) && !of_[other].IsStuck(heard_)) ++responsive_nodes;
+  for (int other = 0; other < static_cast<int>(per_node_.size()); ++other) {
+    if (others.test(other) && !per_node_[other].IsStalled(any_answered_at_)) ++responsive_nodes;
   }
   return responsive_nodes >= quorum;
 }
@@ -27,15 +27,15 @@ std::optional<int> Backlogs::DecidingNode(NodeSet voters, int quorum) const {
   // Pairs of a backlog's length and its node, which compare by the length first.
   std::array<std::pair<std::size_t, int>, kMaxNodes> lengths;
   auto end = lengths.begin();
-  for (int node = 0; node < static_cast<int>(of_.size()); ++node) {
+  for (int node = 0; node < static_cast<int>(per_node_.size()); ++node) {
     if (!voters.test(node)) continue;
-    *end = {of_[node].requests(), node};
+    *end = {per_node_[node].requests(), node};
     ++end;
   }
   const auto deciding = lengths.begin() + quorum - 1;
   std::nth_element(lengths.begin(), deciding, end);
   const auto [request_count, deciding_node] = *deciding;
-  if (request_count < kCrowd) return std::nullopt;
+  if (request_count < kMinBacklogForDecidingNode) return std::nullopt;
   return deciding_node;
 }
 

@@ -17,13 +17,13 @@ namespace holdfast::core {
 class Backlog {
  public:
   void OnSent(std::size_t requests, TimePoint now) {
-    if (requests_ == 0) moved_ = now;
+    if (requests_ == 0) progressed_at_ = now;
     requests_ += requests;
   }
   // Removes one request, which was answered or is known to get no answer.
   void OnAnswer(TimePoint now) {
     --requests_;
-    moved_ = now;
+    progressed_at_ = now;
   }
 
   std::size_t requests() const { return requests_; }
@@ -31,8 +31,8 @@ class Backlog {
   // Whether the node has many unanswered requests, and has been silent for a while. The silence is
   // measured only up to `last_answer_at`, the latest answer of any node, because the client may not
   // have read its sockets since then.
-  bool IsStuck(TimePoint last_answer_at) const {
-    return requests_ >= kMany && last_answer_at - moved_ >= kWhile;
+  bool IsStalled(TimePoint last_answer_at) const {
+    return requests_ >= kMany && last_answer_at - progressed_at_ >= kWhile;
   }
 
   // A node with fewer unanswered requests than this never counts as stalled.
@@ -43,21 +43,23 @@ class Backlog {
 
  private:
   std::size_t requests_ = 0;
-  TimePoint moved_ = kLongAgo;  // The latest answer, or the start of the backlog.
+  TimePoint progressed_at_ = kLongAgo;  // The latest answer, or the start of the backlog.
 };
 
 // The backlogs of all nodes.
 class Backlogs {
  public:
-  explicit Backlogs(std::size_t nodes) : of_(nodes) {}
+  explicit Backlogs(std::size_t nodes) : per_node_(nodes) {}
 
-  void OnConnected(int node) { of_[node] = {}; }
-  void OnSent(int node, std::size_t requests, TimePoint now) { of_[node].OnSent(requests, now); }
-  void OnAnswer(int node, TimePoint now) {
-    of_[node].OnAnswer(now);
-    heard_ = now;
+  void OnConnected(int node) { per_node_[node] = {}; }
+  void OnSent(int node, std::size_t requests, TimePoint now) {
+    per_node_[node].OnSent(requests, now);
   }
-  void OnNoAnswer(int node, TimePoint now) { of_[node].OnAnswer(now); }
+  void OnAnswer(int node, TimePoint now) {
+    per_node_[node].OnAnswer(now);
+    any_answered_at_ = now;
+  }
+  void OnNoAnswer(int node, TimePoint now) { per_node_[node].OnAnswer(now); }
 
   // Whether `node` has stalled, while a quorum of `others` has not. A request can then skip it.
   bool IsLeftBehind(int node, NodeSet others, int quorum) const;
@@ -69,8 +71,8 @@ class Backlogs {
   std::optional<int> DecidingNode(NodeSet voters, int quorum) const;
 
  private:
-  std::vector<Backlog> of_;
-  TimePoint heard_ = kLongAgo;  // When any node last answered.
+  std::vector<Backlog> per_node_;
+  TimePoint any_answered_at_ = kLongAgo;  // When any node last answered.
 };
 
 }  // namespace holdfast::core

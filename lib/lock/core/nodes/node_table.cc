@@ -16,19 +16,19 @@ using Standing = Admission::Standing;
 
 // The tag of a request to a guard is kGuardTag plus its Admission::Request. This bit is added if
 // the request is an EVAL with the script's text.
-constexpr Tag kWithText = 16;
+constexpr Tag kWithScriptTextBit = 16;
 
 constexpr char kChannelPrefix[] = "holdfast:to:";
-constexpr milliseconds kSubscribeAgain{5'000};
+constexpr milliseconds kResubscribeInterval{5'000};
 
 // Returns how many nodes must be ready before the first operations start without the others. A new
 // installation waits for all nodes, because one that is not set up now would be quarantined later.
-int ReadyNodes(const AdmissionOptions& options) {
+int VotersNeededToStart(const AdmissionOptions& options) {
   return options.new_installation ? static_cast<int>(options.nodes.size()) : options.quorum;
 }
 
 // Returns how long calls wait for a connection. The rest of their time is for the request.
-milliseconds ConnectWait(const EngineOptions& options) {
+milliseconds MaxConnectWait(const EngineOptions& options) {
   return std::min(options.connect_timeout, options.command_timeout * 3 / 4);
 }
 
@@ -63,8 +63,8 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
       transport_(transport),
       wall_clock_(wall_clock),
       admission_(context.options.admission),
-      gate_(context.node_count(), ReadyNodes(context.options.admission), now,
-            ConnectWait(context.options)),
+      gate_(context.node_count(), VotersNeededToStart(context.options.admission), now,
+            MaxConnectWait(context.options)),
       nodes_(context.node_count()),
       backlogs_(nodes_.size()) {
   context_.SetTimer(Timer::kGate, 0, gate_.opens_at());
@@ -75,13 +75,13 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   // values. So each connection gets new random bytes, and a new ID in the node's queues (rule 11).
   context_.randomness.Discard();
   if (has_subscribed()) {
-    Rename(nodes_[node], context_.Random());
+    SetSubscriberId(nodes_[node], context_.Random());
     transport_.Listen(node, nodes_[node].channel);
   }
   connected_.set(node);
-  returning_.set(node);
-  lacking_.reset(node);
-  one_slot_.Assign(NodeSet().set(node), handshake.one_slot);
+  expected_back_.set(node);
+  lacking_command_.reset(node);
+  needing_one_slot_.Assign(NodeSet().set(node), handshake.one_slot);
   // This machine's boot clock may stand still in a memory snapshot. The node's last vote would then
   // seem too recent, and a restart of its server would look like a move of its address. Such a gap
   // counts only if both our wall clock and the node's show it, because either may have been set.
@@ -100,25 +100,25 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   EndReconnect(node);
   if (problem.reconnects && gate_.open() && admission_.voters().test(node)) {
     reconnecting_.set(node);
-    context_.SetTimer(Timer::kReconnect, node, now + ConnectWait(context_.options));
+    context_.SetTimer(Timer::kReconnect, node, now + MaxConnectWait(context_.options));
   }
   connected_.reset(node);
   // An address at which something other than Redis answers is refused, unless it has led to a Redis
   // server before. Then it may soon do so again.
-  if (!returning_.test(node) && problem.cause == NodeCause::kNotRedis) {
+  if (!expected_back_.test(node) && problem.cause == NodeCause::kNotRedis) {
     problem.vote = Vote::kRefused;
   }
   problem.reason += CertificateAdvice(problem.cause, context_.options.admission.setting_style);
   nodes_[node].problem = std::move(problem);
   admission_.OnDisconnected(node);
-  SettleNode(node, now);
+  RecordFirstCheck(node, now);
   Update(node, now);
 }
 
 // Stops waiting for `node` to reconnect. Waiting requests are reconsidered even if another node is
 // reconnecting, because any node that comes or goes may decide whether they still need that one.
 void NodeTable::EndReconnect(int node) {
-  if (reconnecting_.any()) gate_event_ = true;
+  if (reconnecting_.any()) has_gate_event_ = true;
   if (!reconnecting_.test(node)) return;
   reconnecting_.reset(node);
   context_.ClearTimer(Timer::kReconnect, node);
@@ -126,7 +126,7 @@ void NodeTable::EndReconnect(int node) {
 
 void NodeTable::OnReconnectTimer(int node, TimePoint now) {
   EndReconnect(node);
-  ReportStanding(node, now);
+  ReportStateChange(node, now);
 }
 
 void NodeTable::OnNotOpen(int node, TimePoint now) {
@@ -140,24 +140,24 @@ void NodeTable::Update(int node, TimePoint now) {
   for (int i = 0; i < context_.node_count(); ++i) {
     // Other nodes are not reported as down here, because they may still be making their first
     // attempt to connect.
-    if (i == node || admission_.standing(i) != Standing::kDown) ReportStanding(i, now);
+    if (i == node || admission_.standing(i) != Standing::kDown) ReportStateChange(i, now);
   }
   if (admission_.settled(node)) {
     admission_.OnTried(node);
-    if (!admission_.is_about_to_open(node)) SettleNode(node, now);
+    if (!admission_.is_about_to_open(node)) RecordFirstCheck(node, now);
   }
-  SettleConnected(now);
-  FinishReconfigure(now);
+  RecordCompletedChecks(now);
+  FinishReconfigureIfDone(now);
 }
 
 void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
   admission_.SetWitnesses(witnesses);
   SendGuardRequests(now);
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (admission_.standing(node) != Standing::kDown) ReportStanding(node, now);
+    if (admission_.standing(node) != Standing::kDown) ReportStateChange(node, now);
   }
-  SettleConnected(now);
-  FinishReconfigure(now);
+  RecordCompletedChecks(now);
+  FinishReconfigureIfDone(now);
 }
 
 void NodeTable::SendGuardRequests(TimePoint now) {
@@ -173,8 +173,8 @@ void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with
                                  TimePoint now) {
   ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, with_text);
   admission_.Write(node, request, wall_clock_.UnixMicros() / 1000, now, call);
-  nodes_[node].guard_sent = now;
-  const Tag tag = kGuardTag + static_cast<Tag>(request) + (with_text ? kWithText : 0);
+  nodes_[node].guard_request_sent_at = now;
+  const Tag tag = kGuardTag + static_cast<Tag>(request) + (with_text ? kWithScriptTextBit : 0);
   transport_.Send(node, std::span(&tag, 1), call, /*urgent=*/true, now);
 }
 
@@ -186,10 +186,10 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
     const std::int64_t node_ms = reply.at(GuardReply::kNodeUnixMs).integer();
     if (node_ms > 0) {
       std::int64_t& offset_ms = nodes_[node].clock_offset_ms;
-      offset_ms = std::min(offset_ms, node_ms + 1 - FloorMs(nodes_[node].guard_sent));
+      offset_ms = std::min(offset_ms, node_ms + 1 - FloorMs(nodes_[node].guard_request_sent_at));
     }
-  } else if (reply.text().starts_with("NOSCRIPT") && (tag & kWithText) == 0) {
-    const auto request = static_cast<Admission::Request>(tag % kWithText);
+  } else if (reply.text().starts_with("NOSCRIPT") && (tag & kWithScriptTextBit) == 0) {
+    const auto request = static_cast<Admission::Request>(tag % kWithScriptTextBit);
     SendGuardRequest(node, request, /*with_text=*/true, now);
     return;
   } else if (LacksCommand(reply.text())) {
@@ -199,26 +199,26 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
     admission_.OnNoAnswer(node, core::ProblemOf(reply.text()), now);
   }
   Update(node, now);
-  ReportPrefixes(node);
+  WarnAboutPrefixes(node);
 }
 
-void NodeTable::ReportPrefixes(int node) {
+void NodeTable::WarnAboutPrefixes(int node) {
   Observer* const observer = context_.options.observer;
-  if (reported_prefixes_ || observer == nullptr) return;
+  if (has_reported_prefixes_ || observer == nullptr) return;
   const std::string warning = admission_.PrefixWarning(node);
   if (warning.empty()) return;
-  reported_prefixes_ = true;
+  has_reported_prefixes_ = true;
   observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
 }
 
-void NodeTable::ReportStanding(int node, TimePoint now) {
+void NodeTable::ReportStateChange(int node, TimePoint now) {
   const Standing standing = admission_.standing(node);
-  if (standing == nodes_[node].reported || standing == Standing::kUnknown) return;
+  if (standing == nodes_[node].reported_state || standing == Standing::kUnknown) return;
   if (standing == Standing::kDown && reconnecting_.test(node)) return;
-  nodes_[node].reported = standing;
-  if (standing == Standing::kDown) ++nodes_[node].events.downs;
-  if (standing == Standing::kQuarantined) ++nodes_[node].events.quarantines;
-  if (standing == Standing::kVoting) ++nodes_[node].events.ups;
+  nodes_[node].reported_state = standing;
+  if (standing == Standing::kDown) ++nodes_[node].event_counts.downs;
+  if (standing == Standing::kQuarantined) ++nodes_[node].event_counts.quarantines;
+  if (standing == Standing::kVoting) ++nodes_[node].event_counts.ups;
   Observer* const observer = context_.options.observer;
   if (observer == nullptr) return;
   const std::string& name = context_.options.admission.nodes[node];
@@ -240,42 +240,42 @@ void NodeTable::ReportStanding(int node, TimePoint now) {
 
 // Stops waiting for each connected node whose admission check is complete. An event on one node can
 // complete the check of another, which may have waited for its counters or for its configuration.
-void NodeTable::SettleConnected(TimePoint now) {
+void NodeTable::RecordCompletedChecks(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
     if (connected_.test(node) && admission_.settled(node) && !admission_.is_about_to_open(node)) {
       EndReconnect(node);
-      SettleNode(node, now);
+      RecordFirstCheck(node, now);
     }
   }
 }
 
-void NodeTable::SettleNode(int node, TimePoint now) {
-  if (gate_.all_settled()) return;
-  gate_.Settle(node, admission_.voters().count(), now);
+void NodeTable::RecordFirstCheck(int node, TimePoint now) {
+  if (gate_.is_startup_over()) return;
+  gate_.OnNodeChecked(node, admission_.voters().count(), now);
   OnGateTimer(now);
 }
 
 void NodeTable::OnGateTimer(TimePoint now) {
   if (!gate_.open() && gate_.opens_at() <= now) OpenGate();
-  if (gate_.all_settled_at() <= now) {
-    SettleAll(now);
+  if (gate_.startup_ends_at() <= now) {
+    EndStartup(now);
     return;
   }
-  context_.SetTimer(Timer::kGate, 0, gate_.open() ? gate_.all_settled_at() : gate_.opens_at());
+  context_.SetTimer(Timer::kGate, 0, gate_.open() ? gate_.startup_ends_at() : gate_.opens_at());
 }
 
 void NodeTable::OpenGate() {
   gate_.Open();
-  gate_event_ = true;
+  has_gate_event_ = true;
 }
 
-void NodeTable::SettleAll(TimePoint now) {
-  if (gate_.all_settled()) return;
+void NodeTable::EndStartup(TimePoint now) {
+  if (gate_.is_startup_over()) return;
   context_.ClearTimer(Timer::kGate, 0);
-  gate_.SettleAll();
+  gate_.EndStartup();
   OpenGate();
-  CompleteWaiters(settle_waiters_, now);
-  if (!reconfigurers_.empty()) Install(now);
+  CompleteWaiters(startup_waiters_, now);
+  if (!reconfigure_waiters_.empty()) Install(now);
 }
 
 // Empties the list before it calls the callbacks, because they may add new ones.
@@ -285,37 +285,37 @@ void NodeTable::CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint no
 }
 
 void NodeTable::WhenSettled(StatusesDone done, TimePoint now) {
-  if (gate_.all_settled()) {
+  if (gate_.is_startup_over()) {
     done(Statuses(now));
   } else {
-    settle_waiters_.push_back(std::move(done));
+    startup_waiters_.push_back(std::move(done));
   }
 }
 
 void NodeTable::Reconfigure(StatusesDone done, TimePoint now) {
-  reconfigurers_.push_back(std::move(done));
-  if (gate_.all_settled()) Install(now);
+  reconfigure_waiters_.push_back(std::move(done));
+  if (gate_.is_startup_over()) Install(now);
 }
 
 void NodeTable::Install(TimePoint now) {
   admission_.Install();
   SendGuardRequests(now);
-  FinishReconfigure(now);
+  FinishReconfigureIfDone(now);
 }
 
-void NodeTable::FinishReconfigure(TimePoint now) {
-  if (reconfigurers_.empty() || !gate_.all_settled() || admission_.installing()) return;
-  CompleteWaiters(reconfigurers_, now);
+void NodeTable::FinishReconfigureIfDone(TimePoint now) {
+  if (reconfigure_waiters_.empty() || !gate_.is_startup_over() || admission_.installing()) return;
+  CompleteWaiters(reconfigure_waiters_, now);
 }
 
 void NodeTable::CancelAll(TimePoint now) {
   for (const int node : context_.all_nodes()) EndReconnect(node);
-  SettleAll(now);
-  CompleteWaiters(reconfigurers_, now);
+  EndStartup(now);
+  CompleteWaiters(reconfigure_waiters_, now);
 }
 
 void NodeTable::Abandon() {
-  for (std::vector<StatusesDone>* waiters : {&settle_waiters_, &reconfigurers_}) {
+  for (std::vector<StatusesDone>* waiters : {&startup_waiters_, &reconfigure_waiters_}) {
     std::vector<StatusesDone> callbacks = std::exchange(*waiters, {});
     for (StatusesDone& done : callbacks) done({});
   }
@@ -355,7 +355,7 @@ void NodeTable::CountNodes(Stats& stats, TimePoint now) const {
   stats.nodes_voting = static_cast<std::uint64_t>(admission_.voters().count());
   stats.quorum = static_cast<std::uint64_t>(context_.quorum());
   for (int node = 0; node < context_.node_count(); ++node) {
-    NodeStats& node_stats = stats.per_node.emplace_back(nodes_[node].events);
+    NodeStats& node_stats = stats.per_node.emplace_back(nodes_[node].event_counts);
     node_stats.node = context_.options.admission.nodes[node];
     node_stats.connected = connected_.test(node);
     node_stats.voting = admission_.voters().test(node);
@@ -377,11 +377,11 @@ int NodeTable::CountRefusing(Patience patience) const {
 
 bool NodeTable::IsRefusing(int node, Patience patience) const {
   if (connected_.test(node)) {
-    return admission_.standing(node) == Standing::kRefused || lacking_.test(node);
+    return admission_.standing(node) == Standing::kRefused || lacking_command_.test(node);
   }
   const NodeProblem& problem = nodes_[node].problem;
   // If a connection has worked before, the certificates are probably just being rotated.
-  const bool awaits_certificate = patience.for_certificate || returning_.test(node);
+  const bool awaits_certificate = patience.for_certificate || expected_back_.test(node);
   if (!awaits_certificate && detail::IsAboutCertificate(problem.cause)) return true;
   const bool awaits_fail_over = patience.for_fail_over && problem.cause == NodeCause::kReplica;
   if (problem.vote == Vote::kRefused) return !awaits_fail_over;
@@ -397,7 +397,7 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           .pass = admission_.voters().test(node) ? admission_.pass(node) : std::string_view(),
           .config = admission_.config(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
-          .one_slot = one_slot_.test(node),
+          .one_slot = needing_one_slot_.test(node),
           .owner = context_.options.owner,
           .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,
@@ -413,19 +413,19 @@ bool NodeTable::Send(int node, std::span<const Tag> tags, const ScriptCall& call
 }
 
 void NodeTable::Subscribe(TimePoint now) {
-  if (has_subscribed() && now < subscribed_at_ + kSubscribeAgain) return;
+  if (has_subscribed() && now < subscribed_at_ + kResubscribeInterval) return;
   const bool is_first_call = !has_subscribed();
   subscribed_at_ = now;
   if (is_first_call) {
     const std::uint64_t subscriber = context_.Random();
-    for (Node& node : nodes_) Rename(node, subscriber);
+    for (Node& node : nodes_) SetSubscriberId(node, subscriber);
   }
   for (const int node : context_.all_nodes() - listening_) {
     transport_.Listen(node, nodes_[node].channel);
   }
 }
 
-void NodeTable::Rename(Node& node, std::uint64_t subscriber) {
+void NodeTable::SetSubscriberId(Node& node, std::uint64_t subscriber) {
   node.subscriber = subscriber;
   node.channel = kChannelPrefix + SubscriberText(subscriber);
 }
@@ -433,7 +433,7 @@ void NodeTable::Rename(Node& node, std::uint64_t subscriber) {
 std::int64_t NodeTable::NodeMicros(TimePoint time) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (!returning_.test(node)) continue;
+    if (!expected_back_.test(node)) continue;
     offsets.push_back(nodes_[node].fine_offset_us.value_or(nodes_[node].clock_offset_ms * 1'000));
   }
   if (offsets.empty()) return 0;

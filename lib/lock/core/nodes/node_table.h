@@ -69,32 +69,32 @@ class Gate {
   Gate(int nodes, int quorum, TimePoint now, milliseconds max_wait)
       : nodes_(nodes),
         quorum_(quorum),
-        started_(now),
+        started_at_(now),
         opens_at_(now + max_wait),
-        all_settled_at_(now + max_wait) {}
+        startup_ends_at_(now + max_wait) {}
 
   // Records that the first check of `node` has ended, and that `voter_count` nodes may vote now.
-  void Settle(int node, int voter_count, TimePoint now) {
-    settled_.set(node);
-    if (static_cast<int>(settled_.count()) == nodes_) {
+  void OnNodeChecked(int node, int voter_count, TimePoint now) {
+    checked_nodes_.set(node);
+    if (static_cast<int>(checked_nodes_.count()) == nodes_) {
       opens_at_ = std::min(opens_at_, now);
-      all_settled_at_ = std::min(all_settled_at_, now);
+      startup_ends_at_ = std::min(startup_ends_at_, now);
     }
-    if (voter_count < quorum_ || quorum_seen_) return;
-    quorum_seen_ = true;
-    const nanoseconds grace = std::clamp<nanoseconds>(now - started_, kMinGrace, kMaxGrace);
+    if (voter_count < quorum_ || had_quorum_) return;
+    had_quorum_ = true;
+    const nanoseconds grace = std::clamp<nanoseconds>(now - started_at_, kMinGrace, kMaxGrace);
     opens_at_ = std::min(opens_at_, now + grace);
   }
 
   TimePoint opens_at() const { return opens_at_; }
-  bool open() const { return open_; }
-  void Open() { open_ = true; }
+  bool open() const { return is_open_; }
+  void Open() { is_open_ = true; }
 
-  TimePoint all_settled_at() const { return all_settled_at_; }
-  bool all_settled() const { return all_settled_; }
+  TimePoint startup_ends_at() const { return startup_ends_at_; }
+  bool is_startup_over() const { return is_startup_over_; }
   // Whether the client still waits for some node's first connection and admission check.
-  bool awaits_nodes(TimePoint now) const { return !all_settled_ && now < all_settled_at_; }
-  void SettleAll() { all_settled_ = true; }
+  bool awaits_nodes(TimePoint now) const { return !is_startup_over_ && now < startup_ends_at_; }
+  void EndStartup() { is_startup_over_ = true; }
 
  private:
   // The limits of how long the gate waits for the other nodes once a quorum may vote.
@@ -103,13 +103,13 @@ class Gate {
 
   int nodes_;
   int quorum_;
-  TimePoint started_;
+  TimePoint started_at_;
   TimePoint opens_at_;
-  TimePoint all_settled_at_;
-  bool open_ = false;
-  bool all_settled_ = false;
-  bool quorum_seen_ = false;
-  std::bitset<kMaxNodes> settled_;
+  TimePoint startup_ends_at_;
+  bool is_open_ = false;
+  bool is_startup_over_ = false;
+  bool had_quorum_ = false;
+  std::bitset<kMaxNodes> checked_nodes_;
 };
 
 using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
@@ -149,7 +149,7 @@ class NodeTable {
   void Update(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
   void OnNotOpen(int node, TimePoint now);
-  void OnLackOfCommand(int node) { lacking_.set(node); }
+  void OnLackOfCommand(int node) { lacking_command_.set(node); }
   void OnHeard(int node, TimePoint sent_at) { admission_.OnHeard(node, sent_at); }
   void OnEarlierUse() { admission_.OnEarlierUse(); }
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
@@ -159,7 +159,7 @@ class NodeTable {
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
   // the last call, the gate has opened, the startup has ended, or a node has connected or failed
   // while some node was reconnecting.
-  bool TakeGateEvent() { return std::exchange(gate_event_, false); }
+  bool TakeGateEvent() { return std::exchange(has_gate_event_, false); }
 
   // Passes on what another engine has read about the cluster's configuration.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
@@ -170,7 +170,7 @@ class NodeTable {
   // Stops waiting for connections, and calls all waiting callbacks with the present statuses.
   void CancelAll(TimePoint now);
   // Stops expecting disconnected nodes to come back, so that no release waits for one.
-  void Stop() { returning_.reset(); }
+  void Stop() { expected_back_.reset(); }
   // Calls all waiting callbacks with an empty list, after an exception in the engine.
   void Abandon();
 
@@ -180,11 +180,11 @@ class NodeTable {
   std::optional<int> DecidingNode() const;
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
-  NodeSet returning() const { return returning_; }
+  NodeSet returning() const { return expected_back_; }
   // The voters that have lost their connection, and are making their first attempt to reconnect.
   // Calls that need them for a quorum wait for that attempt (rule 13).
   NodeSet reconnecting() const { return reconnecting_; }
-  bool any_needs_one_slot() const { return one_slot_.any(); }
+  bool any_needs_one_slot() const { return needing_one_slot_.any(); }
   // Returns why the node does not vote.
   NodeProblem ProblemOf(int node, TimePoint now) const;
   // Returns why the last connection ended.
@@ -254,47 +254,47 @@ class NodeTable {
     std::string queue_pass;        // The pass with which this client last joined a queue there.
     std::uint64_t subscriber = 0;  // This client's ID in the node's queues; 0 before Subscribe().
     std::string channel;           // The Pub/Sub channel on which the node notifies this client.
-    TimePoint guard_sent;
+    TimePoint guard_request_sent_at;
     // The state of the node that the observer was last notified of.
-    Admission::Standing reported = Admission::Standing::kUnknown;
-    NodeStats events;  // Only `ups`, `downs` and `quarantines` are set.
+    Admission::Standing reported_state = Admission::Standing::kUnknown;
+    NodeStats event_counts;  // Only `ups`, `downs` and `quarantines` are set.
     NodeProblem problem{Vote::kDown,
                         "still connecting: no connection, or no answer to the handshake"};
   };
 
-  static void Rename(Node& node, std::uint64_t subscriber);
+  static void SetSubscriberId(Node& node, std::uint64_t subscriber);
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
   bool IsRefusing(int node, Patience patience) const;
-  void ReportPrefixes(int node);
-  void ReportStanding(int node, TimePoint now);
-  void SettleNode(int node, TimePoint now);
-  void SettleConnected(TimePoint now);
-  void SettleAll(TimePoint now);
+  void WarnAboutPrefixes(int node);
+  void ReportStateChange(int node, TimePoint now);
+  void RecordFirstCheck(int node, TimePoint now);
+  void RecordCompletedChecks(TimePoint now);
+  void EndStartup(TimePoint now);
   void OpenGate();
   void EndReconnect(int node);
   void CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now);
   void Install(TimePoint now);
-  void FinishReconfigure(TimePoint now);
+  void FinishReconfigureIfDone(TimePoint now);
 
   Context& context_;
   Transport& transport_;
   WallClock& wall_clock_;
   Admission admission_;
   Gate gate_;
-  bool gate_event_ = false;
+  bool has_gate_event_ = false;
   std::vector<Node> nodes_;
   Backlogs backlogs_;
-  bool reported_prefixes_ = false;
+  bool has_reported_prefixes_ = false;
   NodeSet connected_;
-  NodeSet returning_;
+  NodeSet expected_back_;
   NodeSet reconnecting_;
-  NodeSet one_slot_;
+  NodeSet needing_one_slot_;
   NodeSet listening_;
   NodeSet with_old_clients_;
-  NodeSet lacking_;  // The nodes whose present server lacks a command that locks need.
+  NodeSet lacking_command_;  // The nodes whose present server lacks a command that locks need.
   TimePoint subscribed_at_ = kLongAgo;
-  std::vector<StatusesDone> settle_waiters_;
-  std::vector<StatusesDone> reconfigurers_;
+  std::vector<StatusesDone> startup_waiters_;
+  std::vector<StatusesDone> reconfigure_waiters_;
   std::int64_t largest_counter_ = 0;      // The largest fencing counter seen on any node.
   std::int64_t last_proposed_fence_ = 0;  // The proposal of the latest acquire attempt.
   TimePoint proposed_at_ = kLongAgo;

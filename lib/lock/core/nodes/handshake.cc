@@ -23,7 +23,7 @@ constexpr std::int64_t kLongestNodeTimeoutMs = 1'000'000'000;
 constexpr std::chrono::seconds kDefaultLag{10};
 // A master may accept writes for this much longer than min-replicas-max-lag, because it counts the
 // lag in whole seconds, and checks it once per second.
-constexpr std::chrono::seconds kLagSlack{2};
+constexpr std::chrono::seconds kLagCheckDelay{2};
 
 // The tags of the handshake's commands. kLoad to kLastLoad load the kHandshakeScripts.
 struct HandshakeStep {
@@ -37,7 +37,7 @@ struct HandshakeStep {
     kMinReplicas,
     kThreads,
     kNodeTimeout,
-    kSlots,
+    kCrossSlotTest,
     kReceipt,
     kName,
     kMarker,
@@ -47,7 +47,7 @@ struct HandshakeStep {
 };
 
 // Whether an error reply to AUTH says that the server does not support this kind of login at all.
-bool TakesNoLogin(std::string_view error) {
+bool IsLoginUnsupported(std::string_view error) {
   return LacksCommand(error) || error.starts_with("ERR AUTH <password> called without") ||
          error.starts_with("ERR Client sent AUTH") || error.starts_with("ERR wrong number of");
 }
@@ -64,13 +64,13 @@ bool MayBeSentinel(Tag tag, std::string_view error) {
 bool IsOptional(Tag tag) { return tag >= HandshakeStep::kFsync && tag <= HandshakeStep::kReceipt; }
 
 // Returns the script that the SCRIPT LOAD with this tag loads.
-const Script& ScriptOf(Tag tag) {
+const Script& ScriptLoadedBy(Tag tag) {
   if (tag < HandshakeStep::kLoad) return kMarkerScript;
   return *kHandshakeScripts[tag - HandshakeStep::kLoad];
 }
 
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.
-std::string_view SettingOf(ReplyView reply, std::string_view name) {
+std::string_view ConfigValue(ReplyView reply, std::string_view name) {
   for (std::size_t i = 0; i + 1 < reply.size(); i += 2) {
     if (reply.at(i).text() == name) return reply.at(i + 1).text();
   }
@@ -87,7 +87,7 @@ bool IsCrossSlot(std::string_view error_reply) {
 
 // The slots are a third of the key space apart, because some services only check whether the keys
 // are on different servers.
-void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline) {
+void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline) {
   std::string keys[kWitnesses];
   for (int i = 0; i < kWitnesses; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
   PushCommand(pipeline, tag, deadline, {"EVAL", "return 0", "3", keys[0], keys[1], keys[2]});
@@ -102,9 +102,9 @@ NodeProblem LackOf(std::string_view error_reply) {
 
 void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bool is_seat,
                       Pipeline& pipeline, TimePoint now, TimePoint deadline) {
-  sent_ = now;
+  started_at_ = now;
   deadline_ = deadline;
-  only_user_ = HasOnlyUser(endpoint);
+  has_only_user_ = HasOnlyUser(endpoint);
   PushAuth(pipeline, HandshakeStep::kAuth, endpoint, deadline);
   PushName(pipeline, HandshakeStep::kName, client_name, deadline);
   PushSelect(pipeline, HandshakeStep::kSelect, endpoint, deadline);
@@ -119,7 +119,7 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
     PushCommand(pipeline, HandshakeStep::kMinReplicas, deadline,
                 {"CONFIG", "GET", "min-replicas-*"});
     PushCommand(pipeline, HandshakeStep::kThreads, deadline, {"CONFIG", "GET", "io-threads"});
-    AskForOneSlot(pipeline, HandshakeStep::kSlots, deadline);
+    PushCrossSlotTest(pipeline, HandshakeStep::kCrossSlotTest, deadline);
   }
   PushCommand(pipeline, HandshakeStep::kReceipt, deadline, {"EVALSHA", kReceiptScript.sha1, "0"});
   if (!loads_marker_) return;
@@ -130,11 +130,11 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
   if (state_ != State::kUnderWay) return state_;
   if (reply.is_error() && !IsOptional(tag)) {
     // Later errors may only be consequences of the first one.
-    if (!doubt_) doubt_ = ProblemAt(tag, reply.text());
-    if (!MayBeSentinel(tag, reply.text())) Fail(*doubt_);
+    if (!first_error_) first_error_ = ProblemOfStep(tag, reply.text());
+    if (!MayBeSentinel(tag, reply.text())) Fail(*first_error_);
     return state_;
   }
-  Read(tag, reply);
+  ReadReply(tag, reply);
   if (state_ != State::kUnderWay) return state_;
   const Tag first_trip_end = loads_marker_ ? HandshakeStep::kMarker : HandshakeStep::kReceipt;
   const Tag last_step = has_scripts_ ? first_trip_end : HandshakeStep::kLastLoad;
@@ -142,18 +142,18 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
     state_ = State::kDone;
   } else if (tag == first_trip_end) {
     for (Tag load = HandshakeStep::kLoad; load <= HandshakeStep::kLastLoad; ++load) {
-      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", ScriptOf(load).text});
+      PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", ScriptLoadedBy(load).text});
     }
   }
   return state_;
 }
 
-NodeProblem Handshake::ProblemAt(Tag tag, std::string_view error) const {
+NodeProblem Handshake::ProblemOfStep(Tag tag, std::string_view error) const {
   NodeProblem problem =
-      tag == HandshakeStep::kAuth ? AuthProblemOf(error, only_user_) : ProblemOf(error);
+      tag == HandshakeStep::kAuth ? AuthProblemOf(error, has_only_user_) : ProblemOf(error);
   if (problem.vote != Vote::kError) return problem;
   if (tag == HandshakeStep::kAuth) {
-    if (TakesNoLogin(error)) problem.vote = Vote::kRefused;
+    if (IsLoginUnsupported(error)) problem.vote = Vote::kRefused;
     return problem;
   }
   if (!LacksCommand(error)) return problem;
@@ -167,12 +167,12 @@ NodeProblem Handshake::ProblemAt(Tag tag, std::string_view error) const {
   return LackOf(error);
 }
 
-void Handshake::Read(Tag tag, ReplyView reply) {
+void Handshake::ReadReply(Tag tag, ReplyView reply) {
   if (tag == HandshakeStep::kTime) {
     ReadTime(reply);
   } else if (tag == HandshakeStep::kInfo || tag == HandshakeStep::kCommandStats) {
     ReadInfo(reply);
-    CheckKind();
+    FailIfSentinelOrEarlierError();
   } else if (tag == HandshakeStep::kFsync) {
     ReadFsync(reply);
   } else if (tag == HandshakeStep::kMinReplicas) {
@@ -181,11 +181,11 @@ void Handshake::Read(Tag tag, ReplyView reply) {
     ReadThreads(reply);
   } else if (tag == HandshakeStep::kNodeTimeout) {
     ReadNodeTimeout(reply);
-  } else if (tag == HandshakeStep::kSlots) {
+  } else if (tag == HandshakeStep::kCrossSlotTest) {
     result_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag == HandshakeStep::kReceipt) {
     has_scripts_ = reply.integer() == 1;
-  } else if (tag >= HandshakeStep::kMarker && reply.text() != ScriptOf(tag).sha1) {
+  } else if (tag >= HandshakeStep::kMarker && reply.text() != ScriptLoadedBy(tag).sha1) {
     Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1",
           NodeCause::kNotRedis});
   }
@@ -194,22 +194,22 @@ void Handshake::Read(Tag tag, ReplyView reply) {
 // A server that does not call fsync while a child process rewrites its files may forget writes that
 // it has acknowledged.
 void Handshake::ReadFsync(ReplyView reply) {
-  result_.durable = result_.info.aof && SettingOf(reply, "appendfsync") == "always" &&
-                    SettingOf(reply, "no-appendfsync-on-rewrite") == "no";
+  result_.durable = result_.info.aof && ConfigValue(reply, "appendfsync") == "always" &&
+                    ConfigValue(reply, "no-appendfsync-on-rewrite") == "no";
 }
 
 // A min-replicas-max-lag of 0 turns the limit off. Then the default is as good a guess as any.
 void Handshake::ReadMinReplicas(ReplyView reply) {
-  result_.min_replicas = ParseNumber<int>(SettingOf(reply, "min-replicas-to-write"));
-  const int lag_s = ParseNumber<int>(SettingOf(reply, "min-replicas-max-lag")).value_or(0);
+  result_.min_replicas = ParseNumber<int>(ConfigValue(reply, "min-replicas-to-write"));
+  const int lag_s = ParseNumber<int>(ConfigValue(reply, "min-replicas-max-lag")).value_or(0);
   const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultLag;
-  result_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagSlack;
+  result_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagCheckDelay;
 }
 
 // If CONFIG GET does not show io-threads, the value from INFO stays.
 void Handshake::ReadThreads(ReplyView reply) {
   ServerInfo& info = result_.info;
-  if (ParseNumber<int>(SettingOf(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
+  if (ParseNumber<int>(ConfigValue(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
   result_.answers_early = result_.durable && info.is_redis_8_or_later() && info.io_threads;
   if (result_.answers_early) result_.durable = false;
 }
@@ -233,15 +233,15 @@ void Handshake::ReadInfo(ReplyView reply) {
 }
 
 // Called after INFO, which shows whether an earlier error came from a Sentinel.
-void Handshake::CheckKind() {
+void Handshake::FailIfSentinelOrEarlierError() {
   if (state_ == State::kFailed) return;
   if (result_.info.sentinel) {
     Fail({Vote::kRefused,
           "it is a Sentinel, which keeps no locks: name it with --sentinel and --sentinel-master, "
           "or as `sentinel` in the configuration (docs/servers.md; SENTINEL MASTERS lists the "
           "groups)"});
-  } else if (doubt_) {
-    Fail(*doubt_);
+  } else if (first_error_) {
+    Fail(*first_error_);
   }
 }
 
@@ -255,7 +255,7 @@ void Handshake::ReadTime(ReplyView reply) {
   result_.unix_ms = *seconds * 1000 + *micros / 1000;
   // The node read its clock after the request was sent, and the 1 rounds its time up. So the offset
   // is never too small, and too large by at most the time that the request took.
-  result_.clock_offset_ms = result_.unix_ms + 1 - FloorMs(sent_);
+  result_.clock_offset_ms = result_.unix_ms + 1 - FloorMs(started_at_);
 }
 
 void Handshake::Fail(NodeProblem problem) {

@@ -29,7 +29,7 @@ bool IsCrossSlot(std::string_view error_reply);
 
 // Tests whether the server requires one hash slot, by sending an empty script with keys in three
 // slots. It does if the answer is an error for which IsCrossSlot() is true.
-void AskForOneSlot(Pipeline& pipeline, Tag tag, TimePoint deadline);
+void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline);
 
 // The default cluster-node-timeout of Redis, for servers that do not report theirs.
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
@@ -95,28 +95,28 @@ class Handshake {
   const HandshakeResult& result() const { return result_; }
 
  private:
-  void Read(Tag tag, ReplyView reply);
+  void ReadReply(Tag tag, ReplyView reply);
   void ReadTime(ReplyView reply);
   void ReadInfo(ReplyView reply);
   void ReadFsync(ReplyView reply);
   void ReadMinReplicas(ReplyView reply);
   void ReadThreads(ReplyView reply);
   void ReadNodeTimeout(ReplyView reply);
-  void CheckKind();
-  NodeProblem ProblemAt(Tag tag, std::string_view error) const;
+  void FailIfSentinelOrEarlierError();
+  NodeProblem ProblemOfStep(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);
 
   bool loads_marker_ = true;
   State state_ = State::kUnderWay;
-  TimePoint sent_;
+  TimePoint started_at_;
   TimePoint deadline_;
   bool has_scripts_ = false;
-  bool only_user_ = false;  // The login has a user name, but no password.
+  bool has_only_user_ = false;  // The login has a user name, but no password.
   HandshakeResult result_;
   NodeProblem problem_;
   // The first error reply. One that a Sentinel would give fails the handshake only after INFO, so
   // that the message can say if the server is a Sentinel.
-  std::optional<NodeProblem> doubt_;
+  std::optional<NodeProblem> first_error_;
 };
 
 }  // namespace holdfast::core

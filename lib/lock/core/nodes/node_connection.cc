@@ -17,10 +17,10 @@ namespace {
 // A node with this many unanswered commands gets only urgent ones, such as releases.
 constexpr std::size_t kMaxUnanswered = 16 * 1024;
 
-// The tags of the connection's own commands. The engine's tags are all below kEarlierReleaseTag.
+// The tags of the connection's own commands. The engine's tags are all below kOldClientsTag.
 constexpr Tag kHeartbeatTag = kLinkTag + 2;
 constexpr Tag kIdentityTag = kLinkTag + 1;
-constexpr Tag kEarlierReleaseTag = kLinkTag - 1;
+constexpr Tag kOldClientsTag = kLinkTag - 1;
 
 // After a connection that lasted for this time, the next one may be made at once.
 constexpr milliseconds kStableAfter{1'000};
@@ -37,19 +37,19 @@ constexpr milliseconds kMinCappedTimeout{50};
 // Older versions of Holdfast poll for a lock without setting a flag, but their scripts stay in the
 // server's cache. These are the hashes of acquire.lua in build 1f7ebf5, and of acquire.lua,
 // acquire_all.lua and share_acquire.lua in build 98848d2.
-constexpr std::string_view kFindEarlierScripts[] = {"SCRIPT",
-                                                    "EXISTS",
-                                                    "c971a617ed40406868f43b6fd1fa821e589e6474",
-                                                    "6bee695dba84701064dc9c18e62d2e21d751b10f",
-                                                    "a32f84505629d37955d6d7490e10920298f37d2b",
-                                                    "90a2cc42e29339f27b660ed235d28db5ac36fe17"};
-constexpr milliseconds kEarlierReleaseInterval{1'000};
+constexpr std::string_view kFindOldScriptsCommand[] = {"SCRIPT",
+                                                       "EXISTS",
+                                                       "c971a617ed40406868f43b6fd1fa821e589e6474",
+                                                       "6bee695dba84701064dc9c18e62d2e21d751b10f",
+                                                       "a32f84505629d37955d6d7490e10920298f37d2b",
+                                                       "90a2cc42e29339f27b660ed235d28db5ac36fe17"};
+constexpr milliseconds kOldClientsCheckInterval{1'000};
 // If the ACL denies the check for old clients, it pauses this long, as the server logs each denial.
 constexpr milliseconds kPauseAfterDenial{60'000};
 
 // Whether a cluster's error says that the slot is on another server, or cannot be served at
 // present. A slot that is being migrated (ASK, TRYAGAIN) is still on this server.
-bool LeadsElsewhere(Redirect::Kind kind) {
+bool IsSlotUnavailableHere(Redirect::Kind kind) {
   return kind != Redirect::Kind::kNone && kind != Redirect::Kind::kAsk &&
          kind != Redirect::Kind::kTryAgain;
 }
@@ -62,31 +62,31 @@ Vote VoteForLocatorError(const absl::Status& error) {
 }  // namespace
 
 Heartbeat::Heartbeat(milliseconds node_timeout, TimePoint first_sent_at)
-    : sent_(first_sent_at), heard_(first_sent_at) {
+    : last_sent_at_(first_sent_at), alive_at_(first_sent_at) {
   const milliseconds timeout = node_timeout.count() > 0 ? node_timeout : kDefaultNodeTimeout;
   interval_ = std::clamp<nanoseconds>(timeout / 4, kMinHeartbeatInterval, kMaxHeartbeatInterval);
-  limit_ = std::max<nanoseconds>(timeout / 2, 2 * interval_);
+  max_silence_ = std::max<nanoseconds>(timeout / 2, 2 * interval_);
 }
 
 // Only one command at a time serves as proof of life, so that no state is needed for each command.
 // A command to a server that is already stale proves nothing.
 void Heartbeat::OnSent(TimePoint now, std::size_t answers) {
-  sent_ = now;
+  last_sent_at_ = now;
   unanswered_ += answers;
-  if (awaited_ > 0 || IsStale(now)) return;
-  asked_ = now;
-  awaited_ = unanswered_ - answers + 1;
+  if (answers_until_watched_ > 0 || IsStale(now)) return;
+  watched_sent_at_ = now;
+  answers_until_watched_ = unanswered_ - answers + 1;
 }
 
 void Heartbeat::OnReply() {
   if (unanswered_ > 0) --unanswered_;
-  if (awaited_ == 0) return;
-  --awaited_;
-  if (awaited_ == 0) heard_ = asked_;
+  if (answers_until_watched_ == 0) return;
+  --answers_until_watched_;
+  if (answers_until_watched_ == 0) alive_at_ = watched_sent_at_;
 }
 
 milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
-  const auto longest = std::chrono::duration_cast<milliseconds>(limit_);
+  const auto longest = std::chrono::duration_cast<milliseconds>(max_silence_);
   return std::min(command_timeout, std::max(longest, kMinCappedTimeout));
 }
 
@@ -133,7 +133,7 @@ void NodeConnection::CheckInvariants() const {
   const bool needs_link = state_ == State::kConnecting || is_connected();
   Assert((link_ != nullptr) == needs_link, "there is a link exactly while connecting or connected");
   // A master that may be replaced is watched for as long as it is connected, and no other one is.
-  const bool needs_heartbeat = is_connected() && may_move();
+  const bool needs_heartbeat = is_connected() && may_change_server();
   Assert(heartbeat_.has_value() == needs_heartbeat,
          "there is a heartbeat exactly while a replaceable master is connected");
 }
@@ -171,11 +171,11 @@ void NodeConnection::Connect(Endpoint endpoint) {
   if (group_) {
     OnStillConnecting({Vote::kDown, "still connecting to the master " + endpoint_.name()});
   }
-  retry_at_once_ = false;
+  should_retry_at_once_ = false;
   handshake_ = Handshake(policy_.takes_locks);
-  old_clients_check_due_ = kLongAgo;
+  next_old_clients_check_at_ = kLongAgo;
   LinkBase::Owner& owner = *this;
-  link_ = io_.make_link(owner, tried_);
+  link_ = io_.make_link(owner, failed_addresses_);
   CheckInvariants();
   io_.locator->Track(link_);
   link_->Start(endpoint_, std::nullopt);
@@ -183,7 +183,7 @@ void NodeConnection::Connect(Endpoint endpoint) {
 
 // Only the first attempt reports its progress. Later, the reason for the last failure says more.
 void NodeConnection::OnStillConnecting(NodeProblem missing) {
-  if (failures_ == 0) listener_.OnConnecting(node_, std::move(missing));
+  if (consecutive_failures_ == 0) listener_.OnConnecting(node_, std::move(missing));
 }
 
 void NodeConnection::OnOpen() {
@@ -214,8 +214,8 @@ void NodeConnection::OnHandshakeReply(Tag tag, ReplyView reply) {
 }
 
 void NodeConnection::OnReplicaFound(const HandshakeResult& handshake) {
-  retry_at_once_ = may_move();
-  if (may_move()) {
+  should_retry_at_once_ = may_change_server();
+  if (may_change_server()) {
     link_->Fail({Vote::kDown, "it is a replica"});
     return;
   }
@@ -258,7 +258,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
   Assert(state_ == State::kConnecting, "a link becomes ready only once, after connecting");
   state_ = State::kReady;
   had_master_ = !handshake.info.replica;
-  tried_.clear();
+  failed_addresses_.clear();
   if (is_seat()) {
     const milliseconds reported = handshake.cluster_node_timeout;
     heartbeat_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout, opened_at_);
@@ -269,7 +269,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     heartbeat_.emplace(handshake.overlap, opened_at_);
     handshake.overlap += handshake.overlap / 2;
   } else {
-    failures_ = server_changes_;
+    consecutive_failures_ = quick_server_changes_;
   }
   CheckInvariants();
   ScheduleCheck(heartbeat_ ? heartbeat_->due() : opened_at_ + policy_.identity_interval);
@@ -287,10 +287,10 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
   if (!urgent && link_->pipeline().unanswered() >= kMaxUnanswered) return false;
   if (!urgent && state_ == State::kReady) EndIfStale();
   if (heartbeat_ && state_ == State::kEnding) {
-    if (retry_at_once_) return false;
+    if (should_retry_at_once_) return false;
     // The command fails only after OnDown() has announced the reconnect, so that its caller can
     // wait for the new link (rule 13).
-    withheld_.insert(withheld_.end(), tags.begin(), tags.end());
+    withheld_tags_.insert(withheld_tags_.end(), tags.begin(), tags.end());
     return true;
   }
   link_->pipeline().Call(tags, call, now + link_->command_timeout());
@@ -318,12 +318,12 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
     if (!is_stale) heartbeat_->OnReply();
     // Only a reply without an error resets the backoff. Otherwise two servers that redirect to each
     // other would cause reconnects without any pause.
-    if (!reply.is_error() && tag != kEarlierReleaseTag) failures_ = 0;
+    if (!reply.is_error() && tag != kOldClientsTag) consecutive_failures_ = 0;
   }
   if (tag == kHeartbeatTag) return;
   if (tag == kIdentityTag) {
     OnIdentityReply(reply);
-  } else if (tag == kEarlierReleaseTag) {
+  } else if (tag == kOldClientsTag) {
     OnOldClientsReply(reply);
   } else if (is_stale) {
     // The reply does not count, because the server may have been replaced before it answered.
@@ -345,7 +345,7 @@ void NodeConnection::OnAnswers(Pipeline::Answers& answers) {
 }
 
 void NodeConnection::OnNoReply(Tag tag) {
-  const bool is_listeners_command = tag < kEarlierReleaseTag;
+  const bool is_listeners_command = tag < kOldClientsTag;
   if (is_listeners_command) listener_.OnNoReply(node_, tag);
 }
 
@@ -356,7 +356,7 @@ void NodeConnection::OnErrorReply(std::string_view error) {
   if (error.starts_with("NOSCRIPT")) SendOwnCommand(kIdentityTag, {{"INFO"}}, Now());
   if (is_seat()) {
     const Redirect::Kind kind = ReadRedirect(error).kind;
-    if (LeadsElsewhere(kind)) {
+    if (IsSlotUnavailableHere(kind)) {
       EndSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/kind == Redirect::Kind::kMoved);
     }
     return;
@@ -425,26 +425,26 @@ void NodeConnection::OnIdentityReply(ReplyView reply) {
     return;
   }
   RecordServerChange();
-  retry_at_once_ = true;
+  should_retry_at_once_ = true;
   // The link ends at once, not by EndSoon(), because later answers of this server must not count.
   link_->Fail({Vote::kDown, std::move(change)});
 }
 
 // Makes the backoff grow if each new link leads to a server that soon changes.
 void NodeConnection::RecordServerChange() {
-  if (Now() >= opened_at_ + kStableAfter) server_changes_ = 0;
-  ++server_changes_;
+  if (Now() >= opened_at_ + kStableAfter) quick_server_changes_ = 0;
+  ++quick_server_changes_;
 }
 
 void NodeConnection::CheckForOldClients(TimePoint now) {
   Assert(is_connected(), "only a connected server is checked for old clients");
-  if (now < old_clients_check_due_) return;
-  old_clients_check_due_ = now + kEarlierReleaseInterval;
-  SendOwnCommand(kEarlierReleaseTag, kFindEarlierScripts, now);
+  if (now < next_old_clients_check_at_) return;
+  next_old_clients_check_at_ = now + kOldClientsCheckInterval;
+  SendOwnCommand(kOldClientsTag, kFindOldScriptsCommand, now);
 }
 
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
-  if (reply.is_error() && IsDenial(reply.text())) old_clients_check_due_ += kPauseAfterDenial;
+  if (reply.is_error() && IsDenial(reply.text())) next_old_clients_check_at_ += kPauseAfterDenial;
   // An error reply has no elements. It counts as a find, because it does not rule old clients out.
   bool found = reply.size() == 0;
   for (const ReplyView is_cached : reply) {
@@ -463,31 +463,31 @@ void NodeConnection::EndSoon(NodeProblem problem, bool retry_at_once) {
     if (self->link_ == link) link->Fail(problem);
   });
   state_ = State::kEnding;
-  retry_at_once_ = retry_at_once;
+  should_retry_at_once_ = retry_at_once;
   CheckInvariants();
 }
 
 void NodeConnection::OnEnd(NodeProblem problem) {
   Assert(link_ != nullptr, "only the present link reports its end");
-  if (!may_move() && state_ == State::kConnecting) {
+  if (!may_change_server() && state_ == State::kConnecting) {
     const bool has_started_next_attempt = TryNextAddress(problem);
     if (has_started_next_attempt) return;
   }
   // Callers wait for the reconnect if a working connection was merely closed or went stale. They do
   // not after a command's timeout, or after a change of the server (rule 13).
-  problem.reconnects = is_connected() && problem.vote == Vote::kDown && !retry_at_once_;
+  problem.reconnects = is_connected() && problem.vote == Vote::kDown && !should_retry_at_once_;
   if (is_connected() && Now() >= opened_at_ + kStableAfter) {
-    failures_ = 0;
-    retry_at_once_ = true;
+    consecutive_failures_ = 0;
+    should_retry_at_once_ = true;
   }
   link_ = nullptr;
   heartbeat_.reset();
-  if (may_move() && state_ != State::kClosed) {
+  if (may_change_server() && state_ != State::kClosed) {
     problem.reason = endpoint_.name() + ": " + problem.reason;
   }
   const auto keep_alive = shared_from_this();
   OnFailure(std::move(problem));
-  const std::vector<Tag> unsent = std::exchange(withheld_, {});
+  const std::vector<Tag> unsent = std::exchange(withheld_tags_, {});
   for (const Tag tag : unsent) OnNoReply(tag);
 }
 
@@ -499,10 +499,10 @@ bool NodeConnection::TryNextAddress(const NodeProblem& problem) {
   const bool is_replica = handshake_.result().info.replica || ShowsReplica(problem.reason);
   const bool is_silent = problem.vote == Vote::kDown || problem.vote == Vote::kNoAnswer;
   if (!link_->has_more_addresses() || !(is_replica || is_silent)) {
-    tried_.clear();
+    failed_addresses_.clear();
     return false;
   }
-  tried_.push_back(link_->address());
+  failed_addresses_.push_back(link_->address());
   if (is_replica) Connect(endpoint_);
   return is_replica;
 }
@@ -510,7 +510,7 @@ bool NodeConnection::TryNextAddress(const NodeProblem& problem) {
 void NodeConnection::OnFailure(NodeProblem problem) {
   if (state_ != State::kClosed) {
     state_ = State::kWaiting;
-    ++failures_;
+    ++consecutive_failures_;
     ScheduleRetry();
   }
   CheckInvariants();
@@ -518,10 +518,10 @@ void NodeConnection::OnFailure(NodeProblem problem) {
 }
 
 void NodeConnection::ScheduleRetry() {
-  const bool skips_backoff = retry_at_once_ && failures_ == 1;
-  retry_at_once_ = false;
+  const bool skips_backoff = should_retry_at_once_ && consecutive_failures_ == 1;
+  should_retry_at_once_ = false;
   nanoseconds pause(0);
-  if (!skips_backoff) pause = ReconnectPause(failures_, listener_.Random());
+  if (!skips_backoff) pause = ReconnectPause(consecutive_failures_, listener_.Random());
   if (Now() < short_backoff_until_) pause = std::min<nanoseconds>(pause, kShortBackoff);
   io_.alarm->Set(pause, [self = shared_from_this()] { self->EndBackoff(); });
 }

@@ -41,26 +41,26 @@ class Heartbeat {
   void OnReply();
 
   // Returns when the next heartbeat is due, unless another command is sent before then.
-  TimePoint due() const { return sent_ + interval_; }
+  TimePoint due() const { return last_sent_at_ + interval_; }
 
   // Whether the server has been silent for so long that its answers no longer count. OnSent() does
   // not assert the opposite, because urgent commands, such as releases, are still sent to it.
-  bool IsStale(TimePoint now) const { return SilenceAt(now) > limit_; }
-  nanoseconds SilenceAt(TimePoint now) const { return now - heard_; }
+  bool IsStale(TimePoint now) const { return SilenceAt(now) > max_silence_; }
+  nanoseconds SilenceAt(TimePoint now) const { return now - alive_at_; }
 
   // Returns `command_timeout`, shortened to about the silence after which the server is stale.
   milliseconds CapCommandTimeout(milliseconds command_timeout) const;
 
  private:
   nanoseconds interval_;
-  nanoseconds limit_;
-  TimePoint sent_;
-  TimePoint heard_;  // The server is known to have been alive at this time or later.
+  nanoseconds max_silence_;
+  TimePoint last_sent_at_;
+  TimePoint alive_at_;  // The server is known to have been alive at this time or later.
   // One command at a time is *watched*: its first answer proves that the server was alive at this
   // time, when it was sent.
-  TimePoint asked_;
+  TimePoint watched_sent_at_;
   // How many answers are due up to and including that one, or 0 if no command is watched.
-  std::uint64_t awaited_ = 0;
+  std::uint64_t answers_until_watched_ = 0;
   std::uint64_t unanswered_ = 0;
 };
 
@@ -159,7 +159,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   // Returns the server's IP address if the node is connected, and is neither a seat nor a Sentinel
   // group. Otherwise returns an empty text.
   std::string address() const {
-    if (!is_connected() || may_move()) return "";
+    if (!is_connected() || may_change_server()) return "";
     return link_->address();
   }
 
@@ -191,7 +191,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   bool is_connected() const { return state_ == State::kReady || state_ == State::kEnding; }
   bool is_seat() const { return !guard_key_.empty(); }
   // Whether the node is a seat or a Sentinel group, whose master may be replaced at any time.
-  bool may_move() const { return is_seat() || group_.has_value(); }
+  bool may_change_server() const { return is_seat() || group_.has_value(); }
 
   void CheckInvariants() const;
 
@@ -230,13 +230,15 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   Listener& listener_;
 
   State state_ = State::kIdle;
-  int failures_ = 0;  // Determines the length of the backoff.
+  int consecutive_failures_ = 0;  // Determines the length of the backoff.
   // How many links in a row have ended because their server was soon replaced or demoted.
-  int server_changes_ = 0;
-  bool had_master_ = false;     // The latest link that became ready led to a master.
-  bool retry_at_once_ = false;  // The next failure has no backoff, if it is the first in a row.
+  int quick_server_changes_ = 0;
+  bool had_master_ = false;  // The latest link that became ready led to a master.
+  bool should_retry_at_once_ =
+      false;  // The next failure has no backoff, if it is the first in a row.
   TimePoint short_backoff_until_ = kLongAgo;
-  std::vector<std::string> tried_;  // The host name's IP addresses at which no master answered.
+  std::vector<std::string>
+      failed_addresses_;  // The host name's IP addresses at which no master answered.
 
   // The remaining members describe the latest link.
   std::shared_ptr<LinkBase> link_;
@@ -244,8 +246,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   std::optional<GroupView> group_;
   TimePoint opened_at_;
   Handshake handshake_;
-  std::vector<Tag> withheld_;  // Commands that Send() has accepted in kEnding, but not sent.
-  TimePoint old_clients_check_due_ = kLongAgo;
+  std::vector<Tag> withheld_tags_;  // Commands that Send() has accepted in kEnding, but not sent.
+  TimePoint next_old_clients_check_at_ = kLongAgo;
   std::optional<Heartbeat> heartbeat_;
 };
 

@@ -31,23 +31,23 @@ constexpr Field kMembership = {" membership=", "for other members (", ")", "(", 
 
 // The fields of the two forms of a fingerprint, in their order. The membership comes last because
 // its value may contain spaces.
-constexpr Field kOfNodes[] = {
+constexpr Field kNodeListFields[] = {
     kSchema, {" nodes=", "for ", " nodes"}, kQuorum, kMaxTtl, kMembership};
-constexpr Field kOfSeats[] = {kSchema,
-                              {" seats=", "for ", " seats"},
-                              {" groups=", "for ", " groups of seats"},
-                              kQuorum,
-                              kMaxTtl,
-                              kMembership};
+constexpr Field kClusterFields[] = {kSchema,
+                                    {" seats=", "for ", " seats"},
+                                    {" groups=", "for ", " groups of seats"},
+                                    kQuorum,
+                                    kMaxTtl,
+                                    kMembership};
 constexpr std::size_t kNodeCountIndex = 1;
-constexpr std::size_t kSeats = 1;
-constexpr std::size_t kGroups = 2;
+constexpr std::size_t kSeatCountIndex = 1;
+constexpr std::size_t kGroupCountIndex = 2;
 
 using Values = std::vector<std::string_view>;
 
 // Returns the values of a fingerprint in the order of `fields`, or none if the text does not have
 // these fields.
-Values ValuesIn(std::string_view text, std::span<const Field> fields) {
+Values ParseFieldValues(std::string_view text, std::span<const Field> fields) {
   Values values;
   for (const Field& field : fields) {
     if (!text.starts_with(field.key)) return {};
@@ -59,7 +59,8 @@ Values ValuesIn(std::string_view text, std::span<const Field> fields) {
   return values;
 }
 
-std::string Difference(const Values& theirs, const Values& wanted, std::span<const Field> fields) {
+std::string DescribeDifferingFields(const Values& theirs, const Values& wanted,
+                                    std::span<const Field> fields) {
   std::string difference;
   for (std::size_t i = 0; i < fields.size(); ++i) {
     if (theirs[i] == wanted[i]) continue;
@@ -77,25 +78,28 @@ std::string Difference(const Values& theirs, const Values& wanted, std::span<con
 }
 
 // Describes how a fingerprint uses a cluster: for several voting seats, or as one of several nodes.
-std::string UseOf(std::string_view text) {
-  if (const Values seats = ValuesIn(text, kOfSeats); !seats.empty()) {
-    return "for " + Printable(seats[kSeats], kMaxShownBytes) + " seats of one cluster";
+std::string DescribeClusterUse(std::string_view text) {
+  if (const Values seats = ParseFieldValues(text, kClusterFields); !seats.empty()) {
+    return "for " + Printable(seats[kSeatCountIndex], kMaxShownBytes) + " seats of one cluster";
   }
-  return "as one of " + Printable(ValuesIn(text, kOfNodes)[kNodeCountIndex], kMaxShownBytes) +
+  return "as one of " +
+         Printable(ParseFieldValues(text, kNodeListFields)[kNodeCountIndex], kMaxShownBytes) +
          " nodes";
 }
 
-bool IsOfSeats(std::string_view text) { return !ValuesIn(text, kOfSeats).empty(); }
+bool IsClusterFingerprint(std::string_view text) {
+  return !ParseFieldValues(text, kClusterFields).empty();
+}
 
-bool IsUnderstood(std::string_view text) {
-  return IsOfSeats(text) || !ValuesIn(text, kOfNodes).empty();
+bool IsKnownFingerprint(std::string_view text) {
+  return IsClusterFingerprint(text) || !ParseFieldValues(text, kNodeListFields).empty();
 }
 
 // Returns the server's address if the fingerprint has just one node, and names it by its address.
 // Otherwise returns an empty text. The names of clusters and Sentinel groups end with a bracket, so
 // they never seem to have a port.
-std::string_view OnlyAddressIn(std::string_view text) {
-  const Values values = ValuesIn(text, kOfNodes);
+std::string_view SingleServerAddress(std::string_view text) {
+  const Values values = ParseFieldValues(text, kNodeListFields);
   if (values.empty() || values[kNodeCountIndex] != "1") return {};
   const std::string_view name = values.back();
   const std::size_t colon = name.rfind(':');
@@ -107,8 +111,8 @@ std::string_view OnlyAddressIn(std::string_view text) {
 }  // namespace
 
 std::string WithStoredAddress(std::string_view stored, std::string_view ours) {
-  const std::string_view stored_address = OnlyAddressIn(stored);
-  const std::string_view our_address = OnlyAddressIn(ours);
+  const std::string_view stored_address = SingleServerAddress(stored);
+  const std::string_view our_address = SingleServerAddress(ours);
   if (stored_address.empty() || our_address.empty()) return std::string(ours);
   const std::string_view before_address = ours.substr(0, ours.size() - our_address.size());
   return std::string(before_address).append(stored_address);
@@ -145,10 +149,11 @@ int QuorumInFingerprint(std::string_view fingerprint) {
 }
 
 bool AreOfOtherSeats(std::string_view stored, std::string_view ours) {
-  const Values theirs = ValuesIn(stored, kOfSeats);
-  const Values wanted = ValuesIn(ours, kOfSeats);
+  const Values theirs = ParseFieldValues(stored, kClusterFields);
+  const Values wanted = ParseFieldValues(ours, kClusterFields);
   if (theirs.empty() || wanted.empty()) return theirs.empty() != wanted.empty();
-  return theirs[kSeats] != wanted[kSeats] || theirs[kGroups] != wanted[kGroups];
+  return theirs[kSeatCountIndex] != wanted[kSeatCountIndex] ||
+         theirs[kGroupCountIndex] != wanted[kGroupCountIndex];
 }
 
 NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
@@ -156,23 +161,25 @@ NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
   const auto membership_of = [](std::string_view text) {
     return text.substr(text.find(kMembership.key));
   };
-  const bool do_members_differ =
-      IsUnderstood(stored) && IsUnderstood(ours) && membership_of(stored) != membership_of(ours);
+  const bool do_members_differ = IsKnownFingerprint(stored) && IsKnownFingerprint(ours) &&
+                                 membership_of(stored) != membership_of(ours);
   return do_members_differ ? NodeCause::kOtherMembers : NodeCause::kOtherSettings;
 }
 
 std::string FingerprintDifference(std::string_view stored, std::string_view ours) {
   if (stored == ours) return "";
-  if (!IsUnderstood(stored) || !IsUnderstood(ours)) {
+  if (!IsKnownFingerprint(stored) || !IsKnownFingerprint(ours)) {
     return "it is configured in a way that is not understood here (" +
            Printable(stored, kMaxShownBytes) + ")";
   }
-  if (IsOfSeats(stored) != IsOfSeats(ours)) {
-    return "it is configured " + UseOf(stored) + ", not " + UseOf(ours);
+  if (IsClusterFingerprint(stored) != IsClusterFingerprint(ours)) {
+    return "it is configured " + DescribeClusterUse(stored) + ", not " + DescribeClusterUse(ours);
   }
-  const std::span<const Field> fields =
-      IsOfSeats(ours) ? std::span<const Field>(kOfSeats) : std::span<const Field>(kOfNodes);
-  return Difference(ValuesIn(stored, fields), ValuesIn(ours, fields), fields);
+  const std::span<const Field> fields = IsClusterFingerprint(ours)
+                                            ? std::span<const Field>(kClusterFields)
+                                            : std::span<const Field>(kNodeListFields);
+  return DescribeDifferingFields(ParseFieldValues(stored, fields), ParseFieldValues(ours, fields),
+                                 fields);
 }
 
 }  // namespace holdfast::core

@@ -14,16 +14,16 @@
 namespace holdfast::core {
 namespace {
 
-constexpr std::size_t kWholePrefixBytes = 64;
+constexpr std::size_t kMaxUncutPrefixBytes = 64;
 
 // Cuts a long prefix, and appends its FNV-1a hash, so that prefixes that begin alike still differ.
 std::string ShortenedPrefix(std::string_view prefix) {
-  if (prefix.size() <= kWholePrefixBytes) return std::string(prefix);
+  if (prefix.size() <= kMaxUncutPrefixBytes) return std::string(prefix);
   constexpr std::uint32_t kFnvOffsetBasis = 2'166'136'261U;
   constexpr std::uint32_t kFnvPrime = 16'777'619U;
   std::uint32_t hash = kFnvOffsetBasis;
   for (const char byte : prefix) hash = (hash ^ static_cast<unsigned char>(byte)) * kFnvPrime;
-  return absl::StrCat(ToAbsl(prefix.substr(0, kWholePrefixBytes)), "...",
+  return absl::StrCat(ToAbsl(prefix.substr(0, kMaxUncutPrefixBytes)), "...",
                       absl::Hex(hash, absl::kZeroPad8));
 }
 

@@ -14,7 +14,7 @@ void Tally::Reset(int nodes, int quorum) {
 }
 
 void Tally::Cast(int node, Vote vote, std::string reason, NodeCause cause) {
-  const bool is_first_vote = Count(node, vote);
+  const bool is_first_vote = RecordIfFirst(node, vote);
   if (!is_first_vote) return;
   reasons_.resize(nodes_);
   reasons_[node] = {std::move(reason), cause};

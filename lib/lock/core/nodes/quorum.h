@@ -97,7 +97,7 @@ class Tally {
   void Reset(int nodes, int quorum);
 
   // Records a node's vote. Only its first one counts, and later ones are ignored.
-  void Cast(int node, Vote vote) { Count(node, vote); }
+  void Cast(int node, Vote vote) { RecordIfFirst(node, vote); }
   void Cast(int node, Vote vote, std::string reason, NodeCause cause = NodeCause::kOther);
 
   // Replaces the vote of a node.
@@ -105,7 +105,7 @@ class Tally {
     ++counts_[static_cast<std::size_t>(Vote::kPending)];
     --counts_[static_cast<std::size_t>(votes_[node])];
     votes_[node] = Vote::kPending;
-    Count(node, vote);
+    RecordIfFirst(node, vote);
   }
 
   Verdict verdict() const;
@@ -134,7 +134,7 @@ class Tally {
   };
 
   // Records the vote and returns true, unless the node has already voted.
-  bool Count(int node, Vote vote) {
+  bool RecordIfFirst(int node, Vote vote) {
     if (votes_[node] != Vote::kPending) return false;
     --counts_[static_cast<std::size_t>(Vote::kPending)];
     ++counts_[static_cast<std::size_t>(vote)];

@@ -48,21 +48,21 @@ std::string_view TakeLine(std::string_view& text) {
   return line;
 }
 
-std::string RunId(std::string_view value) {
+std::string ParseRunId(std::string_view value) {
   const bool is_valid =
       value.size() == kRunIdDigits && std::all_of(value.begin(), value.end(), IsHexDigit);
   return std::string(is_valid ? value : "");
 }
 
 // An invalid uptime counts as 0, so that a quarantine is too long rather than too short.
-std::int64_t Uptime(std::string_view value) {
+std::int64_t ParseUptime(std::string_view value) {
   const std::int64_t seconds = ParseNumber<std::int64_t>(value).value_or(0);
   const bool is_valid = seconds >= 0 && seconds <= kMaxUptimeSeconds;
   return is_valid ? seconds : 0;
 }
 
 // Whether the line is about a command that can remove all data while the run_id stays the same.
-bool Forgets(std::string_view key) {
+bool IsFlushStatistic(std::string_view key) {
   return key == "cmdstat_flushall" || key == "cmdstat_flushdb" || key == "cmdstat_swapdb";
 }
 
@@ -81,11 +81,11 @@ bool IsBackup(const Line& line) {
          line.value.find(",state=online") == line.value.npos;
 }
 
-void Apply(const Line& line, ServerInfo& into) {
+void ApplyInfoLine(const Line& line, ServerInfo& into) {
   if (line.key == "run_id") {
-    into.run_id = RunId(line.value);
+    into.run_id = ParseRunId(line.value);
   } else if (line.key == "uptime_in_seconds") {
-    into.uptime_s = Uptime(line.value);
+    into.uptime_s = ParseUptime(line.value);
     into.started_later = line.value.starts_with('-');
   } else if (line.key == "role") {
     into.replica = line.value == "slave" || line.value == "replica";
@@ -113,7 +113,7 @@ void Apply(const Line& line, ServerInfo& into) {
     into.io_threads = line.value == "1";
   } else if (line.key == "evicted_keys") {
     into.evicted = ParseNumber<std::uint64_t>(line.value).value_or(0) > 0;
-  } else if (Forgets(line.key) && WasCalled(line.value)) {
+  } else if (IsFlushStatistic(line.key) && WasCalled(line.value)) {
     into.flushed = true;
   }
 }
@@ -131,7 +131,7 @@ bool ParseInfo(std::string_view text, ServerInfo& into) {
   while (!text.empty()) {
     const std::string_view text_line = TakeLine(text);
     const Line line = ParseLine(text_line);
-    Apply(line, into);
+    ApplyInfoLine(line, into);
     // A section may consist of its heading only.
     if (!line.key.empty() || text_line.starts_with("# ")) is_info = true;
   }

@@ -13,13 +13,13 @@ namespace {
 
 // Each client that takes locks loads one of the scripts with these hashes. The three builds of
 // Holdfast 0.1.0 have no marker script, so their admit.lua serves as one.
-constexpr std::string_view kMarkers[] = {
+constexpr std::string_view kMarkerHashes[] = {
     kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
 
 UnusedProof::CommandWords FindMarkersCommand() {
   UnusedProof::CommandWords words = {"SCRIPT", "EXISTS"};
-  words.insert(words.end(), std::begin(kMarkers), std::end(kMarkers));
+  words.insert(words.end(), std::begin(kMarkerHashes), std::end(kMarkerHashes));
   return words;
 }
 
@@ -28,7 +28,7 @@ bool ShowsNoMarker(const holdfast::Reply& reply) {
   for (const holdfast::Reply& cached : reply) {
     if (cached.is_integer() && cached.integer() == 0) ++absent;
   }
-  return absent == std::size(kMarkers);
+  return absent == std::size(kMarkerHashes);
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ UnusedProof::UnusedProof(const std::vector<std::string>& names, Purpose purpose)
 std::optional<UnusedProof::CommandWords> UnusedProof::TakeCommand(int index) {
   Server& server = servers_[index];
   const bool has_ended = server.step == Step::kDone || server.step == Step::kUnavailable;
-  if (doubted_ || has_ended || server.awaits_reply) return std::nullopt;
+  if (has_failed_ || has_ended || server.awaits_reply) return std::nullopt;
   if (server.step == Step::kWrite && !MayWrite()) return std::nullopt;
 
   server.awaits_reply = true;
@@ -80,11 +80,11 @@ void UnusedProof::ReadExamination(Server& server, const holdfast::Reply& reply) 
     server.stamp = detail.text();
     server.step = Step::kFindMarker;
   } else if (result.text() == "STAMPED" && server.step == Step::kFindRecord) {
-    Doubt(server, "a client has used it since its start");
+    FailProof(server, "a client has used it since its start");
   } else if (result.text() == "DOUBT") {
-    Doubt(server, Printable(detail.text()));
+    FailProof(server, Printable(detail.text()));
   } else {
-    Doubt(server, kUnknownAnswer);
+    FailProof(server, kUnknownAnswer);
   }
 }
 
@@ -96,24 +96,24 @@ void UnusedProof::OnUnavailable(int index, const std::string& why) {
 }
 
 void UnusedProof::OnRefused(int index, const std::string& why) {
-  Doubt(servers_[index], "it could not be examined: " + why);
+  FailProof(servers_[index], "it could not be examined: " + why);
 }
 
-void UnusedProof::Doubt(const Server& server, const std::string& why) {
-  if (doubted_) return;
-  doubted_ = true;
+void UnusedProof::FailProof(const Server& server, const std::string& why) {
+  if (has_failed_) return;
+  has_failed_ = true;
   obstacle_ = server.name + ": " + why;
 }
 
 UnusedProof::State UnusedProof::state() const {
-  if (doubted_) return State::kDoubted;
+  if (has_failed_) return State::kDoubted;
   const bool awaits_reply = std::ranges::any_of(servers_, &Server::awaits_reply);
-  const bool has_to_write = IsAnyAt(Step::kWrite) && MayWrite();
+  const bool has_to_write = IsAnyServerAt(Step::kWrite) && MayWrite();
   if (awaits_reply || IsExamining() || has_to_write) return State::kUnderWay;
-  return IsAnyAt(Step::kUnavailable) ? State::kInterrupted : State::kProven;
+  return IsAnyServerAt(Step::kUnavailable) ? State::kInterrupted : State::kProven;
 }
 
-bool UnusedProof::IsAnyAt(Step step) const {
+bool UnusedProof::IsAnyServerAt(Step step) const {
   return std::ranges::count(servers_, step, &Server::step) > 0;
 }
 
@@ -126,7 +126,7 @@ bool UnusedProof::IsExamining() const {
 // server beside a used one may have replaced a server on which locks are held.
 bool UnusedProof::MayWrite() const {
   if (IsExamining()) return false;
-  return purpose_ == Purpose::kRecord || !IsAnyAt(Step::kUnavailable);
+  return purpose_ == Purpose::kRecord || !IsAnyServerAt(Step::kUnavailable);
 }
 
 }  // namespace holdfast::core

@@ -71,15 +71,15 @@ class UnusedProof {
   };
 
   static CommandWords ExamineCommand(std::string_view action, const Server& server);
-  bool IsAnyAt(Step step) const;
+  bool IsAnyServerAt(Step step) const;
   bool IsExamining() const;
   bool MayWrite() const;
   void ReadExamination(Server& server, const holdfast::Reply& reply);
-  void Doubt(const Server& server, const std::string& why);
+  void FailProof(const Server& server, const std::string& why);
 
   const Purpose purpose_;
   std::vector<Server> servers_;
-  bool doubted_ = false;
+  bool has_failed_ = false;
   std::string obstacle_;
 };
 

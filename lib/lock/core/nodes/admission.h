@@ -17,8 +17,8 @@
 
 #include "base/time.h"
 #include "lock/core/nodes/guard_state.h"
+#include "lock/core/nodes/opening_policy.h"
 #include "lock/core/nodes/quorum.h"
-#include "lock/core/nodes/survey.h"
 #include "redis/core/reply.h"
 #include "redis/core/script_call.h"
 

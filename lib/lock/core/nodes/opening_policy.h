@@ -4,8 +4,8 @@
 // The node may have lost counters, so its floor is the largest counter on any node. Only counters
 // that were read after the end of the quarantine make a safe floor. So a *reread* comes first, in
 // which Admission reads the guards of all nodes again.
-#ifndef HOLDFAST_LOCK_CORE_NODES_SURVEY_H_
-#define HOLDFAST_LOCK_CORE_NODES_SURVEY_H_
+#ifndef HOLDFAST_LOCK_CORE_NODES_OPENING_POLICY_H_
+#define HOLDFAST_LOCK_CORE_NODES_OPENING_POLICY_H_
 
 #include <cstdint>
 #include <vector>
@@ -58,4 +58,4 @@ class OpeningPolicy {
 
 }  // namespace holdfast::core
 
-#endif  // HOLDFAST_LOCK_CORE_NODES_SURVEY_H_
+#endif  // HOLDFAST_LOCK_CORE_NODES_OPENING_POLICY_H_

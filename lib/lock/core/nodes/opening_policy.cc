@@ -1,4 +1,4 @@
-#include "lock/core/nodes/survey.h"
+#include "lock/core/nodes/opening_policy.h"
 
 #include <algorithm>
 

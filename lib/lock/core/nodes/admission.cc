@@ -171,7 +171,9 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   node.server_identity = node.run_id;
   // A server that became a replica and then a master again has the data of another server, but
   // still its own run_id. The replication offset makes it count as a different server.
-  if (!handshake.info.promoted.empty()) node.server_identity += ":" + handshake.info.promoted;
+  if (!handshake.info.promoted.empty()) {
+    node.server_identity += ":" + handshake.info.promoted;
+  }
   UpdateRefusals();
 }
 

@@ -1,352 +1,582 @@
--- Checks whether this node may grant locks. Shuts (quarantines) a node that may have forgotten
--- locks.
---   KEYS     the guard
---   ARGV     run_id, fingerprint, max_ttl (ms), uptime (s)
---            trust ('1': the client relies on what a durable node keeps over a restart)
---            new ('1': nobody held anything before)
---            wiped ('1': the client saw that the node lost its data while it ran)
---            force ('1': install this fingerprint, unless the two are of other seats of a cluster)
---            durable ('1': the node persists each write; '': as the guard says)
---            seen (the largest counter that the client has seen on this node)
---            clock (the client's Unix time in ms)
---            waited (the end of a quarantine, as this script named it, that has passed by the
---            client's own clock; or '')
---            others (with force: how long leases may last (ms) that only other nodes know of)
---            overlap (how long this server writes after its replicas have left it, in ms; 0 for a
---            seat of a cluster, whose max_ttl includes that time)
---            exact ('1': overlap was just read from the server's configuration)
---            threads (for Redis 8 or later '1' with I/O threads and '0' without; else '')
---            reader ('1': write nothing to a node without a guard)
---            seen_till (`till` when the client last found the node open; or '')
---            elsewhere (this node's Unix time in ms at which another server still answered at this
---            address; or '')
---            older ('1': this server's uptime shows that it was already running then)
---            prefix (the client's key prefix as '=' and hexadecimal digits; '': do not record it)
--- Returns {'STATE', pass, left, hwm, young, now, config, till, cause, server, prefixes, proven}:
---   - pass: the value that a request for a grant must carry; '' while the node is shut
---   - left: the time until the node can be opened (ms)
---   - hwm: the largest counter written on this node
---   - young: '1' while the node is open but has no history yet, else '0'
---   - now: the node's Unix time (ms)
---   - config: the name of the configuration, which extensions must carry
---   - till: the end of the quarantine, for open.lua
---   - cause: why the node was last shut
---   - server: the run_id that INFO shows to scripts; '' if they cannot call INFO
---   - prefixes: the key prefixes in use, in the form of `prefix`, with spaces between them
---   - proven: '1' if the guard has a proof by which init can shorten this quarantine, else '0'
--- Returns {'MISMATCH', fingerprint, ttl} if the node is set up for another configuration, whose
--- leases last at most ttl (ms).
--- A reader gets {'EMPTY'} from a node without a guard, and {'EMPTY', 'forced'} if an operator has ordered
--- a quarantine there. At the node's first use, it gets a state with the cause 'unused' and a pass that
--- grants nothing.
-local run_id, fingerprint, max_ttl = ARGV[1], ARGV[2], tonumber(ARGV[3])
-local uptime, trust, new = tonumber(ARGV[4]), ARGV[5] == '1', ARGV[6] == '1'
-local wiped, force, durable = ARGV[7] == '1', ARGV[8] == '1', ARGV[9]
-local seen, clock, waited = tonumber(ARGV[10]), tonumber(ARGV[11]), ARGV[12]
-local others = tonumber(ARGV[13])
-local overlap, exact, threads = tonumber(ARGV[14]) or 0, ARGV[15] == '1', ARGV[16] or ''
-local seen_till, elsewhere, older = tonumber(ARGV[18]) or 0, tonumber(ARGV[19]), ARGV[20] == '1'
+-- Checks whether this node may grant locks, and puts it into quarantine if it may have forgotten some.
+--
+-- A node is open if its guard has a pass, a value that each request for a lock must carry. In quarantine the pass is
+-- '', and the node grants nothing until all forgotten locks have expired. Then a client runs open.lua.
+-- Rules are cited from docs/internals: "rule 14" from locks.md, F2 from failover.md, J3 from jobs.md.
+--
+-- KEYS  the guard, a hash whose fields are listed below
+-- ARGV  Flags are '1' for yes. Points in time are Unix ms. The arguments from overlap_ms on may be left out.
+--    1  run_id               the server's, with the suffix ":offset" if it was promoted from a replica
+--    2  fingerprint          describes the client's configuration
+--    3  max_ttl_ms           the longest lease of that configuration, and so the usual length of a quarantine
+--    4  uptime_s             the server's
+--    5  trusts_disk          flag: the client relies on what a durable server keeps over a restart
+--    6  is_declared_new      flag: the user says that nobody has held a lock before
+--    7  saw_data_loss        flag: the client saw that the server lost its data while it ran
+--    8  reconfigures         flag: install this fingerprint in place of another
+--    9  durability           '1' if the server persists each write, '0' if not, '' to go by the guard
+--   10  seen_counter         the largest fencing counter that the client has seen on this node
+--   11  client_now           the client's time
+--   12  waited_till          the `till` of a quarantine that has passed by the client's own timer, or ''
+--   13  other_leases_ms      with `reconfigures`: how long leases may last that only other nodes know of. Else 0.
+--   14  overlap_ms           how long this server still writes after its replicas have left it. It is 0 for a seat,
+--                            a node that is one slot of a cluster, because there max_ttl_ms includes this time.
+--   15  is_overlap_exact     flag: overlap_ms was just read from the server's configuration
+--   16  io_threads           for Redis 8 or later, '1' with I/O threads and '0' without. Else ''.
+--   17  is_read_only         flag: write nothing to a node that is not set up
+--   18  seen_till            the `till` of the last answer in which the client found the node open, or ''
+--   19  other_server_at      when another server last answered at this address, by this node's clock, or ''
+--   20  ran_beside_other     flag: this server's uptime shows that it was already running then
+--   21  prefix               the client's key prefix, as '=' and hexadecimal digits, or '' not to record it
+--
+-- Returns one of these answers:
+--   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause, server, prefixes, proven}
+--       pass             '' during a quarantine
+--       left_ms          the time until the node can be opened
+--       largest_counter  the largest fencing counter that was written on this node
+--       young            '1' if the node is open, but too new to vouch for the counters of others. Else '0'.
+--       now              by this node's clock
+--       config           the name of the configuration, which extensions must carry
+--       till             the end of the latest quarantine, as text, for open.lua
+--       cause            one of the causes below
+--       server           the run_id that INFO shows to scripts, or '' if they may not call INFO
+--       prefixes         the key prefixes that were on record before this call, like `prefix`, with spaces between
+--       proven           '1' if the guard has a proof by which `holdfast init` can shorten this quarantine. Else '0'.
+--   {'MISMATCH', fingerprint, max_ttl_ms}
+--       The node is set up for this other configuration. Nothing has changed.
+-- If the node is not set up, which means that its guard has no fingerprint, a read-only client gets one of these:
+--   {'EMPTY', 'forced'}  An operator has ordered a quarantine.
+--   {'STATE', ...}       It is the node's first use. The fields end with `server`, and the pass grants nothing.
+--   {'EMPTY'}            All other cases.
+
+-- Why the node is in quarantine. why_empty() has further causes, for a node that is known to have lost its data.
+local NO_CAUSE = ''
+local CAUSE_EMPTY = 'empty'      -- The node had no guard.
+local CAUSE_STARTED = 'started'  -- The same, but it was proven to have had no lock since its start.
+local CAUSE_SETUP = 'setup'      -- It got another configuration.
+local CAUSE_RESTART = 'restart'  -- Its server was restarted.
+local CAUSE_COPY = 'copy'        -- Its data may come from another server, or from a backup.
+local CAUSE_MOVED = 'moved'      -- Its address has led to another server.
+local CAUSE_FORCED = 'forced'    -- An operator has ordered the quarantine.
+local CAUSE_UNUSED = 'unused'    -- No quarantine: what a read-only client is told at the node's first use.
+
+local NO_PASS = ''
+
+local guard_key = KEYS[1]
+local run_id = ARGV[1]
+local fingerprint = ARGV[2]
+local max_ttl_ms = tonumber(ARGV[3])
+local uptime_s = tonumber(ARGV[4])
+local trusts_disk = ARGV[5] == '1'
+local is_declared_new = ARGV[6] == '1'
+local saw_data_loss = ARGV[7] == '1'
+local reconfigures = ARGV[8] == '1'
+local durability = ARGV[9]
+local seen_counter = tonumber(ARGV[10])
+local client_now = tonumber(ARGV[11])
+local waited_till = ARGV[12]
+local other_leases_ms = tonumber(ARGV[13])
+local overlap_ms = tonumber(ARGV[14]) or 0
+local is_overlap_exact = ARGV[15] == '1'
+local io_threads = ARGV[16] or ''
+local is_read_only = ARGV[17] == '1'
+local seen_till = tonumber(ARGV[18]) or 0
+local other_server_at = tonumber(ARGV[19])  -- nil if the client knows of no other server.
+local ran_beside_other = ARGV[20] == '1'
+local prefix = ARGV[21] or ''
+
+local GUARD_FIELDS = {
+  'run_id',       -- The server that was last admitted. An operator sets it to 'quarantine' to order one.
+  'fingerprint',  -- The installed configuration.
+  'max_ttl',      -- The longest lease that a quarantine must outlast, in ms.
+  'pass',         -- The time in µs at which the node last opened, or ''.
+  'till',         -- The end of the latest quarantine, by the node's clock.
+  'young',        -- The time until which the node counts as young.
+  'hwm',          -- The largest counter.
+  'floor',        -- New counters exceed it. open.lua raises it.
+  'config',       -- The name of the configuration: the time in µs at which it was installed.
+  'durable',      -- '1' if the server persists each write, '0' if not.
+  'copied',       -- '1' if another server may have a copy of the data.
+  'wall',         -- The same as `till`, but by a client's clock.
+  'cause',        -- Why the node is in quarantine.
+  'new',          -- The run_id, if the server's creator has declared it new.
+  'checked',      -- The server that the next two fields describe. Older clients leave all three alone.
+  'overlap',      -- Its overlap_ms.
+  'threads',      -- Its io_threads.
+  'lost',         -- "loss_time:till": up to when jobs' run records may be lost, and the quarantine that this is for.
+  'prefixes',     -- The key prefixes in use, each behind the Unix second at which it was recorded.
+  'unused',       -- From examine.lua: the server has had no lock since its start, and init wants that to count.
+  'proof',        -- The same finding, only kept for a later init. Both hold "run_id" or "run_id:till".
+}
+
+-- Returns a whole number as text. Lua's own conversion would round it to 14 digits.
+local function as_text(number)
+  return string.format('%.0f', number)
+end
+
+local function as_flag(condition)
+  return condition and '1' or '0'
+end
+
+-- Step 1: read the clock and the guard.
 
 local time = redis.call('TIME')
-local now_us = time[1] * 1000000 + time[2]
+local seconds, microseconds = time[1], time[2]
+local now_us = seconds * 1000000 + microseconds
 local now = math.floor(now_us / 1000)
 
-local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'max_ttl', 'pass', 'till',
-                         'young', 'hwm', 'floor', 'config', 'durable', 'copied', 'wall', 'cause',
-                         'new', 'checked', 'overlap', 'threads', 'lost', 'prefixes', 'unused',
-                         'proof')
-local known, installed, old_max_ttl = guard[1], guard[2], tonumber(guard[3]) or 0
-local pass, till, young = guard[4] or '', tonumber(guard[5]) or 0, tonumber(guard[6]) or 0
-local hwm, floor = tonumber(guard[7]) or 0, tonumber(guard[8]) or 0
--- A guard without the field `durable` counts as durable, for clients that do not write the field.
-local config, was_durable, was_copied = guard[9] or '', guard[10] ~= '0', guard[11] == '1'
-local wall, cause, mark = tonumber(guard[12]) or 0, guard[13] or '', guard[14] or ''
--- Older clients leave these fields alone. They describe the server `checked`.
-local checked, old_overlap, had_threads = guard[15], tonumber(guard[16]), guard[17] == '1'
--- examine.lua writes these fields if the server has had no lock since its start (rule 14).
-local unused, proof = guard[20], guard[21]
--- An operator orders a quarantine by replacing the run_id (docs/operations.md, Quarantine).
-local is_forced = known == 'quarantine'
-
--- A master without replicas drops the suffix of run_id:offset after a while, but is the same
--- server.
-local function without_dropped_suffix(id)
-  return id and string.sub(id, 1, #run_id + 1) == run_id .. ':' and run_id or id
-end
-known, checked = without_dropped_suffix(known), without_dropped_suffix(checked)
--- The guard keeps the suffix, because clients that connected earlier still send it.
-local stored_id = known == run_id and guard[1] or run_id
-
--- `force` cannot change seats or groups: the keys would be in other slots, so old and new clients
--- would not exclude each other.
-local function seats(text)
-  return string.match(text, '^schema=%d+ (seats=%d+ groups=%d+) ')
+local guard = {}  -- The fields as they were before this call, as text. A missing field is false.
+for i, value in ipairs(redis.call('HMGET', guard_key, unpack(GUARD_FIELDS))) do
+  guard[GUARD_FIELDS[i]] = value
 end
 
-if installed and installed ~= fingerprint and
-   not (force and seats(installed) == seats(fingerprint)) then
-  return {'MISMATCH', installed, old_max_ttl}
+local old_max_ttl_ms = tonumber(guard.max_ttl) or 0
+local old_till = tonumber(guard.till) or 0
+local old_client_till = tonumber(guard.wall) or 0
+local old_overlap_ms = tonumber(guard.overlap)  -- nil if none is stored.
+local was_durable = guard.durable ~= '0'        -- A missing field counts as yes, for clients that do not write it.
+local was_copied = guard.copied == '1'
+local had_io_threads = guard.threads == '1'
+local is_forced = guard.run_id == 'quarantine'  -- See docs/operations.md, Quarantine.
+
+-- The node's state. The next steps change it, and step 8 stores it.
+local pass = guard.pass or NO_PASS
+local till, client_till = old_till, old_client_till
+local cause = guard.cause or NO_CAUSE
+local young_till = tonumber(guard.young) or 0
+local largest_counter = tonumber(guard.hwm) or 0
+local floor = tonumber(guard.floor) or 0
+local config = guard.config or ''
+
+-- Step 2: refuse a client with another configuration.
+
+-- Returns the part of a fingerprint that says which slots of a cluster are used, or nil if it has none.
+local function seat_layout(some_fingerprint)
+  return string.match(some_fingerprint, '^schema=%d+ (seats=%d+ groups=%d+) ')
 end
+
+local is_set_up = guard.fingerprint ~= false
+local installs_config = guard.fingerprint ~= fingerprint  -- The node's first configuration, or another one.
+local replaces_config = is_set_up and installs_config
+if replaces_config then
+  -- With other seats or groups, the keys would be in other slots. Old and new clients would not exclude each other.
+  local may_replace = reconfigures and seat_layout(guard.fingerprint) == seat_layout(fingerprint)
+  if not may_replace then
+    return {'MISMATCH', guard.fingerprint, old_max_ttl_ms}
+  end
+end
+
+-- Step 3: ask the server about itself.
+-- A flush or an eviction may have followed the client's own check, so the script checks again. If scripts may not
+-- call INFO, only saw_data_loss counts.
 
 local info = redis.pcall('INFO')
-info = type(info) == 'string' and info or ''
+if type(info) ~= 'string' then
+  info = ''
+end
+
 local function info_has(text)
-  return string.find(info, text, 1, true)
+  return string.find(info, text, 1, true) ~= nil
 end
-local server = string.match(info, '\nrun_id:(%x+)') or ''
 
--- Whether the server has evicted keys, or was flushed, since its start. The script checks for
--- itself, because either may have followed the client's check. If scripts may not call INFO, only
--- `wiped` counts.
-local evicted = string.find(info, '\nevicted_keys:[1-9]')
-local function flushed()
+local shown_run_id = string.match(info, '\nrun_id:(%x+)') or ''
+local has_evicted = string.find(info, '\nevicted_keys:[1-9]') ~= nil
+
+-- Returns whether the server has run FLUSHALL, FLUSHDB or SWAPDB since its start.
+local function was_flushed()
   local statistics = redis.pcall('INFO', 'commandstats')
-  return type(statistics) == 'string' and
-         (string.find(statistics, 'cmdstat_flush%a+:calls=[1-9]') or
-          string.find(statistics, 'cmdstat_swapdb:calls=[1-9]'))
+  if type(statistics) ~= 'string' then
+    return false
+  end
+  return string.find(statistics, 'cmdstat_flush%a+:calls=[1-9]') ~= nil or
+         string.find(statistics, 'cmdstat_swapdb:calls=[1-9]') ~= nil
 end
 
--- Returns whether this node never had a lock, according to the user or to a mark by the server's
--- creator.
+-- Returns whether the user or the server's creator says that this node never had a lock, and nothing speaks against it.
 local function is_first_use()
-  return (new or mark == run_id) and not wiped and not evicted and not flushed()
+  local is_said_to_be_new = is_declared_new or guard.new == run_id
+  return is_said_to_be_new and not saw_data_loss and not has_evicted and not was_flushed()
 end
 
-local function why_empty()
-  if flushed() then
-    return evicted and 'flushed or evicted' or 'flushed'
-  end
-  return evicted and 'evicted' or wiped and 'lost' or 'empty'
-end
+-- Step 4: a read-only client leaves here if the node is not set up.
 
-if ARGV[17] == '1' and not installed then
+if is_read_only and not is_set_up then
   if is_forced then
-    return {'EMPTY', 'forced'}
+    return {'EMPTY', CAUSE_FORCED}
   end
-  return is_first_use() and {'STATE', 'none', 0, 0, '1', now, '', '0', 'unused', server} or
-         {'EMPTY'}
+  if not is_first_use() then
+    return {'EMPTY'}
+  end
+  local useless_pass, left_ms, no_counter, young, no_config, no_till = 'none', 0, 0, '1', '', '0'
+  return {'STATE', useless_pass, left_ms, no_counter, young, now, no_config, no_till, CAUSE_UNUSED, shown_run_id}
 end
 
--- A proof knows nothing of the locks on another server that has answered at this address.
-if elsewhere then
-  if proof and proof ~= '' and pass == '' then
-    redis.call('HSET', KEYS[1], 'proof', '', 'unused', '')
+-- Step 5: find out which server the guard speaks for, and how far its uptime and its disk can be believed.
+
+-- A master without replicas drops the suffix of "run_id:offset" after a while, but is still the same server.
+-- Returns run_id if `id` is run_id with a suffix, and otherwise `id`.
+local function without_dropped_suffix(id)
+  if id and string.sub(id, 1, #run_id + 1) == run_id .. ':' then
+    return run_id
+  end
+  return id
+end
+
+-- admitted_id is a server's ID, or one of these two. Setting it to one of them makes step 6 begin a quarantine.
+local NO_SERVER = false
+local ANOTHER_SERVER = ''
+local admitted_id = without_dropped_suffix(guard.run_id)
+local checked_id = without_dropped_suffix(guard.checked)
+
+local id_to_store = run_id
+if admitted_id == run_id then
+  id_to_store = guard.run_id  -- With its suffix, because clients that connected earlier still send that.
+end
+
+-- A proof that this server is unused says nothing about the locks of another server that answered at this address.
+local unused, proof = guard.unused, guard.proof
+if other_server_at then
+  if proof and proof ~= '' and pass == NO_PASS then
+    redis.call('HSET', guard_key, 'proof', '', 'unused', '')
   end
   unused, proof = nil, nil
 end
 
--- Whether another server may have a copy of the data: a replica follows this one, or did lately.
+-- Another server may have a copy of the data if a replica follows this one, or did so lately.
 local is_copied = not (info_has('connected_slaves:0') and info_has('repl_backlog_active:0'))
-local promoted = string.find(run_id, ':', 1, true)
+local was_promoted = string.find(run_id, ':', 1, true) ~= nil
+local needs_replicas = info_has('min_slaves_good_slaves:')  -- The server has min-replicas-to-write.
 
--- F4: how long the previous master may still write, if this server has replaced one.
-local master_writes, needs_replicas = 0, info_has('min_slaves_good_slaves:')
-if old_overlap or promoted or needs_replicas then
-  master_writes = math.max(old_overlap or 0, overlap)
+-- If this server has replaced a master, that one may still write for a while. Its own overlap is known only from the
+-- guard, so the longer of the two counts (F4).
+local old_master_writes_ms = 0
+if old_overlap_ms or was_promoted or needs_replicas then
+  old_master_writes_ms = math.max(old_overlap_ms or 0, overlap_ms)
 end
 
--- Redis 8 with I/O threads may have lost acknowledged writes. An older client calls such a server
--- durable, and does not note whether it has threads.
-if had_threads or (threads ~= '' and checked ~= known) then
-  trust = false
+-- Redis 8 with I/O threads may have lost acknowledged writes. An older client calls such a server durable, and does
+-- not note whether it has threads.
+local threads_are_unknown = io_threads ~= '' and checked_id ~= admitted_id
+if had_io_threads or threads_are_unknown then
+  trusts_disk = false
 end
 
--- F5: an older client has admitted this server by rules that are too weak for it. Start again.
-local waits_too_short = pass == '' and master_writes > 0 and (promoted or cause == 'copy')
-if known == run_id and checked ~= run_id and (had_threads or waits_too_short) then
-  known, was_copied = cause ~= 'empty' and '', was_copied or cause == 'copy'
+-- An older client knows neither I/O threads nor the overlap. If it has admitted this server although one of them
+-- matters, the admission starts again (F5).
+local admitted_by_older_client = admitted_id == run_id and checked_id ~= run_id
+local waits_too_briefly = pass == NO_PASS and old_master_writes_ms > 0 and (was_promoted or cause == CAUSE_COPY)
+if admitted_by_older_client and (had_io_threads or waits_too_briefly) then
+  if cause == CAUSE_EMPTY then
+    admitted_id = NO_SERVER
+  else
+    admitted_id = ANOTHER_SERVER
+  end
+  if cause == CAUSE_COPY then
+    was_copied = true
+  end
 end
 
--- The guard is older than one that the client has seen at this address. A later quarantine would
--- have raised `till`.
-local went_back = till < seen_till or till == seen_till and hwm < seen
--- If two servers ran at the same time, the address has moved: it was no restart.
-local moved = elsewhere and older
-if known == run_id then
+-- An address may move to another server and back. This server's guard then looks sound, but the other's locks are
+-- missing. Only the client can know. One sign is a guard that is older than one that the client has seen at this
+-- address: a later quarantine would have raised `till`, and counters only grow.
+local guard_went_back = till < seen_till or (till == seen_till and largest_counter < seen_counter)
+local address_has_moved
+if admitted_id ~= run_id then
+  -- If the two servers ran at the same time, it was no restart.
+  address_has_moved = other_server_at and ran_beside_other
+elseif guard_went_back then
+  address_has_moved = true
+elseif other_server_at then
+  local opened_at_us = tonumber(pass) or 0
+  local was_open_beside_other = pass ~= NO_PASS and opened_at_us < other_server_at * 1000
   -- One quarantine is enough, however many clients saw the other server.
-  moved = elsewhere and (older or pass ~= '' and (tonumber(pass) or 0) < elsewhere * 1000) and
-          till < elsewhere + max_ttl
-  moved = moved or went_back
+  local quarantine_covers_other = till >= other_server_at + max_ttl_ms
+  address_has_moved = (ran_beside_other or was_open_beside_other) and not quarantine_covers_other
 end
-if known and moved then
-  known, uptime, hwm = '', 0, math.max(hwm, seen)
+if address_has_moved and admitted_id ~= NO_SERVER then
+  admitted_id = ANOTHER_SERVER
+  uptime_s = 0
+  largest_counter = math.max(largest_counter, seen_counter)
 end
-trust = trust and not moved and not went_back
--- Another server may have served at this address since this one's restart.
+if address_has_moved or guard_went_back then
+  trusts_disk = false
+end
 if till < seen_till then
-  uptime = 0
+  uptime_s = 0  -- Another server may have served at this address since this one's restart.
 end
 
--- A guard that is present after a flush comes from a restored backup.
-local is_copy = known and known ~= run_id and (was_copied or is_forced or flushed())
--- An empty server that is set up for replicas may be a promoted one that has lost its data since.
-if not known and needs_replicas then
-  is_copy = true
+local is_same_server = admitted_id == run_id
+
+-- Whether the data may have come from elsewhere, at a time that nothing shows.
+local is_copy = false
+if admitted_id == NO_SERVER then
+  -- An empty server that is set up for replicas may be a promoted one that has lost its data since.
+  is_copy = needs_replicas
+elseif not is_same_server then
+  -- A guard that is present after a flush comes from a restored backup.
+  is_copy = was_copied or is_forced or was_flushed()
 end
 
--- The longest lease that a quarantine must outlast. While the node is shut, that lease may belong
--- to the previous configuration.
-local longest = math.max(max_ttl, old_max_ttl, others)
-local lease_ttl = max_ttl
-if pass == '' or installed ~= fingerprint or others > 0 then
-  lease_ttl = longest
+-- Step 6: decide whether the node is open or in quarantine.
+
+-- The longest lease that a quarantine must outlast. Until the node opens, it may be one of the previous configuration.
+local longest_ms = math.max(max_ttl_ms, old_max_ttl_ms, other_leases_ms)
+local leases_may_differ = installs_config or other_leases_ms > 0
+local max_ttl_to_store = max_ttl_ms
+if pass == NO_PASS or leases_may_differ then
+  max_ttl_to_store = longest_ms
 end
 
-local fresh_pass = string.format('%.0f', now_us)
-if installed ~= fingerprint then
+local fresh_pass = as_text(now_us)
+if installs_config then
   config = fresh_pass
 end
-local was_till = till
--- J3: the time up to which this node may have lost the marks of jobs, if this call finds that out.
-local lost
--- The latest time at which another server may have served in this one's place.
-local took_over = now
 
--- Rule 14: init has proved that this server has had no lock since its start.
-local started = now - uptime * 1000
-local function count_from_start()
-  took_over = started
-  pass, till, cause = '', started + max_ttl, 'started'
-  lost = started + math.max(clock - now, 0)
+local started_at = now - uptime_s * 1000
+local took_over_at = now  -- The latest time at which another server may have served in this one's place.
+local NOTHING_LOST = 0
+local loss_time  -- Up to when the node may have lost the run records of jobs. nil unless this call finds that out (J3).
+
+local function begin_quarantine(its_end, its_cause)
+  pass = NO_PASS
+  till = its_end
+  cause = its_cause
 end
 
-if force and (installed and installed ~= fingerprint or others > 0) then
-  -- Leases of the old configuration must expire first, however durable the node is. A new node has
-  -- no such leases, but must wait too, because new nodes could form a quorum among themselves.
-  pass, till, cause = '', math.max(till, now + longest), 'setup'
-elseif not known then
-  -- The uptime does not show how long a node has been empty: a durable node may have been flushed
-  -- before its last start, or have been given an empty disk.
+local function open_for_first_use()
+  pass = fresh_pass
+  till = now
+  cause = NO_CAUSE
+  young_till = now + max_ttl_ms
+  loss_time = NOTHING_LOST
+end
+
+-- For a server that init has proven to have had no lock since its start. Only earlier locks must expire (rule 14).
+local function quarantine_from_start()
+  begin_quarantine(started_at + max_ttl_ms, CAUSE_STARTED)
+  took_over_at = started_at
+  loss_time = started_at + math.max(client_now - now, 0)
+end
+
+-- Returns the cause of the quarantine of a node without a guard.
+local function why_empty()
+  local is_flushed = was_flushed()
+  if is_flushed and has_evicted then
+    return 'flushed or evicted'
+  elseif is_flushed then
+    return 'flushed'
+  elseif has_evicted then
+    return 'evicted'
+  elseif saw_data_loss then
+    return 'lost'
+  end
+  return CAUSE_EMPTY
+end
+
+-- Returns the cause of the quarantine of a node that has the guard of another server, or of an earlier run.
+local function why_server_changed()
+  if is_forced then
+    return CAUSE_FORCED
+  elseif is_copy then
+    return CAUSE_COPY
+  elseif address_has_moved then
+    return CAUSE_MOVED
+  end
+  return CAUSE_RESTART
+end
+
+-- Returns the loss time of the previous quarantine. If none is stored for it, its end is the only bound.
+local function previous_loss_time()
+  local stored_time, its_till = string.match(guard.lost or '', '^(%d+):(%d+)$')
+  if its_till == guard.till then
+    return tonumber(stored_time)
+  end
+  return old_till
+end
+
+if reconfigures and (replaces_config or other_leases_ms > 0) then
+  -- The leases of the old configuration must expire first, however durable the node is. A new node has no such
+  -- leases, but must wait too, because new nodes could form a quorum among themselves.
+  begin_quarantine(math.max(till, now + longest_ms), CAUSE_SETUP)
+
+elseif admitted_id == NO_SERVER then
   if is_first_use() then
-    pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
-    lost = 0
-  elseif unused == run_id and not installed then
-    count_from_start()
+    open_for_first_use()
+  elseif unused == run_id and not is_set_up then
+    quarantine_from_start()
   else
-    pass, till, cause = '', now + max_ttl, why_empty()
-    lost = math.max(now, clock)
+    -- The uptime does not show how long a node has been empty: a durable node may have been flushed before its last
+    -- start, or have been given an empty disk. So the quarantine counts from now.
+    begin_quarantine(now + max_ttl_ms, why_empty())
+    loss_time = math.max(now, client_now)
   end
-elseif known ~= run_id then
-  -- The uptime does not count for a copy, because it does not show when the locks moved to this
-  -- server. Nor does the uptime count if a loaded counter is newer than the server's start, because
-  -- then the server's clock has been set.
-  if is_copy or hwm > (clock - uptime * 1000) * 1000 then
-    uptime = 0
+
+elseif not is_same_server then
+  -- Counters are times in µs. If a loaded one is later than the server's start, the server's clock has been set, and
+  -- its uptime is wrong. Nor does the uptime of a copy show when the locks moved to this server.
+  local counter_is_after_start = largest_counter > (client_now - uptime_s * 1000) * 1000
+  if is_copy or counter_is_after_start then
+    uptime_s = 0
   end
-  -- A durable node also keeps its quarantine over a restart. But a copy, or an older state of the
-  -- disk, may lack the last locks. And a server whose clock is ahead drops locks as expired while
-  -- it loads them.
-  local kept = trust and was_durable and not is_copy and hwm >= seen and now <= clock + 1000
-  if kept and pass ~= '' then
-    pass = fresh_pass
-  elseif not kept then
-    -- The time is capped, because a guard from another server has times by that server's clock.
-    local shut_till = pass == '' and math.min(till, now + longest) or 0
-    pass, till = '', math.max(shut_till, now - uptime * 1000 + max_ttl)
-    young = math.min(young, now + longest)
-    cause = is_copy and 'copy' or moved and 'moved' or 'restart'
-    if is_forced then
-      cause = 'forced'
+
+  -- A durable server keeps its locks over a restart. But a copy, or an older state of the disk, may lack the last ones.
+  -- And a server whose clock is ahead drops locks as expired while it loads them.
+  local CLOCK_TOLERANCE_MS = 1000
+  local data_is_current = not is_copy and largest_counter >= seen_counter
+  local clock_is_ahead = now > client_now + CLOCK_TOLERANCE_MS
+  local kept_its_locks = trusts_disk and was_durable and data_is_current and not clock_is_ahead
+  if kept_its_locks then
+    -- An open node stays open, and a quarantine goes on.
+    if pass ~= NO_PASS then
+      pass = fresh_pass
     end
-    local earlier, of = string.match(guard[18] or '', '^(%d+):(%d+)$')
-    lost = math.max(math.max(now, clock) - uptime * 1000, of == guard[5] and tonumber(earlier) or was_till)
+  else
+    -- The stored times are capped, because a guard from another server has them by that server's clock.
+    local unfinished_till = 0
+    if pass == NO_PASS then
+      unfinished_till = math.min(till, now + longest_ms)
+    end
+    young_till = math.min(young_till, now + longest_ms)
+
+    local uptime_ms = uptime_s * 1000
+    begin_quarantine(math.max(unfinished_till, now - uptime_ms + max_ttl_ms), why_server_changed())
+    loss_time = math.max(math.max(now, client_now) - uptime_ms, previous_loss_time())
   end
-elseif pass == '' and (cause == 'empty' or cause == 'started') and is_first_use() then
-  -- An earlier client shut the empty node without knowing that this is the node's first use.
-  pass, till, young, cause = fresh_pass, now, now + max_ttl, ''
-  lost = 0
-elseif pass == '' and unused == string.format('%s:%.0f', run_id, till) and started + max_ttl < till then
-  -- A health check has begun this quarantine, and init has used its recorded proof.
-  count_from_start()
-end
 
--- F2: the last lease of the previous master begins when that master stops writing. Older clients
--- cut a quarantine to the guard's max_ttl, so that field gets the whole time.
-if pass == '' and known ~= run_id and master_writes > 0 and (promoted or is_copy) then
-  local quarantine = max_ttl + master_writes
-  if cause == 'setup' and (installed ~= fingerprint or others > 0) then
-    quarantine = longest + master_writes  -- That master grants by the previous configuration.
-  end
-  till = math.max(till, took_over + quarantine)
-  longest, lease_ttl = math.max(longest, quarantine), math.max(lease_ttl, quarantine)
-end
-
--- The node's clock may be set during a quarantine. So the end is also stored by a client's clock,
--- and the later end counts. No quarantine lasts longer than the longest lease.
-local was_wall = wall
-if pass == '' then
-  if till ~= was_till then
-    wall = clock + till - now
-  end
-  till, wall = math.min(till, now + longest), math.min(wall, clock + longest)
-end
-
-local is_durable = durable == '1'
-if durable == '' then
-  is_durable = known == run_id and was_durable
-end
-if known ~= run_id or installed ~= fingerprint or till ~= was_till or wall ~= was_wall or
-   is_durable ~= was_durable or is_copied ~= was_copied or not guard[10] then
-  redis.call('HSET', KEYS[1], 'run_id', stored_id, 'fingerprint', fingerprint,
-             'max_ttl', string.format('%.0f', lease_ttl), 'pass', pass,
-             'till', string.format('%.0f', till), 'young', string.format('%.0f', young),
-             'hwm', string.format('%.0f', hwm), 'floor', string.format('%.0f', floor),
-             'config', config, 'durable', is_durable and '1' or '0',
-             'copied', is_copied and '1' or '0', 'wall', string.format('%.0f', wall),
-             'cause', cause, 'new', '')
-end
-
--- J3: a previous master may still give marks during the quarantine. Then only its end is a bound.
-local had_master = is_copy or promoted or (master_writes > 0 and (needs_replicas or moved)) or
-                   string.sub(KEYS[1], 1, 1) == '{'
-if lost == 0 or (lost and not had_master) then
-  redis.call('HSET', KEYS[1], 'lost', string.format('%.0f:%.0f', lost, till))
-end
-
--- F4: only the configuration of an open server lowers the overlap. During a quarantine the previous
--- master may still write, and the next server must know for how long.
-if overlap > 0 then
-  if not exact or pass == '' then
-    overlap = math.max(overlap, old_overlap or 0)
-  end
-  if checked ~= run_id or overlap ~= old_overlap then
-    redis.call('HSET', KEYS[1], 'checked', stored_id, 'overlap', string.format('%.0f', overlap),
-               'threads', threads)
+elseif pass == NO_PASS then
+  -- The same server is still in quarantine. Two things can shorten that.
+  local was_found_empty = cause == CAUSE_EMPTY or cause == CAUSE_STARTED
+  local is_proven_unused = unused == run_id .. ':' .. as_text(till)
+  if was_found_empty and is_first_use() then
+    -- The client that began the quarantine did not know that this is the node's first use.
+    open_for_first_use()
+  elseif is_proven_unused and started_at + max_ttl_ms < till then
+    -- A health check began the quarantine and recorded a proof, which init has now used.
+    quarantine_from_start()
   end
 end
+local is_open = pass ~= NO_PASS
 
--- Lists the 8 latest key prefixes of the last 25 hours, so that a daily job stays listed.
-local prefix, second = ARGV[21] or '', tonumber(time[1])
-local prefixes, records, is_recorded = {}, {time[1] .. prefix}, prefix == ''
-for at, entry in string.gmatch(guard[19] or '', '(%d+)(=%x*)') do
-  local age = math.abs(second - at)
-  if age < 90000 and #prefixes < 8 and #entry <= 200 then
-    prefixes[#prefixes + 1] = entry
-    if entry == prefix then
-      is_recorded = age < 600
-    elseif #records < 8 then
-      records[#records + 1] = at .. entry
+-- Step 7: adjust the end of a quarantine.
+
+-- After a failover, the last lease of the previous master begins when that master stops writing (F2).
+local may_follow_master = old_master_writes_ms > 0 and (was_promoted or is_copy)
+if not is_open and not is_same_server and may_follow_master then
+  local last_lease_ms = max_ttl_ms
+  if cause == CAUSE_SETUP and leases_may_differ then
+    last_lease_ms = longest_ms  -- That master grants by the previous configuration.
+  end
+  local quarantine_ms = old_master_writes_ms + last_lease_ms
+  till = math.max(till, took_over_at + quarantine_ms)
+  longest_ms = math.max(longest_ms, quarantine_ms)
+  -- Older clients cut a quarantine to the guard's max_ttl, so that field gets the whole time.
+  max_ttl_to_store = math.max(max_ttl_to_store, quarantine_ms)
+end
+
+-- The node's clock may be set during a quarantine. So the end is also stored by a client's clock, and the later end
+-- counts. But no quarantine lasts longer than the longest lease.
+if not is_open then
+  if till ~= old_till then
+    client_till = client_now + till - now
+  end
+  till = math.min(till, now + longest_ms)
+  client_till = math.min(client_till, client_now + longest_ms)
+end
+local till_text = as_text(till)
+
+-- Step 8: store what has changed.
+
+local is_durable = durability == '1'
+if durability == '' then
+  is_durable = is_same_server and was_durable
+end
+
+local end_has_changed = till ~= old_till or client_till ~= old_client_till
+local storage_has_changed = is_durable ~= was_durable or is_copied ~= was_copied or not guard.durable
+if not is_same_server or installs_config or end_has_changed or storage_has_changed then
+  redis.call('HSET', guard_key,
+             'run_id', id_to_store,
+             'fingerprint', fingerprint,
+             'max_ttl', as_text(max_ttl_to_store),
+             'pass', pass,
+             'till', till_text,
+             'young', as_text(young_till),
+             'hwm', as_text(largest_counter),
+             'floor', as_text(floor),
+             'config', config,
+             'durable', as_flag(is_durable),
+             'copied', as_flag(is_copied),
+             'wall', as_text(client_till),
+             'cause', cause,
+             'new', '')  -- The creator's declaration works once.
+end
+
+-- A previous master may still write run records during the quarantine. Then no loss time is stored, so that only the
+-- quarantine's end is a bound. Behind a hash tag is a cluster or a sharded service, which may always have had one (J3).
+if loss_time then
+  local has_hash_tag = string.sub(guard_key, 1, 1) == '{'
+  local other_master_may_write = old_master_writes_ms > 0 and (needs_replicas or address_has_moved)
+  local may_have_had_master = is_copy or was_promoted or other_master_may_write or has_hash_tag
+  if loss_time == NOTHING_LOST or not may_have_had_master then
+    redis.call('HSET', guard_key, 'lost', as_text(loss_time) .. ':' .. till_text)
+  end
+end
+
+-- Only the configuration of an open server lowers the stored overlap. During a quarantine the previous master may
+-- still write, and the next server must know for how long (F4).
+if overlap_ms > 0 then
+  local overlap_to_store = overlap_ms
+  local may_lower_overlap = is_overlap_exact and is_open
+  if not may_lower_overlap then
+    overlap_to_store = math.max(overlap_ms, old_overlap_ms or 0)
+  end
+  if checked_id ~= run_id or overlap_to_store ~= old_overlap_ms then
+    redis.call('HSET', guard_key, 'checked', id_to_store, 'overlap', as_text(overlap_to_store), 'threads', io_threads)
+  end
+end
+
+-- Step 9: list the key prefixes in use, and record the client's. The latest record comes first.
+
+local MAX_PREFIXES = 8
+local MAX_PREFIX_LENGTH = 200
+local PREFIX_LIFETIME_S = 25 * 3600  -- So that a daily job stays listed.
+local PREFIX_REFRESH_S = 10 * 60
+
+local listed_prefixes = {}
+local new_records = {seconds .. prefix}
+local must_record = prefix ~= ''
+for recorded_at, recorded_prefix in string.gmatch(guard.prefixes or '', '(%d+)(=%x*)') do
+  local age_s = math.abs(seconds - recorded_at)
+  if age_s < PREFIX_LIFETIME_S and #listed_prefixes < MAX_PREFIXES and #recorded_prefix <= MAX_PREFIX_LENGTH then
+    listed_prefixes[#listed_prefixes + 1] = recorded_prefix
+    if recorded_prefix == prefix then
+      must_record = age_s >= PREFIX_REFRESH_S
+    elseif #new_records < MAX_PREFIXES then
+      new_records[#new_records + 1] = recorded_at .. recorded_prefix
     end
   end
 end
-if not is_recorded then
-  -- A server that refuses writes must still be admitted, to release locks. The next call retries.
-  redis.pcall('HSET', KEYS[1], 'prefixes', table.concat(records, ' '))
+if must_record then
+  -- A server that refuses writes must still be admitted, to release locks. The next call tries again.
+  redis.pcall('HSET', guard_key, 'prefixes', table.concat(new_records, ' '))
 end
 
-local till_text = string.format('%.0f', till)
-local left = math.max(till - now, 0)
-if pass == '' and waited ~= till_text then
-  left = math.max(left, wall - clock)
-end
-local is_young = pass ~= '' and now < young
+-- Step 10: a recorded proof is valid for the first quarantine alone. Tie it to that one, which its end identifies.
 
--- A recorded proof is valid for the first quarantine alone, which its end identifies.
 local this_quarantine = run_id .. ':' .. till_text
-if proof == run_id and not installed and cause == 'empty' then
+if proof == run_id and not is_set_up and cause == CAUSE_EMPTY then
   proof = this_quarantine
-  redis.call('HSET', KEYS[1], 'proof', proof)
+  redis.call('HSET', guard_key, 'proof', proof)
 end
-local is_proven = pass == '' and proof == this_quarantine
-return {'STATE', pass, left, hwm, is_young and '1' or '0', now, config, till_text, cause, server,
-        table.concat(prefixes, ' '), is_proven and '1' or '0'}
+
+-- Step 11: answer.
+
+local left_ms = math.max(till - now, 0)
+-- A client that has timed the whole wait itself need not ask any client's clock.
+if not is_open and waited_till ~= till_text then
+  left_ms = math.max(left_ms, client_till - client_now)
+end
+local is_young = is_open and now < young_till
+local is_proven = not is_open and proof == this_quarantine
+return {'STATE', pass, left_ms, largest_counter, as_flag(is_young), now, config, till_text, cause, shown_run_id,
+        table.concat(listed_prefixes, ' '), as_flag(is_proven)}

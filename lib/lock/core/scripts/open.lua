@@ -1,43 +1,75 @@
--- Opens a node whose quarantine is over, so that the node grants locks again.
---   KEYS     the guard
---   ARGV     run_id, fingerprint, till (as admit answered it), floor (the largest counter that it may
---            have forgotten), young (ms for which it has no history yet; 0: it has one)
+-- Opens a node whose quarantine is over, so that it grants locks again. admit.lua explains the fields of the guard.
+--
+-- KEYS  the guard
+-- ARGV  run_id       the server's, as for admit.lua
+--       fingerprint  describes the client's configuration
+--       seen_till    the end of the quarantine, as admit.lua has answered it
+--       new_floor    the largest fencing counter that the node may have forgotten
+--       young_ms     for how long the node cannot vouch for the counters of others, or 0
+--
 -- Returns one of these answers:
---   - STATE as in admit.lua, up to `cause`, even if the node was already open, must still wait, or
---     was shut again.
---   - {'MISMATCH', fingerprint}: the node has another configuration.
---   - {'SHUT'}: the node restarted or lost its data since admit.lua ran, so admit.lua must run
---     again.
-local run_id, fingerprint = ARGV[1], ARGV[2]
-local seen_till, given, young_ms = ARGV[3], tonumber(ARGV[4]), tonumber(ARGV[5])
+--   {'STATE', pass, left_ms, largest_counter, young, now, config, till, cause}
+--       The fields are those of admit.lua. This is also the answer if the node was already open, must still wait, or
+--       is in a later quarantine. In the last two cases the pass is ''.
+--   {'MISMATCH', fingerprint}  The node has this other configuration.
+--   {'SHUT'}                   The server has restarted or lost its data, so admit.lua must run again.
+
+local NO_PASS = ''
+local NO_CAUSE = ''
+
+local guard_key = KEYS[1]
+local run_id, fingerprint, seen_till = ARGV[1], ARGV[2], ARGV[3]
+local new_floor, young_ms = tonumber(ARGV[4]), tonumber(ARGV[5])
 
 local time = redis.call('TIME')
-local now_us = time[1] * 1000000 + time[2]
-local now = math.floor(now_us / 1000)
+local seconds, microseconds = time[1], time[2]
+local now_us = seconds * 1000000 + microseconds
+local now_ms = math.floor(now_us / 1000)
 
-local guard = redis.call('HMGET', KEYS[1], 'run_id', 'fingerprint', 'pass', 'till', 'young', 'hwm',
-                         'floor', 'config', 'cause')
-local pass, till, young = guard[3] or '', tonumber(guard[4]) or 0, tonumber(guard[5]) or 0
-local hwm, floor = tonumber(guard[6]) or 0, tonumber(guard[7]) or 0
--- A master without replicas drops the suffix of run_id:offset after a while, but is the same
--- server.
-local known = guard[1] or ''
-if known ~= run_id and string.sub(known, 1, #run_id + 1) ~= run_id .. ':' then
+local admitted_id, installed_fingerprint, pass, till, young_till, largest_counter, floor, config, cause = unpack(
+  redis.call('HMGET', guard_key, 'run_id', 'fingerprint', 'pass', 'till', 'young', 'hwm', 'floor', 'config', 'cause'))
+admitted_id = admitted_id or ''
+pass = pass or NO_PASS
+till = tonumber(till) or 0
+young_till = tonumber(young_till) or 0
+largest_counter = tonumber(largest_counter) or 0
+floor = tonumber(floor) or 0
+
+-- A master without replicas drops the suffix of "run_id:offset" after a while, but is still the same server.
+local is_same_server = admitted_id == run_id or string.sub(admitted_id, 1, #run_id + 1) == run_id .. ':'
+if not is_same_server then
   return {'SHUT'}
 end
-if guard[2] ~= fingerprint then
-  return {'MISMATCH', guard[2]}
+if installed_fingerprint ~= fingerprint then
+  return {'MISMATCH', installed_fingerprint}
 end
 
--- A floor is valid for only one quarantine, because counters may grow before the next quarantine.
-if pass == '' and now >= till and seen_till == string.format('%.0f', till) then
-  floor = math.max(floor, given)
-  hwm = math.max(hwm, floor)
+-- A floor is valid for only one quarantine, because counters may grow before the next.
+local till_text = string.format('%.0f', till)
+local is_same_quarantine = seen_till == till_text
+if pass == NO_PASS and now_ms >= till and is_same_quarantine then
+  floor = math.max(floor, new_floor)
+  largest_counter = math.max(largest_counter, floor)
   pass = string.format('%.0f', now_us)
-  young = young_ms > 0 and now + young_ms or 0
-  redis.call('HSET', KEYS[1], 'pass', pass, 'young', string.format('%.0f', young),
-             'hwm', string.format('%.0f', hwm), 'floor', string.format('%.0f', floor), 'cause', '')
+  young_till = 0
+  if young_ms > 0 then
+    young_till = now_ms + young_ms
+  end
+  redis.call('HSET', guard_key,
+             'pass', pass,
+             'young', string.format('%.0f', young_till),
+             'hwm', string.format('%.0f', largest_counter),
+             'floor', string.format('%.0f', floor),
+             'cause', NO_CAUSE)
 end
-local is_young = pass ~= '' and now < young
-return {'STATE', pass, math.max(till - now, 0), hwm, is_young and '1' or '0', now, guard[8],
-        string.format('%.0f', till), pass == '' and guard[9] or ''}
+
+local is_open = pass ~= NO_PASS
+if is_open or not cause then
+  cause = NO_CAUSE
+end
+local young = '0'
+if is_open and now_ms < young_till then
+  young = '1'
+end
+local left_ms = math.max(till - now_ms, 0)
+return {'STATE', pass, left_ms, largest_counter, young, now_ms, config, till_text, cause}

@@ -1,47 +1,101 @@
--- Reads a lock that is to be removed. Deletes the key of another program, if the key is unchanged. (Holdfast's
--- own locks are released by their nonces instead.)
---   KEYS     the lock
---   ARGV     the nonce behind which holders are listed; then digests of values to delete, or nonces of attempts
--- Returns {value, pttl, digest, waiting} (parts/read_key.lua), as they were before the deletion. `waiting` has a
--- digit for each nonce: 1 if this node may still hand the lock to that attempt.
--- include read_key
+-- Reads a lock that is to be broken, and deletes it if the caller names the digest of its value. That is for the key
+-- of another program: Holdfast's own locks are released by their nonces instead. The script also tells which attempts
+-- may still get the lock from its queue.
+--
+-- KEYS  the lock
+-- ARGV  after_nonce  readers and permits are listed from behind this nonce, or from the start with ''
+--       any number of these, in any order:
+--         a digest from an earlier answer (40 digits): delete the key if its value is still the same
+--         the nonce of an attempt (32 digits): report whether it waits, and drop its queue entry if its client is gone
+--       hash_tag     what this node's keys begin with, or ''
+--
+-- Returns {value, left_ms, digest, waiting}:
+--   value, left_ms  See parts/read_key.lua. They are from before the deletion.
+--   digest          The SHA-1 of the value. It is '' for a missing key, and for readers or permits, which stay.
+--   waiting         One of the two digits below for each nonce, in their order.
 
-local asked, waiting = {}, {}
-for i = 2, #ARGV - 1 do
-  if #ARGV[i] == 32 then
-    waiting[#waiting + 1] = '0'
-    asked[ARGV[i]] = #waiting
+local MAY_WAIT = '1'  -- This node may still hand the lock over to the attempt.
+local DOES_NOT_WAIT = '0'
+
+local NONCE_LENGTH = 32
+local NO_KEY = -2  -- From PTTL.
+
+local lock_key = KEYS[1]
+local after_nonce = ARGV[1]
+local first_target, last_target = 2, #ARGV - 1  -- The positions of the digests and nonces.
+local hash_tag = ARGV[#ARGV]
+
+-- include peek
+--   brings: peek()
+-- include read_key
+--   brings: read_key(), reserve_room()
+
+-- Step 1: find out which of the attempts wait.
+local waiting, position_of = {}, {}
+for i = first_target, last_target do
+  local target = ARGV[i]
+  if #target == NONCE_LENGTH then
+    waiting[#waiting + 1] = DOES_NOT_WAIT
+    position_of[target] = #waiting
   end
 end
--- Rule 10: as in a hand-over, a client that is not there loses its place. So it cannot return and get the lock.
-local queue = tag .. 'holdfast:wait:' .. string.sub(KEYS[1], #tag + 1)
-local places = waiting[1] and redis.pcall('ZRANGE', queue, '0', '-1') or {}
--- Rule 12: any attempt may wait in a queue that the user may not read.
-if places.err and redis.pcall('PTTL', queue) ~= -2 then
-  for i = 1, #waiting do
-    waiting[i] = '1'
+
+if #waiting > 0 then
+  -- Returns whether a client still listens for notifications and has its presence key. A refused command counts as yes.
+  local function is_present(client)
+    local subcommand = 'NUMSUB'
+    if hash_tag ~= '' then
+      subcommand = 'SHARDNUMSUB'
+    end
+    local _, listener_count = unpack(redis.pcall('PUBSUB', subcommand, hash_tag .. 'holdfast:to:' .. client))
+    return listener_count ~= 0 and redis.pcall('GET', hash_tag .. 'holdfast:client:' .. client) ~= false
   end
-end
-for _, place in ipairs(places) do
-  local nonce, client = string.match(place, '^(%x+):(%x+):')
-  if nonce and asked[nonce] then
-    local listeners = redis.pcall('PUBSUB', tag == '' and 'NUMSUB' or 'SHARDNUMSUB', tag .. 'holdfast:to:' .. client)[2]
-    local there = listeners ~= 0 and redis.pcall('GET', tag .. 'holdfast:client:' .. client)
-    if there or redis.pcall('ZREM', queue, place) ~= 1 then
-      waiting[asked[nonce]] = '1'
+
+  local queue_key = hash_tag .. 'holdfast:wait:' .. string.sub(lock_key, #hash_tag + 1)
+  local entries = redis.pcall('ZRANGE', queue_key, '0', '-1')
+  -- Any attempt may wait in a queue that the user may not read (rule 12).
+  if entries.err and redis.pcall('PTTL', queue_key) ~= NO_KEY then
+    for i = 1, #waiting do
+      waiting[i] = MAY_WAIT
+    end
+  end
+
+  for _, entry in ipairs(entries) do
+    local nonce, client = string.match(entry, '^(%x+):(%x+):')
+    local position = nonce and position_of[nonce]
+    if position then
+      -- As in a handover, a client that is gone loses its entry. So it cannot return and get the lock (rule 10).
+      local is_removed = false
+      if not is_present(client) then
+        is_removed = redis.pcall('ZREM', queue_key, entry) == 1
+      end
+      if not is_removed then
+        waiting[position] = MAY_WAIT
+      end
     end
   end
 end
-waiting, room = table.concat(waiting), room - #waiting
+local waiting_text = table.concat(waiting)
+reserve_room(#waiting_text)
 
-local value, pttl = read_key(KEYS[1], false, ARGV[1])
-if pttl == -2 or type(value) == 'table' and not value.ok then
-  return {value, pttl, '', waiting}
+-- Step 2: read the key.
+local value, left_ms = read_key(lock_key, after_nonce)
+local has_readers_or_permits = type(value) == 'table' and not value.ok
+if left_ms == NO_KEY or has_readers_or_permits then
+  return {value, left_ms, '', waiting_text}
 end
-local digest = redis.sha1hex(redis.call(type(value) == 'string' and 'GET' or 'DUMP', KEYS[1]))
-for i = 2, #ARGV - 1 do
-  if digest == ARGV[i] then
-    redis.call('DEL', KEYS[1])
+
+-- Step 3: delete it if it is unchanged. `value` may be cut short, so the key is read again.
+local whole_value
+if type(value) == 'string' then
+  whole_value = redis.call('GET', lock_key)
+else
+  whole_value = redis.call('DUMP', lock_key)
+end
+local digest = redis.sha1hex(whole_value)
+for i = first_target, last_target do
+  if ARGV[i] == digest then
+    redis.call('DEL', lock_key)
   end
 end
-return {value, pttl, digest, waiting}
+return {value, left_ms, digest, waiting_text}

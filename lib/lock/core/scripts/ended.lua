@@ -1,25 +1,46 @@
--- Records how the run of a job ended, for display only.
---   KEYS     the guard, the lock, the job's runs
---   ARGV     nonce, retention of the runs (ms), how it ended, how long ago (ms)
--- Returns 'NOTED', or 'GONE' if this node has no such run or has already recorded the run's end.
+-- Adds the end and the outcome of a job's run to its run record. They are for display only.
+--
+-- KEYS  the guard and the job's lock, which are not used
+--       the job's entries: lines "scheduled_time:nonce:fence:began:ended:outcome:owner" (fire.lua)
+-- ARGV  nonce         identifies the attempt that ran the job
+--       retention_ms  how long the entries are kept
+--       outcome       how the run ended
+--       ago_ms        how long ago it ended. Left out, it is 0.
+--
+-- Returns one of the answers below.
+
+local NOTED = 'NOTED'  -- The run record now has its end.
+local GONE = 'GONE'    -- This node has no such run record, or that already has an end. Nothing has changed.
+
+local entries_key = KEYS[3]
+local nonce, retention_ms, outcome, ago_ms = unpack(ARGV)
+
+-- include peek
+--   brings: peek()
 -- include text_of
+--   brings: text_of()
 
-local nonce, retention, outcome, ago = unpack(ARGV)
+-- Matches this attempt's record while `ended` and `outcome` are empty. Captures all in front of them, began, and owner.
+local unfinished_record = '^(%d+:' .. nonce .. ':%d*:(%d*):)::(.*)$'
 
-local runs, own = {}, false
-for line in string.gmatch(text_of(KEYS[3]), '[^\n]+') do
-  local head, began, owner = string.match(line, '^(%d+:' .. nonce .. ':%d*:(%d*):)::(.*)$')
-  if head then
+local entries = {}
+local is_found = false
+for line in string.gmatch(text_of(entries_key), '[^\n]+') do
+  local front, began, owner = string.match(line, unfinished_record)
+  if front then
     local time = redis.call('TIME')
-    local now = time[1] * 1000 + math.floor(time[2] / 1000)
-    local ended = math.max(now - (tonumber(ago) or 0), tonumber(began) or 0)
-    line = string.format('%s%.0f:%s:%s', head, ended, outcome, owner)
-    own = true
+    local seconds, microseconds = time[1], time[2]
+    local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
+    local ended = now_ms - (tonumber(ago_ms) or 0)
+    ended = math.max(ended, tonumber(began) or 0)  -- No run ends before it began.
+    line = string.format('%s%.0f:%s:%s', front, ended, outcome, owner)
+    is_found = true
   end
-  runs[#runs + 1] = line
+  entries[#entries + 1] = line
 end
-if not own then
-  return 'GONE'
+
+if not is_found then
+  return GONE
 end
-redis.call('SET', KEYS[3], table.concat(runs, '\n'), 'PX', retention)
-return 'NOTED'
+redis.call('SET', entries_key, table.concat(entries, '\n'), 'PX', retention_ms)
+return NOTED

@@ -1,106 +1,171 @@
--- Marks that the holder of a job's lock runs the job for this instant. Without a fence, the script
--- only checks whether the job may run.
---   KEYS     the guard, the lock, the job's runs
---   ARGV     nonce, instant (Unix ms), apart (ms), the fence or '' to mark nothing, retention of the runs
---            (ms), owner, the instant up to which a job that never ran counts as run (0: none); then the
---            nonces of attempts by the same caller that are over and have not started the job; then 'run'
---            to accept an instant whose mark may be lost (J13)
--- Returns one of these answers:
---   - 'FIRED': this attempt has marked the instant, now or earlier.
---   - 'UNSURE': the same, but only because of 'run'.
---   - 'FREE' (check only): the job may run.
---   - {'RUNS', owner, since} (check only): the previous run is still in progress.
---   - {'DONE', owner, how}: owner marked this instant, a later one, or one less than `apart`
---     earlier.
---   - 'GONE': this attempt does not hold the lock.
---   - {'EARLY', now}: the job is not due by this node's clock.
---   - {'FORGOT', until}: the node may have lost a mark of that time, and refuses instants up to `until`.
---   - {'SHUT'}: the node is quarantined.
+-- Records that the holder of a job's lock runs the job for one scheduled time, unless that time is already taken.
+-- The record is this node's vote. With the fence '', the script only checks whether the job may run, and writes
+-- nothing. Rules such as J3 are cited from docs/internals/jobs.md.
 --
--- A run is a line <instant>:<nonce>:<fence>:<began>:<ended>:<how it ended>:<owner>, with times in Unix ms.
--- The latest run comes first. A line without a nonce is not a run, but bars runs up to its instant.
--- A zero before the fence says that the run may be a repeat. Earlier releases read the same number.
--- include lost_marks
+-- KEYS  the guard, a hash that says whether this node is open, and what it may have lost
+--       the job's lock, with the value "nonce:fence:owner"
+--       the job's entries
+-- ARGV  nonce           identifies the caller's attempt at the lock
+--       scheduled_time  in Unix ms, like all times here
+--       window_ms       the deduplication window: scheduled times that differ by less are one run. 0 counts as 1.
+--       fence           the lock's fencing token, or '' only to check
+--       retention_ms    how long the entries are kept
+--       owner           free text, which refused callers see
+--       catch_up_to     a job without entries counts as run up to this time, and does not run now. '0' turns this off.
+--       any number of nonces: the caller's earlier attempts that did not start the job. Their records are dropped.
+--       optionally 'run', to accept a time whose run record this node may have lost (J13)
+--
+-- The entries are lines, the latest first:
+--   scheduled_time:nonce:fence:began:ended:outcome:owner
+-- A line with a nonce is a run record. ended.lua fills in `ended` and `outcome`. A zero in front of the fence says that
+-- the run may be a repeat; earlier releases read the same number. A line without a nonce is a cutoff: it blocks all
+-- scheduled times up to its own, and its outcome says why.
+--
+-- Returns the first of these answers that applies. The first four are not for a check.
+--   'GONE'                    This attempt does not hold the lock.
+--   {'SHUT'}                  The node is in quarantine, or has no guard.
+--   {'EARLY', now}            The scheduled time is more than 1 s ahead of this node's clock.
+--   {'FORGOT', time}          The node refuses all scheduled times up to `time`. It may have lost their run records,
+--                             or they are 31 days old.
+--   'FIRED' or 'UNSURE'       The latest run record is already this attempt's, for this time.
+--   {'DONE', owner, outcome}  The entry with this owner and outcome blocks the time.
+--   {'RUNS', owner, began}    Only for a check: the attempt of the latest run record still holds the lock.
+--   'FREE'                    Only for a check: the job may run.
+--   {'DONE', owner, 'new'}    The job had no entries, and has got a cutoff at catch_up_to.
+--   'FIRED' or 'UNSURE'       The run record is written.
+-- 'UNSURE' replaces 'FIRED' if the time was accepted only because of 'run'.
+
+local CUTOFF_NONCE = ''
+
+local guard_key, lock_key, entries_key = KEYS[1], KEYS[2], KEYS[3]
+local nonce = ARGV[1]
+local scheduled_time = tonumber(ARGV[2])
+local window_ms = math.max(tonumber(ARGV[3]), 1)
+local fence = ARGV[4]
+local retention_ms = ARGV[5]
+local owner = ARGV[6]
+local catch_up_to = ARGV[7]
+local FIRST_EARLIER_NONCE = 8
+local accepts_repeat = ARGV[#ARGV] == 'run'
+local is_check = fence == ''
+
+-- include peek
+--   brings: peek()
 -- include text_of
+--   brings: text_of()
+-- include lost_runs
+--   brings: refused_up_to()
 
-local nonce, instant, apart = ARGV[1], tonumber(ARGV[2]), math.max(tonumber(ARGV[3]), 1)
-local fence, owner = ARGV[4], ARGV[6]
-local holder = string.match(text_of(KEYS[2]), '^(%x+):')
-local now, unsure = 0, false
+local holder_nonce = string.match(text_of(lock_key), '^(%x+):')  -- nil if the lock is free, or another program's.
 
-if fence ~= '' then
-  -- If the attempt does not hold the lock, its withdrawal may have overtaken this request, and a
-  -- mark would never be taken back.
-  if holder ~= nonce then
+-- Step 1: unless this is a check, decide whether this node may vote on this time.
+local now
+local may_be_repeat = false
+if not is_check then
+  -- If the attempt does not hold the lock, its withdrawal may have overtaken this request. A run record would then
+  -- never be taken back.
+  if holder_nonce ~= nonce then
     return 'GONE'
   end
-  local guard = redis.call('HMGET', KEYS[1], 'pass', 'till', 'lost')
-  if not guard[1] or guard[1] == '' then
+
+  local pass, till, lost = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
+  if not pass or pass == '' then
     return {'SHUT'}
   end
+
+  -- A run record in the future would block the job until then.
+  local CLOCK_TOLERANCE_MS = 1000
   local time = redis.call('TIME')
-  now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if instant > now + 1000 then
+  local seconds, microseconds = time[1], time[2]
+  now = seconds * 1000 + math.floor(microseconds / 1000)
+  if scheduled_time > now + CLOCK_TOLERANCE_MS then
     return {'EARLY', now}
   end
-  local forgot = forgot_up_to(guard[2], guard[3], apart)
-  if ARGV[#ARGV] == 'run' then
-    unsure, forgot = instant <= forgot, 0
+
+  local forgotten_up_to = refused_up_to(till, lost, window_ms)
+  if accepts_repeat then
+    may_be_repeat = scheduled_time <= forgotten_up_to
+    forgotten_up_to = 0
   end
-  -- Marks also expire, but not within the 31 days for which an instant may be late.
-  local refused = math.max(forgot, now - 31 * 86400000)
-  if instant <= refused then
-    return {'FORGOT', refused}
+  -- Run records also expire, but not within the time for which a run may be late.
+  local MAX_DELAY_MS = 31 * 86400 * 1000
+  forgotten_up_to = math.max(forgotten_up_to, now - MAX_DELAY_MS)
+  if scheduled_time <= forgotten_up_to then
+    return {'FORGOT', forgotten_up_to}
   end
 end
 
-local fired = unsure and 'UNSURE' or 'FIRED'
-local over = {}
-for i = 8, #ARGV do
-  over[ARGV[i]] = true
+local success = 'FIRED'
+if may_be_repeat then
+  success = 'UNSURE'
 end
-local runs = {}
-for line in string.gmatch(text_of(KEYS[3]), '[^\n]+') do
-  local by = string.match(line, '^%d+:(%x*):')
-  if by and not over[by] then
-    runs[#runs + 1] = line
+
+-- Step 2: read the entries. The withdrawal of an earlier attempt may still be under way, so its record is left out.
+local is_withdrawn = {}
+for i = FIRST_EARLIER_NONCE, #ARGV do
+  is_withdrawn[ARGV[i]] = true
+end
+local entries = {}
+for line in string.gmatch(text_of(entries_key), '[^\n]+') do
+  local entry_nonce = string.match(line, '^%d+:(%x*):')
+  if entry_nonce and not is_withdrawn[entry_nonce] then
+    entries[#entries + 1] = line
   end
 end
 
--- Bars may lie above the latest mark, from which `apart` counts.
+-- Step 3: look for an entry that stands in the way, among the latest run record and the cutoffs in front of it.
+-- The first one is reported. But the search goes on, because this attempt's own record may lie behind a cutoff.
 local refusal
-for _, line in ipairs(runs) do
-  local marked, by, began, how, who = string.match(line, '^(%d+):(%x*):%d*:(%d*):%d*:([^:]*):(.*)$')
-  marked = tonumber(marked) or 0
-  if by == nonce and marked == instant then
-    return fired
+for _, line in ipairs(entries) do
+  local entry_time, entry_nonce, began, outcome, entry_owner =
+    string.match(line, '^(%d+):(%x*):%d*:(%d*):%d*:([^:]*):(.*)$')
+  entry_time = tonumber(entry_time) or 0
+  if entry_nonce == nonce and entry_time == scheduled_time then
+    return success
   end
-  if instant < marked + (by == '' and 1 or apart) then
-    refusal = refusal or {'DONE', who, how}
+
+  local is_cutoff = entry_nonce == CUTOFF_NONCE
+  -- A client that syncs the nodes restores a lost run record as a cutoff with the outcome 'closed'. For a possible
+  -- repeat, that cutoff stands for the record, and so has a window too (J13).
+  local has_window = not is_cutoff or (may_be_repeat and outcome == 'closed')
+  local first_free_time = entry_time + 1
+  if has_window then
+    first_free_time = entry_time + window_ms
   end
-  -- J13: a sync restores a lost mark as a bar, which then stands for the mark.
-  if unsure and by == '' and how == 'closed' and instant < marked + apart then
-    refusal = refusal or {'DONE', who, how}
+
+  if not refusal then
+    if scheduled_time < first_free_time then
+      refusal = {'DONE', entry_owner, outcome}
+    elseif is_check and entry_nonce == holder_nonce then
+      refusal = {'RUNS', entry_owner, tonumber(began)}
+    end
   end
-  if fence == '' and by == holder then
-    refusal = refusal or {'RUNS', who, tonumber(began)}
-  end
-  if by ~= '' then
+  if not is_cutoff then
     break
   end
 end
 if refusal then
   return refusal
 end
-if fence == '' then
+if is_check then
   return 'FREE'
 end
 
-local new = #runs == 0 and ARGV[7] ~= '0' and not unsure
-fence = unsure and '0' .. fence or fence
-local first = string.format('%.0f:%s:%s:%.0f:::%s', instant, nonce, fence, now, owner)
-if new then
-  first = string.format('%s:::%.0f::new:%s', ARGV[7], now, owner)
+-- Step 4: write the new entry.
+local new_entry, answer
+-- A job without entries has missed no runs, unless this node may have lost the entries.
+local is_new_job = #entries == 0 and not may_be_repeat
+if is_new_job and catch_up_to ~= '0' then
+  new_entry = string.format('%s:::%.0f::new:%s', catch_up_to, now, owner)
+  answer = {'DONE', owner, 'new'}
+else
+  if may_be_repeat then
+    fence = '0' .. fence
+  end
+  new_entry = string.format('%.0f:%s:%s:%.0f:::%s', scheduled_time, nonce, fence, now, owner)
+  answer = success
 end
-redis.call('SET', KEYS[3], table.concat({first, unpack(runs, 1, 19)}, '\n'), 'PX', ARGV[5])
-return new and {'DONE', owner, 'new'} or fired
+local MAX_ENTRIES = 20
+local kept_entries = {new_entry, unpack(entries, 1, MAX_ENTRIES - 1)}
+redis.call('SET', entries_key, table.concat(kept_entries, '\n'), 'PX', retention_ms)
+return answer

@@ -1,25 +1,53 @@
--- J14: reads the heartbeats of all schedulers. With arguments, it first replaces that of the caller.
---   KEYS     the heartbeats: lines <Unix ms> TAB <id> TAB <more fields> (jobs/job_state.h), the latest first
---   ARGV     nothing, or: the caller's line, whose time the node sets; retention (ms)
--- Returns {heartbeats, now}.
+-- Reads the heartbeats of all schedulers. If the caller sends its own, the script first stores that one (J14).
+--
+-- KEYS  the heartbeats: a line for each scheduler, the latest first. Tabs separate the line's time in Unix ms, the
+--       scheduler's ID, and further fields (jobs/job_state.h).
+-- ARGV  only to write: own_line      the caller's heartbeat, whose time this node replaces with its own
+--                      retention_ms  how long the heartbeats are kept
+--       always last:   this node's hash tag, which is not used
+--
+-- Returns {heartbeats, now}: the text after this call, and this node's Unix time in ms, as text.
+
+local MAX_LENGTH = 60000  -- The text must fit into one reply.
+-- Schedulers that are gone get little room, because each heartbeat writes all lines.
+local GONE_AFTER_MS = 60000
+local MAX_LENGTH_FOR_GONE = 8000
+
+local heartbeats_key = KEYS[1]
+local own_line, retention_ms = ARGV[1], ARGV[2]
+local wants_to_write = #ARGV > 2
+
+-- include peek
+--   brings: peek()
 -- include text_of
+--   brings: text_of()
 
 local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local text = string.sub(text_of(KEYS[1]), 1, 60000)
-if #ARGV > 2 then
-  local own, rest = string.match(ARGV[1], '^%d+\t([^\t]*)(.*)$')
-  local lines = {string.format('%.0f\t', now) .. own .. rest}
-  local size = #lines[1]
-  for line in string.gmatch(text, '[^\n]+') do
-    local seen, id = string.match(line, '^(%d+)\t([^\t]*)')
-    size = size + #line + 1
-    -- Schedulers that are gone get little room, because each heartbeat writes all lines.
-    if seen and id ~= own and size < (now - seen < 60000 and 60000 or 8000) then
-      lines[#lines + 1] = line
+local seconds, microseconds = time[1], time[2]
+local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
+local now_text = string.format('%.0f', now_ms)
+
+local heartbeats = string.sub(text_of(heartbeats_key), 1, MAX_LENGTH)
+
+if wants_to_write then
+  local own_id, further_fields = string.match(own_line, '^%d+\t([^\t]*)(.*)$')
+  local new_line = now_text .. '\t' .. own_id .. further_fields
+  local lines = {new_line}
+  local length = #new_line  -- Up to the end of the current line. Dropped lines count too.
+  for line in string.gmatch(heartbeats, '[^\n]+') do
+    length = length + #line + 1
+    local written_at, id = string.match(line, '^(%d+)\t([^\t]*)')
+    if written_at and id ~= own_id then
+      local max_length = MAX_LENGTH
+      if now_ms - written_at >= GONE_AFTER_MS then
+        max_length = MAX_LENGTH_FOR_GONE
+      end
+      if length < max_length then
+        lines[#lines + 1] = line
+      end
     end
   end
-  text = table.concat(lines, '\n')
-  redis.call('SET', KEYS[1], text, 'PX', ARGV[2])
+  heartbeats = table.concat(lines, '\n')
+  redis.call('SET', heartbeats_key, heartbeats, 'PX', retention_ms)
 end
-return {text, string.format('%.0f', now)}
+return {heartbeats, now_text}

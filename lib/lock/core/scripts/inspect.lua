@@ -1,38 +1,80 @@
 -- Reads one lock. Changes nothing.
---   KEYS     the lock, its counter, its queue, its number of permits
---   ARGV     optionally, how many waiters to list
--- Returns {value, pttl, c, w, permits, waiter, ...}:
---   - value, pttl: see parts/read_key.lua
---   - c: the fencing counter, or 0 if there is none
---   - w: the length of the queue, or 0 if the user has no right to queues
---   - permits: the number of permits that the node stores, or 0
---   - waiter: {owner or '', ms waited or -1, the limit in its place (parts/hand_over.lua) or -1}
+--
+-- KEYS  the lock
+--       its fencing counter
+--       its queue and its number of permits. These are only declared: the script derives their names.
+-- ARGV  optionally: max_waiters  how many waiters to list
+--       always last: hash_tag    what this node's keys begin with, or ''
+--
+-- Returns {value, left_ms, counter, waiter_count, permits, waiter, ...}:
+--   value, left_ms  See parts/read_key.lua.
+--   counter         The fencing counter, or 0 if it is missing, invalid or unreadable.
+--   waiter_count    The length of the queue, or 0 if the user has no ACL permission for queues.
+--   permits         The number of permits that this node stores, or 0.
+--   waiter          {owner, waited_ms, limit} for each of the first waiters:
+--     owner         '' if it is unknown.
+--     waited_ms     -1 if it is unknown.
+--     limit         The number of permits that the waiter expects, 0 for a reader, or -1 for an exclusive lock.
+
+local lock_key, counter_key = KEYS[1], KEYS[2]
+local max_waiters = ARGV[1]
+local hash_tag = ARGV[#ARGV]
+local lists_waiters = #ARGV > 1
+
+-- include peek
+--   brings: peek()
 -- include read_key
+--   brings: read_key(), stored_permits()
 -- include queue_length
+--   brings: queue_length()
 
-local text = redis.pcall('GET', KEYS[2])
-local c = type(text) == 'string' and string.match(text, '^%d+$') and tonumber(text)
-c = c and c < 2 ^ 53 and c or 0
+local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
+local counter_text = redis.pcall('GET', counter_key)
+local counter = type(counter_text) == 'string' and string.match(counter_text, '^%d+$') and tonumber(counter_text)
+if not counter or counter >= COUNTER_BOUND then
+  counter = 0
+end
 
-local queue = string.gsub(KEYS[2], 'holdfast:fence:', 'holdfast:wait:', 1)
-local w = queue_length(queue)
-local value, pttl = read_key(KEYS[1])
-local answer = {value, pttl, c, w, permits_of(KEYS[1])}
-if w == 0 or #ARGV < 2 then
+local queue_key = string.gsub(counter_key, 'holdfast:fence:', 'holdfast:wait:', 1)
+local waiter_count = queue_length(queue_key)
+local value, left_ms = read_key(lock_key)
+local answer = {value, left_ms, counter, waiter_count, stored_permits(lock_key)}
+if waiter_count == 0 or not lists_waiters then
   return answer
 end
 
-local time, full = redis.call('TIME'), #answer + ARGV[1]
-local first = redis.call('ZRANGE', queue, '0', ARGV[1], 'WITHSCORES')
-for i = 1, #first, 2 do
-  local client, limit = string.match(first[i], '^%x+:(%x+):[^/]*/?(%d*)')
-  if client and #answer < full then
-    local owner = redis.pcall('GET', tag .. 'holdfast:client:' .. client)
+local UNKNOWN, NO_LIMIT = -1, -1
+local MAX_OWNER_LENGTH = 256
+local CLOCK_TOLERANCE_MS = 60000
+
+local time = redis.call('TIME')
+local seconds, microseconds = time[1], time[2]
+local now_us = seconds * 1000000 + microseconds
+
+-- This reads one entry more than max_waiters, because the first may be a pause for pollers.
+local entries_and_tickets = redis.call('ZRANGE', queue_key, '0', max_waiters, 'WITHSCORES')
+local full_length = #answer + max_waiters
+for i = 1, #entries_and_tickets, 2 do
+  -- A waiter's entry is "nonce:client:ttl:pass", followed by "/limit/slot" for a reader or a permit.
+  local client, limit = string.match(entries_and_tickets[i], '^%x+:(%x+):[^/]*/?(%d*)')
+  if client and #answer < full_length then
+    local owner = redis.pcall('GET', hash_tag .. 'holdfast:client:' .. client)
+    if type(owner) == 'string' then
+      owner = string.sub(owner, 1, MAX_OWNER_LENGTH)
+    else
+      owner = ''
+    end
+
     -- A ticket is the start of the wait in µs. A caller that knew no node's clock has 0, or one far ahead.
-    local ticket = tonumber(first[i + 1])
-    local ms = math.floor((time[1] * 1000000 + time[2] - ticket) / 1000)
-    answer[#answer + 1] = {type(owner) == 'string' and string.sub(owner, 1, 256) or '',
-                           ticket > 0 and ms > -60000 and math.max(ms, 0) or -1, tonumber(limit) or -1}
+    local ticket = tonumber(entries_and_tickets[i + 1])
+    local waited_ms = math.floor((now_us - ticket) / 1000)
+    if ticket > 0 and waited_ms > -CLOCK_TOLERANCE_MS then
+      waited_ms = math.max(waited_ms, 0)
+    else
+      waited_ms = UNKNOWN
+    end
+
+    answer[#answer + 1] = {owner, waited_ms, tonumber(limit) or NO_LIMIT}
   end
 end
 return answer

@@ -1,38 +1,76 @@
--- Reads a job. With arguments, it first replaces the job's marks and record, if neither has changed.
---   KEYS     the guard, the lock, the job's marks (fire.lua), the job's record (jobs/job_state.h)
---   ARGV     nothing, or: the marks and the record as they were read, their new texts, retention (ms)
--- Returns {value, pttl, marks, record, now, pass, till, lost}: the lock (parts/read_key.lua), both texts,
--- the node's Unix time (ms), two fields of the guard, and the limit of J3 for a scheduler, whose `apart` is 0.
--- include read_key
--- include lost_marks
+-- Reads a job. If the caller sends new texts, it first replaces the job's entries and its job record, provided that
+-- neither has changed since the caller read them.
+--
+-- KEYS  the guard
+--       the job's lock
+--       the job's entries: its run records and cutoffs (fire.lua)
+--       the job record: its schedule, pause state and history (jobs/job_state.h)
+-- ARGV  only to write: seen_entries, seen_record  the texts as the caller has read them
+--                      new_entries, new_record    '' deletes the key
+--                      retention_ms               how long both are kept
+--       always last:   hash_tag                   what this node's keys begin with, or ''
+--
+-- Returns {lock_value, lock_left_ms, entries, record, now, pass, till, refused_up_to}:
+--   lock_value, lock_left_ms  See parts/read_key.lua. Readers and permits are counted, but not listed.
+--   entries, record           The texts after this call, or '' for a missing key.
+--   now                       This node's Unix time in ms, as text.
+--   pass, till                The guard's fields (admit.lua), or ''.
+--   refused_up_to             As text, the latest scheduled time that fire.lua refuses to a scheduler because this node
+--                             may have lost its run record, or 0 (J3).
+
+local MAX_TEXT_LENGTH = 24000  -- Both texts must fit into one reply.
+local SCHEDULER_WINDOW_MS = 0  -- Schedulers agree on the times, and need no deduplication window.
+
+local guard_key, lock_key, entries_key, record_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
+local seen_entries, seen_record, new_entries, new_record, retention_ms = unpack(ARGV, 1, 5)
+local hash_tag = ARGV[#ARGV]
+local wants_to_write = #ARGV > 5
+
+-- include peek
+--   brings: peek()
 -- include text_of
+--   brings: text_of()
+-- include read_key
+--   brings: read_key()
+-- include lost_runs
+--   brings: refused_up_to()
 
-local function store(key, text)
-  if text == '' then
-    redis.call('DEL', key)
-  else
-    redis.call('SET', key, text, 'PX', ARGV[5])
-  end
-  return text
-end
+local entries = string.sub(text_of(entries_key), 1, MAX_TEXT_LENGTH)
+local record = string.sub(text_of(record_key), 1, MAX_TEXT_LENGTH)
 
-local marks, record = string.sub(text_of(KEYS[3]), 1, 24000), string.sub(text_of(KEYS[4]), 1, 24000)
-if #ARGV > 5 and marks == ARGV[1] and record == ARGV[2] then
-  -- Either write may be refused. J9: a paused record without a pause line would count as resumed, so a new pause
-  -- line comes first. Otherwise the record does, because the new marks say that it has imported them.
-  local pause = '^%d+::%d*:%d*::paused:'
-  if string.find(ARGV[3], pause) and not string.find(marks, pause) then
-    marks = store(KEYS[3], ARGV[3])
-    record = store(KEYS[4], ARGV[4])
-  else
-    record = store(KEYS[4], ARGV[4])
-    marks = store(KEYS[3], ARGV[3])
+if wants_to_write and entries == seen_entries and record == seen_record then
+  local function store(key, text)
+    if text == '' then
+      redis.call('DEL', key)
+    else
+      redis.call('SET', key, text, 'PX', retention_ms)
+    end
   end
+
+  -- Either write may be refused, so their order matters. A paused job record without a pause entry would count as
+  -- resumed, so a new pause entry comes first (J9). Otherwise the job record does, because the new entries say that it
+  -- has imported them.
+  local BEGINS_WITH_PAUSE = '^%d+::%d*:%d*::paused:'
+  local adds_pause = string.find(new_entries, BEGINS_WITH_PAUSE) and not string.find(entries, BEGINS_WITH_PAUSE)
+  if adds_pause then
+    store(entries_key, new_entries)
+    store(record_key, new_record)
+  else
+    store(record_key, new_record)
+    store(entries_key, new_entries)
+  end
+  entries, record = new_entries, new_record
 end
 
 local time = redis.call('TIME')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local guard = redis.call('HMGET', KEYS[1], 'pass', 'till', 'lost')
-local value, pttl = read_key(KEYS[2], false, 'z')  -- No nonce follows 'z', so no readers are listed.
-return {value, pttl, marks, record, string.format('%.0f', now), guard[1] or '', guard[2] or '',
-        string.format('%.0f', forgot_up_to(guard[2], guard[3], 0))}
+local seconds, microseconds = time[1], time[2]
+local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
+
+local pass, till, lost = unpack(redis.call('HMGET', guard_key, 'pass', 'till', 'lost'))
+
+local AFTER_ALL_NONCES = 'z'
+local lock_value, lock_left_ms = read_key(lock_key, AFTER_ALL_NONCES)
+
+local refused_time = refused_up_to(till, lost, SCHEDULER_WINDOW_MS)
+return {lock_value, lock_left_ms, entries, record, string.format('%.0f', now_ms), pass or '', till or '',
+        string.format('%.0f', refused_time)}

@@ -1,21 +1,40 @@
 -- Reads many locks. Changes nothing.
---   KEYS     the locks, then their queues
--- Returns {value, pttl, ...} (parts/read_key.lua) for as many locks as fit into a reply, and at least for one. The
--- last element has the lengths of their queues, or is empty if there is no queue.
--- include read_key
--- include queue_length
+--
+-- KEYS  the locks
+--       their queues, in the same order
+-- ARGV  hash_tag  what this node's keys begin with, or ''
+--
+-- Returns {value, left_ms, value, left_ms, ..., queue_lengths}:
+--   value, left_ms  See parts/read_key.lua. There is a pair for as many locks as fit into a reply, and at least one.
+--   queue_lengths   An array with a number for each of these locks. It is empty if none of the queues exists.
 
-local locks, answers, lengths = #KEYS / 2, {}, {}
-local any_queue = redis.pcall('EXISTS', unpack(KEYS, locks + 1)) ~= 0
-for i = 1, locks do
-  local value, pttl = read_key(KEYS[i], true)
-  if room < 0 then
+local lock_count = #KEYS / 2
+local hash_tag = ARGV[#ARGV]
+
+-- include peek
+--   brings: peek()
+-- include read_key
+--   brings: read_key(), reserve_room(), reply_room, ELEMENT_SIZE
+-- include queue_length
+--   brings: queue_length()
+
+local ANY_HOLDERS, QUICKLY = nil, true  -- Arguments of read_key().
+
+local may_have_queues = redis.pcall('EXISTS', unpack(KEYS, lock_count + 1)) ~= 0  -- Also if EXISTS is refused.
+
+local answer, queue_lengths = {}, {}
+for i = 1, lock_count do
+  local value, left_ms = read_key(KEYS[i], ANY_HOLDERS, QUICKLY)
+  if reply_room < 0 then
     break
   end
-  answers[2 * i - 1], answers[2 * i] = value, pttl
-  if any_queue then
-    lengths[i], room = queue_length(KEYS[locks + i]), room - 64
+  answer[2 * i - 1] = value
+  answer[2 * i] = left_ms
+  if may_have_queues then
+    local queue_key = KEYS[lock_count + i]
+    queue_lengths[i] = queue_length(queue_key)
+    reserve_room(ELEMENT_SIZE)
   end
 end
-answers[#answers + 1] = lengths
-return answers
+answer[#answer + 1] = queue_lengths
+return answer

@@ -1,25 +1,43 @@
 -- Finds one page of keys. Changes nothing.
---   KEYS     the start of the keys, in front of the name
---   ARGV     cursor, pattern of the names
--- Returns {cursor, {key, ...}, length of the start}. Keys that are far too long for a lock are left out.
-local pattern = string.gsub(KEYS[1], '[%*%?%[%]\\]', '\\%0') .. ARGV[2]
+--
+-- KEYS  key_start     what the keys begin with, in front of the name
+-- ARGV  cursor        as for SCAN
+--       name_pattern  as for SCAN's MATCH
+--       this node's hash tag, which is not used
+--
+-- Returns {next_cursor, {key, ...}, length of key_start}, or an error. Keys that are far too long for a lock are left
+-- out.
 
--- A page takes less than a millisecond. If it does not fit into a reply (parts/read_key.lua), a smaller one is tried.
-for _, count in ipairs({300, 20, 1}) do
-  local page = redis.pcall('SCAN', ARGV[1], 'MATCH', pattern, 'COUNT', count)
+local MAX_KEY_LENGTH = 3000
+-- A reply that is too large would end the client's connection. parts/read_key.lua explains these two numbers.
+local REPLY_ROOM = 62000
+local ELEMENT_SIZE = 64
+-- A page of the first size takes less than a millisecond. If it does not fit into a reply, the next size is tried.
+local PAGE_SIZES = {300, 20, 1}
+
+local key_start = KEYS[1]
+local cursor, name_pattern = ARGV[1], ARGV[2]
+
+local escaped_start = string.gsub(key_start, '[%*%?%[%]\\]', '\\%0')  -- A backslash in front of * ? [ ] and \.
+local key_pattern = escaped_start .. name_pattern
+
+for _, page_size in ipairs(PAGE_SIZES) do
+  local page = redis.pcall('SCAN', cursor, 'MATCH', key_pattern, 'COUNT', page_size)
   if page.err then
     return redis.error_reply(page.err .. ' (SCAN needs +scan)')
   end
-  local keys, room = page[2], 62000
+
+  local next_cursor, keys = page[1], page[2]
+  local room = REPLY_ROOM
   for i = #keys, 1, -1 do
-    if #keys[i] > 3000 then
+    if #keys[i] > MAX_KEY_LENGTH then
       table.remove(keys, i)
     else
-      room = room - #keys[i] - 64
+      room = room - #keys[i] - ELEMENT_SIZE
     end
   end
   if room >= 0 then
-    return {page[1], keys, #KEYS[1]}
+    return {next_cursor, keys, #key_start}
   end
 end
 return redis.error_reply('ERR SCAN returns too many keys at once')

@@ -1,32 +1,54 @@
--- Releases the lock of an attempt that did not start its job, and takes back its mark.
---   KEYS     the guard, the lock, the job's runs
---   ARGV     nonce, retention of the runs (ms)
--- Answers as release does.
+-- Releases the lock of an attempt that did not start its job, and takes back the attempt's run record.
+--
+-- KEYS  the guard, which is not used
+--       the job's lock, with the value "nonce:fence:owner"
+--       the job's entries: lines that begin with "scheduled_time:nonce:" (fire.lua)
+-- ARGV  nonce         identifies the attempt
+--       retention_ms  how long the entries are kept
+--
+-- Returns one of the answers below, as release.lua does. The run record is taken back in each case.
+
+local RELEASED = -1        -- The lock was ours, and is deleted.
+local ABSENT = 'ABSENT'    -- The lock does not exist.
+local FOREIGN = 'FOREIGN'  -- The lock belongs to somebody else.
+
+local lock_key, entries_key = KEYS[2], KEYS[3]
+local nonce, retention_ms = ARGV[1], ARGV[2]
+
+-- include peek
+--   brings: peek()
 -- include text_of
+--   brings: text_of()
 
-local nonce = ARGV[1]
-
--- The lock is deleted first: a server that is out of memory allows DEL, and then allows the
--- script's later writes.
-local answer = -1
-if string.sub(text_of(KEYS[2]), 1, #nonce + 1) == nonce .. ':' then
-  redis.call('DEL', KEYS[2])
+-- The lock is deleted first: a server that is out of memory allows DEL, and then allows the script's later writes.
+local answer
+local is_ours = string.sub(text_of(lock_key), 1, #nonce + 1) == nonce .. ':'
+if is_ours then
+  redis.call('DEL', lock_key)
+  answer = RELEASED
+elseif redis.call('TYPE', lock_key).ok == 'none' then
+  answer = ABSENT
 else
-  answer = redis.call('TYPE', KEYS[2]).ok == 'none' and 'ABSENT' or 'FOREIGN'
+  answer = FOREIGN
 end
 
--- Only this attempt's mark is removed, because the other marks stand for real runs.
-local runs, own = {}, false
-for line in string.gmatch(text_of(KEYS[3]), '[^\n]+') do
-  if string.match(line, '^%d+:(%x*):') == nonce then
-    own = true
+-- Only this attempt's record is removed, because the others stand for real runs.
+local other_entries = {}
+local has_own_record = false
+for line in string.gmatch(text_of(entries_key), '[^\n]+') do
+  local entry_nonce = string.match(line, '^%d+:(%x*):')
+  if entry_nonce == nonce then
+    has_own_record = true
   else
-    runs[#runs + 1] = line
+    other_entries[#other_entries + 1] = line
   end
 end
-if own and #runs == 0 then
-  redis.call('DEL', KEYS[3])
-elseif own then
-  redis.call('SET', KEYS[3], table.concat(runs, '\n'), 'PX', ARGV[2])
+
+if has_own_record then
+  if #other_entries == 0 then
+    redis.call('DEL', entries_key)
+  else
+    redis.call('SET', entries_key, table.concat(other_entries, '\n'), 'PX', retention_ms)
+  end
 end
 return answer

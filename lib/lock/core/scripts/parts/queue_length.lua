@@ -1,9 +1,23 @@
--- Returns the number of places in a queue, or 0 if the user has no right to queues. The documented ACL lacks ZCARD.
-local function queue_length(queue)
-  local last = redis.pcall('ZRANGE', queue, '-1', '-1')[1]
-  local rank = last and redis.pcall('ZRANK', queue, last)
-  if type(rank) ~= 'number' then
+-- Defines: queue_length()
+
+-- Returns the number of waiters in a queue, or 0 if the user has no ACL permission for queues.
+local function queue_length(queue_key)
+  -- The documented ACL lacks ZCARD, so the rank of the last entry gives the length.
+  local last_entry = redis.pcall('ZRANGE', queue_key, '-1', '-1')[1]
+  if not last_entry then
     return 0
   end
-  return string.sub(redis.call('ZRANGE', queue, '0', '0')[1], 1, 4) == 'way:' and rank or rank + 1
+  local last_rank = redis.pcall('ZRANK', queue_key, last_entry)
+  if type(last_rank) ~= 'number' then
+    return 0
+  end
+  local entry_count = last_rank + 1
+
+  -- The first entry may be no waiter, but a pause for pollers.
+  local PAUSE_PREFIX = 'way:'
+  local first_entry = redis.call('ZRANGE', queue_key, '0', '0')[1]
+  if string.sub(first_entry, 1, #PAUSE_PREFIX) == PAUSE_PREFIX then
+    return entry_count - 1
+  end
+  return entry_count
 end

@@ -1,67 +1,140 @@
--- Reads the key of a lock for administration. The last argument of the script is the node's hash tag.
-local tag = ARGV[#ARGV]
--- include peek
+-- Reads the key of a lock for administration, whatever it holds.
+--
+-- Takes:   hash_tag, peek()
+-- Defines: read_key(), stored_permits(), reserve_room(), reply_room, ELEMENT_SIZE
 
--- A reply with more than 64 KiB of text or 1,024 elements would end the client's connection. So each element
--- takes its length plus 64 from `room`.
-local room = 62000
+-- A reply with more than 64 KiB of text or 1,024 elements would end the client's connection. One budget covers both
+-- limits: each element of the reply takes its length plus ELEMENT_SIZE from reply_room.
+local reply_room = 62000
+local ELEMENT_SIZE = 64
 
--- Returns the number of permits that the node stores for the lock, or 0.
-local function permits_of(key)
-  local kept = redis.pcall('GET', tag .. 'holdfast:limit:' .. string.sub(key, #tag + 1))
-  return type(kept) == 'string' and tonumber(string.match(kept, '^(%d+):')) or 0
+-- For what the including script adds to the reply itself.
+local function reserve_room(size)
+  reply_room = reply_room - size
 end
 
--- Returns {count, limit, more, holder, ...} for readers or permits (parts/holders.lua), or nil for another hash.
--- A holder is <nonce>:<c>:<pttl>:<slot>:<owner>. The holders are sorted, and `more` is 1 if further ones follow.
--- Without the right to HGETALL, the holders are only counted.
-local function holders_of(key, quick, after)
+-- Returns the number of permits that this node stores for a lock, or 0.
+local function stored_permits(key)
+  local text = redis.pcall('GET', hash_tag .. 'holdfast:limit:' .. string.sub(key, #hash_tag + 1))
+  if type(text) ~= 'string' then
+    return 0
+  end
+  return tonumber(string.match(text, '^(%d+):')) or 0
+end
+
+-- Readers and permits share a hash (parts/holders.lua). Returns nil for any other hash, and otherwise
+-- {count, limit, more, holder, ...}:
+--   count   The number of holders, less those that were read and have expired.
+--   limit   The number of permits, or 0 for readers.
+--   more    1 if further holders follow the listed ones, else 0.
+--   holder  "nonce:fence:left_ms:slot:owner", sorted by nonce.
+-- Without the ACL permission for HGETALL, the holders are only counted. The arguments are those of read_key().
+local function describe_holders(key, after_nonce, is_quick)
+  local NONCE_LENGTH, MAX_FENCE_LENGTH, MAX_HOLDER_LENGTH = 32, 20, 330
+  local SAMPLE_SIZE = 100
+  local ROOM_FOR_HOLDER = 400
+
   local summary = peek('HGET', key, 'holders')
-  local count, limit = string.match(type(summary) == 'string' and summary or '', '^(%d+):(%d+):%d+:%d+:%d*$')
-  if not count then
+  if type(summary) ~= 'string' then
     return nil
   end
-  count = tonumber(count)
-  local fields = not (quick and count > 100) and redis.pcall('HGETALL', key) or {}
-  local time, live = redis.call('TIME'), {}
-  local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
-  for i = 1, #fields, 2 do
-    local value = #fields[i] == 32 and fields[i] > (after or '') and fields[i + 1] or ''
-    local c, expiry, rest = string.match(value, '^(%d+):(%d+):(%-?%d+:.*)$')
-    if c and tonumber(expiry) < now_ms then
-      count = count - 1
-    elseif c and (after or #live <= 100) then
-      live[#live + 1] = string.sub(fields[i] .. string.format(':%s:%.0f:', string.sub(c, 1, 20), expiry - now_ms) .. rest, 1, 330)
+  local count_text, limit_text = string.match(summary, '^(%d+):(%d+):%d+:%d+:%d*$')
+  if not count_text then
+    return nil
+  end
+  local count = tonumber(count_text)
+
+  local fields_and_values = {}
+  local only_counts = is_quick and count > SAMPLE_SIZE
+  if not only_counts then
+    fields_and_values = redis.pcall('HGETALL', key)
+  end
+  local time = redis.call('TIME')
+  local seconds, microseconds = time[1], time[2]
+  local now_ms = seconds * 1000 + math.floor(microseconds / 1000)
+
+  local is_sample = not after_nonce
+  local holders = {}
+  for i = 1, #fields_and_values, 2 do
+    local nonce, value = fields_and_values[i], fields_and_values[i + 1]
+    if #nonce == NONCE_LENGTH and nonce > (after_nonce or '') then
+      local fence, expiry, slot_and_owner = string.match(value, '^(%d+):(%d+):(%-?%d+:.*)$')
+      if fence then
+        local left_ms = expiry - now_ms
+        local has_enough = is_sample and #holders > SAMPLE_SIZE  -- One holder too many shows that more follow.
+        if left_ms < 0 then
+          count = count - 1
+        elseif not has_enough then
+          local numbers = string.format(':%s:%.0f:', string.sub(fence, 1, MAX_FENCE_LENGTH), left_ms)
+          holders[#holders + 1] = string.sub(nonce .. numbers .. slot_and_owner, 1, MAX_HOLDER_LENGTH)
+        end
+      end
     end
   end
-  table.sort(live)
-  local permits = limit ~= '0' and permits_of(key) or 0
-  local answer = {count, permits > 0 and permits or tonumber(limit), 0}
-  room = room - 3 * 64
-  for i, holder in ipairs(live) do
-    if after and room < 400 or not after and i > 100 then
-      answer[3] = 1
+  table.sort(holders)
+
+  -- The stored number of permits, which a resize changes, replaces the one in the hash.
+  local limit = tonumber(limit_text)
+  if limit_text ~= '0' then
+    local permits = stored_permits(key)
+    if permits > 0 then
+      limit = permits
+    end
+  end
+
+  local MORE = 3  -- The position of `more`, the last field in front of the holders.
+  local description = {count, limit, 0}
+  reply_room = reply_room - #description * ELEMENT_SIZE
+  for i, holder in ipairs(holders) do
+    local is_full
+    if is_sample then
+      is_full = i > SAMPLE_SIZE
+    else
+      is_full = reply_room < ROOM_FOR_HOLDER
+    end
+    if is_full then
+      description[MORE] = 1
       break
     end
-    answer[i + 3], room = holder, room - #holder - 64
+    description[MORE + i] = holder
+    reply_room = reply_room - #holder - ELEMENT_SIZE
   end
-  return answer
+  return description
 end
 
--- Returns the value of the key, and its PTTL (-2: no key, -1: no expiry). The value is the start of a string, the
--- result of holders_of(), or else the key's type as a status.
---   quick   for many keys: long strings are not read, and more than 100 holders are only counted
---   after   lists the holders behind this nonce while there is room; nil: any 100 holders
-local function read_key(key, quick, after)
-  local pttl, value = redis.call('PTTL', key), ''
-  if pttl ~= -2 then
-    value = quick and peek('GETRANGE', key, '0', '319') or peek('GET', key)
+-- Returns the key's value, and its PTTL: the time left in ms, -1 without an expiry, or -2 without a key. The value is
+--   '' for a missing key,
+--   the first 320 bytes of a string,
+--   the result of describe_holders() for readers or permits,
+--   or else the key's type, as a status: {ok = 'list'}.
+-- With after_nonce, the holders behind that nonce are listed while the reply has room. With nil, any 100 holders are.
+-- is_quick is for reading many keys: long strings are not read in full, and more than 100 holders are only counted.
+local function read_key(key, after_nonce, is_quick)
+  local NO_KEY = -2
+  local MAX_VALUE_LENGTH, LAST_BYTE = 320, '319'
+
+  local left_ms = redis.call('PTTL', key)
+  local value
+  if left_ms == NO_KEY then
+    value = ''
+  elseif is_quick then
+    value = peek('GETRANGE', key, '0', LAST_BYTE)
+  else
+    value = peek('GET', key)
   end
+  reply_room = reply_room - 2 * ELEMENT_SIZE
+
   if type(value) == 'string' then
-    value = #value > 320 and string.sub(value, 1, 320) or value
-    room = room - #value - 128
-    return value, pttl
+    if #value > MAX_VALUE_LENGTH then
+      value = string.sub(value, 1, MAX_VALUE_LENGTH)
+    end
+    reply_room = reply_room - #value
+    return value, left_ms
   end
-  value, room = redis.call('TYPE', key), room - 140
-  return value.ok == 'hash' and holders_of(key, quick, after) or value, pttl
+
+  local TYPE_NAME_LENGTH = 12
+  local key_type = redis.call('TYPE', key)
+  reply_room = reply_room - TYPE_NAME_LENGTH
+  local holders = key_type.ok == 'hash' and describe_holders(key, after_nonce, is_quick)
+  return holders or key_type, left_ms
 end

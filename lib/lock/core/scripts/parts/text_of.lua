@@ -1,7 +1,11 @@
--- include peek
+-- Takes:   peek()
+-- Defines: text_of()
 
--- Returns the text at a key, or '' if the key is missing or has another type.
+-- Returns the text at a key, or '' if the key is missing or has another type. A refused read raises an error.
 local function text_of(key)
   local text = peek('GET', key)
-  return type(text) == 'string' and text or ''
+  if type(text) == 'string' then
+    return text
+  end
+  return ''
 end

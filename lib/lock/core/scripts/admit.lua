@@ -125,12 +125,34 @@ local seconds, microseconds = time[1], time[2]
 local now_us = seconds * 1000000 + microseconds
 local now = math.floor(now_us / 1000)
 
+local guard_values = redis.call('HMGET', guard_key, unpack(GUARD_FIELDS))
+
+-- Step 2: refuse a client with another configuration. For any other, give the guard's fields their names.
+
+local _, old_fingerprint, old_max_ttl_text = unpack(guard_values)
+local old_max_ttl_ms = tonumber(old_max_ttl_text) or 0
+
+-- Returns the part of a fingerprint that says which slots of a cluster are used, or nil if it has none.
+local function seat_layout(some_fingerprint)
+  return string.match(some_fingerprint, '^schema=%d+ (seats=%d+ groups=%d+) ')
+end
+
+local is_set_up = old_fingerprint ~= false
+local installs_config = old_fingerprint ~= fingerprint  -- The node's first configuration, or another one.
+local replaces_config = is_set_up and installs_config
+if replaces_config then
+  -- With other seats or groups, the keys would be in other slots. Old and new clients would not exclude each other.
+  local may_replace = reconfigures and seat_layout(old_fingerprint) == seat_layout(fingerprint)
+  if not may_replace then
+    return {'MISMATCH', old_fingerprint, old_max_ttl_ms}
+  end
+end
+
 local guard = {}  -- The fields as they were before this call, as text. A missing field is false.
-for i, value in ipairs(redis.call('HMGET', guard_key, unpack(GUARD_FIELDS))) do
+for i, value in ipairs(guard_values) do
   guard[GUARD_FIELDS[i]] = value
 end
 
-local old_max_ttl_ms = tonumber(guard.max_ttl) or 0
 local old_till = tonumber(guard.till) or 0
 local old_client_till = tonumber(guard.wall) or 0
 local old_overlap_ms = tonumber(guard.overlap)  -- nil if none is stored.
@@ -147,24 +169,6 @@ local young_till = tonumber(guard.young) or 0
 local largest_counter = tonumber(guard.hwm) or 0
 local floor = tonumber(guard.floor) or 0
 local config = guard.config or ''
-
--- Step 2: refuse a client with another configuration.
-
--- Returns the part of a fingerprint that says which slots of a cluster are used, or nil if it has none.
-local function seat_layout(some_fingerprint)
-  return string.match(some_fingerprint, '^schema=%d+ (seats=%d+ groups=%d+) ')
-end
-
-local is_set_up = guard.fingerprint ~= false
-local installs_config = guard.fingerprint ~= fingerprint  -- The node's first configuration, or another one.
-local replaces_config = is_set_up and installs_config
-if replaces_config then
-  -- With other seats or groups, the keys would be in other slots. Old and new clients would not exclude each other.
-  local may_replace = reconfigures and seat_layout(guard.fingerprint) == seat_layout(fingerprint)
-  if not may_replace then
-    return {'MISMATCH', guard.fingerprint, old_max_ttl_ms}
-  end
-end
 
 -- Step 3: ask the server about itself.
 -- A flush or an eviction may have followed the client's own check, so the script checks again. If scripts may not

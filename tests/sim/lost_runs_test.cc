@@ -2,7 +2,7 @@
 #include "jobs/released.h"
 #include "sim/suite.h"
 
-namespace holdfast::core::lost_marks_test {
+namespace holdfast::core::lost_runs_test {
 namespace {
 
 constexpr std::int64_t kStart = 1'700'000'000'000;
@@ -20,7 +20,7 @@ struct Client {
   const char* overlap = "0";
 };
 
-class LostMarksTest : public ::testing::Test {
+class LostRunsTest : public ::testing::Test {
  protected:
   Reply Eval(const Script& script, const std::vector<std::string>& words) {
     const std::vector<std::string_view> keys = {guard_, "job", "runs", "record"};
@@ -80,23 +80,23 @@ class LostMarksTest : public ::testing::Test {
   std::int64_t now_ = kStart;
 };
 
-TEST_F(LostMarksTest, FirstUseHasNoBound) {
+TEST_F(LostRunsTest, FirstUseHasNoBound) {
   Admit({.first_use = true});
   EXPECT_EQ(Bound(30'000), kNoBound);
 }
 
-TEST_F(LostMarksTest, EmptyServerIsBoundByTheFirstContactWhateverItsUptime) {
+TEST_F(LostRunsTest, EmptyServerIsBoundByTheFirstContactWhateverItsUptime) {
   Admit({.uptime_s = 3'600});
   EXPECT_EQ(Bound(), 2'001);
   EXPECT_EQ(Bound(30'000), 32'000);
 }
 
-TEST_F(LostMarksTest, LaterClockOfTheClientCountsUpToTheEndOfTheQuarantine) {
+TEST_F(LostRunsTest, LaterClockOfTheClientCountsUpToTheEndOfTheQuarantine) {
   Admit({.ahead = 3'600'000});
   EXPECT_EQ(Bound(), kMaxTtl + 1'001);
 }
 
-TEST_F(LostMarksTest, RestartWithTheGuardIsBoundByTheStartOfTheServer) {
+TEST_F(LostRunsTest, RestartWithTheGuardIsBoundByTheStartOfTheServer) {
   Admit({.first_use = true});
   RestartLater();
   Admit({.uptime_s = 5});
@@ -104,14 +104,14 @@ TEST_F(LostMarksTest, RestartWithTheGuardIsBoundByTheStartOfTheServer) {
 }
 
 // Clients store the overlap of F4 on every server, in case it gets replicas.
-TEST_F(LostMarksTest, StoredOverlapDoesNotMakeARestartAFailover) {
+TEST_F(LostRunsTest, StoredOverlapDoesNotMakeARestartAFailover) {
   Admit({.first_use = true, .overlap = "12000"});
   RestartLater();
   Admit({.uptime_s = 5, .overlap = "12000"});
   EXPECT_EQ(Bound(), 102'001);
 }
 
-TEST_F(LostMarksTest, UptimeIsIgnoredIfACounterIsNewerThanTheStart) {
+TEST_F(LostRunsTest, UptimeIsIgnoredIfACounterIsNewerThanTheStart) {
   Admit();
   Reply ignored;
   node_.redis().Execute({{"HSET", guard_, "hwm", std::to_string(now_ * 1000)}}, 0, ignored);
@@ -120,14 +120,14 @@ TEST_F(LostMarksTest, UptimeIsIgnoredIfACounterIsNewerThanTheStart) {
   EXPECT_EQ(Bound(), 107'001);
 }
 
-TEST_F(LostMarksTest, DurableServerKeepsItsBound) {
+TEST_F(LostRunsTest, DurableServerKeepsItsBound) {
   Admit({.durable = true});
   RestartLater();
   Admit({.uptime_s = 5, .durable = true});
   EXPECT_EQ(Bound(), 2'001);
 }
 
-TEST_F(LostMarksTest, FlushedServerIsNoFirstUse) {
+TEST_F(LostRunsTest, FlushedServerIsNoFirstUse) {
   Admit({.first_use = true});
   node_.redis().Flush();
   now_ += 10'000;
@@ -135,7 +135,7 @@ TEST_F(LostMarksTest, FlushedServerIsNoFirstUse) {
   EXPECT_EQ(Bound(), 12'001);
 }
 
-TEST_F(LostMarksTest, CopyIsBoundByTheEndOfItsQuarantine) {
+TEST_F(LostRunsTest, CopyIsBoundByTheEndOfItsQuarantine) {
   node_.redis().SetFollowed(true);
   Admit({.first_use = true});
   RestartLater();
@@ -143,20 +143,20 @@ TEST_F(LostMarksTest, CopyIsBoundByTheEndOfItsQuarantine) {
   EXPECT_EQ(Bound(), 105'000 + kMaxTtl + 1'001);
 }
 
-TEST_F(LostMarksTest, SeatIsBoundByTheEndOfItsQuarantine) {
+TEST_F(LostRunsTest, SeatIsBoundByTheEndOfItsQuarantine) {
   guard_ = "{a}holdfast:guard";
   Admit();
   EXPECT_EQ(Bound(), kMaxTtl + 1'001);
 }
 
-TEST_F(LostMarksTest, ReconfigurationIsBoundByTheEndOfTheLongerQuarantine) {
+TEST_F(LostRunsTest, ReconfigurationIsBoundByTheEndOfTheLongerQuarantine) {
   Admit({.first_use = true});
   now_ += 10'000;
   Admit({.max_ttl = 5'000, .force = true});
   EXPECT_EQ(Bound(), 10'000 + kMaxTtl + 1'001);
 }
 
-TEST_F(LostMarksTest, ChangedMaxTtlDoesNotMoveTheBoundOfARestart) {
+TEST_F(LostRunsTest, ChangedMaxTtlDoesNotMoveTheBoundOfARestart) {
   Admit({.first_use = true});
   Admit({.max_ttl = 60'000, .force = true});
   RestartLater();
@@ -164,7 +164,7 @@ TEST_F(LostMarksTest, ChangedMaxTtlDoesNotMoveTheBoundOfARestart) {
   EXPECT_EQ(Bound(), 102'001);
 }
 
-TEST_F(LostMarksTest, AdmissionByTheLastReleaseIsBoundByTheEndOfTheQuarantine) {
+TEST_F(LostRunsTest, AdmissionByTheLastReleaseIsBoundByTheEndOfTheQuarantine) {
   Admit({.first_use = true});
   RestartLater();
   Admit({.admit = &job_sim::kReleasedAdmit, .uptime_s = 5});
@@ -173,4 +173,4 @@ TEST_F(LostMarksTest, AdmissionByTheLastReleaseIsBoundByTheEndOfTheQuarantine) {
 }
 
 }  // namespace
-}  // namespace holdfast::core::lost_marks_test
+}  // namespace holdfast::core::lost_runs_test

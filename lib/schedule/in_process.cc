@@ -30,17 +30,20 @@ namespace {
 
 // One attempt of a scheduler at a scheduled run: acquires the lock, has a worker call the function,
 // repeats a failed call, and records the outcome.
-
-// The steps run one after another: on the worker from the call of the function to the start of the
-// release, and otherwise on the strand of the loop, which keeps the object until `on_over`.
+//
+// The steps run one after another. Those from the call of the function to the start of the release
+// run on the worker, and the others on the scheduler's strand. The InProcessScheduler keeps this
+// object alive until `on_over` is called.
 class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
  public:
   struct Context {
     JobLoopSetup setup;
     SchedulerIo& scheduler;
-    std::stop_token stop;   // The scheduler stops.
-    std::stop_token hurry;  // The scheduler's patience is over.
-    // The last call, with the arguments of SchedulerCore::OnAttemptOver.
+    std::stop_token stop;  // Fires when the scheduler is asked to stop.
+    // Fires when the stopping scheduler has waited for SchedulerOptions::patience. It asks the
+    // job's function to return.
+    std::stop_token hurry;
+    // Called when the attempt is over. SchedulerCore::OnAttemptOver() describes the arguments.
     std::function<void(const std::string& error, bool failed_start)> on_over;
   };
 
@@ -63,7 +66,8 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   void End();
 
   const asio::any_io_executor& strand() const { return context_.setup.strand; }
-  // Whether the function has not failed by itself. Only then is a lost lock the outcome.
+  // Whether the function has succeeded or was interrupted. Only then does a lost lock become the
+  // run's outcome. Otherwise the function's own error does.
   bool is_blameless() const { return event_.status.ok() || interrupted_; }
 
   const Context context_;
@@ -74,22 +78,28 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   std::string error_;  // Why the run has not started.
   bool failed_start_ = false;
 
-  // The run.
+  // The members below are set once the run starts.
   JobWorker worker_;
   std::optional<Held> held_;
+  // Asks the function to return, when the lock is lost or a stopping scheduler waits no longer.
   std::optional<net::AnyStop> should_end_;
   std::optional<JobRun> run_;
   core::StartedRun started_;
   std::chrono::steady_clock::time_point began_;
   JobEvent event_;
   int retries_ = 0;
-  bool interrupted_ = false;
+  bool interrupted_ =
+      false;  // Whether the function was cancelled, or lost its lock before it began.
 };
 
 void InProcessRun::Begin() {
   entry_ = context_.setup.jobs->Find(attempt_.job);
-  if (entry_ == nullptr) return End();
-  // The scheduler does the waiting for a previous run, and for a quarantine.
+  if (entry_ == nullptr) {
+    End();
+    return;
+  }
+  // The acquire call never queues, because the scheduler itself waits for a previous run to end,
+  // and for nodes to leave their quarantine.
   const bool overlaps = entry_->options.overlap == Overlap::kAllow;
   AcquireOptions acquire =
       ToAcquire(RunOnceOptions{.instant = attempt_.planned,
@@ -109,22 +119,28 @@ void InProcessRun::OnAcquired(absl::StatusOr<Lock> lock) {
   signal_.reset();
   if (!lock.ok()) {
     if (!IsAlreadyRun(lock.status())) error_ = std::string(lock.status().message());
-    return End();
+    End();
+    return;
   }
   lock_ = *std::move(lock);
-  // The job may have been replaced since the attempt began.
-  if (!context_.scheduler.MayStart(attempt_.id) ||
-      context_.setup.jobs->Find(attempt_.job) != entry_ || context_.stop.stop_requested()) {
-    return Withdraw("it was too late when this host got the lock", false);
+  // Since the attempt began, the job may have been replaced, or the scheduler asked to stop.
+  const bool may_start = context_.scheduler.MayStart(attempt_.id) &&
+                         context_.setup.jobs->Find(attempt_.job) == entry_ &&
+                         !context_.stop.stop_requested();
+  if (!may_start) {
+    Withdraw("it was too late when this host got the lock", /*failed_start=*/false);
+    return;
   }
   try {
     worker_ = context_.setup.make_worker();
   } catch (const std::system_error& error) {
-    return Withdraw(absl::StrCat("cannot start a thread: ", error.what()), true);
+    Withdraw(absl::StrCat("cannot start a thread: ", error.what()), /*failed_start=*/true);
+    return;
   }
   StartRun();
 }
 
+// Releases the lock without running the job, so that another attempt can still run it.
 void InProcessRun::Withdraw(std::string why, bool failed_start) {
   error_ = std::move(why);
   failed_start_ = failed_start;
@@ -152,18 +168,22 @@ void InProcessRun::StartRun() {
   CallFunction();
 }
 
-// The worker owns this object, too, because the function refers to it until it is destroyed.
+// The worker shares the ownership of this object, because the job's function has references into it
+// until the call is destroyed.
 void InProcessRun::CallFunction() {
   asio::post(worker_.strand, [self = shared_from_this()] { self->CallOnWorker(); });
 }
 
-// The worker also starts the release, because a callback of the user may block the loop.
+// Calls the job's function. The worker later starts the release of the lock, too, because a user's
+// callback may be blocking the scheduler's strand.
 void InProcessRun::CallOnWorker() {
   if (held_->valid_for().count() > 0) {
-    return entry_->call(worker_.strand, *run_,
-                        [self = shared_from_this()](const CallEnd& end) { self->OnReturned(end); });
+    entry_->call(worker_.strand, *run_,
+                 [self = shared_from_this()](const CallEnd& end) { self->OnReturned(end); });
+    return;
   }
-  // The executor was busy for so long that the function would start without its lock.
+  // The worker was busy for so long that the lock is gone, so the function is not called. If this
+  // was to be a retry, the error of the previous call remains the outcome.
   if (retries_ == 0) {
     interrupted_ = true;
     event_.status = absl::CancelledError("the lock was lost before the job could start");
@@ -175,27 +195,37 @@ void InProcessRun::OnReturned(const CallEnd& end) {
   interrupted_ = WasInterrupted(end, run_->stop());
   event_.status = interrupted_ ? absl::CancelledError("the job was cancelled before its end")
                                : StatusOfCall(end, "the job");
-  if (event_.status.ok() || retries_++ == entry_->options.retries) return EndRun();
+  if (event_.status.ok() || retries_ == entry_->options.retries) {
+    EndRun();
+    return;
+  }
+  ++retries_;
   net::AwaitStop(
       strand(), {context_.stop, run_->stop()}, [self = shared_from_this()] { self->Retry(); },
       entry_->options.retry_delay);
 }
 
 void InProcessRun::Retry() {
-  context_.stop.stop_requested() || run_->stop().stop_requested() ? EndRun() : CallFunction();
+  if (context_.stop.stop_requested() || run_->stop().stop_requested()) {
+    EndRun();
+  } else {
+    CallFunction();
+  }
 }
 
 void InProcessRun::EndRun() {
-  should_end_.reset();  // A release also fires lost().
+  // The release fires the lock's lost() token, which must not look like a request to stop the run.
+  should_end_.reset();
   event_.took = std::chrono::steady_clock::now() - began_;
   event_.kind = event_.status.ok() ? JobEvent::Kind::kRan : JobEvent::Kind::kFailed;
   started_.run.ended = UnixNow();
   started_.run.outcome = OutcomeOf(event_.status);
   if (is_blameless() && held_->valid_for().count() == 0) {
-    // The holder is warned within the last ttl.
+    // A lock that reaches `max_run` is reported as lost up to one `ttl` before that limit.
     const JobOptions& options = entry_->options;
-    const bool expired = options.max_run.count() > 0 && event_.took > options.max_run - options.ttl;
-    started_.run.outcome = expired ? "max hold" : "lost";
+    const bool has_reached_max_run =
+        options.max_run.count() > 0 && event_.took > options.max_run - options.ttl;
+    started_.run.outcome = has_reached_max_run ? "max hold" : "lost";
   }
   lock_->SetOutcome(started_.run.outcome);
   lock_->Release(net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnReleased));
@@ -214,7 +244,8 @@ void InProcessRun::OnReleased(const absl::Status& released) {
 }
 
 void InProcessRun::End() {
-  // Not left to the destructor, which might run on the worker's own thread.
+  // The worker is released here, because that waits for its thread. This object's destructor might
+  // run on that very thread.
   worker_.strand = nullptr;
   worker_.thread = nullptr;
   lock_.reset();
@@ -229,13 +260,15 @@ JobEvent EventWithoutRun(const std::string& job, core::JobTime planned, JobEvent
           .status = core::MakeFailure(job, failure)};
 }
 
-// All members run on the strand. The loop is owned by its waits, and owns the calls.
+// Passes the jobs of a JobTable to a SchedulerIo, and makes an InProcessRun for each attempt. All
+// members run on the strand. The handlers of its pending waits keep this object alive.
 class InProcessScheduler final : public std::enable_shared_from_this<InProcessScheduler>,
                                  private core::JobListener {
  public:
   InProcessScheduler(JobLoopSetup setup, std::initializer_list<std::stop_token> stops)
       : setup_(std::move(setup)), stop_(stops) {}
-  // If the context is destroyed before the loop has ended, the table must forget the strand.
+  // If the io_context is destroyed before the scheduler has ended, the table must stop posting its
+  // changes to the strand.
   ~InProcessScheduler() override {
     if (scheduler_) jobs().Watch(nullptr);
   }
@@ -262,7 +295,8 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   JobTable& jobs() const { return *setup_.jobs; }
 
   void Stop() {
-    if (std::exchange(stopped_, true)) return;
+    if (stopped_) return;
+    stopped_ = true;
     net::AwaitStop(
         setup_.strand, {ended_.get_token()}, [hurry = hurry_]() mutable { hurry.request_stop(); },
         jobs().options().patience);
@@ -273,6 +307,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
     });
   }
 
+  // Passes on to the scheduler that a job was added to the table or removed from it.
   void Update(const std::string& job) {
     if (!scheduler_) return;
     const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
@@ -286,18 +321,19 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
 
   void StartAttempt(const core::JobAttempt& attempt) override {
     auto on_over = [this, id = attempt.id](const std::string& error, bool failed_start) {
-      // Otherwise the scheduler would take an attempt that the stop has cancelled for a failure.
+      // A request to stop cancels the attempts. The scheduler must learn of that request first, or
+      // it would treat a cancelled attempt as a failed one.
       if (stop_.requested()) Stop();
       calls_.erase(id);
       scheduler_->OnAttemptOver(id, error, failed_start);
     };
-    const auto call = std::make_shared<InProcessRun>(
+    const auto run = std::make_shared<InProcessRun>(
         InProcessRun::Context{setup_, *scheduler_, stop_.token(), hurry_.get_token(),
                               std::move(on_over)},
         attempt);
-    calls_[attempt.id] = call;
-    asio::post(setup_.strand,
-               [call] { call->Begin(); });  // The scheduler must not be called from here.
+    calls_[attempt.id] = run;
+    // Begin() is posted, because it may call the scheduler, which a listener must not do.
+    asio::post(setup_.strand, [run] { run->Begin(); });
   }
 
   void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override {
@@ -310,9 +346,10 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
 
   void OnGap(const std::string& job, const core::JobGap& gap, const std::string& detail) override {
     using Kind = JobEvent::Kind;
-    const JobRecord::Gap words = gap.AsPublicGap();
-    Failure failure = {.kind = Failure::Kind::kUndecided,
-                       .summary = detail.empty() ? words.reason : words.reason + ": " + detail};
+    const JobRecord::Gap public_gap = gap.AsPublicGap();
+    Failure failure = {
+        .kind = Failure::Kind::kUndecided,
+        .summary = detail.empty() ? public_gap.reason : public_gap.reason + ": " + detail};
     Kind kind = Kind::kNotRun;
     if (gap.reason == core::GapReason::kPaused) {
       kind = Kind::kElsewhere;
@@ -324,7 +361,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
       if (!detail.empty()) failure.summary = detail;
     }
     JobEvent event = EventWithoutRun(job, gap.last, kind, failure);
-    event.gap = words;
+    event.gap = public_gap;
     jobs().Report(jobs().Find(job).get(), event);
   }
 
@@ -335,9 +372,9 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   const JobLoopSetup setup_;
   const net::AnyStop stop_;
   std::stop_source hurry_;
-  std::stop_source ended_;
+  std::stop_source ended_;  // Fires when the scheduler has stopped, and all its runs have ended.
   std::optional<SchedulerIo> scheduler_;  // Set from Begin() until the loop has ended.
-  std::map<std::uint64_t, std::shared_ptr<InProcessRun>> calls_;
+  std::map<std::uint64_t, std::shared_ptr<InProcessRun>> calls_;  // By the ID of the attempt.
   bool stopped_ = false;
 };
 

@@ -1,4 +1,6 @@
-// The Run() of Scheduler and CoScheduler.
+// The event loop behind the Run() of Scheduler and CoScheduler, whose jobs are functions in this
+// process. A SchedulerIo decides when a job is due. This file acquires the job's lock, calls the
+// function on a *worker*, and reports the outcome.
 #ifndef HOLDFAST_SCHEDULE_IN_PROCESS_H_
 #define HOLDFAST_SCHEDULE_IN_PROCESS_H_
 
@@ -13,7 +15,7 @@
 
 namespace holdfast::detail {
 
-// Where the function of one run is called, and its event is reported.
+// The thread or strand that calls the job's function for one run, and then reports the run's event.
 struct JobWorker {
   std::shared_ptr<void> thread = {};  // May be null. Its destructor waits for the thread.
   asio::any_io_executor strand = {};
@@ -22,12 +24,13 @@ struct JobWorker {
 struct JobLoopSetup {
   Client client;
   std::shared_ptr<JobTable> jobs;
-  asio::any_io_executor strand;  // For everything else. Need not be the client's executor.
+  // Runs all of the scheduler except the workers. It need not be the client's executor.
+  asio::any_io_executor strand;
   std::function<JobWorker()> make_worker;  // May throw std::system_error.
 };
 
-// Runs the jobs until one of `stops` fires and the runs in progress have ended. Then gives up
-// `ticket`, and calls `done` with OK.
+// Runs the jobs until one of `stops` fires and the runs in progress have ended. Then destroys
+// `ticket`, which lets the scheduler be run again, and calls `done` with OK.
 void RunJobLoop(JobLoopSetup setup, std::initializer_list<std::stop_token> stops,
                 SoleRun::Ticket ticket, Completion<absl::Status> done);
 

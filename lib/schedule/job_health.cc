@@ -17,9 +17,11 @@ namespace {
 using OutcomeKind = JobOutcome::Kind;
 using ProblemKind = JobProblem::Kind;
 
-// A run with Overlap::kAllow gives up its lock before it reports that it needs none.
+// A run with Overlap::kAllow releases its lock before it reports that it needs none. For this long,
+// a run without a lock and without an end is therefore not taken for dead.
 constexpr std::chrono::seconds kTimeToReportOverlap{1};
 
+// A run counts as stuck once it has kept this many later runs from starting.
 constexpr int kTimesUntilStuck = 3;
 
 OutcomeKind KindOfRun(const JobRecord::Run& run, bool holds_lock) {
@@ -33,16 +35,21 @@ OutcomeKind KindOfGap(const JobRecord::Gap& gap) {
   return gap.kind == JobRecord::Gap::Kind::kMissed ? OutcomeKind::kMissed : OutcomeKind::kUnknown;
 }
 
+// Whether the job's health may be judged by this outcome.
 bool IsDecisive(const JobRecord& job, const JobOutcome& outcome) {
   if (outcome.kind == OutcomeKind::kRunning || outcome.kind == OutcomeKind::kSkipped) return false;
   const JobRecord::Time time = outcome.run ? outcome.run->began : outcome.last;
   if (job.retired_since && time <= *job.retired_since) return false;
   const bool lacks_end = outcome.run && !outcome.run->ended;
   if (lacks_end && std::chrono::abs(job.read_at - time) < kTimeToReportOverlap) return false;
-  // After a restart of servers, even the times of a pause can be unknown.
-  return !(outcome.gap && job.paused_since && outcome.first >= *job.paused_since);
+  // A gap during the current pause is no problem. It is usually a skip, but after a restart of the
+  // servers its outcome can be unknown.
+  const bool is_gap_in_pause =
+      outcome.gap && job.paused_since && outcome.first >= *job.paused_since;
+  return !is_gap_in_pause;
 }
 
+// Names the runs that the outcome is about, for a message.
 std::string RunsOfOutcome(const JobOutcome& outcome) {
   const std::string first = core::JobTimeText(outcome.first);
   if (outcome.first == outcome.last) return "the run of " + first;
@@ -54,11 +61,11 @@ std::optional<JobProblem> ProblemOfOutcome(const JobRecord& job) {
   if (!outcome || outcome->kind == OutcomeKind::kSucceeded) return std::nullopt;
   const std::string runs = RunsOfOutcome(*outcome);
   if (const auto& gap = outcome->gap) {
-    const bool missed = outcome->kind == OutcomeKind::kMissed;
+    const bool was_missed = outcome->kind == OutcomeKind::kMissed;
     return JobProblem{
-        missed ? ProblemKind::kMissed : ProblemKind::kUnknown, job.name,
-        absl::StrCat(
-            runs, missed ? " did not take place: " : " may not have taken place: ", gap->reason)};
+        was_missed ? ProblemKind::kMissed : ProblemKind::kUnknown, job.name,
+        absl::StrCat(runs, was_missed ? " did not take place: " : " may not have taken place: ",
+                     gap->reason)};
   }
   const JobRecord::Run run = outcome->run.value_or(JobRecord::Run());
   if (outcome->kind == OutcomeKind::kFailed) {
@@ -70,7 +77,8 @@ std::optional<JobProblem> ProblemOfOutcome(const JobRecord& job) {
                                  " has no recorded end: its host died, or lost the servers")};
 }
 
-// A time that had to wait for earlier runs is not late before these have ended.
+// Returns since when the run that was due at `due` could have started. A run that had to wait for
+// earlier runs is not late before these have ended.
 JobRecord::Time StartableSince(const JobRecord& job, JobRecord::Time due,
                                std::chrono::seconds delay) {
   JobRecord::Time since = due;
@@ -116,13 +124,15 @@ std::optional<JobProblem> ProblemOfSchedulers(const JobRecord& job) {
                                  ". Start one, or retire the job (holdfast jobs retire)")};
 }
 
-std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job, std::chrono::milliseconds least) {
+std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job,
+                                           std::chrono::milliseconds min_duration) {
   if (!job.schedule || !job.running || job.runs.empty() || job.paused_since) return std::nullopt;
   const JobRecord::Run& run = job.runs.front();
   const auto delay = job.schedule->delay;
-  const int held_up = detail::CountJobTimes(job, std::max(run.planned, run.began - delay),
-                                            job.read_at - delay, kTimesUntilStuck);
-  if (held_up < kTimesUntilStuck || job.read_at - run.began < least) return std::nullopt;
+  const int delayed_runs = detail::CountJobTimes(job, std::max(run.planned, run.began - delay),
+                                                 job.read_at - delay, kTimesUntilStuck);
+  if (delayed_runs < kTimesUntilStuck || job.read_at - run.began < min_duration)
+    return std::nullopt;
   return JobProblem{ProblemKind::kStuck, job.name,
                     absl::StrCat("the run of ", core::JobTimeText(run.planned), " by ", run.owner,
                                  " has kept later runs from starting for ",
@@ -140,6 +150,7 @@ std::optional<JobProblem> ProblemOfOwners(const JobRecord& job) {
                    "jobs retire)")};
 }
 
+// Reports a job that the caller expects, but that the servers do not have.
 std::optional<JobProblem> ProblemOfAbsence(const JobRecord& job, const JobCheckOptions& options) {
   if (!job.schedule && options.scheduled.contains(job.name)) {
     return JobProblem{ProblemKind::kUnregistered, job.name,
@@ -165,7 +176,8 @@ std::vector<JobOutcome> JobOutcomes(const JobRecord& job) {
   for (const JobRecord::Gap& gap : job.gaps) {
     outcomes.push_back({KindOfGap(gap), gap.first, gap.last, std::nullopt, gap});
   }
-  // Stable, so that a run that was reported late comes before the gap that ends with its time.
+  // A run that was reported late may have the same time as the end of a gap. The stable sort keeps
+  // the run first.
   std::stable_sort(outcomes.begin(), outcomes.end(),
                    [](const JobOutcome& a, const JobOutcome& b) { return a.last > b.last; });
   return outcomes;
@@ -184,7 +196,8 @@ std::vector<JobRecord::Time> NextJobStarts(const JobRecord& job, std::size_t cou
   const JobRecord::Schedule& schedule = *job.schedule;
   const absl::StatusOr<CronTimes> times = CronTimes::Parse(schedule.times, schedule.zone);
   if (!times.ok()) return starts;
-  // Times before `due` are not owed, even if their delay has not ended.
+  // No run starts before `schedule.due`. Earlier scheduled times are not run, even if their delay
+  // puts them in the future.
   const JobRecord::Time from =
       std::max(job.read_at, schedule.due.value_or(job.read_at) - std::chrono::seconds(1));
   auto time = std::chrono::floor<std::chrono::seconds>(
@@ -206,6 +219,7 @@ bool IsRetiredJob(const JobRecord& job) {
 }
 
 const char* JobProblemName(JobProblem::Kind kind) {
+  // The names are in the order of JobProblem::Kind.
   constexpr std::array kNames = {"failed",  "missed",     "unknown",      "overdue",
                                  "blocked", "unreadable", "unregistered", "not_found",
                                  "no_jobs", "unattended", "stuck",        "conflict"};
@@ -230,10 +244,10 @@ std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& op
 int detail::CountJobTimes(const JobRecord& job, JobRecord::Time from, JobRecord::Time to,
                           int most) {
   if (!job.schedule) return 0;
-  const auto after = admin::ParseStoredTimes(job.schedule->zone + " " + job.schedule->times);
-  if (!after) return 0;
+  const auto next_after = admin::ParseStoredTimes(job.schedule->zone + " " + job.schedule->times);
+  if (!next_after) return 0;
   int count = 0;
-  for (auto time = after(from); time <= to && count < most; time = after(time)) ++count;
+  for (auto time = next_after(from); time <= to && count < most; time = next_after(time)) ++count;
   return count;
 }
 

@@ -1,4 +1,5 @@
-// What the check and the metrics of jobs share.
+// Helpers for the health check of jobs (holdfast/job_health.h), which finds problems in the records
+// of jobs. The metrics of jobs use them, too.
 #ifndef HOLDFAST_SCHEDULE_JOB_HEALTH_H_
 #define HOLDFAST_SCHEDULE_JOB_HEALTH_H_
 
@@ -12,7 +13,8 @@ namespace holdfast::detail {
 // Counts the job's scheduled times after `from` and up to `to`, but no more than `most`.
 int CountJobTimes(const JobRecord& job, JobRecord::Time from, JobRecord::Time to, int most);
 
-// Visits `jobs`, and an empty record for each other job that `options` names, sorted by name.
+// Calls `visit` for each job in the order of their names. A job that `options` names, but that is
+// not in `jobs`, gets an empty record.
 void ForEachCheckedJob(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
                        const std::function<void(const JobRecord&)>& visit);
 

@@ -14,6 +14,7 @@
 namespace holdfast {
 namespace {
 
+// The member of JobStats that counts one kind of event.
 struct JobCounter {
   JobEvent::Kind kind;
   std::uint64_t JobStats::*count;
@@ -29,18 +30,20 @@ constexpr std::array<JobCounter, 6> kJobCounters = {
 
 std::string PlainJobLabel(std::string_view name) { return core::MetricLabel("job", name); }
 
-// Returns the metrics whose names begin with `prefix`. `label` names a job.
+// Returns the jobs' counters as Prometheus text, under names that begin with `prefix`. `label_of`
+// returns the label that identifies a job.
 std::string JobCountersText(const std::vector<JobStats>& stats, std::string_view labels,
-                            const std::string& prefix, std::string (*label)(std::string_view)) {
-  core::MetricWriter runs(labels), late(labels);
+                            const std::string& prefix, std::string (*label_of)(std::string_view)) {
+  core::MetricWriter runs(labels);
+  core::MetricWriter late(labels);
   runs.Metric(prefix + "_runs_total", "counter", "Scheduled runs of jobs, by their outcome here.");
   late.Metric(prefix + "_late_total", "counter", "Runs that caught up on a missed time.");
   for (const JobStats& job : stats) {
     for (const JobCounter& counter : kJobCounters) {
       const std::string result = core::MetricLabel("result", JobEventName(counter.kind));
-      runs.Sample("", label(job.job) + "," + result, job.*counter.count);
+      runs.Sample("", label_of(job.job) + "," + result, job.*counter.count);
     }
-    late.Sample("", label(job.job), job.late);
+    late.Sample("", label_of(job.job), job.late);
   }
   return runs.Take() + late.Take();
 }
@@ -66,7 +69,7 @@ enum class JobGauge : std::uint8_t {
   kNext,
 };
 
-// The names and help texts, in the order of JobGauge.
+// The name and the help text of each gauge, in the order of JobGauge.
 constexpr std::array<std::pair<const char*, const char*>, 18> kJobGauges = {{
     {"jobs_read_timestamp_seconds", "When these metrics were read from the servers."},
     {"jobs_watched",
@@ -96,7 +99,8 @@ constexpr std::array<std::pair<JobOutcome::Kind, const char*>, 4> kOutcomeLabels
     {JobOutcome::Kind::kUnknown, "unknown"},
 }};
 
-// The format wants the samples of a gauge in one block.
+// Collects samples by gauge, because Prometheus's text format needs all samples of a gauge
+// together.
 class JobSamples {
  public:
   explicit JobSamples(std::string_view labels) {
@@ -169,7 +173,8 @@ void AddJobTimes(const JobRecord& job, const std::string& labels, JobSamples& sa
 
 }  // namespace
 
-// The text is also printed on terminals, which a name must not control.
+// Invisible characters are escaped, because the metrics are also printed on terminals. A job's name
+// must not send control sequences there.
 std::string detail::JobNameLabel(std::string_view name) {
   const std::string label = core::MetricLabel("job_name", name);
   std::string visible;
@@ -212,10 +217,13 @@ const char* JobEventName(JobEvent::Kind kind) {
 }
 
 std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view labels) {
-  // The released series stay as they are: with one more label, they would be other series.
+  // The job_* series keep the labels that older versions gave them, since another label would make
+  // them different series. The scheduler_* series have the same counts, with the label job_name.
   std::string text = JobCountersText(stats, labels, "job", PlainJobLabel);
-  // A repeated label would make Prometheus refuse the whole page.
-  if (("," + std::string(labels)).find(",job_name=") == std::string::npos) {
+  // If the caller's labels have job_name too, the repeated label would make Prometheus refuse the
+  // whole page.
+  const bool has_job_name = ("," + std::string(labels)).find(",job_name=") != std::string::npos;
+  if (!has_job_name) {
     text += JobCountersText(stats, labels, "scheduler", detail::JobNameLabel);
   }
   return text;
@@ -224,29 +232,31 @@ std::string PrometheusText(const std::vector<JobStats>& stats, std::string_view 
 std::string JobMetricsText(const std::vector<JobRecord>& jobs, const JobCheckOptions& options,
                            std::string_view labels) {
   JobSamples samples(labels);
-  std::size_t watched = 0;
+  std::size_t watched_count = 0;
   JobRecord::Time read_at{};
   detail::ForEachCheckedJob(jobs, options, [&](const JobRecord& job) {
     read_at = std::max(read_at, job.read_at);
     const std::vector<JobProblem> problems = CheckJob(job, options);
     const bool is_watched = IsKnownJob(job) && !IsRetiredJob(job);
     if (!is_watched && problems.empty()) return;
-    watched += is_watched ? 1 : 0;
-    const std::string own = detail::JobNameLabel(job.name);
-    AddJobStates(job, problems, own, samples);
-    AddJobTimes(job, own, samples);
+    if (is_watched) ++watched_count;
+    const std::string job_label = detail::JobNameLabel(job.name);
+    AddJobStates(job, problems, job_label, samples);
+    AddJobTimes(job, job_label, samples);
   });
   if (read_at == JobRecord::Time()) {
     read_at = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   }
   samples.AddTime(JobGauge::kReadAt, "", read_at);
-  samples.AddNumber(JobGauge::kWatched, "", watched);
-  std::map<std::string, bool> servers;  // Several groups may have the same server.
+  samples.AddNumber(JobGauge::kWatched, "", watched_count);
+  // Several groups may have the same server. It counts as up only if it is ready in all of them.
+  std::map<std::string, bool> is_up_by_server;
   for (const NodeStatus& server : options.servers) {
-    servers.try_emplace(server.node, true).first->second &= server.ready;
+    is_up_by_server.try_emplace(server.node, true);
+    if (!server.ready) is_up_by_server[server.node] = false;
   }
-  for (const auto& [name, up] : servers) {
-    samples.AddFlag(JobGauge::kServer, core::MetricLabel("lock_node", name), up);
+  for (const auto& [name, is_up] : is_up_by_server) {
+    samples.AddFlag(JobGauge::kServer, core::MetricLabel("lock_node", name), is_up);
   }
   return samples.Take();
 }

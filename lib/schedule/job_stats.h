@@ -1,4 +1,5 @@
-// Counts the events of a job, and names the job in metrics.
+// Helpers for the statistics of jobs: counting a job's events, and naming a job in Prometheus
+// metrics.
 #ifndef HOLDFAST_SCHEDULE_JOB_STATS_H_
 #define HOLDFAST_SCHEDULE_JOB_STATS_H_
 
@@ -8,7 +9,7 @@ namespace holdfast::detail {
 
 void CountEvent(const JobEvent& event, JobStats& stats);
 
-// Returns job_name="NAME", with invisible characters as \xNN.
+// Returns the Prometheus label job_name="NAME". Invisible characters in the name become \xNN.
 std::string JobNameLabel(std::string_view name);
 
 }  // namespace holdfast::detail

@@ -14,7 +14,8 @@ namespace {
 constexpr int kMostJobRetries = 100;
 
 absl::Status CheckJobToAdd(const std::string& job, const JobOptions& options) {
-  constexpr std::chrono::milliseconds kNone{0}, kDay = std::chrono::hours(24);
+  constexpr std::chrono::milliseconds kNone{0};
+  constexpr std::chrono::milliseconds kDay = std::chrono::hours(24);
   absl::Status status = core::CheckName(job);
   status.Update(core::CheckRange("spread", options.spread, kNone, kDay));
   status.Update(core::CheckRange("retry_delay", options.retry_delay, kNone, kDay));
@@ -31,9 +32,11 @@ absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<Jo
                            const JobOptions& options) {
   RETURN_IF_ERROR(CheckJobToAdd(job, options));
   const std::lock_guard lock(mutex_);
+  ++added_;
   const auto entry = std::make_shared<Entry>(
-      Entry{std::move(times), std::move(call), options, UnixNow(), ++added_, {.job = job}});
-  if (!entries_.try_emplace(job, entry).second) {
+      Entry{std::move(times), std::move(call), options, UnixNow(), added_, {.job = job}});
+  const bool is_new = entries_.try_emplace(job, entry).second;
+  if (!is_new) {
     return core::InvalidArgument(
         absl::StrCat("there is a job \"", core::Printable(job), "\" already"));
   }
@@ -52,7 +55,7 @@ std::vector<JobStats> JobTable::GetStats() const {
   std::map<std::uint64_t, JobStats> in_order;
   for (const auto& [job, entry] : entries_) in_order[entry->number] = entry->stats;
   std::vector<JobStats> stats;
-  for (auto& [number, each] : in_order) stats.push_back(std::move(each));
+  for (auto& [number, job_stats] : in_order) stats.push_back(std::move(job_stats));
   return stats;
 }
 

@@ -1,4 +1,5 @@
-// The jobs of a Scheduler or a CoScheduler, with their counters.
+// JobTable: the jobs that the application has added to a Scheduler or a CoScheduler, with their
+// counters. The application's threads change it, and the scheduler's event loop watches it.
 #ifndef HOLDFAST_SCHEDULE_JOB_TABLE_H_
 #define HOLDFAST_SCHEDULE_JOB_TABLE_H_
 
@@ -26,20 +27,21 @@ class JobTable {
     AsyncCall<JobRun> call;
     JobOptions options;
     core::JobTime added;
-    std::uint64_t number;
-    JobStats stats;  // Guarded by mutex_.
+    std::uint64_t number;  // Orders the jobs as they were added.
+    JobStats stats;        // Guarded by mutex_.
   };
   using Watcher = std::function<void(const std::string& job)>;
 
   explicit JobTable(SchedulerOptions options) : options_(std::move(options)) {}
 
-  // As in Scheduler.
+  // These three implement Scheduler's functions of the same names.
   absl::Status Add(const std::string& job, CronTimes times, AsyncCall<JobRun> call,
                    const JobOptions& options);
   bool Remove(const std::string& job);
   std::vector<JobStats> GetStats() const;
 
   const SchedulerOptions& options() const { return options_; }
+  // Fails if the scheduler is running already. It counts as running while the ticket lives.
   absl::StatusOr<SoleRun::Ticket> BeginRun() { return run_.Begin("the scheduler"); }
 
   // Calls `watcher` for each job now, and for each job that is added or removed later. The watcher
@@ -47,7 +49,8 @@ class JobTable {
   void Watch(Watcher watcher);
   // Returns null if there is no such job.
   std::shared_ptr<Entry> Find(const std::string& job) const;
-  // Counts the event, unless `entry` is null, and calls `on_event`.
+  // Adds the event to the job's counters, unless `entry` is null, and passes it to the
+  // application's SchedulerOptions::on_event.
   void Report(Entry* entry, const JobEvent& event);
 
  private:

@@ -1,5 +1,6 @@
-// Scheduler and CoScheduler. The blocking one runs its event loop on the thread of Run(), and each
-// function on a thread of its own.
+// Implements Scheduler and CoScheduler. Scheduler runs its event loop on the thread that calls
+// Run(), and each run of a job on a thread of its own. CoScheduler uses strands of the client's
+// executor.
 #include "holdfast/sync/scheduler.h"
 
 #include <asio/io_context.hpp>
@@ -27,19 +28,22 @@ class SchedulerState {
   JobTable& jobs() { return *jobs_; }
 
   absl::Status Run(const std::stop_token& stop) {
-    auto run = Prepare(nullptr);
-    return run.ok() ? (*run)(stop) : run.status();
+    auto run_loop = Prepare(/*background=*/nullptr);
+    if (!run_loop.ok()) return run_loop.status();
+    return (*run_loop)(stop);
   }
 
   absl::Status Start() {
-    auto run = Prepare(&background_);
-    return run.ok() ? background_.Start("holdfast-jobs", *std::move(run)) : run.status();
+    auto run_loop = Prepare(&background_);
+    if (!run_loop.ok()) return run_loop.status();
+    return background_.Start("holdfast-jobs", *std::move(run_loop));
   }
 
   absl::Status Stop() { return background_.Stop(); }
 
  private:
-  // The thread has the user's mask, because the processes that a job starts inherit it.
+  // Starts the thread for one run of a job. It gets the signal mask of the application's thread,
+  // because the processes that the job starts inherit that mask.
   static JobWorker MakeWorker(const sigset_t& mask, const Background* background) {
     const auto pool = std::make_shared<asio::thread_pool>(1);
     asio::post(*pool, [mask, background] {
@@ -49,12 +53,14 @@ class SchedulerState {
     return {pool, pool->get_executor()};
   }
 
-  // Does all that may fail on the user's thread, and returns the function that runs the loop.
+  // Returns the function that runs the scheduler's event loop. All steps that may fail are done
+  // here, on the caller's thread, so that Start() can return their errors.
   absl::StatusOr<Background::Function> Prepare(const Background* background) {
     auto ticket = jobs_->BeginRun();
     if (!ticket.ok()) return ticket.status();
     auto io = std::make_unique<asio::io_context>();
     try {
+      // The first timer makes the io_context open its file descriptors, which may fail.
       const asio::steady_timer opens_descriptors(*io);
     } catch (const std::system_error& error) {
       return absl::ResourceExhaustedError(std::string("cannot start the scheduler: ") +
@@ -86,10 +92,11 @@ class SchedulerState {
 Scheduler::Scheduler(BlockingClient client, SchedulerOptions options)
     : state_(std::make_unique<detail::SchedulerState>(std::move(client), std::move(options))) {}
 
-// Jobs may use the state until they have ended. So it is leaked if Stop() cannot wait for them: in
-// a forked child, or if a job calls exit(3).
+// Running jobs use `state_` until they have ended. So it is leaked on purpose if Stop() cannot wait
+// for them, which happens in a forked child, or if a job calls exit(3).
 Scheduler::~Scheduler() {
-  if (absl::IsFailedPrecondition(Stop())) static_cast<void>(state_.release());
+  const absl::Status stopped = Stop();
+  if (absl::IsFailedPrecondition(stopped)) static_cast<void>(state_.release());
 }
 
 absl::Status Scheduler::AddJob(const std::string& job, CronTimes times,
@@ -130,7 +137,10 @@ void CoScheduler::StartRun(const Parts& parts, const std::stop_token& stop,
                            const std::stop_token& cancelled,
                            detail::Completion<absl::Status> done) {
   auto ticket = parts.jobs->BeginRun();
-  if (!ticket.ok()) return done(ticket.status());
+  if (!ticket.ok()) {
+    done(ticket.status());
+    return;
+  }
   const asio::any_io_executor executor = parts.client.get_executor();
   detail::RunJobLoop(
       {parts.client, parts.jobs, net::MakeStrand(executor),

@@ -47,15 +47,21 @@ SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
 void SchedulerIo::UseClient(Client client) {
   ClientState& state = AdminCalls::StateOf(client);
   ++connecting_;
-  auto take = [this, client = std::move(client), number = ++clients_](auto&&) mutable {
+  ++clients_;
+  auto on_connected = [this, client = std::move(client), number = clients_](auto&&) mutable {
     asio::post(strand_, [this, client = std::move(client), number] {
       --connecting_;
       if (number == clients_) next_client_ = client;
       Wake();
     });
   };
-  // Nodes that are still connecting must not be reported as away.
-  state.CheckOpen().ok() ? state.WhenSettled(std::move(take)) : take(nullptr);
+  // The scheduler waits until the client has tried all nodes. Otherwise it would log those that are
+  // still connecting as unavailable.
+  if (state.CheckOpen().ok()) {
+    state.WhenSettled(std::move(on_connected));
+  } else {
+    on_connected(nullptr);
+  }
 }
 
 void SchedulerIo::Introduce(const std::string& file) {
@@ -64,8 +70,9 @@ void SchedulerIo::Introduce(const std::string& file) {
   Wake();
 }
 
-void SchedulerIo::Put(core::JobSpec spec, core::JobTime start, std::vector<core::JobSpec> rivals) {
-  scheduler_.Put(std::move(spec), start, std::move(rivals));
+void SchedulerIo::Put(core::JobSpec spec, core::JobTime defined_at,
+                      std::vector<core::JobSpec> rivals) {
+  scheduler_.Put(std::move(spec), defined_at, std::move(rivals));
   Wake();
 }
 
@@ -92,10 +99,14 @@ void SchedulerIo::OnAttemptOver(std::uint64_t attempt, const std::string& error,
 }
 
 void SchedulerIo::Wake() {
-  if (std::exchange(woken_, true)) return;
+  if (woken_) return;
+  woken_ = true;
   asio::post(strand_, [this] {
     Advance();
-    if (on_idle_ && idle()) std::exchange(on_idle_, nullptr)();
+    if (!on_idle_ || !idle()) return;
+    // The callback is moved out first, because it may destroy this object.
+    const std::function<void()> on_idle = std::exchange(on_idle_, nullptr);
+    on_idle();
   });
 }
 
@@ -108,8 +119,8 @@ void SchedulerIo::Advance() {
     scheduler_.UseNodes(state().options().key_prefix, state().options().max_ttl);
   }
   if (!client_) return;
-  const core::JobTime next = scheduler_.Advance();
-  timer_.expires_after(next - std::chrono::system_clock::now());
+  const core::JobTime advance_at = scheduler_.Advance();
+  timer_.expires_after(advance_at - std::chrono::system_clock::now());
   timer_.async_wait([this, alive = std::weak_ptr(alive_)](const asio::error_code& error) {
     if (!error && !alive.expired()) Wake();
   });
@@ -122,7 +133,7 @@ core::NextJobTime SchedulerIo::ParseTimes(const std::string& times) {
 int SchedulerIo::GroupOf(const std::string& job) { return state().GroupOf(job); }
 
 void SchedulerIo::Send(int group, core::Query query, core::QueryDone done) {
-  auto pass_on = [this, done = std::move(done)](core::QueryResult result) mutable {
+  auto post_result = [this, done = std::move(done)](core::QueryResult result) mutable {
     asio::post(strand_, [this, done = std::move(done), result = std::move(result)]() mutable {
       done(std::move(result));
       Wake();
@@ -132,15 +143,17 @@ void SchedulerIo::Send(int group, core::Query query, core::QueryDone done) {
     core::QueryResult refusal = {.quorum = 1, .nodes = std::vector<core::QueryAnswer>(1)};
     refusal.nodes[0].status.node = "this client";
     refusal.nodes[0].status.reason = std::string(status.message());
-    return pass_on(std::move(refusal));
+    post_result(std::move(refusal));
+    return;
   }
-  state().RunStep(group, [query = std::move(query), pass_on = std::move(pass_on)](
+  state().RunStep(group, [query = std::move(query), post_result = std::move(post_result)](
                              core::Engine& engine, core::TimePoint now) mutable {
-    engine.Run(std::move(query), std::move(pass_on), now);
+    engine.Run(std::move(query), std::move(post_result), now);
   });
 }
 
-// A node's refusal of the probe's lock starts its admission.
+// The probe asks each node for a lock. A node that has lost its data refuses, and that makes the
+// client check and admit it again.
 void SchedulerIo::Readmit() {
   if (state().CheckWritable().ok()) state().Probe([](auto&&) {});
 }

@@ -1,4 +1,5 @@
-// Runs a SchedulerCore in an event loop, with the connections of a client and the system's clock.
+// SchedulerIo runs a SchedulerCore, which makes a scheduler's decisions but does no I/O. It
+// supplies an event loop, the connections of a client, and the system's clock.
 #ifndef HOLDFAST_SCHEDULE_SCHEDULER_IO_H_
 #define HOLDFAST_SCHEDULE_SCHEDULER_IO_H_
 
@@ -29,29 +30,33 @@ std::chrono::seconds DelayOf(std::string_view job, std::chrono::seconds spread);
 
 core::JobTime UnixNow();
 
-// Without `times`, the job is disabled.
+// Converts a job's public options into its definition for the scheduler. Without `times`, the job
+// is disabled.
 core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
                      const JobOptions& options, const std::string& origin);
 
-// For `strand` only, on which the listener is called, too. The client may run on the same
-// loop or on another. Before the destruction, call Stop(), and run the loop until idle().
+// Call the members only on `strand`, which also calls the listener. The client may run on the same
+// event loop or on another. Before destroying the object, call Stop(), and run the loop until
+// idle().
 class SchedulerIo final : private core::JobHost {
  public:
   SchedulerIo(const asio::any_io_executor& strand, Client client, core::JobListener& listener,
               std::size_t max_running);
-  // For a context with one thread.
+  // For an io_context that only one thread runs, and that therefore needs no strand.
   SchedulerIo(asio::io_context& io, Client client, core::JobListener& listener,
               std::size_t max_running)
       : SchedulerIo(io.get_executor(), std::move(client), listener, max_running) {}
 
+  // SchedulerCore describes the functions that have the same names there. `file` is where the jobs
+  // are defined.
   void Introduce(const std::string& file);
-  void SetIncomplete(bool incomplete) { scheduler_.SetIncomplete(incomplete); }
-  // The scheduler describes all these functions.
-  void Put(core::JobSpec spec, core::JobTime start, std::vector<core::JobSpec> rivals = {});
+  void SetIncomplete(bool is_incomplete) { scheduler_.SetIncomplete(is_incomplete); }
+  void Put(core::JobSpec spec, core::JobTime defined_at, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
   // `on_idle` is called once, when idle() has become true. It may destroy the scheduler.
   void Stop(std::function<void()> on_idle = nullptr);
-  // Changes to this client, once it has tried all nodes and the syncs in progress have ended.
+  // Switches to this client, once it has tried to connect to all nodes, and the scheduler waits for
+  // no more answers from the previous one.
   void UseClient(Client client);
   bool idle() const { return connecting_ == 0 && !woken_ && scheduler_.idle(); }
 
@@ -59,7 +64,7 @@ class SchedulerIo final : private core::JobHost {
   void OnRun(std::uint64_t attempt, const core::StartedRun& run);
   void OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start);
 
-  // Reads the clock soon, and does what is due.
+  // Posts a call of SchedulerCore::Advance(), which does what is due, unless one is posted already.
   void Wake();
 
  private:
@@ -74,15 +79,16 @@ class SchedulerIo final : private core::JobHost {
 
   const asio::any_io_executor strand_;
   std::optional<Client> client_;
-  ClientState* state_ = nullptr;  // Of client_.
-  std::optional<Client> next_client_;
+  ClientState* state_ = nullptr;       // Belongs to `client_`.
+  std::optional<Client> next_client_;  // Replaces `client_` once no sync is in progress.
   core::SchedulerCore scheduler_;
   asio::steady_timer timer_;
-  // Expires with this object, for a handler of the timer that is already queued then.
+  // The timer's handler may already be queued when this object is destroyed. It detects that with a
+  // weak pointer to this member.
   const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
   std::function<void()> on_idle_;
-  int connecting_ = 0;  // The clients that have not tried all nodes yet.
-  int clients_ = 0;
+  int connecting_ = 0;  // How many clients are still trying to connect to their nodes.
+  int clients_ = 0;     // Numbers the calls of UseClient(), so that the last one wins.
   bool woken_ = false;
 };
 

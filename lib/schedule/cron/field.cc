@@ -26,8 +26,8 @@ struct CronField {
   std::uint64_t CronRule::*bits;
   int first;
   int last;
-  int count;  // Of different values: Sunday has two numbers.
-  absl::string_view allowed;
+  int count;  // The number of distinct values. Sunday, which is both 0 and 7, counts once.
+  absl::string_view allowed;  // Describes the valid values, for an error message.
   std::span<const absl::string_view> names;
 };
 
@@ -60,7 +60,8 @@ std::optional<int> CronNumberIn(std::string_view word, int low, int high) {
   return number && *number >= low && *number <= high ? number : std::nullopt;
 }
 
-// A name may be cut anywhere after its third letter: tue, tues, tuesday.
+// Returns the number of a month or weekday. Its name may be cut anywhere after the third letter, as
+// in tue, tues and tuesday.
 std::optional<int> FindCronName(const CronField& field, std::string_view word) {
   for (std::size_t i = 0; i < field.names.size() && word.size() >= 3; ++i) {
     if (absl::StartsWithIgnoreCase(field.names[i], core::ToAbsl(word))) {
@@ -95,7 +96,7 @@ absl::StatusOr<CronRange> ParseCronRange(const CronField& field, std::string_vie
   return CronRange{first, last >= first ? last : last + field.count};
 }
 
-// Parses what follows the `/` of `item`.
+// Parses the step, which follows the `/` in `item`. Without one, the step is 1.
 absl::StatusOr<int> ParseCronStep(const CronField& field, std::string_view item) {
   const std::size_t slash = item.find('/');
   if (slash == item.npos) return 1;
@@ -108,21 +109,27 @@ absl::StatusOr<int> ParseCronStep(const CronField& field, std::string_view item)
                : ""));
 }
 
-// Adds a value or a range, with its step.
+// Adds to `rule` a value or a range, either of which may have a step.
 absl::Status AddCronRange(CronFieldIndex index, std::string_view item, CronRule& rule) {
   const CronField& field = kCronFields[index];
   const std::string_view base = item.substr(0, item.find('/'));
   if (base.empty()) return CronItemError(item, "needs * or a value before the step, as in */5");
   ASSIGN_OR_RETURN(auto range, ParseCronRange(field, base));
   ASSIGN_OR_RETURN(const auto step, ParseCronStep(field, item));
-  if (base != item && base != "*" && base.find('-') == base.npos) {
+  // A single value with a step, such as 5/15, runs from that value to the end of the field.
+  const bool is_value_with_step = base != item && base != "*" && base.find('-') == base.npos;
+  if (is_value_with_step) {
     range.last = field.last;
-    if (index == kCronWeekday && range.first > 0 && (7 - range.first) % step == 0) {
+    const bool steps_onto_day_7 =
+        index == kCronWeekday && range.first > 0 && (kCronDaysPerWeek - range.first) % step == 0;
+    if (steps_onto_day_7) {
       return CronItemError(item, "can be read in two ways, because Sunday is both 0 and 7: write ",
-                           range.first % 7, "-6/", step, " or ", range.first, "-7/", step);
+                           range.first % kCronDaysPerWeek, "-6/", step, " or ", range.first, "-7/",
+                           step);
     }
   }
-  if (index == kCronDay && range.last > field.last && step > 1) {
+  const bool wraps_around = range.last > field.last;
+  if (index == kCronDay && wraps_around && step > 1) {
     return CronItemError(item,
                          "can be read in two ways: the step could count on from the month's last "
                          "day, or from day 31; list the days instead");
@@ -133,77 +140,93 @@ absl::Status AddCronRange(CronFieldIndex index, std::string_view item, CronRule&
   return absl::OkStatus();
 }
 
-// Adds `L`, `L-3`, `LW` or `15W`. `form` is `item` in upper case.
-absl::Status AddCronDayForm(std::string_view item, std::string_view form, CronRule& rule) {
-  if (form == "L" || form == "LW") {
-    (form == "L" ? rule.days_before_last : rule.nearest_workdays) |= CronBit(0);
+// Adds a special day of month to `rule`: `L`, `L-3`, `LW` or `15W`. `upper` is `item` in upper
+// case.
+absl::Status AddCronDayForm(std::string_view item, std::string_view upper, CronRule& rule) {
+  if (upper == "L") {
+    rule.days_before_last |= CronBit(0);
     return absl::OkStatus();
   }
-  const auto before = form.starts_with("L-") ? CronNumberIn(form.substr(2), 0, 30) : std::nullopt;
-  const auto nearest =
-      form.ends_with('W') ? CronNumberIn(form.substr(0, form.size() - 1), 1, 31) : std::nullopt;
-  if (before) rule.days_before_last |= CronBit(*before);
-  if (nearest) rule.nearest_workdays |= CronBit(*nearest);
-  if (before || nearest) return absl::OkStatus();
+  if (upper == "LW") {
+    rule.nearest_workdays |= CronBit(0);
+    return absl::OkStatus();
+  }
+  const auto days_before_last =
+      upper.starts_with("L-") ? CronNumberIn(upper.substr(2), 0, 30) : std::nullopt;
+  const auto nearest_to_day =
+      upper.ends_with('W') ? CronNumberIn(upper.substr(0, upper.size() - 1), 1, 31) : std::nullopt;
+  if (days_before_last) rule.days_before_last |= CronBit(*days_before_last);
+  if (nearest_to_day) rule.nearest_workdays |= CronBit(*nearest_to_day);
+  if (days_before_last || nearest_to_day) return absl::OkStatus();
   return CronItemError(item,
                        "must be L (the last day), L-1 to L-30 (days before it), LW (the last "
                        "weekday) or 1W to 31W (the nearest weekday), without a range or a step");
 }
 
-// Adds `5L` or `5#2`.
-absl::Status AddCronWeekdayForm(std::string_view item, std::string_view form, CronRule& rule) {
-  if (form == "L") {
+// Adds a special day of week to `rule`: `5L` or `5#2`. `upper` is `item` in upper case.
+absl::Status AddCronWeekdayForm(std::string_view item, std::string_view upper, CronRule& rule) {
+  if (upper == "L") {
     return CronItemError(item,
                          "alone can be read in two ways: for the last day of the week write sat or "
                          "sun, and for the last day of the month put L in the day of month");
   }
-  const std::size_t mark = form.find_first_of("L#");
-  const auto nth = form[mark] == '#' ? CronNumberIn(form.substr(mark + 1), 1, 5) : std::nullopt;
-  if (mark == 0 || form.find_first_of("*-/") != form.npos || (!nth && form.substr(mark) != "L")) {
+  const std::size_t suffix_at = upper.find_first_of("L#");
+  const std::string_view suffix = upper.substr(suffix_at);
+  const auto nth = suffix.front() == '#' ? CronNumberIn(suffix.substr(1), 1, 5) : std::nullopt;
+  const bool has_one_day = suffix_at > 0 && upper.find_first_of("*-/") == upper.npos;
+  const bool is_suffix_valid = nth || suffix == "L";
+  if (!has_one_day || !is_suffix_valid) {
     return CronItemError(item,
                          "must be one day followed by L or by #1 to #5, such as 5L (the last "
                          "Friday) or 5#2 (the second Friday), without a range or a step");
   }
-  ASSIGN_OR_RETURN(const auto day, ParseCronValue(kCronFields[kCronWeekday], item.substr(0, mark)));
-  (nth ? rule.nth_weekdays : rule.last_weekdays) |= CronBit(day % 7 + 7 * (nth.value_or(1) - 1));
+  ASSIGN_OR_RETURN(const auto day,
+                   ParseCronValue(kCronFields[kCronWeekday], item.substr(0, suffix_at)));
+  const int weekday = day % kCronDaysPerWeek;
+  if (nth) {
+    rule.nth_weekdays |= CronBit(weekday + kCronDaysPerWeek * (*nth - 1));
+  } else {
+    rule.last_weekdays |= CronBit(weekday);
+  }
   return absl::OkStatus();
 }
 
-// Whether `form` has `letter` as a mark, as in 5L, L-3, LW and FRIL, and not within a word, as in
-// JUL and WED.
-bool HasCronMark(std::string_view form, char letter) {
-  for (const absl::string_view part :
-       absl::StrSplit(core::ToAbsl(form), absl::ByAnyChar("0123456789*-/#()"), absl::SkipEmpty())) {
+// Whether the upper-case item has `letter` with its special meaning, as in 5L, L-3, LW and FRIL,
+// rather than as part of a name, as in JUL and WED.
+bool HasCronMark(std::string_view upper, char letter) {
+  for (const absl::string_view part : absl::StrSplit(
+           core::ToAbsl(upper), absl::ByAnyChar("0123456789*-/#()"), absl::SkipEmpty())) {
     const std::string_view word = core::ToStd(part);
-    const std::string_view rest = word.substr(0, word.size() - 1);
-    const bool may_precede =
-        rest.empty() || rest == "L" || FindCronName(kCronFields[kCronWeekday], rest);
-    if (word.back() == letter && may_precede) return true;
+    const std::string_view prefix = word.substr(0, word.size() - 1);
+    const bool is_prefix_allowed =
+        prefix.empty() || prefix == "L" || FindCronName(kCronFields[kCronWeekday], prefix);
+    if (word.back() == letter && is_prefix_allowed) return true;
   }
   return false;
 }
 
-// Adds one item of a list.
+// Adds one item of a field's comma-separated list to `rule`.
 absl::Status AddCronItem(CronFieldIndex index, std::string_view item, CronRule& rule) {
-  const std::string form = absl::AsciiStrToUpper(core::ToAbsl(item));
-  const auto has = [&](char c) { return form.find(c) != form.npos; };
+  const std::string upper = absl::AsciiStrToUpper(core::ToAbsl(item));
+  const auto has = [&](char c) { return upper.find(c) != upper.npos; };
   if (has('?')) {
     return CronItemError(item, "is not allowed: ? must be the whole day of month or day of week; ",
                          "write * for any value");
   }
-  if (has('~') || (form[0] == 'H' && HasCronMark(form, 'H'))) {
+  if (has('~') || (upper[0] == 'H' && HasCronMark(upper, 'H'))) {
     return CronItemError(item, "asks for a ", has('~') ? "random" : "hashed",
                          " value, which is not supported: write a fixed value, and use the "
                          "job's option spread to keep jobs apart");
   }
-  const bool last = HasCronMark(form, 'L'), nearest = HasCronMark(form, 'W');
-  if (!last && !nearest && !has('#')) return AddCronRange(index, item, rule);
-  if (index == kCronDay && !has('#')) return AddCronDayForm(item, form, rule);
-  if (index == kCronWeekday && !nearest) return AddCronWeekdayForm(item, form, rule);
+  const bool has_l = HasCronMark(upper, 'L');
+  const bool has_w = HasCronMark(upper, 'W');
+  if (!has_l && !has_w && !has('#')) return AddCronRange(index, item, rule);
+  if (index == kCronDay && !has('#')) return AddCronDayForm(item, upper, rule);
+  if (index == kCronWeekday && !has_w) return AddCronWeekdayForm(item, upper, rule);
   if (has('#') && index != kCronWeekday) {
     return CronItemError(item, "has #, which belongs in the day of week");
   }
-  if (nearest) return CronItemError(item, "has W, which belongs in the day of month");
+  if (has_w) return CronItemError(item, "has W, which belongs in the day of month");
   return CronItemError(item, "has L, which belongs in the day of month or the day of week");
 }
 

@@ -1,4 +1,4 @@
-// Parses the text of a cron schedule, and finds out why a text is none.
+// Parses the text of a cron schedule, and explains what is wrong with an invalid one.
 #include "base/text.h"
 
 #include <algorithm>
@@ -33,11 +33,12 @@ struct CronNickname {
   std::string_view fields;
 };
 
-// Characters that editors and web pages put in the place of ASCII. UTF-8 sorts as code points do.
+// A range of characters that get into a schedule by mistake, often because an editor or a web page
+// has replaced an ASCII character. The bounds are UTF-8, which sorts in the order of code points.
 struct CronLookalike {
   std::string_view first;
   std::string_view last;
-  const char* what;
+  const char* what;  // Names the character and the fix, for an error message.
 };
 
 constexpr std::array<CronNickname, 7> kCronNicknames = {{{"@hourly", "0 * * * *"},
@@ -77,7 +78,7 @@ absl::Status CheckCronCharacters(std::string_view text) {
     for (const CronLookalike& kind : kCronLookalikes) {
       const std::string_view here = text.substr(0, kind.first.size());
       if (here >= kind.first && here <= kind.last) {
-        // A lookalike would hide its difference.
+        // A Unicode character is shown as escapes, since it would look just like the ASCII one.
         const std::string shown =
             here.size() > 1 ? absl::CHexEscape(core::ToAbsl(here)) : core::Visible(here);
         return core::InvalidArgument(absl::StrCat(shown, " is ", kind.what));
@@ -91,6 +92,7 @@ absl::Status CheckCronCharacters(std::string_view text) {
   return absl::OkStatus();
 }
 
+// Returns the error for words that follow a complete schedule.
 absl::Status CronSurplusError(CronWords surplus) {
   const char* const what = absl::StartsWith(surplus[0], "#") ? "a comment" : "a command";
   return core::InvalidArgument(absl::StrCat("the schedule ends before ",
@@ -98,14 +100,16 @@ absl::Status CronSurplusError(CronWords surplus) {
                                             " or other text must not follow it"));
 }
 
-// Whether a word after the fifth is rather a day of week or a year than a command.
+// Whether a word after the fifth looks like another field, such as a day of week or a year, rather
+// than like a command or a comment.
 bool IsFurtherCronField(absl::string_view word) {
+  const bool has_only_field_characters = word.find_first_not_of("0123456789*?,-/L#") == word.npos;
+  if (has_only_field_characters) return word[0] != '#';
   CronRule unused;
-  return word.find_first_not_of("0123456789*?,-/L#") == word.npos
-             ? word[0] != '#'
-             : ParseCronField(kCronWeekday, core::ToStd(word), unused).ok();
+  return ParseCronField(kCronWeekday, core::ToStd(word), unused).ok();
 }
 
+// Whether the word looks like the path of a command.
 bool IsCronPath(absl::string_view word) {
   return absl::StrContains("/.~$", word[0]) && std::ranges::any_of(word, absl::ascii_isalpha);
 }
@@ -120,7 +124,8 @@ std::size_t CountCronFields(CronWords words) {
   return count;
 }
 
-// Says why the first `count` of `words`, which are not five, are no schedule.
+// Returns the error for a schedule that has `count` fields instead of five, with the likely cause.
+// The fields are the first of `words`.
 absl::Status CronCountError(CronWords words, std::size_t count) {
   for (std::size_t i = 1; i < count; ++i) {
     if (absl::StrContains(",-/", words[i - 1].back()) || absl::StrContains(",-/", words[i][0])) {
@@ -151,9 +156,9 @@ absl::StatusOr<CronRule> ParseCronFields(CronWords words) {
     RETURN_IF_ERROR(ParseCronField(index, core::ToStd(words[index]), rule));
   }
   if (words.size() > count) return CronSurplusError(words.subspan(count));
-  const auto is_open = [&](CronFieldIndex i) { return words[i][0] == '*' || words[i] == "?"; };
-  rule.by_real_time = is_open(kCronMinute) || is_open(kCronHour);
-  rule.either_day = !is_open(kCronDay) && !is_open(kCronWeekday);
+  const auto is_wildcard = [&](CronFieldIndex i) { return words[i][0] == '*' || words[i] == "?"; };
+  rule.by_real_time = is_wildcard(kCronMinute) || is_wildcard(kCronHour);
+  rule.either_day = !is_wildcard(kCronDay) && !is_wildcard(kCronWeekday);
   rule.text = absl::StrJoin(words, " ");
   return rule;
 }
@@ -195,7 +200,7 @@ absl::StatusOr<CronRule> ParseCronNickname(CronWords words) {
   return rule;
 }
 
-// Recognizes by the first word what other schedulers take, and a forgotten `@`.
+// Rejects a schedule whose first word shows the syntax of another scheduler, or a forgotten `@`.
 absl::Status CheckCronDialect(absl::string_view word) {
   const std::string first = absl::AsciiStrToLower(word);
   if (first.starts_with("cron_tz=") || first.starts_with("tz=")) {
@@ -220,9 +225,11 @@ absl::StatusOr<CronRule> ParseCronRule(std::string_view text) {
       absl::StrSplit(line, absl::ByAnyChar(" \t"), absl::SkipEmpty());
   if (words.empty()) return CronCountError(words, 0);
   const bool is_nickname = words[0][0] == '@';
-  // Only the words of the schedule are checked: a command after them has quotes of its own.
+  // Only the words of the schedule are checked for wrong characters, because a command after them
+  // may rightly have quotes. A nickname has up to two words, as in `@every 5m`.
+  const std::size_t schedule_words = is_nickname ? 2 : std::size_t{kCronFieldCount};
   absl::Status status;
-  for (std::size_t i = 0; i < std::min<std::size_t>(words.size(), is_nickname ? 2 : 5); ++i) {
+  for (std::size_t i = 0; i < std::min(words.size(), schedule_words); ++i) {
     status.Update(CheckCronCharacters(core::ToStd(words[i])));
   }
   status.Update(CheckCronDialect(words[0]));

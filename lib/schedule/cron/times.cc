@@ -19,6 +19,10 @@ namespace {
 
 using detail::CronBit;
 using detail::CronRule;
+using detail::kCronDaysPerWeek;
+
+constexpr int kCronSunday = 0;
+constexpr int kCronSaturday = 6;
 
 // Without these bounds, a search at the ends of the calendar would overflow.
 constexpr std::chrono::sys_seconds kFirstCronTime =
@@ -27,56 +31,61 @@ constexpr absl::civil_year_t kLastCronYear = 9999;
 constexpr std::chrono::sys_seconds kLastPeriodicTime =
     std::chrono::sys_days(std::chrono::year(9999) / std::chrono::December / 31);
 
-// All that decides which days of a month match.
+// The two properties of a month that decide which of its days a schedule matches.
 struct MonthShape {
   int length;
   int first_weekday;  // Sunday is 0.
 
-  int WeekdayOf(int day) const { return (first_weekday + day - 1) % 7; }
+  int WeekdayOf(int day) const { return (first_weekday + day - 1) % kCronDaysPerWeek; }
 };
 
 MonthShape ShapeOfMonth(absl::CivilMonth month) {
   const int from_monday = static_cast<int>(absl::GetWeekday(month));
-  return {(absl::CivilDay(month + 1) - 1).day(), (from_monday + 1) % 7};
+  return {(absl::CivilDay(month + 1) - 1).day(), (from_monday + 1) % kCronDaysPerWeek};
 }
 
 constexpr bool HasCronBit(std::uint64_t bits, int number) { return (bits & CronBit(number)) != 0; }
 
 // Returns the day from Monday to Friday that is nearest to `day`, within the month.
 int NearestWorkday(MonthShape month, int day) {
-  if (month.WeekdayOf(day) == 6) return day == 1 ? 3 : day - 1;
-  if (month.WeekdayOf(day) == 0) return day == month.length ? day - 2 : day + 1;
+  if (month.WeekdayOf(day) == kCronSaturday) return day == 1 ? 3 : day - 1;
+  if (month.WeekdayOf(day) == kCronSunday) return day == month.length ? day - 2 : day + 1;
   return day;
 }
 
-// Returns the days of such a month that the two day fields match, as bits.
+// Returns, as bits, the days of the month that match the rule's day of month and day of week.
 std::uint64_t CronDays(const CronRule& rule, MonthShape month) {
-  std::uint64_t by_month = 0, by_week = 0;
+  std::uint64_t by_day_of_month = 0;
+  std::uint64_t by_day_of_week = 0;
   for (int day = 1; day <= month.length; ++day) {
-    const int weekday = month.WeekdayOf(day), left = month.length - day;
-    if (HasCronBit(rule.days, day) || HasCronBit(rule.days_before_last, left)) {
-      by_month |= CronBit(day);
+    const int weekday = month.WeekdayOf(day);
+    const int days_left = month.length - day;
+    const int full_weeks_before = (day - 1) / kCronDaysPerWeek;
+    if (HasCronBit(rule.days, day) || HasCronBit(rule.days_before_last, days_left)) {
+      by_day_of_month |= CronBit(day);
     }
     if (HasCronBit(rule.nearest_workdays, day) ||
-        (left == 0 && HasCronBit(rule.nearest_workdays, 0))) {
-      by_month |= CronBit(NearestWorkday(month, day));
+        (days_left == 0 && HasCronBit(rule.nearest_workdays, 0))) {
+      by_day_of_month |= CronBit(NearestWorkday(month, day));
     }
     if (HasCronBit(rule.weekdays, weekday) ||
-        HasCronBit(rule.nth_weekdays, weekday + (day - 1) / 7 * 7) ||
-        (left < 7 && HasCronBit(rule.last_weekdays, weekday))) {
-      by_week |= CronBit(day);
+        HasCronBit(rule.nth_weekdays, weekday + full_weeks_before * kCronDaysPerWeek) ||
+        (days_left < kCronDaysPerWeek && HasCronBit(rule.last_weekdays, weekday))) {
+      by_day_of_week |= CronBit(day);
     }
   }
-  return rule.either_day ? by_month | by_week : by_month & by_week;
+  return rule.either_day ? by_day_of_month | by_day_of_week : by_day_of_month & by_day_of_week;
 }
 
-// Every month begins on every day of the week at some time, also a February of 29 days.
+// Whether the rule matches any date at all. Each month begins on each day of the week in some year,
+// even a February of 29 days. So all these combinations are tried, for a leap year and a common
+// one.
 bool HasCronDate(const CronRule& rule) {
   for (int month = 1; month <= 12; ++month) {
     if (!HasCronBit(rule.months, month)) continue;
     for (const int year : {2000, 2001}) {
       const int length = ShapeOfMonth(absl::CivilMonth(year, month)).length;
-      for (int weekday = 0; weekday < 7; ++weekday) {
+      for (int weekday = 0; weekday < kCronDaysPerWeek; ++weekday) {
         if (CronDays(rule, {length, weekday}) != 0) return true;
       }
     }
@@ -84,36 +93,42 @@ bool HasCronDate(const CronRule& rule) {
   return false;
 }
 
-// Returns the lowest bit from `from` on, or `end` if there is none.
+// Returns the number of the lowest set bit that is at least `from`, or `end` if there is none.
 int NextCronBit(std::uint64_t bits, int from, int end) {
   return std::min(from + std::countr_zero(bits >> from), end);
 }
 
-// Returns the first local time from `from` on that the fields match, or one after
-// kLastCronYear.
+// Returns the first local time at or after `from` that the fields match. If there is none, the
+// result is after kLastCronYear.
 absl::CivilMinute NextCronMatch(const CronRule& rule, absl::CivilSecond from) {
+  // Each of these is one more than the last valid value.
+  constexpr int kNoDay = 32;
+  constexpr int kNoHour = 24;
+  constexpr int kNoMinute = 60;
   absl::CivilMinute at(from);
   if (from.second() != 0) ++at;
   while (at.year() <= kLastCronYear) {
     const absl::CivilMonth month(at);
     const std::uint64_t days =
         HasCronBit(rule.months, at.month()) ? CronDays(rule, ShapeOfMonth(month)) : 0;
-    const int day = NextCronBit(days, at.day(), 32);
-    if (day == 32) {
+    const int day = NextCronBit(days, at.day(), kNoDay);
+    if (day == kNoDay) {
       at = absl::CivilMinute(month + 1);
       continue;
     }
     if (day != at.day()) at = absl::CivilMinute(at.year(), at.month(), day);
-    // Hour 24 and minute 60 carry over, and the next round checks the result.
-    const int hour = NextCronBit(rule.hours, at.hour(), 24);
-    const int minute = NextCronBit(rule.minutes, hour == at.hour() ? at.minute() : 0, 60);
-    at = absl::CivilMinute(at.year(), at.month(), day, hour, hour == 24 ? 0 : minute);
-    if (hour < 24 && minute < 60) break;
+    // If no hour or no minute is left, the time carries over into the next day or hour, and the
+    // next iteration checks that.
+    const int hour = NextCronBit(rule.hours, at.hour(), kNoHour);
+    const int minute = NextCronBit(rule.minutes, hour == at.hour() ? at.minute() : 0, kNoMinute);
+    at = absl::CivilMinute(at.year(), at.month(), day, hour, hour == kNoHour ? 0 : minute);
+    if (hour < kNoHour && minute < kNoMinute) break;
   }
   return at;
 }
 
-// Returns when a job of the time `local` is due, if that is after `time`.
+// Returns the first moment after `time` at which a job is due for the local time `local`. A change
+// of the clocks may skip or repeat that local time.
 std::optional<absl::Time> CronDueAt(const CronRule& rule, absl::CivilMinute local,
                                     absl::Time time) {
   const absl::TimeZone::TimeInfo at = rule.zone.At(absl::CivilSecond(local));
@@ -121,11 +136,13 @@ std::optional<absl::Time> CronDueAt(const CronRule& rule, absl::CivilMinute loca
   if (is_skipped && rule.by_real_time) return std::nullopt;
   const absl::Time first = is_skipped ? at.trans : at.pre;
   if (first > time) return first;
-  if (rule.by_real_time && at.post > time) return at.post;  // Differs from `pre` if repeated.
+  // If the clocks show this local time twice, `pre` is the first moment, and `post` the second.
+  if (rule.by_real_time && at.post > time) return at.post;
   return std::nullopt;
 }
 
-// Returns the first due time after `time` of the local times from `from` on.
+// Returns the first moment after `time` at which the job is due. The search begins at the local
+// time `from`.
 absl::Time FirstCronDue(const CronRule& rule, absl::CivilSecond from, absl::Time time) {
   absl::CivilMinute local = NextCronMatch(rule, from);
   while (local.year() <= kLastCronYear) {
@@ -135,11 +152,13 @@ absl::Time FirstCronDue(const CronRule& rule, absl::CivilSecond from, absl::Time
   return absl::InfiniteFuture();
 }
 
-// A job by real time never runs if the clocks skip all of its times, as with `* 2 * 3 0L` in
-// Berlin. The search starts where only the zone's lasting rule applies, and not at the present, so
-// that the answer is the same on every day. The calendar repeats after 400 years.
+// Whether the job never runs, because the change to daylight saving time skips all of its times, as
+// with `* 2 * 3 0L` in Berlin.
 bool IsAlwaysSkipped(const CronRule& rule) {
-  const absl::CivilSecond from(kLastCronYear - 400);
+  // The search covers one whole cycle of the calendar. It lies in the far future, where only the
+  // zone's permanent rule applies, so that the answer does not depend on today's date.
+  constexpr int kYearsPerCalendarCycle = 400;
+  const absl::CivilSecond from(kLastCronYear - kYearsPerCalendarCycle);
   return rule.by_real_time &&
          FirstCronDue(rule, from, absl::InfinitePast()) == absl::InfiniteFuture();
 }
@@ -158,8 +177,9 @@ absl::StatusOr<CronTimes> CronTimes::Parse(std::string_view fields, std::string_
   rule->zone = loaded;
   rule->zone_name = zone;
   if (!HasCronDate(*rule)) {
-    // With all days of the week, only the length of the months is left as a cause.
-    rule->weekdays = CronBit(7) - 1;
+    // To find the cause, the rule is checked again with all days of the week. If it still matches
+    // no date, the months are too short for its day of month.
+    rule->weekdays = CronBit(kCronDaysPerWeek) - 1;
     return refuse("this date never comes; ",
                   HasCronDate(*rule)
                       ? "a day field that begins with * means that both day fields must match, and "
@@ -190,8 +210,8 @@ std::chrono::sys_seconds CronTimes::After(std::chrono::sys_seconds time) const {
   if (const std::chrono::seconds period = rule_->period; period.count() > 0) {
     if (time >= kLastPeriodicTime) return std::chrono::sys_seconds::max();
     const auto from = std::max(time, kFirstCronTime).time_since_epoch();
-    const auto rest = (from % period + period) % period;
-    return std::chrono::sys_seconds(from - rest + period);
+    const auto into_period = (from % period + period) % period;
+    return std::chrono::sys_seconds(from - into_period + period);
   }
   const absl::Time start =
       absl::FromUnixSeconds(std::max(time, kFirstCronTime).time_since_epoch().count());

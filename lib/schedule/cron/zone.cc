@@ -1,4 +1,4 @@
-// Loads the time zone of a cron schedule, and finds out why a name is none.
+// Loads the time zone of a cron schedule, and explains what is wrong with an invalid name.
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -20,29 +20,33 @@ namespace {
 
 constexpr const char* kZoneWayOut = ": write an IANA name such as Europe/Berlin, or UTC";
 
-// Each host has these as links to a zone of its own choice. Local is Go's word for the same.
+// Whether the name means a different zone on each host. `localtime` and `posixrules` are links to a
+// zone that the host chooses, and `Local` is Go's name for the host's zone.
 bool IsZoneOfHost(std::string_view name) {
   const std::string last = absl::AsciiStrToLower(core::ToAbsl(name.substr(name.rfind('/') + 1)));
   return last == "localtime" || last == "local" || last == "posixrules";
 }
 
-// Abseil would also take the path of any file, and names of its own, such as "libc:localtime".
+// Loads a zone only by its IANA name. Abseil alone would also accept the path of any file, and
+// names of its own, such as "libc:localtime".
 bool LoadNamedZone(std::string_view name, absl::TimeZone& zone) {
   const bool is_iana = std::all_of(name.begin(), name.end(), [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '/' || c == '_' || c == '-' || c == '+';
   });
-  const net::ForkGuard guard;  // Abseil's table of zones has a mutex.
+  // Abseil's table of zones has a mutex, which a fork must not copy while it is locked.
+  const net::ForkGuard guard;
   return is_iana && !name.empty() && name[0] != '/' && !IsZoneOfHost(name) &&
          absl::LoadTimeZone(core::ToAbsl(name), &zone);
 }
 
-// Where Abseil looks for zones.
+// Returns the directory from which Abseil loads time zones.
 std::filesystem::path ZoneDirectory() {
-  const char* const set = std::getenv("TZDIR");
-  return set != nullptr && *set != '\0' ? set : "/usr/share/zoneinfo";
+  const char* const tzdir = std::getenv("TZDIR");
+  return tzdir != nullptr && *tzdir != '\0' ? tzdir : "/usr/share/zoneinfo";
 }
 
-// Returns the shortest zone that is `name` or ends in it, but for letter case and blanks, or "".
+// Returns a zone to suggest for a mistyped name, such as America/New_York for "new york", or "". It
+// is the shortest zone that equals `name` or ends with it, apart from letter case and blanks.
 std::string SimilarZone(std::string_view name) {
   std::string ending = absl::StrCat("/", absl::StripAsciiWhitespace(core::ToAbsl(name)));
   std::replace(ending.begin(), ending.end(), ' ', '_');
@@ -59,7 +63,7 @@ std::string SimilarZone(std::string_view name) {
   return best;
 }
 
-// Recognizes +02:00, UTC+2 and GMT-5.
+// Whether the name is an offset, such as +02:00, UTC+2 or GMT-5.
 bool IsZoneOffset(std::string_view name) {
   const std::string upper = absl::AsciiStrToUpper(core::ToAbsl(name));
   if (upper.starts_with("UTC") || upper.starts_with("GMT")) name.remove_prefix(3);

@@ -12,23 +12,32 @@
 namespace holdfast::core {
 namespace {
 
+// A scheduler counts as gone when its last heartbeat is this old.
 constexpr milliseconds kSilentAfter = 3 * kHeartbeatPause;
+// How long a silent scheduler remains in the list of schedulers.
 constexpr milliseconds kListedFor = std::chrono::hours(1);
+// Reloads on different hosts count as one deployment if they are less than this time apart.
 constexpr milliseconds kLongestDeploy = std::chrono::minutes(10);
 constexpr std::size_t kSampledJobs = 4;
 
-// J17: unrelated hosts may have different files under one path.
-bool HasSameFile(const SchedulerHeartbeat& a, const SchedulerHeartbeat& b) {
-  if (a.scheduler.file.empty() || a.scheduler.file != b.scheduler.file) return false;
-  for (const absl::string_view hash : absl::StrSplit(a.sample, ' ', absl::SkipEmpty())) {
-    if (absl::StrContains(b.sample, hash)) return true;
+// The elements of heartbeat.lua's reply.
+enum HeartbeatReplyField { kHeartbeatLines, kHeartbeatClock, kHeartbeatReplySize };
+
+// Whether two schedulers read the same jobs file. Unrelated hosts may have different files under
+// one path. So `other` must also share a job or the host with `responsible`, or have no jobs (J17).
+bool HasSameFile(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat& other) {
+  const std::string& file = responsible.scheduler.file;
+  if (file.empty() || file != other.scheduler.file) return false;
+  for (const absl::string_view hash : absl::StrSplit(responsible.sample, ' ', absl::SkipEmpty())) {
+    if (absl::StrContains(other.sample, hash)) return true;
   }
-  return b.sample.empty() || a.scheduler.host == b.scheduler.host;
+  return other.sample.empty() || responsible.scheduler.host == other.scheduler.host;
 }
 
 }  // namespace
 
-// Earlier releases know that keys with this prefix are no locks.
+// The key begins with kWaitingPrefix, because older Holdfast versions do not take such keys for
+// locks.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own) {
   Query query = {&kHeartbeatScript, {std::string(kWaitingPrefix) + "schedulers:" + key_prefix}};
   if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunsRetention.count())};
@@ -49,38 +58,42 @@ std::string SampleOfJobs(const std::vector<std::string_view>& names) {
 }
 
 Heartbeats::Heartbeats(const QueryResult& result) {
-  std::vector<std::pair<JobTime, std::string>> copies;  // With the clock of the node.
+  // For each node that has answered: its clock, and its copy of the heartbeats.
+  std::vector<std::pair<JobTime, std::string>> copies;
   for (const QueryAnswer& answer : result.nodes) {
-    if (answer.reply.size() != 2 || answer.status.vote == Vote::kRefused) continue;
-    copies.emplace_back(ParseJobTime(answer.reply[1].text()), answer.reply[0].text());
+    const holdfast::Reply& reply = answer.reply;
+    if (reply.size() != kHeartbeatReplySize || answer.status.vote == Vote::kRefused) continue;
+    copies.emplace_back(ParseJobTime(reply[kHeartbeatClock].text()), reply[kHeartbeatLines].text());
   }
   const int quorum = std::max(result.quorum, 1);
   if (std::ssize(copies) < quorum) return;
   std::sort(copies.rbegin(), copies.rend());
-  read_at_ = copies[quorum - 1].first;
-  const auto rank = [](const SchedulerHeartbeat& beat) {
-    return std::tie(beat.stopped, beat.loaded, beat.scheduler.seen);
+  read_at_ = copies[quorum - 1].first;  // The latest time that a quorum's clocks have reached.
+  const auto recency = [](const SchedulerHeartbeat& heartbeat) {
+    return std::tie(heartbeat.stopped, heartbeat.loaded, heartbeat.scheduler.seen);
   };
-  for (const auto& [clock, text] : copies) {
+  for (const auto& [node_clock, text] : copies) {
     for (const absl::string_view line : absl::StrSplit(text, '\n')) {
-      std::optional<SchedulerHeartbeat> beat = SchedulerHeartbeat::Parse(ToStd(line));
-      if (!beat) continue;
-      beat->scheduler.seen += read_at_ - clock;  // Only the age counts, since clocks may differ.
-      SchedulerHeartbeat& latest = beats_[beat->id];
-      if (rank(*beat) > rank(latest)) latest = *beat;
+      std::optional<SchedulerHeartbeat> heartbeat = SchedulerHeartbeat::Parse(ToStd(line));
+      if (!heartbeat) continue;
+      // The nodes' clocks may differ, so only the heartbeat's age on its node counts.
+      heartbeat->scheduler.seen += read_at_ - node_clock;
+      SchedulerHeartbeat& latest = beats_[heartbeat->id];
+      if (recency(*heartbeat) > recency(latest)) latest = *heartbeat;
     }
   }
 }
 
-bool Heartbeats::IsAlive(const SchedulerHeartbeat& beat) const {
-  return !beat.stopped && read_at_ < beat.scheduler.seen + kSilentAfter;
+bool Heartbeats::IsAlive(const SchedulerHeartbeat& heartbeat) const {
+  return !heartbeat.stopped && read_at_ < heartbeat.scheduler.seen + kSilentAfter;
 }
 
 std::vector<SchedulerRecord> Heartbeats::Schedulers() const {
   std::vector<SchedulerRecord> schedulers;
-  for (const auto& [id, beat] : beats_) {
-    if (beat.stopped || beat.scheduler.seen + kListedFor < read_at_) continue;
-    schedulers.emplace_back(beat.scheduler).alive = IsAlive(beat);
+  for (const auto& [id, heartbeat] : beats_) {
+    if (heartbeat.stopped || heartbeat.scheduler.seen + kListedFor < read_at_) continue;
+    SchedulerRecord& scheduler = schedulers.emplace_back(heartbeat.scheduler);
+    scheduler.alive = IsAlive(heartbeat);
   }
   std::ranges::stable_sort(schedulers, {}, &SchedulerRecord::host);
   return schedulers;
@@ -88,23 +101,30 @@ std::vector<SchedulerRecord> Heartbeats::Schedulers() const {
 
 std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) const {
   if (state.responsible_scheduler() == nullptr) return std::nullopt;
+  // The job record has the scheduler's heartbeat from the time when it became responsible.
   const SchedulerHeartbeat& responsible = state.responsible_scheduler()->heartbeat;
   const auto found = beats_.find(responsible.id);
-  SchedulerHeartbeat last = found == beats_.end() ? responsible : found->second;
-  JobTime& seen = last.scheduler.seen;
-  seen = std::max(seen, responsible.scheduler.seen);
-  const bool has_job = last.loaded <= responsible.loaded;
-  if (has_job && IsAlive(last)) return std::nullopt;
-  SchedulerAbsence absence = {has_job ? seen : std::min(seen, last.loaded)};
-  const auto jobs = static_cast<std::int64_t>(responsible.scheduler.jobs);
-  absence.unattended = absence.since + kSuccessionTime + jobs * kSweepSpacing <= read_at_;
-  // A crash is no deploy, so then other hosts have no say.
-  const JobTime load = DroppedBy(responsible, state.listed(), absence, last.stopped || !has_job);
+  const bool has_heartbeat = found != beats_.end();
+  SchedulerHeartbeat latest = has_heartbeat ? found->second : responsible;
+  JobTime& last_seen_at = latest.scheduler.seen;
+  last_seen_at = std::max(last_seen_at, responsible.scheduler.seen);
+  // After a reload that included the job, the scheduler would have updated the job record.
+  const bool has_job = latest.loaded <= responsible.loaded;
+  if (has_job && IsAlive(latest)) return std::nullopt;
+
+  SchedulerAbsence absence = {.since =
+                                  has_job ? last_seen_at : std::min(last_seen_at, latest.loaded)};
+  const auto job_count = static_cast<std::int64_t>(responsible.scheduler.jobs);
+  absence.unattended = absence.since + kSuccessionTime + job_count * kSweepSpacing <= read_at_;
+  // Reloads on other hosts count only during a deployment, in which the responsible scheduler has
+  // stopped cleanly or reloaded, too. They do not count after its crash.
+  const bool may_be_deployment = latest.stopped || !has_job;
+  const JobTime dropped_at = DroppedBy(responsible, state.listed(), absence, may_be_deployment);
   absence.certain =
       DroppedBy(responsible, state.listed(), absence, /*any_host=*/false) != JobTime();
-  absence.dropped = load != JobTime();
-  // A sponsor whose heartbeat was trimmed may have run the job until it was dropped.
-  if (found == beats_.end()) absence.since = std::max(absence.since, load);
+  absence.dropped = dropped_at != JobTime();
+  // If the nodes no longer keep the scheduler's heartbeat, it may have run the job until the drop.
+  if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
   return absence;
 }
 
@@ -116,36 +136,42 @@ bool Heartbeats::StillHasJob(const ResponsibleScheduler& responsible) const {
 
 std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) const {
   const std::uint64_t hash = HashOfJob(job);
-  for (const auto& [id, beat] : beats_) {
-    const auto conflict = beat.conflicts.find(hash);
-    if (conflict == beat.conflicts.end() || !IsAlive(beat)) continue;
-    return JobRecord::Conflict{.user = conflict->second, .host = beat.scheduler.host};
+  for (const auto& [id, heartbeat] : beats_) {
+    const auto conflict = heartbeat.conflicts.find(hash);
+    if (conflict == heartbeat.conflicts.end() || !IsAlive(heartbeat)) continue;
+    return JobRecord::Conflict{.user = conflict->second, .host = heartbeat.scheduler.host};
   }
   return std::nullopt;
 }
 
-JobTime Heartbeats::DroppedBy(const SchedulerHeartbeat& responsible, JobTime listed,
+JobTime Heartbeats::DroppedBy(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                               const SchedulerAbsence& absence, bool any_host) const {
-  JobTime load{};
-  for (const auto& [id, beat] : beats_) {
-    if (beat.loaded == JobTime() || !HasSameFile(responsible, beat)) continue;
-    if (beat.loaded <= listed) {
-      if (IsAlive(beat) && !absence.unattended) return {};  // It may have the job.
+  JobTime dropped_at{};
+  for (const auto& [id, other] : beats_) {
+    if (other.loaded == JobTime() || !HasSameFile(responsible, other)) continue;
+    const bool may_have_job = other.loaded <= last_load_with_job;
+    if (may_have_job) {
+      // Such a scheduler may yet take the job over, and until then the job is not dropped.
+      if (IsAlive(other) && !absence.unattended) return {};
       continue;
     }
-    // A canary that has ended before the sponsor has no say.
-    if (beat.scheduler.seen < absence.since) continue;
-    if (beat.scheduler.host == responsible.scheduler.host ||
-        (any_host && std::chrono::abs(beat.loaded - absence.since) < kLongestDeploy)) {
-      load = std::max(load, beat.loaded);
+    // A scheduler that ended before the responsible one, such as an aborted canary, does not count.
+    if (other.scheduler.seen < absence.since) continue;
+    const bool is_on_same_host = other.scheduler.host == responsible.scheduler.host;
+    const bool is_same_deployment = std::chrono::abs(other.loaded - absence.since) < kLongestDeploy;
+    if (is_on_same_host || (any_host && is_same_deployment)) {
+      dropped_at = std::max(dropped_at, other.loaded);
     }
   }
-  return load;
+  return dropped_at;
 }
 
+// The hash function is FNV-1a, with 64 bits.
 std::uint64_t HashOfJob(std::string_view name) {
-  std::uint64_t hash = 0xCBF2'9CE4'8422'2325;  // FNV-1a
-  for (const char c : name) hash = (hash ^ static_cast<unsigned char>(c)) * 0x0000'0100'0000'01B3;
+  constexpr std::uint64_t kOffsetBasis = 0xCBF2'9CE4'8422'2325;
+  constexpr std::uint64_t kPrime = 0x0000'0100'0000'01B3;
+  std::uint64_t hash = kOffsetBasis;
+  for (const char c : name) hash = (hash ^ static_cast<unsigned char>(c)) * kPrime;
   return hash;
 }
 

@@ -1,4 +1,8 @@
-// J14 to J17: the heartbeats of all schedulers, and what they say about a job.
+// The heartbeats of all schedulers, and what they show about a job: whether a live scheduler still
+// has it, and whether it was removed from its file (J14 to J17 in docs/internals/jobs.md).
+//
+// A *load* is a start or reload of a scheduler. Of all schedulers that have a job, the job record
+// names one, its *responsible scheduler*. If that one goes away, another one takes over.
 #ifndef HOLDFAST_JOBS_HEARTBEATS_H_
 #define HOLDFAST_JOBS_HEARTBEATS_H_
 
@@ -13,51 +17,65 @@
 namespace holdfast::core {
 
 inline constexpr milliseconds kHeartbeatPause{5'000};
-// J15: the time in which another scheduler succeeds a sponsor, plus kSweepSpacing for each job.
+// The time within which another scheduler takes over from a responsible scheduler that is gone
+// (J15). It is longer by kSweepSpacing for each job.
 inline constexpr milliseconds kSuccessionTime{40'000};
-// Limits the load of a scheduler with very many jobs while nothing happens.
+// The periodic sync of all jobs takes one job in this time. That limits the requests of an idle
+// scheduler with very many jobs.
 inline constexpr milliseconds kSweepSpacing{21};
 
-// Returns the query, for the first group of nodes, that writes `own` and reads all heartbeats.
+// Returns the query that writes the heartbeat `own`, unless it is null, and reads all heartbeats.
+// It is meant for the first group of nodes.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own = nullptr);
 
-// The same on all machines, and in all versions.
+// Returns a hash of a job's name that is the same on all machines, and in all versions.
 std::uint64_t HashOfJob(std::string_view name);
-// Returns SchedulerHeartbeat::sample. Similar sets of names have overlapping samples.
+// Returns the lowest few hashes of `names`, for a heartbeat. If two schedulers have mostly the same
+// jobs, their samples overlap.
 std::string SampleOfJobs(const std::vector<std::string_view>& names);
 
-// The sponsor of a job has stopped, is silent, or no longer has the job.
+// Describes a job whose responsible scheduler has stopped, is silent, or no longer has the job.
 struct SchedulerAbsence {
   JobTime since{};
-  bool unattended = false;  // J16: any other scheduler with the schedule would have succeeded it.
-  bool dropped = false;     // J17: the schedulers of its file no longer have the job.
-  bool certain = false;     // The sponsor's own host has dropped it. Others may have stale files.
+  // Whether the absence has lasted so long that any other scheduler with the job's schedule would
+  // have taken over. So there is none (J15).
+  bool unattended = false;
+  // Whether schedulers have loaded the job's file again, and the job was no longer in it (J17).
+  bool dropped = false;
+  // Whether the responsible scheduler's own host has dropped the job. Another host might only have
+  // an outdated copy of the file.
+  bool certain = false;
 };
 
+// The latest heartbeat of each scheduler, merged from the nodes' answers to a HeartbeatQuery().
 class Heartbeats {
  public:
   Heartbeats() = default;
   explicit Heartbeats(const QueryResult& result);
 
-  // Whether a quorum has answered. Otherwise the roster finds no vacancy.
+  // Whether a quorum has answered. If not, no scheduler counts as absent for being silent.
   bool known() const { return read_at_ != JobTime(); }
-  // As JobList::schedulers.
+  // Returns the schedulers that were seen in the last hour and have not stopped, sorted by host.
   std::vector<SchedulerRecord> Schedulers() const;
-  // `state` must have been read after the roster.
+  // Returns nullopt if the job's responsible scheduler is alive and has the job, or if the job has
+  // none. `state` must have been read after these heartbeats. That has no assertion, because a
+  // JobState does not know when it was read.
   std::optional<SchedulerAbsence> AbsenceOf(const JobState& state) const;
-  // Whether the sponsor is alive, and has not loaded its jobs again.
+  // Whether that scheduler is alive, and has not reloaded its jobs since it became responsible.
   bool StillHasJob(const ResponsibleScheduler& responsible) const;
-  // J19: returns what a live scheduler reports about two owners of this name.
+  // Returns a live scheduler's report that a user has a job of this name without owning it (J19).
   std::optional<JobRecord::Conflict> ConflictOf(std::string_view job) const;
 
  private:
-  bool IsAlive(const SchedulerHeartbeat& beat) const;
-  // Returns the latest load that shows the job to be dropped, or zero.
-  JobTime DroppedBy(const SchedulerHeartbeat& responsible, JobTime listed,
+  bool IsAlive(const SchedulerHeartbeat& heartbeat) const;
+  // Returns the latest start or reload that shows that the job was removed from its file, or zero.
+  // `last_load_with_job` is the latest one that included the job. Schedulers on other hosts than
+  // the responsible scheduler's count only with `any_host`.
+  JobTime DroppedBy(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                     const SchedulerAbsence& absence, bool any_host) const;
 
-  JobTime read_at_{};
-  std::map<std::string, SchedulerHeartbeat> beats_;  // By ID.
+  JobTime read_at_{};  // By the clocks of the nodes. Zero if no quorum has answered.
+  std::map<std::string, SchedulerHeartbeat> beats_;  // By the scheduler's ID.
 };
 
 }  // namespace holdfast::core

@@ -1,4 +1,5 @@
-// What a SchedulerCore needs from the process that it runs in.
+// What a SchedulerCore needs from the process that it runs in: a JobHost for the clock and the
+// nodes, and a JobListener that runs the jobs and writes the log.
 #ifndef HOLDFAST_JOBS_JOB_HOST_H_
 #define HOLDFAST_JOBS_JOB_HOST_H_
 
@@ -11,27 +12,31 @@
 
 namespace holdfast::core {
 
-// A try to acquire the lock of a job for a scheduled time, and then to run the job.
+// An attempt to acquire the lock of a job for a scheduled time, and then to run the job.
 struct JobAttempt {
   std::uint64_t id = 0;
   std::string job = {};
-  JobTime planned{};
-  milliseconds wait{0};   // For AcquireOptions::wait.
-  bool late = false;      // The run catches up on a missed time.
-  std::string user = {};  // As JobSpec::user. Several users may have a job of this name.
+  JobTime planned{};     // The scheduled time.
+  milliseconds wait{0};  // How long the attempt may wait for the lock.
+  bool late = false;     // Whether the run catches up on a missed time.
+  // The user whose crontab has the job, or "". Several users may have a job of the same name.
+  std::string user = {};
 };
 
-// No function of these two classes may call the scheduler before it returns.
+// No function of JobListener or JobHost may call the scheduler before it returns. SchedulerCore
+// asserts that.
 class JobListener {
  public:
   virtual ~JobListener() = default;
 
-  // The listener reports the progress to the scheduler: see SchedulerCore::MayStart.
+  // Begins an attempt. The listener later reports its progress to the SchedulerCore, with
+  // MayStart(), OnRun() and OnAttemptOver().
   virtual void StartAttempt(const JobAttempt& attempt) = 0;
 
-  // The outcomes of scheduled times that this scheduler has not run. `detail` is what this
-  // scheduler was waiting for, and may be empty.
+  // Reports a run that another host or process has started.
   virtual void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) = 0;
+  // Reports scheduled times that have no run. `detail` is what this scheduler was waiting for at
+  // one of these times, and may be empty.
   virtual void OnGap(const std::string& job, const JobGap& gap, const std::string& detail) = 0;
 
   // A line for the log, such as why a run has to wait. `job` is empty if it concerns all jobs.
@@ -43,13 +48,15 @@ class JobHost {
   virtual ~JobHost() = default;
 
   virtual JobTime Now() = 0;
-  // Returns the function for a JobSchedule::times, or null if this process cannot parse it.
+  // Parses a stored schedule, "<zone> <times>". Returns null if this process cannot parse it.
   virtual NextJobTime ParseTimes(const std::string& times) = 0;
 
-  // Jobs of the same group have the same nodes.
+  // Returns the number of the group of nodes that stores the job's lock and records.
   virtual int GroupOf(const std::string& job) = 0;
+  // Runs a script on the nodes of a group, and later passes their answers to `done`.
   virtual void Send(int group, Query query, QueryDone done) = 0;
-  // Makes the client admit nodes that have lost their data while they were connected.
+  // Makes the client check and admit again the nodes that have lost their data while they were
+  // connected. Until then, these nodes do not vote.
   virtual void Readmit() = 0;
 };
 

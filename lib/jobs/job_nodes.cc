@@ -14,32 +14,53 @@ namespace {
 // How long a host normally needs, at most, to report that it has started a run.
 constexpr milliseconds kTimeToReport{1'000};
 
-// Smaller differences are explained by the clocks of the nodes, and pass by themselves.
+// A job counts as blocked if it has run for a time this far in the future. Smaller differences are
+// explained by the clocks of the nodes, and pass by themselves.
 constexpr milliseconds kBlockedBeyond{5'000};
 
+// If this many runs have started and ended since a pause, the job must have been resumed (J9).
 constexpr std::ptrdiff_t kRunsThatImplyResume = 10;
 
-// J9: returns a pause or resume by an earlier release that the node's record lacks.
+// The elements of job.lua's reply.
+enum JobReplyField {
+  kJobReplyLockValue,
+  kJobReplyLockTtl,
+  kJobReplyEntries,
+  kJobReplyRecord,
+  kJobReplyClock,
+  kJobReplyPass,
+  kJobReplyQuarantineEnd,
+  kJobReplyLostUpTo,
+  kJobReplySize,
+};
+
+// What Redis's PTTL returns for a key that does not exist.
+constexpr std::int64_t kTtlOfMissingLock = -2;
+
+// Older Holdfast versions pause and resume a job only by a line among its run records. Returns such
+// a pause or resume, if the node's job record lacks it (J9).
 std::optional<JobPause> ReleasedCommand(const JobNode& node) {
   const std::vector<RunEntry>& lines = node.entries.lines();
   const JobPause& stored = node.state.pause();
-  const auto version = [&](JobTime time) {
+  const auto version_at = [&](JobTime time) {
     return std::max<std::int64_t>(time.time_since_epoch().count(), stored.version + 1);
   };
   for (const RunEntry& line : lines) {
     if ((line.is_pause() || line.is_resume()) && line.fence.empty()) {
-      return JobPause{version(line.began), line.is_pause(), line.began, line.owner};
+      return JobPause{version_at(line.began), line.is_pause(), line.began, line.owner};
     }
   }
   if (!stored.paused || lines.empty() || lines.front().is_pause()) return std::nullopt;
-  // Only a resume removes the pause line. The resume line has been trimmed since.
-  return JobPause{version(lines.back().began), false, lines.back().began};
+  // The job record says "paused", but the pause line is gone. Only a resume removes that line, so
+  // there was one, and its own line has been trimmed since.
+  return JobPause{version_at(lines.back().began), /*paused=*/false, lines.back().began};
 }
 
-bool HasRunSince(const JobState& state, JobTime time, JobTime now) {
+// Whether so many runs have started and ended since `paused_at` that the job cannot be paused.
+bool HasRunSince(const JobState& state, JobTime paused_at, JobTime now) {
   const auto is_later = [&](const auto& entry) {
     const JobRecord::Run& run = entry.second.run;
-    return run.ended && time < run.began && run.began <= now;
+    return run.ended && paused_at < run.began && run.began <= now;
   };
   return std::count_if(state.runs().begin(), state.runs().end(), is_later) >= kRunsThatImplyResume;
 }
@@ -55,31 +76,40 @@ Query ReadJobQuery(const std::string& lock_key) {
 void JobNode::Update(const QueryAnswer& answer) {
   const holdfast::Reply& reply = answer.reply;
   const NodeStatus& status = answer.status;
-  // A refused node may be a replica, or a second address of another node.
-  answered = reply.size() == 8 && status.vote != Vote::kRefused;
+  // A node that the client refuses to use may be a replica, or a second address of another node.
+  // So its answer does not count.
+  answered = reply.size() == kJobReplySize && status.vote != Vote::kRefused;
   const std::string& failure = answered ? "quarantined" : answer.reason;
   trouble = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
   looks_new = status.cause == NodeCause::kFirstWait;
   if (looks_new) trouble = status.reason;
-  entries_text = answered ? reply[2].text() : "";
-  state_text = answered ? reply[3].text() : "";
+  entries_text = answered ? reply[kJobReplyEntries].text() : "";
+  state_text = answered ? reply[kJobReplyRecord].text() : "";
   entries = RunEntries::Parse(entries_text);
   state = JobState::Parse(state_text);
-  locked = answered && reply[1].integer() != -2;
+  locked = answered && reply[kJobReplyLockTtl].integer() != kTtlOfMissingLock;
   if (!answered) return;
-  const std::vector<std::string> lock =
-      absl::StrSplit(ToAbsl(reply[0].text()), absl::MaxSplits(':', 2));
-  lock_nonce = lock.size() == 3 ? lock[0] : "";
-  lock_owner = lock.size() == 3 ? lock[2] : "";
-  now = ParseJobTime(reply[4].text());
-  const holdfast::Reply pass = reply[5], till = reply[6];
+
+  // The value of a Holdfast lock has three parts. It begins with the nonce, and ends with the
+  // owner.
+  constexpr int kLockValueParts = 3;
+  const std::vector<std::string> lock_parts = absl::StrSplit(
+      ToAbsl(reply[kJobReplyLockValue].text()), absl::MaxSplits(':', kLockValueParts - 1));
+  const bool is_holdfast_lock = lock_parts.size() == kLockValueParts;
+  lock_nonce = is_holdfast_lock ? lock_parts.front() : "";
+  lock_owner = is_holdfast_lock ? lock_parts.back() : "";
+  now = ParseJobTime(reply[kJobReplyClock].text());
+
+  // The guard has a pass only while the node is out of quarantine.
+  const holdfast::Reply pass = reply[kJobReplyPass];
+  const holdfast::Reply quarantine_end = reply[kJobReplyQuarantineEnd];
   unchecked = status.vote == Vote::kError || status.vote == Vote::kDenied;
   open = !pass.text().empty() && !unchecked;
-  awaits_admission = pass.text().empty() && ParseJobTime(till.text()) <= now;
-  life = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(till.text()));
-  has_guard = !till.text().empty();
-  // A node without a guard may have lost anything.
-  lost_up_to = has_guard ? ParseJobTime(reply[7].text()) : now + kJobClockSlack;
+  awaits_admission = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
+  life = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
+  has_guard = !quarantine_end.text().empty();
+  // A node without a guard may have lost its run records for all times that it accepts.
+  lost_up_to = has_guard ? ParseJobTime(reply[kJobReplyLostUpTo].text()) : now + kJobClockSlack;
 }
 
 bool JobNode::IsFresh(const RunEntry& run_record) const {
@@ -87,13 +117,15 @@ bool JobNode::IsFresh(const RunEntry& run_record) const {
          std::chrono::abs(now - run_record.began) < kTimeToReport;
 }
 
-// J4: a mark whose attempt still has the lock is likely to be withdrawn if the attempt fails.
 JobTime JobNode::RefusesUpTo(Unknown unknown) const {
-  const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : lost_up_to;  // J13.
+  // With `unknown: run`, the node also accepts times whose run records it may have lost (J13).
+  const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : lost_up_to;
   const JobTime too_old = std::max(forgotten, now - kOldestJobTime);
   for (const RunEntry& line : entries.lines()) {
-    const bool undecided = line.is_run_record() && (line.nonce == lock_nonce || IsFresh(line));
-    if (!line.is_pause() && !undecided) return std::max(too_old, line.scheduled_time);
+    // An attempt that still has the lock, or has only just voted, withdraws if it fails (J4).
+    const bool may_be_withdrawn =
+        line.is_run_record() && (line.nonce == lock_nonce || IsFresh(line));
+    if (!line.is_pause() && !may_be_withdrawn) return std::max(too_old, line.scheduled_time);
   }
   return too_old;
 }
@@ -107,13 +139,17 @@ JobNodes::JobNodes(const QueryResult& result) : quorum_(std::max(result.quorum, 
   for (const QueryAnswer& answer : result.nodes) nodes_.emplace_back().Update(answer);
 }
 
-JobTime JobNodes::Ranked(int rank, const std::function<JobTime(const JobNode&)>& time_of) const {
+JobTime JobNodes::Ranked(int n, const TimeOfNode& time_of) const {
   std::vector<JobTime> times;
   for (const JobNode& node : nodes_) {
     if (node.answered) times.push_back(time_of(node));
   }
   std::sort(times.rbegin(), times.rend());
-  return rank >= 1 && rank <= std::ssize(times) ? times[rank - 1] : JobTime();
+  return n >= 1 && n <= std::ssize(times) ? times[n - 1] : JobTime();
+}
+
+JobTime JobNodes::LatestOfEarliestQuorum(const TimeOfNode& time_of) const {
+  return Ranked(Count(&JobNode::answered) - quorum_ + 1, time_of);
 }
 
 JobTime JobNodes::Clock() const { return Ranked(quorum_, &JobNode::now); }
@@ -123,21 +159,21 @@ JobTime JobNodes::RefusedUpTo(Unknown unknown) const {
 }
 
 JobTime JobNodes::ForgottenUpTo() const {
-  return Ranked(Count(&JobNode::answered) - quorum_ + 1,
-                [](const JobNode& node) { return node.has_guard ? node.lost_up_to : JobTime(); });
+  return LatestOfEarliestQuorum(
+      [](const JobNode& node) { return node.has_guard ? node.lost_up_to : JobTime(); });
 }
 
-// J3: the limit of an open node is at most 1 s ahead of its clock, unless that clock was wrong.
 JobTime JobNodes::AcceptedAfter(Unknown unknown) const {
-  const auto limit = [unknown](const JobNode& node) {
+  const auto refuses_up_to = [unknown](const JobNode& node) {
     return node.open ? node.RefusesUpTo(unknown) : JobTime::max();
   };
-  return std::min(Ranked(Count(&JobNode::answered) - quorum_ + 1, limit),
-                  Clock() + 2 * kJobClockSlack);
+  // An open node refuses times up to 1 s ahead of its clock at most, unless that clock was wrong
+  // (J3). So the result is capped a little beyond that.
+  return std::min(LatestOfEarliestQuorum(refuses_up_to), Clock() + 2 * kJobClockSlack);
 }
 
 JobTime JobNodes::RememberedAfter() const {
-  return Ranked(Count(&JobNode::answered) - quorum_ + 1, &JobNode::RemembersAfter);
+  return LatestOfEarliestQuorum(&JobNode::RemembersAfter);
 }
 
 JobTime JobNodes::RecordedUpTo() const {
@@ -145,22 +181,23 @@ JobTime JobNodes::RecordedUpTo() const {
 }
 
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
-  const JobTime resumed = state.pause().paused ? JobTime() : state.pause().at;
-  const JobTime until = std::max({RecordedUpTo(), resumed, state.Decided()});
+  const JobTime resumed_at = state.pause().paused ? JobTime() : state.pause().at;
+  const JobTime until = std::max({RecordedUpTo(), resumed_at, state.Decided()});
   return answered() && until > Clock() + kBlockedBeyond ? std::optional(until) : std::nullopt;
 }
 
 std::optional<StartedRun> JobNodes::Running(const JobState& state) const {
-  const auto holds = [this](const std::string& nonce) {
+  const auto holds_lock = [this](const std::string& nonce) {
     return !nonce.empty() && Quorum([&](const JobNode& node) { return node.lock_nonce == nonce; });
   };
-  // After a rolling restart, only the record has the run. Before its report, only the marks have.
+  // Both places are searched. After a rolling restart, only the job record has the run. Before its
+  // host has reported the start, only the nodes' run records have it.
   for (const auto& [planned, run] : state.runs()) {
-    if (holds(run.nonce)) return run.run.ended ? std::nullopt : std::optional(run);
+    if (holds_lock(run.nonce)) return run.run.ended ? std::nullopt : std::optional(run);
   }
   for (const JobNode& node : nodes_) {
     for (const RunEntry& line : node.entries.lines()) {
-      if (holds(line.nonce)) return line.AsRun();
+      if (holds_lock(line.nonce)) return line.AsRun();
     }
   }
   return std::nullopt;
@@ -172,7 +209,7 @@ std::string JobNodes::FirstWait() const {
 }
 
 std::string JobNodes::Troubles() const {
-  // The scheduler explains this wait once, for all jobs.
+  // This text is short, because the scheduler logs the full explanation once, for all jobs.
   if (!FirstWait().empty()) return "no locks are granted during the wait on first use";
   std::vector<std::string> troubles;
   for (const JobNode& node : nodes_) {
@@ -186,22 +223,26 @@ std::string JobNodes::Troubles() const {
 void JobNodes::MergeInto(JobState& state) const {
   for (const JobNode& node : nodes_) {
     JobState facts = node.state;
+    // A run record without an end may still be withdrawn, so it does not prove a run (J2).
     for (const RunEntry& line : node.entries.lines()) {
       if (line.is_run_record() && !line.ended.empty()) facts.Note(line.AsRun());
     }
     state.Merge(std::move(facts));
   }
-  // J17: an earlier release has removed the line, which may have had a later time than this copy.
-  const auto is_unlisted = [](const JobNode& node) {
+  // An older Holdfast version removes from the job record when a scheduler last loaded the job.
+  // That time may have been later than the one in `state`, so the present time takes its place
+  // (J17).
+  const auto lacks_load_time = [](const JobNode& node) {
     return node.state.schedule().number > 0 && node.state.listed() == JobTime();
   };
-  if (state.listed() != JobTime() && Quorum(is_unlisted)) state.List(Clock());
+  if (state.listed() != JobTime() && Quorum(lacks_load_time)) state.List(Clock());
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = ReleasedCommand(node);
     if (!command) continue;
-    // This node has missed a resume whose line the other nodes have trimmed.
+    // If the job has kept running, this node has missed a resume, whose line the other nodes have
+    // trimmed since (J9).
     if (command->paused && HasRunSince(state, command->at, Clock())) {
-      command = JobPause{command->version + 1, false, command->at};
+      command = JobPause{command->version + 1, /*paused=*/false, command->at};
     }
     if (answered()) command->at = std::min(command->at, Clock());
     state.Note(*command);

@@ -1,4 +1,9 @@
-// What the nodes store of one job, as scripts/job.lua reports it.
+// What the nodes store of one job, as job.lua reports it, and what their answers prove together.
+//
+// Each node has the job's lock, its *run records*, which are the node's votes for attempts to run
+// the job, and a copy of the *job record*, which holds the schedule and history. The node's *guard*
+// is a key that shows when it may have lost data. A node is *open*, and votes, once the quarantine
+// after such a loss has ended. Numbers such as J3 refer to the rules in docs/internals/jobs.md.
 #ifndef HOLDFAST_JOBS_JOB_NODES_H_
 #define HOLDFAST_JOBS_JOB_NODES_H_
 
@@ -15,42 +20,49 @@
 
 namespace holdfast::core {
 
-// A node accepts times up to this far ahead of its clock, as in fire.lua.
+// A node accepts scheduled times up to this far ahead of its clock. fire.lua has the same limit.
 inline constexpr milliseconds kJobClockSlack{1'000};
-// A node refuses times that are this far behind its clock, as in fire.lua.
+// A node refuses scheduled times that are this far behind its clock. fire.lua has the same limit.
 inline constexpr milliseconds kOldestJobTime = std::chrono::hours(31 * 24);
 
 // Returns the query that reads a job. `lock_key` is the job's name with the key prefix.
 Query ReadJobQuery(const std::string& lock_key);
 
+// One node's answer about the job.
 struct JobNode {
-  // If the node has failed to answer, `life` and `open` keep their values.
+  // Takes the node's latest answer. If the node has failed to answer, `life` and `open` keep their
+  // values.
   void Update(const QueryAnswer& answer);
 
-  // Whether the mark may belong to a run whose start is about to be reported.
+  // Whether the run record is so new that its host may be about to report the start of the run.
   bool IsFresh(const RunEntry& run_record) const;
-  // The node will never vote for a time up to this one, unless a stalled host withdraws.
+  // Returns the time up to which the node will never vote, unless a stalled host withdraws its run
+  // record. With Unknown::kRun, the node also votes for times whose records it may have lost.
   JobTime RefusesUpTo(Unknown unknown) const;
-  // The node would still have any mark that it has given for a time after this one.
+  // Returns the time after which the node cannot have lost or trimmed any run record.
   JobTime RemembersAfter() const;
 
   bool answered = false;
   std::string trouble = {};  // The node's name, and why it does not answer or vote.
-  bool looks_new = false;
-  JobTime now{};
-  std::string life = {};  // Changes when the node restarts, loses its data, or is opened.
+  bool looks_new = false;    // Whether all nodes look new, and so wait once before their first use.
+  JobTime now{};             // The node's clock.
+  // A text that changes when the node restarts, loses its data, or leaves its quarantine.
+  std::string life = {};
   bool has_guard = false;
-  bool open = false;
-  bool awaits_admission = false;  // The node is not open, and waiting does not change that.
-  JobTime lost_up_to{};           // J3.
-  bool unchecked = false;         // Its admission has failed, so its guard may not show a loss.
+  bool open = false;  // Whether the node is out of quarantine, and so votes.
+  // Whether the node stays closed until a client admits it again, however long one waits.
+  bool awaits_admission = false;
+  JobTime lost_up_to{};  // The node may have lost its run records for times up to this one (J3).
+  // Whether the client's check of the node has failed, so that a loss of data may be undetected.
+  bool unchecked = false;
   bool locked = false;
-  std::string lock_nonce = {};
+  std::string lock_nonce = {};  // Identifies the attempt with the lock. Empty for a foreign lock.
   std::string lock_owner = {};
+  // The stored texts of `entries` and `state`. A write succeeds only if the node still has them.
   std::string entries_text = {};
   std::string state_text = {};
   RunEntries entries = {};
-  JobState state = {};
+  JobState state = {};  // The node's copy of the job record.
 };
 
 class JobNodes {
@@ -62,46 +74,57 @@ class JobNodes {
   const std::vector<JobNode>& all() const { return nodes_; }
   int quorum() const { return quorum_; }
 
-  // These count only nodes that have answered.
+  // Returns how many nodes have answered and pass `test`.
   template <class Test>
   int Count(Test test) const {
     return static_cast<int>(std::count_if(nodes_.begin(), nodes_.end(), [&](const JobNode& node) {
       return node.answered && std::invoke(test, node);
     }));
   }
+  // Whether a quorum of nodes has answered and passes `test`.
   template <class Test>
   bool Quorum(Test test) const {
     return Count(test) >= quorum_;
   }
+  // Whether a quorum has answered.
   bool answered() const { return Quorum(&JobNode::answered); }
 
   // Returns the latest time that the clocks of a quorum have reached.
   JobTime Clock() const;
-  // Returns the time up to which so many nodes refuse that no quorum is left.
+  // Returns the scheduled time up to which so many nodes refuse to vote that no quorum is left.
   JobTime RefusedUpTo(Unknown unknown = Unknown::kSkip) const;
-  // The same, by the lines of the nodes alone, even those that may be withdrawn.
+  // Returns the scheduled time up to which so many nodes have run records or cutoffs that no quorum
+  // is left. Run records count even if they may still be withdrawn.
   JobTime RecordedUpTo() const;
-  // Returns the time after which a quorum of the open nodes accepts all times, or about now.
+  // Returns the time after which a quorum of open nodes accepts all scheduled times. The result is
+  // at most 2 s ahead of Clock().
   JobTime AcceptedAfter(Unknown unknown) const;
-  // Returns the time up to which the guards show so many losses that no quorum is left, or zero.
+  // Returns the time up to which so many nodes may have lost data that no quorum is left, or zero.
   JobTime ForgottenUpTo() const;
-  // Returns the time after which a quorum remembers its marks.
+  // Returns the scheduled time after which a quorum cannot have lost or trimmed any run record.
   JobTime RememberedAfter() const;
-  // Returns the time up to which the job counts as run, if that is in the future (J11).
+  // A wrong clock can record a run in the future, which blocks the job (J11). If that has happened,
+  // returns the time up to which the job counts as run.
   std::optional<JobTime> BlockedUntil(const JobState& state) const;
   // Returns the run that holds the job's lock on a quorum.
   std::optional<StartedRun> Running(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.
   std::string Troubles() const;
-  // Returns the message about new servers, or an empty text.
+  // If new servers are waiting before their first use, returns the message about that, or else "".
   std::string FirstWait() const;
 
-  // J2, J9: adds the facts that the nodes know to `state`.
+  // Merges into `state` the nodes' job records, the runs that have ended (J2), and the pauses and
+  // resumes by older Holdfast versions (J9).
   void MergeInto(JobState& state) const;
 
  private:
-  // Returns the `rank`-th latest of the nodes' times, from 1. Zero if fewer have answered.
-  JobTime Ranked(int rank, const std::function<JobTime(const JobNode&)>& time_of) const;
+  using TimeOfNode = std::function<JobTime(const JobNode&)>;
+
+  // Returns the `n`-th latest of the nodes' times, counted from 1. Zero if fewer have answered.
+  JobTime Ranked(int n, const TimeOfNode& time_of) const;
+  // Returns the earliest time that the times of a quorum do not exceed. Zero without a quorum.
+  JobTime LatestOfEarliestQuorum(const TimeOfNode& time_of) const;
+  // The smallest number of refusing nodes that leaves no quorum.
   int blocking() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
 
   int quorum_ = 1;

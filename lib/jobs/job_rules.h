@@ -1,4 +1,8 @@
-// J4, J5: decides what to do about the oldest scheduled time of a job that has no outcome.
+// Decides what to do about a job's *pending time*, its oldest scheduled time without an outcome:
+// run the job, wait, or give the run up (J4 and J5 in docs/internals/jobs.md).
+//
+// To *close* scheduled times is to give their runs up. First the nodes get a *cutoff*, a line that
+// makes them refuse these times. Then the times enter the job record as a *gap*, with the reason.
 #ifndef HOLDFAST_JOBS_JOB_RULES_H_
 #define HOLDFAST_JOBS_JOB_RULES_H_
 
@@ -12,70 +16,80 @@
 
 namespace holdfast::core {
 
-// Returns the first scheduled time after its argument. After the last one, it returns kJobNever.
+// A job's schedule, as a function that returns the first scheduled time after its argument. After
+// the last scheduled time, it returns kJobNever.
 using NextJobTime = std::function<JobTime(JobTime)>;
 inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 
-// A job as one scheduler has it.
+// The definition of a job, as one scheduler has it.
 struct JobSpec {
   std::string name = {};
-  std::string times = {};  // As JobSchedule::times. Empty for a job that is disabled.
-  NextJobTime after = {};
-  milliseconds delay{0};
+  std::string times = {};  // The schedule as it is stored: "<zone> <times>". Empty if disabled.
+  NextJobTime after = {};  // Computes the scheduled times. Null if the job is disabled.
+  milliseconds delay{0};   // A run is due this long after its scheduled time.
   Overlap overlap = Overlap::kSkip;
   Missed missed = Missed::kLatest;
   Unknown unknown = Unknown::kSkip;
-  std::string origin = {};  // As in JobRecord::Schedule.
-  std::string user = {};    // J19: the user whose crontab has the job. Empty for a system file.
+  std::string origin = {};  // Where the job is defined, such as a file and a line.
+  std::string user = {};    // The user whose crontab has the job. Empty for a system file (J19).
 };
 
-// Advances `settled` over the times that have outcomes, and returns the first time that has none.
-JobTime FirstOpenTime(JobState& state, const NextJobTime& after);
+// Returns the first scheduled time that has no outcome, and notes in `state` that all earlier ones
+// have one.
+JobTime FirstOpenTime(JobState& state, const NextJobTime& next_time_after);
 
+// What a scheduler does about a job's pending time.
 struct JobVerdict {
   enum class Kind {
     kAttempt,  // Try to run the job.
     kWait,     // Sync again soon.
-    kClose,    // Sync again, and close `gap` on the nodes.
-    kClosed,   // Add `gap` to the record.
+    kClose,    // Sync again, and make the nodes refuse the times of `gap`.
+    kClosed,   // Add `gap` to the job record, because the nodes have decided its outcome.
   };
   Kind kind = Kind::kWait;
   JobGap gap = {};
-  std::string why = {};               // For people. Empty for a wait that is routine.
-  JobTime start_by = JobTime::max();  // kAttempt: the run must not start later.
-  bool is_contested = false;          // kAttempt: some node refuses the time.
-  bool lacks_servers = false;         // kWait: too few nodes vote.
+  std::string why = {};  // An explanation for the log. Empty for a wait that is routine.
+  // With kAttempt: the run must not start after this time. ScheduledJob::MayStart() enforces that.
+  // It has no assertion, because the clock moves on between that call and the start.
+  JobTime start_by = JobTime::max();
+  bool is_contested = false;   // With kAttempt: whether some open node refuses the scheduled time.
+  bool lacks_servers = false;  // With kWait: whether too few nodes can vote.
 };
 
-// One decision about the open time `time`, from the answers of a quorum.
+// Makes one decision about a job's pending time, from the answers of a quorum.
 class JobRules {
  public:
   struct Situation {
     const JobState& state;
     const JobNodes& nodes;
     const NextJobTime& after;
-    JobTime time;
-    std::optional<JobGap> closing;  // The gap that the last sync has closed.
-    // Since when some time has always been due. The times before that are the missed ones.
+    JobTime time;  // The oldest scheduled time without an outcome.
+    // The scheduled times that the last sync has asked the nodes to refuse.
+    std::optional<JobGap> closing;
+    // Since when some run has been due without a break. Runs that were due before then were missed.
     JobTime behind_since = kJobNever;
-    milliseconds tried_in_vain{0};  // How long the contested attempts for `time` have taken.
+    // How long the attempts for `time` took that failed while some node refused that time.
+    milliseconds tried_in_vain{0};
   };
   explicit JobRules(const Situation& situation) : at_(situation) {}
 
-  // `time` must be due at `now`. `own` is a run of this scheduler that is in progress.
-  JobVerdict Decide(const JobSpec& spec, JobTime now, const std::optional<StartedRun>& own) const;
-  // Closes the times from `time` up to `end`, or the first part of them.
+  // The pending time must be due at `now`. `own_run` is this scheduler's run in progress, if any.
+  JobVerdict Decide(const JobSpec& spec, JobTime now,
+                    const std::optional<StartedRun>& own_run) const;
+  // Gives up the runs from the pending time up to `end`. If the nodes' evidence about these runs
+  // differs, the verdict covers only the first of them.
   JobVerdict Close(JobTime end, GapReason reason) const;
 
  private:
   std::optional<JobVerdict> JoinClosing() const;
   std::optional<JobVerdict> SkipIfOverrun(const JobSpec& spec, JobTime now) const;
   std::optional<JobVerdict> CloseIfLate(const JobSpec& spec, JobTime now, JobTime start_by) const;
-  JobVerdict Compete(bool is_backlog, Unknown unknown) const;
+  JobVerdict Compete(bool is_next_run_due, Unknown unknown) const;
   bool IsClaimedByTimer(JobTime time) const;
   JobVerdict Conclude(JobGap gap) const;
-  // Returns the `count`-th latest scheduled time from `time` up to `end`, or zero.
-  JobTime Latest(JobTime end, std::size_t count = 1) const;
+  // Returns the `n`-th latest scheduled time from the pending time up to `end`. Zero if there are
+  // fewer.
+  JobTime Latest(JobTime end, std::size_t n = 1) const;
 
   Situation at_;
 };

@@ -16,13 +16,14 @@ namespace {
 
 using GapKind = JobRecord::Gap::Kind;
 
+// How a GapReason is stored, and how it is shown to users.
 struct GapRow {
   std::string_view word;
   GapKind kind;
   const char* text;
 };
 
-// In the order of GapReason.
+// One row for each GapReason, in the order of that enum.
 constexpr std::array<GapRow, 9> kGapRows = {{
     {"forgotten", GapKind::kUnknown,
      "the records of that time may be lost (`unknown: run` treats such runs as missed, and catches "
@@ -39,7 +40,7 @@ constexpr std::array<GapRow, 9> kGapRows = {{
 
 const GapRow& RowOfGap(GapReason reason) { return kGapRows[static_cast<std::size_t>(reason)]; }
 
-// Stored numbers are bounded, so that sums of them cannot overflow.
+// Parses a stored number. An invalid or huge one counts as zero, so that sums cannot overflow.
 std::int64_t StoredNumber(std::string_view text) {
   const std::int64_t number = ParseNumber<std::int64_t>(text).value_or(0);
   return IsCounter(number) ? number : 0;
@@ -47,7 +48,8 @@ std::int64_t StoredNumber(std::string_view text) {
 
 std::int64_t UnixMs(JobTime time) { return time.time_since_epoch().count(); }
 
-// Users' text must not add lines or fields, or make the record longer than job.lua reads.
+// Shortens a user's text, and replaces `separators` in it with blanks. The text must not add lines
+// or fields to the job record, or make it longer than job.lua reads.
 void FitIntoField(std::string& text, std::string_view separators = "\n") {
   constexpr std::size_t kLongestField = 256;
   if (text.size() > kLongestField) text.resize(kLongestField);
@@ -57,12 +59,28 @@ void FitIntoField(std::string& text, std::string_view separators = "\n") {
 
 constexpr std::size_t kLongestOrigin = 300;
 
-// Returns an origin without its line number.
+// Returns the file of a job's origin, which is "<file>:<line>".
 std::string_view FileOfOrigin(std::string_view origin) {
   return origin.substr(0, origin.rfind(':'));
 }
 
-// Reads "<hash>=<user>:<hash>=<user>". The name of a user has no colon.
+// The fields of a heartbeat, which tabs separate. The last one is absent if there are no conflicts.
+enum HeartbeatField {
+  kBeatTime,
+  kBeatId,
+  kBeatHost,
+  kBeatPid,
+  kBeatVersion,
+  kBeatFile,
+  kBeatJobs,
+  kBeatJobsStandingBy,
+  kBeatLoadTime,
+  kBeatSample,
+  kBeatStopped,
+  kBeatConflicts,
+};
+
+// Parses the conflicts in a heartbeat: "<hash>=<user>:<hash>=<user>". A user's name has no colon.
 std::map<std::uint64_t, std::string> ParseConflicts(const std::string& text) {
   std::map<std::uint64_t, std::string> conflicts;
   for (const absl::string_view entry : absl::StrSplit(text, ':')) {
@@ -73,10 +91,55 @@ std::map<std::uint64_t, std::string> ParseConflicts(const std::string& text) {
   return conflicts;
 }
 
+// Of two copies of a run, a merge keeps that with the higher rank, and so prefers one with an end.
 auto RankOfRun(const StartedRun& started) {
   const JobRecord::Run& run = started.run;
   return std::tie(run.ended, run.began, run.overlaps, run.fence, started.nonce, run.outcome,
                   run.owner);
+}
+
+// Reads the fields of one line of a job record, from left to right.
+class RecordLine {
+ public:
+  explicit RecordLine(std::string_view line) : line_(line) {}
+
+  // Whether the line begins with `head`, followed by `field_count` fields. Colons separate the
+  // fields, but the last one may contain colons. If so, the Next functions return these fields.
+  bool Matches(std::string_view head, int field_count) {
+    if (!line_.starts_with(head)) return false;
+    fields_ =
+        absl::StrSplit(ToAbsl(line_.substr(head.size())), absl::MaxSplits(':', field_count - 1));
+    return std::ssize(fields_) == field_count;
+  }
+
+  const std::string& NextText() {
+    const std::string& field = fields_[next_field_];
+    ++next_field_;
+    return field;
+  }
+  std::int64_t NextNumber() { return StoredNumber(NextText()); }
+  bool NextFlag() { return NextNumber() != 0; }
+  JobTime NextTime() { return ParseJobTime(NextText()); }
+
+ private:
+  const std::string_view line_;
+  std::vector<std::string> fields_;
+  std::size_t next_field_ = 0;
+};
+
+StartedRun ReadRunLine(RecordLine& line) {
+  StartedRun started;
+  JobRecord::Run& run = started.run;
+  run.planned = line.NextTime();
+  started.nonce = line.NextText();
+  run.fence = static_cast<std::uint64_t>(line.NextNumber());
+  run.began = line.NextTime();
+  const JobTime ended = line.NextTime();
+  if (ended != JobTime()) run.ended = ended;
+  run.overlaps = line.NextFlag();
+  run.outcome = line.NextText();
+  run.owner = line.NextText();
+  return started;
 }
 
 }  // namespace
@@ -104,18 +167,23 @@ JobRecord::Gap JobGap::AsPublicGap() const {
 
 std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view line) {
   const std::vector<std::string> fields = absl::StrSplit(ToAbsl(line), '\t');
-  // The fields before this one are required. It is absent if there are no conflicts.
-  constexpr std::size_t kConflictsField = 11;
-  if (fields.size() < kConflictsField) return std::nullopt;
-  const std::string conflicts = fields.size() > kConflictsField ? fields[kConflictsField] : "";
-  const auto count = [&](int i) { return static_cast<std::size_t>(StoredNumber(fields[i])); };
-  return SchedulerHeartbeat{fields[1],
-                            {fields[2], StoredNumber(fields[3]), fields[4], fields[5], count(6),
-                             count(7), ParseJobTime(fields[0])},
-                            ParseJobTime(fields[8]),
-                            fields[9],
-                            fields[10] == "1",
-                            ParseConflicts(conflicts)};
+  if (fields.size() < kBeatConflicts) return std::nullopt;
+  const std::string conflicts = fields.size() > kBeatConflicts ? fields[kBeatConflicts] : "";
+  const auto count_in = [&](HeartbeatField field) {
+    return static_cast<std::size_t>(StoredNumber(fields[field]));
+  };
+  return SchedulerHeartbeat{.id = fields[kBeatId],
+                            .scheduler = {.host = fields[kBeatHost],
+                                          .pid = StoredNumber(fields[kBeatPid]),
+                                          .version = fields[kBeatVersion],
+                                          .file = fields[kBeatFile],
+                                          .jobs = count_in(kBeatJobs),
+                                          .standing_by = count_in(kBeatJobsStandingBy),
+                                          .seen = ParseJobTime(fields[kBeatTime])},
+                            .loaded = ParseJobTime(fields[kBeatLoadTime]),
+                            .sample = fields[kBeatSample],
+                            .stopped = fields[kBeatStopped] == "1",
+                            .conflicts = ParseConflicts(conflicts)};
 }
 
 std::string SchedulerHeartbeat::Text() const {
@@ -126,19 +194,21 @@ std::string SchedulerHeartbeat::Text() const {
                       absl::StrJoin(conflicts, ":", absl::PairFormatter("=")));
 }
 
-// Version 1.0.0 records no user, and removes that line. But a spool file is named after its user.
 std::string ResponsibleScheduler::User() const {
   if (!recorded_user.empty()) return recorded_user;
+  // Holdfast 1.0.0 stores no user, and removes a stored one. But a crontab in the spool folder is
+  // named after its user.
   const std::string_view file = FileOfOrigin(origin);
   if (file.find(kSpoolFolder) == file.npos) return "";
   return std::string(file.substr(file.rfind('/') + 1));
 }
 
-bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view place) const {
+bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view job_origin) const {
   if (User() == user) return true;
-  // The path does not show the user of a link to a spool file, or of a file with another name.
-  const std::string own_origin = Printable(place, kLongestOrigin);
-  return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(own_origin);
+  // Without a stored user, the same file implies the same owner. The path alone does not show the
+  // user if it is a link to a crontab, or if the file is not named after its user.
+  const std::string origin_as_stored = Printable(job_origin, kLongestOrigin);
+  return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
 }
 
 bool ServesTime(JobTime planned, JobTime time) {
@@ -153,46 +223,56 @@ JobState JobState::Parse(std::string_view text) {
   return state;
 }
 
-void JobState::ParseLine(std::string_view line) {
-  std::vector<std::string> fields;
-  // The last field may contain colons.
-  const auto is = [&](std::string_view head, int count) {
-    if (!line.starts_with(head)) return false;
-    fields = absl::StrSplit(ToAbsl(line.substr(head.size())), absl::MaxSplits(':', count - 1));
-    return std::ssize(fields) == count;
-  };
-  const auto number = [&](std::size_t i) { return StoredNumber(fields[i]); };
-  const auto at = [&](std::size_t i) { return ParseJobTime(fields[i]); };
-  if (is("schedule:", 5)) {
-    Note(JobSchedule{number(0), at(1), milliseconds(number(3)), fields[4]}, at(2));
-  } else if (is("pause:", 4)) {
-    Note(JobPause{number(0), number(1) != 0, at(2), fields[3]});
-  } else if (is("reset:", 2)) {
-    reset_ = {number(0), at(1)};
-  } else if (is("success:", 1)) {
-    last_success_ = at(0);
-  } else if (is("trimmed:", 2)) {
-    trimmed_failure_ = at(0);
-    trimmed_unknown_ = at(1);
-  } else if (is("listed:", 1)) {
-    listed_ = at(0);
-  } else if (is("sponsor:", 3)) {
-    const std::pair<std::string, std::string> rest =
-        absl::StrSplit(fields[2], absl::MaxSplits('\t', 1));
-    if (const auto beat = SchedulerHeartbeat::Parse(rest.second)) {
-      responsible_ = {number(0), at(1), rest.first, *beat};
+void JobState::ParseLine(std::string_view text) {
+  RecordLine line(text);
+  if (line.Matches("schedule:", /*field_count=*/5)) {
+    JobSchedule schedule;
+    schedule.number = line.NextNumber();
+    schedule.since = line.NextTime();
+    const JobTime settled = line.NextTime();
+    schedule.delay = milliseconds(line.NextNumber());
+    schedule.times = line.NextText();
+    Note(schedule, settled);
+  } else if (line.Matches("pause:", /*field_count=*/4)) {
+    JobPause pause;
+    pause.version = line.NextNumber();
+    pause.paused = line.NextFlag();
+    pause.at = line.NextTime();
+    pause.by = line.NextText();
+    Note(std::move(pause));
+  } else if (line.Matches("reset:", /*field_count=*/2)) {
+    reset_.number = line.NextNumber();
+    reset_.at = line.NextTime();
+  } else if (line.Matches("success:", /*field_count=*/1)) {
+    last_success_ = line.NextTime();
+  } else if (line.Matches("trimmed:", /*field_count=*/2)) {
+    trimmed_failure_ = line.NextTime();
+    trimmed_unknown_ = line.NextTime();
+  } else if (line.Matches("listed:", /*field_count=*/1)) {
+    listed_ = line.NextTime();
+  } else if (line.Matches("sponsor:", /*field_count=*/3)) {
+    // This line names the job's responsible scheduler.
+    const std::int64_t number = line.NextNumber();
+    const JobTime since = line.NextTime();
+    const std::pair<std::string, std::string> origin_and_heartbeat =
+        absl::StrSplit(line.NextText(), absl::MaxSplits('\t', 1));
+    if (const auto heartbeat = SchedulerHeartbeat::Parse(origin_and_heartbeat.second)) {
+      responsible_ = {number, since, origin_and_heartbeat.first, *heartbeat};
     }
-  } else if (is("owner:", 1)) {
-    responsible_.recorded_user = fields[0];
-  } else if (is("run:", 8)) {
-    const auto ended = number(4) != 0 ? std::optional(at(4)) : std::nullopt;
-    const auto fence = static_cast<std::uint64_t>(number(2));
-    Note(StartedRun{{at(0), at(3), ended, fields[6], fields[7], fence, number(5) != 0}, fields[1]});
-  } else if (is("repeat:", 1)) {
-    if (const auto run = runs_.find(at(0)); run != runs_.end()) run->second.run.may_repeat = true;
-  } else if (is("gap:", 4)) {
-    const GapReason reason = ParseGapWord(fields[3]).value_or(GapReason::kForgotten);
-    Note(JobGap{at(0), at(1), at(2), reason});
+  } else if (line.Matches("owner:", /*field_count=*/1)) {
+    responsible_.recorded_user = line.NextText();
+  } else if (line.Matches("run:", /*field_count=*/8)) {
+    Note(ReadRunLine(line));
+  } else if (line.Matches("repeat:", /*field_count=*/1)) {
+    const auto run = runs_.find(line.NextTime());
+    if (run != runs_.end()) run->second.run.may_repeat = true;
+  } else if (line.Matches("gap:", /*field_count=*/4)) {
+    JobGap gap;
+    gap.after = line.NextTime();
+    gap.first = line.NextTime();
+    gap.last = line.NextTime();
+    gap.reason = ParseGapWord(line.NextText()).value_or(GapReason::kForgotten);
+    Note(gap);
   }
 }
 
@@ -242,14 +322,15 @@ void JobState::Merge(JobState other) {
   Note(other.pause_);
   last_success_ = std::max(last_success_, other.last_success_);
   trimmed_failure_ = std::max(trimmed_failure_, other.trimmed_failure_);
-  // What a merge trims may come from a stale copy, whose unknown outcomes are known by now.
-  const JobTime unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
+  // The runs and gaps that this merge trims must not count as unknown outcomes. They may come from
+  // an outdated copy, and be known by now. So this value is restored at the end.
+  const JobTime trimmed_unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
   List(other.listed_);
   if (other.responsible_.rank() > responsible_.rank()) responsible_ = other.responsible_;
   for (const auto& [planned, run] : other.runs_) Note(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   TidyGaps();
-  trimmed_unknown_ = unknown;
+  trimmed_unknown_ = trimmed_unknown;
 }
 
 void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
@@ -265,13 +346,18 @@ void JobState::Note(StartedRun started) {
   FitIntoField(run.outcome, "\n:");
   FitIntoField(run.owner);
   if (run.ended && run.outcome == "ok") last_success_ = std::max(last_success_, *run.ended);
-  const auto [known, is_new] = runs_.try_emplace(run.planned, started);
-  // J13: whichever copy is kept, the warning stays.
-  run.may_repeat |= known->second.run.may_repeat;
-  known->second.run.may_repeat = run.may_repeat;
-  if (!is_new && RankOfRun(started) > RankOfRun(known->second)) known->second = started;
+  const auto [position, is_new] = runs_.try_emplace(run.planned, started);
+  StartedRun& stored = position->second;
+  // If either copy says that the run may be a repeat, that warning stays (J13).
+  run.may_repeat |= stored.run.may_repeat;
+  stored.run.may_repeat = run.may_repeat;
+  if (!is_new && RankOfRun(started) > RankOfRun(stored)) stored = started;
   std::erase_if(gaps_, [this](const JobGap& gap) { return HasRunFor(gap); });
-  if (runs_.size() <= kKept) return;
+  if (runs_.size() > kKept) TrimOldestRun();
+}
+
+// Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
+void JobState::TrimOldestRun() {
   const auto& [planned, oldest] = *runs_.begin();
   trimmed_failure_ = std::max(trimmed_failure_, oldest.failed_at());
   if (!oldest.run.ended && !oldest.run.overlaps) {
@@ -280,13 +366,15 @@ void JobState::Note(StartedRun started) {
   runs_.erase(runs_.begin());
 }
 
+// Whether the gap has only one scheduled time, and a run for that time is recorded after all.
 bool JobState::HasRunFor(const JobGap& gap) const {
   const auto run = runs_.lower_bound(gap.first);
   if (gap.first != gap.last || run == runs_.end()) return false;
-  // J18: earlier releases close such a time as overtaken.
-  const bool was_taken =
+  // A run that a host's own timer started just after that time counts, too (J18). Until its end,
+  // the time is given up as unreported, or by older Holdfast versions as overtaken.
+  const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
-  return run->first == gap.first || (was_taken && ServesTime(run->first, gap.first));
+  return run->first == gap.first || (was_claimed && ServesTime(run->first, gap.first));
 }
 
 void JobState::Note(const JobGap& gap) {
@@ -294,23 +382,28 @@ void JobState::Note(const JobGap& gap) {
   TidyGaps();
 }
 
+// Whether two gaps have the same reason, and overlap or have nothing between them.
+bool JobState::CanJoin(const JobGap& earlier, const JobGap& later) const {
+  if (earlier.reason != later.reason || later.after > earlier.last) return false;
+  if (later.first <= earlier.last) return true;
+  // A run that a host has claimed keeps a gap of its own, because that host may still report it.
+  if (later.reason == GapReason::kUnreported) return false;
+  // A run of another schedule may lie between the gaps. If they are older than all runs that the
+  // record still has, that cannot be ruled out.
+  if (runs_.size() >= kKept && earlier.last < runs_.begin()->first) return false;
+  const bool has_run_between = runs_.upper_bound(earlier.last) != runs_.lower_bound(later.first);
+  return !has_run_between;
+}
+
+// Joins adjacent gaps, removes those that a run or another gap replaces, and trims the oldest.
 void JobState::TidyGaps() {
   std::sort(gaps_.begin(), gaps_.end(), [](const JobGap& a, const JobGap& b) {
     return std::tie(a.reason, a.first, a.after) < std::tie(b.reason, b.first, b.after);
   });
-  const auto continues = [this](const JobGap& earlier, const JobGap& gap) {
-    if (earlier.reason != gap.reason || gap.after > earlier.last) return false;
-    if (gap.first <= earlier.last) return true;
-    // A claimed run stays apart, because its host may still report it.
-    if (gap.reason == GapReason::kUnreported) return false;
-    // A run of another schedule may lie between two times of this schedule, and may be trimmed.
-    if (runs_.size() >= kKept && earlier.last < runs_.begin()->first) return false;
-    return runs_.upper_bound(earlier.last) == runs_.lower_bound(gap.first);
-  };
   std::vector<JobGap> joined;
   for (const JobGap& gap : gaps_) {
     if (HasRunFor(gap)) continue;
-    if (!joined.empty() && continues(joined.back(), gap)) {
+    if (!joined.empty() && CanJoin(joined.back(), gap)) {
       joined.back().last = std::max(joined.back().last, gap.last);
     } else {
       joined.push_back(gap);
@@ -318,16 +411,19 @@ void JobState::TidyGaps() {
   }
   gaps_.clear();
   for (const JobGap& gap : joined) {
-    const auto replaces = [&gap](const JobGap& other) {
+    const auto replaces_gap = [&gap](const JobGap& other) {
       return other.reason > gap.reason && other.first <= gap.first && gap.last <= other.last;
     };
-    if (std::none_of(joined.begin(), joined.end(), replaces)) gaps_.push_back(gap);
+    if (std::none_of(joined.begin(), joined.end(), replaces_gap)) gaps_.push_back(gap);
   }
   std::stable_sort(gaps_.begin(), gaps_.end(),
                    [](const JobGap& a, const JobGap& b) { return a.last < b.last; });
-  for (; gaps_.size() > kKept; gaps_.erase(gaps_.begin())) {
-    if (RowOfGap(gaps_.front().reason).kind != GapKind::kUnknown) continue;
-    trimmed_unknown_ = std::max(trimmed_unknown_, gaps_.front().last);
+  while (gaps_.size() > kKept) {
+    const JobGap& oldest = gaps_.front();
+    if (RowOfGap(oldest.reason).kind == GapKind::kUnknown) {
+      trimmed_unknown_ = std::max(trimmed_unknown_, oldest.last);
+    }
+    gaps_.erase(gaps_.begin());
   }
 }
 
@@ -338,11 +434,13 @@ void JobState::Note(JobPause pause) {
 
 void JobState::Note(const JobSchedule& schedule, JobTime settled) {
   if (schedule.rank() < schedule_.rank()) return;
-  settled_ = schedule.rank() == schedule_.rank() ? std::max(settled_, settled) : settled;
+  const bool is_same_schedule = schedule.rank() == schedule_.rank();
+  settled_ = is_same_schedule ? std::max(settled_, settled) : settled;
   schedule_ = schedule;
 }
 
-// J11: a copy that has not seen the reset must not bring back what lay in the future.
+// A reset removes all that is dated after it. Merge() applies it to both copies, so that a copy
+// that has missed the reset does not bring those facts back (J11).
 void JobState::Note(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;

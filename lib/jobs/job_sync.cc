@@ -4,76 +4,104 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/assert.h"
 #include "lock/core/key_set.h"
 
 namespace holdfast::core {
 namespace {
 
-// A write fails if another client has changed the node since it was read.
+// A write fails if another client has changed the node since it was read. So a sync repeats its
+// writes, up to this number of rounds.
 constexpr int kMostSyncWrites = 5;
 
+// Returns the run records and cutoffs that the node should have, to agree with the job record.
 std::string WantedEntries(const JobNode& node, const JobState& state,
-                          const std::optional<JobGap>& closing) {
+                          const std::optional<JobGap>& gap_to_close) {
   RunEntries entries = node.entries;
-  const JobTime horizon = node.now + kJobClockSlack;
-  if (state.reset().rank() > node.state.reset().rank()) entries.DropAfter(horizon);
+  // A line for a later time than this would block the job until the node's clock gets there.
+  const JobTime latest_allowed = node.now + kJobClockSlack;
+  const bool has_missed_reset = state.reset().rank() > node.state.reset().rank();
+  if (has_missed_reset) entries.DropAfter(latest_allowed);
   const JobPause& pause = state.pause();
   entries.ShowPause(pause);
-  // On an empty node this bar comes first, because no bar can be inserted below the oldest line.
-  if (state.settled() <= horizon) entries.Settle(state.settled(), node.now);
-  if (state.Decided() <= horizon) entries.Settle(state.Decided(), node.now);
-  if (!pause.paused && pause.rank() != node.state.pause().rank()) {
-    entries.Resume(std::min(pause.at, node.now), pause);
+  // The earlier cutoff is added first, because on an empty node it could not be inserted below the
+  // later one.
+  if (state.settled() <= latest_allowed) entries.Settle(state.settled(), node.now);
+  if (state.Decided() <= latest_allowed) entries.Settle(state.Decided(), node.now);
+  const bool has_missed_resume = !pause.paused && pause.rank() != node.state.pause().rank();
+  if (has_missed_resume) entries.Resume(std::min(pause.at, node.now), pause);
+  if (gap_to_close && gap_to_close->last <= latest_allowed) {
+    entries.Close(gap_to_close->last, gap_to_close->reason, node.now);
   }
-  if (closing && closing->last <= horizon) entries.Close(closing->last, closing->reason, node.now);
   return entries.Text();
 }
 
+// One call of SyncJob(). The callbacks of its queries keep it alive.
 class RunningSync : public std::enable_shared_from_this<RunningSync> {
  public:
   RunningSync(SendJobQuery send, const std::string& lock_key, JobState& state,
-              const std::optional<JobGap>& closing, JobSyncDone done)
+              const std::optional<JobGap>& gap_to_close, JobSyncDone done)
       : send_(std::move(send)),
         read_(ReadJobQuery(lock_key)),
         state_(state),
-        closing_(closing),
+        closing_(gap_to_close),
         done_(std::move(done)) {}
 
   void Read() {
     send_(read_, [self = shared_from_this()](const QueryResult& result) {
       self->nodes_ = JobNodes(result);
-      self->Merge();
+      self->MergeAndWrite();
     });
   }
 
  private:
-  void Merge() {
-    if (!nodes_.answered()) return done_({std::move(nodes_), false});
+  // Merges the nodes' latest answers into `state_`, and writes to each node that differs from it.
+  void MergeAndWrite() {
+    if (!nodes_.answered()) {
+      Finish(/*is_complete=*/false);
+      return;
+    }
     nodes_.MergeInto(state_);
-    const std::string text = state_.Text();
+    const std::string state_text = state_.Text();
     for (int i = 0; i < std::ssize(nodes_.all()); ++i) {
       const JobNode& node = nodes_.all()[i];
       if (!node.answered) continue;
-      std::string entries = WantedEntries(node, state_, closing_);
-      if (entries == node.entries_text && text == node.state_text) continue;
-      if (writes_ == kMostSyncWrites) return done_({std::move(nodes_), false});
-      Write(i, std::move(entries), text);
+      std::string entries_text = WantedEntries(node, state_, closing_);
+      if (entries_text == node.entries_text && state_text == node.state_text) continue;
+      if (writes_ == kMostSyncWrites) {
+        Finish(/*is_complete=*/false);
+        return;
+      }
+      Write(i, std::move(entries_text), state_text);
     }
     ++writes_;
-    if (pending_ == 0) done_({std::move(nodes_), true});
+    if (pending_ == 0) Finish(/*is_complete=*/true);
   }
 
-  void Write(int i, std::string entries, const std::string& text) {
-    const JobNode& node = nodes_.all()[i];
+  // Replaces both texts on one node, if they are still as they were read. The node answers with
+  // what it stores afterwards.
+  void Write(int node_index, std::string entries_text, const std::string& state_text) {
+    const JobNode& node = nodes_.all()[node_index];
     Query write = read_;
-    write.nodes = NodeSet().set(i);
-    write.arguments = {node.entries_text, node.state_text, std::move(entries), text,
+    write.nodes = NodeSet().set(node_index);
+    write.arguments = {node.entries_text, node.state_text, std::move(entries_text), state_text,
                        absl::StrCat(kRunsRetention.count())};
     ++pending_;
-    send_(std::move(write), [self = shared_from_this(), i](const QueryResult& result) {
-      self->nodes_.all()[i].Update(result.nodes.empty() ? QueryAnswer() : result.nodes[i]);
-      if (--self->pending_ == 0) self->Merge();
+    send_(std::move(write), [self = shared_from_this(), node_index](const QueryResult& result) {
+      self->OnWritten(node_index, result);
     });
+  }
+
+  void OnWritten(int node_index, const QueryResult& result) {
+    nodes_.all()[node_index].Update(result.nodes.empty() ? QueryAnswer()
+                                                         : result.nodes[node_index]);
+    --pending_;
+    if (pending_ == 0) MergeAndWrite();
+  }
+
+  void Finish(bool is_complete) {
+    Assert(pending_ == 0, "a sync ends only when all its writes are answered");
+    done_({std::move(nodes_), is_complete});
   }
 
   const SendJobQuery send_;
@@ -86,7 +114,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
   int pending_ = 0;
 };
 
-// Returns whether there was anything to change.
+// Applies an operator's command to `state`. Returns whether there was anything to change.
 bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes, JobState& state) {
   const JobTime now = nodes.Clock();
   if (change == JobChange::kReset) {
@@ -94,13 +122,17 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
     state.Note(JobReset{state.reset().number + 1, now});
   } else if (change == JobChange::kRetire) {
     const JobSchedule& schedule = state.schedule();
-    const bool retired = schedule.number > 0 && schedule.times.empty();
-    if (retired ? state.Decided() <= schedule.since : state.Text().empty()) return false;
+    // A retired job can be retired again if it has run since.
+    const bool is_retired = schedule.number > 0 && schedule.times.empty();
+    const bool has_nothing_to_retire =
+        is_retired ? state.Decided() <= schedule.since : state.Text().empty();
+    if (has_nothing_to_retire) return false;
     state.Note(JobSchedule{schedule.number + 1, now}, state.settled());
   } else {
     const bool paused = change == JobChange::kPause;
     if (paused == state.pause().paused) return false;
-    // J8: the clock orders this change after one that a restarted quorum has forgotten.
+    // The version is at least the Unix time. So it also exceeds the version of an earlier pause or
+    // resume that these nodes have lost in a restart (J8).
     const auto version =
         std::max<std::int64_t>(state.pause().version + 1, now.time_since_epoch().count());
     state.Note(JobPause{version, paused, now, by});
@@ -108,7 +140,8 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
   return true;
 }
 
-// The sync need not be complete, because a busy job changes its record all the time.
+// Whether a quorum stores the operator's change. The rest of the job record may differ, because a
+// busy job changes it all the time.
 bool QuorumHasChange(const JobNodes& nodes, const JobState& changed) {
   return nodes.Quorum([&](const JobNode& node) {
     return node.state.pause().version >= changed.pause().version &&
@@ -120,8 +153,10 @@ bool QuorumHasChange(const JobNodes& nodes, const JobState& changed) {
 }  // namespace
 
 void SyncJob(SendJobQuery send, const std::string& lock_key, JobState& state,
-             const std::optional<JobGap>& closing, JobSyncDone done) {
-  std::make_shared<RunningSync>(std::move(send), lock_key, state, closing, std::move(done))->Read();
+             const std::optional<JobGap>& gap_to_close, JobSyncDone done) {
+  const auto sync = std::make_shared<RunningSync>(std::move(send), lock_key, state, gap_to_close,
+                                                  std::move(done));
+  sync->Read();
 }
 
 void ChangeJob(SendJobQuery send, const std::string& lock_key, JobChange change, std::string by,
@@ -129,12 +164,15 @@ void ChangeJob(SendJobQuery send, const std::string& lock_key, JobChange change,
   const auto state = std::make_shared<JobState>();
   auto write = [send, lock_key, change, by = std::move(by), state,
                 done = std::move(done)](JobSyncResult read) mutable {
-    if (!read.nodes.answered()) return done({std::move(read.nodes)});
+    if (!read.nodes.answered()) {
+      done({std::move(read.nodes)});
+      return;
+    }
     const bool changed = ApplyChange(change, by, read.nodes, *state);
     auto confirm = [state, wanted = *state, changed,
                     done = std::move(done)](JobSyncResult written) mutable {
-      const bool confirmed = QuorumHasChange(written.nodes, wanted);
-      done({std::move(written.nodes), confirmed ? std::optional(changed) : std::nullopt});
+      const bool is_confirmed = QuorumHasChange(written.nodes, wanted);
+      done({std::move(written.nodes), is_confirmed ? std::optional(changed) : std::nullopt});
     };
     SyncJob(send, lock_key, *state, std::nullopt, std::move(confirm));
   };

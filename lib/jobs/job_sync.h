@@ -1,4 +1,6 @@
-// J1: merges a copy of a job's record with the records of the nodes, in both directions.
+// A *sync* merges a client's copy of a job record, which holds the job's schedule and history, with
+// the copies on the nodes, in both directions (J1 in docs/internals/jobs.md). An operator's
+// commands, such as a pause, consist of two syncs.
 #ifndef HOLDFAST_JOBS_JOB_SYNC_H_
 #define HOLDFAST_JOBS_JOB_SYNC_H_
 
@@ -14,20 +16,25 @@
 
 namespace holdfast::core {
 
-// Runs a query on the nodes of the job. It must call back later, not from within the call.
+// Runs a query on the nodes of the job. It must call back later, not from within the call. That has
+// no assertion here, because another thread may rightly call back before the call has returned.
 using SendJobQuery = std::function<void(Query, QueryDone)>;
 
 struct JobSyncResult {
-  JobNodes nodes = {};    // What the nodes store now.
-  bool complete = false;  // A quorum has answered, and none of these nodes lacks anything.
+  JobNodes nodes = {};  // What the nodes store after the sync.
+  // Whether a quorum has answered, and all nodes that answered are up to date.
+  bool complete = false;
 };
 using JobSyncDone = absl::AnyInvocable<void(JobSyncResult)>;
 
-// Reads the nodes, merges their facts into `state`, and writes back what they lack. With `closing`,
-// the nodes also refuse the times of that gap from now on. Without a quorum, nothing changes.
-// `state` must live until `done` is called, and may be changed meanwhile.
+// Reads the nodes, merges their job records into `state`, and writes back what they lack. With
+// `gap_to_close`, the nodes also refuse the scheduled times of that gap from then on. If no quorum
+// answers, nothing changes.
+//
+// `state` may be changed during the sync. It must live until `done` is called, which no assertion
+// can check through a reference.
 void SyncJob(SendJobQuery send, const std::string& lock_key, JobState& state,
-             const std::optional<JobGap>& closing, JobSyncDone done);
+             const std::optional<JobGap>& gap_to_close, JobSyncDone done);
 
 using detail::JobChange;
 
@@ -37,7 +44,8 @@ struct JobChangeResult {
   std::optional<bool> changed = {};
 };
 
-// J8, J11: reads a quorum, so that the change replaces all earlier ones, and writes to a quorum.
+// Pauses, resumes, resets or retires a job. It reads from a quorum first, so that the change
+// replaces all earlier ones, and then writes to a quorum (J8, J11). `by` names the operator.
 void ChangeJob(SendJobQuery send, const std::string& lock_key, JobChange change, std::string by,
                absl::AnyInvocable<void(JobChangeResult)> done);
 

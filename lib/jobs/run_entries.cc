@@ -11,9 +11,23 @@
 namespace holdfast::core {
 namespace {
 
-constexpr std::size_t kMostRunEntries = 20;  // As in fire.lua.
+constexpr std::size_t kMostRunEntries = 20;  // fire.lua keeps the same number of lines.
+// A cutoff for runs that were given up has this text, followed by the reason.
 constexpr std::string_view kClosedFor = "closed ";
+// The time of the pause line is so far in the future that the node refuses all scheduled times.
 constexpr JobTime kPausedUntil{milliseconds(kCounterBound - 1)};
+
+// The fields of a line, which colons separate. The last field may contain colons.
+enum RunEntryField {
+  kEntryTime,
+  kEntryNonce,
+  kEntryFence,
+  kEntryBegan,
+  kEntryEnded,
+  kEntryHow,
+  kEntryOwner,
+  kEntryFieldCount,
+};
 
 }  // namespace
 
@@ -26,17 +40,20 @@ StartedRun RunEntry::AsRun() const {
   const auto end = ended.empty() ? std::nullopt : std::optional(ParseJobTime(ended));
   JobRecord::Run run = {
       scheduled_time, began, end, how, owner, ParseNumber<std::uint64_t>(fence).value_or(0)};
-  run.may_repeat = fence.size() > 1 && fence.front() == '0';  // See fire.lua.
+  // fire.lua writes a zero before the fencing token if the run may be a repeat (J13).
+  run.may_repeat = fence.size() > 1 && fence.front() == '0';
   return {std::move(run), nonce};
 }
 
 RunEntries RunEntries::Parse(std::string_view text) {
   RunEntries list;
   for (const absl::string_view line : absl::StrSplit(ToAbsl(text), '\n')) {
-    const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(':', 6));
-    if (fields.size() != 7) continue;
-    list.lines_.push_back({ParseJobTime(fields[0]), fields[1], fields[2], ParseJobTime(fields[3]),
-                           fields[4], fields[5], fields[6]});
+    const std::vector<std::string> fields =
+        absl::StrSplit(line, absl::MaxSplits(':', kEntryFieldCount - 1));
+    if (fields.size() != kEntryFieldCount) continue;
+    list.lines_.push_back({ParseJobTime(fields[kEntryTime]), fields[kEntryNonce],
+                           fields[kEntryFence], ParseJobTime(fields[kEntryBegan]),
+                           fields[kEntryEnded], fields[kEntryHow], fields[kEntryOwner]});
   }
   return list;
 }
@@ -75,7 +92,8 @@ JobTime RunEntries::Oldest() const {
   return lines_.empty() || lines_.back().is_pause() ? JobTime() : lines_.back().scheduled_time;
 }
 
-// J5: a later mark is no substitute for the bar, because the mark may be withdrawn.
+// The cutoff is added even below a later run record. That record also makes the node refuse `time`,
+// but it may be withdrawn (J5).
 void RunEntries::Close(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffFrom(time)) return;
   Insert({.scheduled_time = time,
@@ -89,19 +107,25 @@ void RunEntries::Settle(JobTime time, JobTime now) {
 
 void RunEntries::Resume(JobTime time, const JobPause& pause) {
   if (HasCutoffFrom(time)) return;
-  Insert({time, "", absl::StrCat(pause.version), pause.at, "", "resumed", pause.by});
+  Insert({.scheduled_time = time,
+          .fence = absl::StrCat(pause.version),
+          .began = pause.at,
+          .how = "resumed",
+          .owner = pause.by});
 }
 
 void RunEntries::Insert(RunEntry cutoff) {
   auto older = std::find_if(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
     return line.scheduled_time < cutoff.scheduled_time;
   });
-  // J5: below the oldest line, a bar would hide that marks were trimmed.
+  // The oldest line proves that no run record after it was trimmed from the list. A cutoff below
+  // that line would fake such a proof for earlier times (J5).
   if (older == lines_.end() && Oldest() != JobTime()) return;
-  // A row of equal bars would push the marks out. The oldest line proves how far the list reaches.
-  if (lines_.end() - older > 1 && older->is_cutoff() && older->how == cutoff.how) {
-    older = lines_.erase(older);
-  }
+  // A row of equal cutoffs would push the run records out of the list. So a cutoff replaces an
+  // equal one just below it, unless that is the oldest line.
+  const bool replaces_older =
+      lines_.end() - older > 1 && older->is_cutoff() && older->how == cutoff.how;
+  if (replaces_older) older = lines_.erase(older);
   lines_.insert(older, std::move(cutoff));
 }
 
@@ -112,13 +136,19 @@ void RunEntries::ShowPause(const JobPause& pause) {
     if (line.is_resume() && line.fence.empty()) line.fence = version;
   }
   if (!pause.paused) return;
-  lines_.insert(lines_.begin(), {kPausedUntil, "", version, pause.at, "", "paused", pause.by});
+  RunEntry pause_line = {.scheduled_time = kPausedUntil,
+                         .fence = version,
+                         .began = pause.at,
+                         .how = "paused",
+                         .owner = pause.by};
+  lines_.insert(lines_.begin(), std::move(pause_line));
 }
 
 void RunEntries::DropAfter(JobTime time) {
   std::erase_if(
       lines_, [&](const RunEntry& line) { return !line.is_pause() && line.scheduled_time > time; });
-  // Else a run that ended while the clocks were ahead would remain the last success.
+  // The ends of runs are moved back, too. Otherwise a run that ended while the clocks were ahead
+  // would remain the job's last success.
   for (RunEntry& line : lines_) {
     if (ParseJobTime(line.ended) > time) line.ended = absl::StrCat(time.time_since_epoch().count());
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/assert.h"
 
 namespace holdfast::core {
 namespace {
@@ -11,28 +12,37 @@ namespace {
 using std::chrono::seconds;
 
 constexpr ScheduledJob::Turn kSyncAtOnce = {.sync_at = JobTime()};
+// The job needs no sync of its own, apart from the scheduler's periodic sync of all jobs.
+constexpr ScheduledJob::Turn kNothingToDo = {.sync_at = kJobNever};
 
+// The bounds of the time between two syncs while a due run has to wait.
 constexpr milliseconds kShortestJobPoll{20};
 constexpr milliseconds kLongestJobPoll{2'000};
+// The bounds of the time for which an attempt waits for the job's lock.
 constexpr milliseconds kShortestAttempt{1'000};
 constexpr milliseconds kLongestAttempt{10'000};
-// An attempt that takes longer is in a stopped process, and must not hold up the job.
+// An attempt that takes longer than this is in a stopped process, and must not hold up the job.
 constexpr milliseconds kStalledAttempt{60'000};
 constexpr milliseconds kLongestRetryPause{30'000};
 constexpr milliseconds kQuietWait{1'000};  // A shorter wait is not worth a line in the log.
+// The bounds of the time after which a log line is repeated.
 constexpr milliseconds kNoticePause{10'000};
 constexpr milliseconds kLongestNoticePause = std::chrono::hours(1);
+// A run that starts more than this after it was due is reported as a catch-up.
 constexpr milliseconds kCatchUpAfter{60'000};
+// How long a newly added job waits for the schedulers' heartbeats, and how often it checks.
 constexpr milliseconds kLongestRosterWait{3'000};
 constexpr milliseconds kRosterPoll{100};
 
+// Formats a stored schedule, "<zone> <times>", for the log.
 std::string ScheduleText(const std::string& times) {
   const std::size_t blank = times.find(' ');
   if (blank == times.npos) return "none, the job is disabled or retired";
   return absl::StrCat("\"", times.substr(blank + 1), "\" in ", times.substr(0, blank));
 }
 
-// J19: a system file, whose user is "", outranks all crontabs, and root's outranks the others.
+// Whether a job of `user` takes a name away from a job of `other`. A system file, whose user is "",
+// outranks all crontabs, and root's crontab outranks those of other users (J19).
 bool Outranks(const std::string& user, const std::string& other) {
   if (other.empty()) return false;
   return user.empty() || (user == "root" && other != "root");
@@ -40,85 +50,112 @@ bool Outranks(const std::string& user, const std::string& other) {
 
 }  // namespace
 
-void ScheduledJob::Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals) {
-  if (spec_.name.empty()) added_by_reload_ = schedulers_.self.loaded != JobTime();
+void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals) {
+  const bool is_first_definition = spec_.name.empty();
+  if (is_first_definition) {
+    added_by_reload_ = schedulers_.self.loaded != JobTime();
+  } else {
+    Assert(spec.name == spec_.name, "a job keeps its name");
+  }
   spec_ = std::move(spec);
   rivals_ = std::move(rivals);
-  start_ = start;
+  start_ = defined_at;
   retired_ = false;
   work_.retry_at = {};
 }
 
 ScheduledJob::Turn ScheduledJob::Decide(const JobNodes& nodes) {
   const JobTime now = host_.Now();
-  // The clock may have been set back.
+  AdjustToClockSetBack(now);
+  const bool is_attempt_in_progress =
+      attempt_ && std::chrono::abs(now - attempt_->began) < kStalledAttempt;
+  if (is_attempt_in_progress) return {.sync_at = attempt_->began + kStalledAttempt};
+  attempt_.reset();
+  // Attempts that failed during an outage say nothing about whether the run is still possible.
+  if (!nodes.Quorum(&JobNode::open)) work_.tried_in_vain = {};
+  if (!nodes.answered()) return AwaitServers(nodes);
+
+  // The nodes' clocks limit the present time, because a host whose clock is ahead must not give up
+  // runs that are still to come.
+  const JobTime agreed_now = std::min(now, nodes.Clock() + kJobClockSlack);
+  start_ = std::min(start_, agreed_now);
+  if (!arrived_) {
+    first_read_ = std::min(first_read_, now);
+    if (MustWaitForHeartbeats(now)) return {.sync_at = now + kRosterPoll};
+    Arrive();
+    arrived_ = true;
+  }
+
+  ChooseOwnersSpec();
+  if (MustYield(nodes)) return Yield();
+  // A retired job does not take its name back from a new owner before it is loaded again (J19).
+  if (retired_ && HasOtherOwner()) return LeaveRecordAlone();
+  retired_ = false;  // StandBy() sets it again if the stored schedule is still disabled or retired.
+  if (OutranksOwner()) {
+    DisplaceOwner();
+  } else {
+    SucceedFormerOwner(agreed_now);
+  }
+  yields_ = false;
+  yielded_to_.reset();
+
+  const bool was_standing_by = std::exchange(stands_by_, false);
+  if (was_standing_by && !IsInForce() && IsAbandoned(nodes)) {
+    Notify("the schedulers of the stored schedule are gone, so this host replaces it",
+           Repeat::kNever);
+    // This scheduler's schedule then counts as the newer one, so Register() stores it (J16).
+    start_ = agreed_now;
+  }
+  Turn next = DecideWithQuorum(nodes, agreed_now);
+  const bool has_changed_record = Attend(nodes);
+  if (has_changed_record) next.sync_at = kSyncAtOnce.sync_at;
+  ReportOutcomes();
+  return next;
+}
+
+// If the host's clock was set back, times that were noted earlier are in the future. This function
+// moves them to the present, so that the job does not wait for the clock to catch up.
+void ScheduledJob::AdjustToClockSetBack(JobTime now) {
   for (JobTime* const time : {&start_, &restored_, &work_.since, &noticed_at_}) {
     *time = std::min(*time, now);
   }
   if (work_.retry_at > now + kLongestRetryPause) work_.retry_at = now;
-  if (attempt_ && std::chrono::abs(now - attempt_->began) < kStalledAttempt) {
-    return {attempt_->began + kStalledAttempt};
-  }
-  attempt_.reset();
-  // An outage explains why attempts have failed.
-  if (!nodes.Quorum(&JobNode::open)) work_.tried_in_vain = {};
-  if (!nodes.answered()) return AwaitServers(nodes);
-  // A host whose clock is ahead must not close times that are still to come.
-  const JobTime agreed = std::min(now, nodes.Clock() + kJobClockSlack);
-  start_ = std::min(start_, agreed);
-  if (!arrived_ && !Arrive(now)) return {now + kRosterPoll};
-  ChooseOwnersSpec();
-  if (MustYield(nodes)) return Yield();
-  // J19: a retired job does not take its name back before its next load.
-  if (retired_ && HasOtherOwner()) return LeaveRecordAlone();
-  retired_ = false;  // Register() sets it again while the stored schedule is off.
-  if (OutranksOwner()) {
-    DisplaceOwner();
-  } else {
-    SucceedFormerOwner(agreed);
-  }
-  yields_ = false;
-  yielded_to_.reset();
-  if (std::exchange(stands_by_, false) && !IsInForce() && IsAbandoned(nodes)) {
-    Notify("the schedulers of the stored schedule are gone, so this host replaces it", false);
-    start_ = agreed;
-  }
-  Turn turn = DecideWithQuorum(nodes, agreed);
-  if (Attend(nodes)) turn.sync_at = {};
-  ReportOutcomes();
-  return turn;
 }
 
+// Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
 bool ScheduledJob::IsInForce() const {
   const JobSchedule& stored = state_.schedule();
   return stored.times == spec_.times && (!spec_.after || stored.delay == spec_.delay);
 }
 
-// J17: a dropped job returns as a retired one does. Returns false to wait for the roster.
-bool ScheduledJob::Arrive(JobTime now) {
-  first_read_ = std::min(first_read_, now);
-  if (state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.known() &&
-      now < first_read_ + kLongestRosterWait) {
-    return false;
-  }
-  const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
-  const bool dropped = absence && absence->dropped;
-  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
-  const bool is_absent = responsible == nullptr
-                             ? state_.schedule().number > 0
-                             : absence || responsible->heartbeat.id == schedulers_.self.id;
-  if (dropped && absence->certain) {
-    state_.Note(JobSchedule{state_.schedule().number + 1, start_ - milliseconds(1)},
-                state_.settled());
-  } else if (dropped ||
-             (added_by_reload_ && is_absent && !schedulers_.self.scheduler.file.empty())) {
-    restored_ = start_;
-  }
-  arrived_ = true;
-  return true;
+// Only the schedulers' heartbeats show whether a job had been removed from its file. So a newly
+// added job waits briefly for them before its first decision.
+bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
+  return state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.known() &&
+         now < first_read_ + kLongestRosterWait;
 }
 
-// Whether the stored schedule is known to come from another user, or from another kind of file.
+// A job that was removed from its file and has been added again must not catch up on the runs in
+// between. If the removal is certain, the job is treated as retired, and is registered again.
+// Otherwise these runs are recorded as missed (J17).
+void ScheduledJob::Arrive() {
+  const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
+  const bool was_dropped = absence && absence->dropped;
+  if (was_dropped && absence->certain) {
+    RetireStoredSchedule();
+    return;
+  }
+  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
+  const bool lacks_other_scheduler =
+      responsible == nullptr ? state_.schedule().number > 0
+                             : absence || responsible->heartbeat.id == schedulers_.self.id;
+  const bool was_restored_by_reload =
+      added_by_reload_ && lacks_other_scheduler && !schedulers_.self.scheduler.file.empty();
+  if (was_dropped || was_restored_by_reload) restored_ = start_;
+}
+
+// Whether the stored schedule is known to belong to another owner than this scheduler's job. An
+// owner is a user with a crontab, or the system.
 bool ScheduledJob::HasOtherOwner() const {
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
   return responsible != nullptr && !responsible->HasOwner(spec_.user, spec_.origin);
@@ -128,21 +165,23 @@ bool ScheduledJob::OutranksOwner() const {
   return HasOtherOwner() && Outranks(spec_.user, state_.responsible_scheduler()->User());
 }
 
-// J19: among the crontabs of unprivileged users, the owner keeps the name, also after a restart.
+// If this scheduler has jobs of this name from several unprivileged users, switches to the job of
+// the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
 void ScheduledJob::ChooseOwnersSpec() {
   if (!HasOtherOwner() || OutranksOwner()) return;
-  const auto owners =
+  const auto owners_spec =
       std::ranges::find(rivals_, state_.responsible_scheduler()->User(), &JobSpec::user);
-  if (owners != rivals_.end()) std::swap(spec_, *owners);
+  if (owners_spec != rivals_.end()) std::swap(spec_, *owners_spec);
 }
 
-// J19: a user's crontab gets no name that a system file or another user may still have.
+// Whether this job comes from a user's crontab, and must be ignored because a system file or
+// another user may still have a job of its name (J19).
 bool ScheduledJob::MustYield(const JobNodes& nodes) {
   if (spec_.user.empty() || OutranksOwner()) return false;
   const bool is_switched_off = state_.schedule().times.empty();
   if (state_.responsible_scheduler() == nullptr) {
     if (is_switched_off) return OwnerMayMissRetirement(nodes);
-    // Version 0.1.0 leaves no sign of the owner. An equal schedule most likely is this very job.
+    // Holdfast 0.1.0 stores no owner. If the stored schedule is equal, it most likely is this job.
     return !IsInForce() && !IsAbandoned(nodes);
   }
   if (!HasOtherOwner()) return false;
@@ -152,14 +191,15 @@ bool ScheduledJob::MustYield(const JobNodes& nodes) {
   return !is_dropped && !(is_switched_off && absence.unattended);
 }
 
-// A scheduler that finds a user's job in the record, and never saw the retirement before it, would
-// displace that job. So a live owner gets the time to sync.
+// Whether the previous owner's scheduler may not have seen yet that its job was retired. If this
+// job took the name before then, that scheduler would displace it. So a live one gets time to sync.
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
   if (!yielded_to_ || !schedulers_.heartbeats.StillHasJob(*yielded_to_)) return false;
-  const auto jobs = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
-  return nodes.Clock() < state_.schedule().since + kSuccessionTime + jobs * kSweepSpacing;
+  const auto job_count = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
+  return nodes.Clock() < state_.schedule().since + kSuccessionTime + job_count * kSweepSpacing;
 }
 
+// Leaves the job's name to its owner, and logs the conflict.
 ScheduledJob::Turn ScheduledJob::Yield() {
   yields_ = true;
   if (state_.responsible_scheduler() != nullptr) yielded_to_ = *state_.responsible_scheduler();
@@ -168,36 +208,47 @@ ScheduledJob::Turn ScheduledJob::Yield() {
                       "belongs to ", has_origin ? yielded_to_->origin : "another scheduler's job",
                       ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
                       "holdfast jobs retire ", spec_.name),
-         false);
+         Repeat::kNever);
   return LeaveRecordAlone();
 }
 
-// Even a change of `listed` would hide that the owner has dropped the job (J17).
+// Stands by without changing the job record, which belongs to another owner. Even adding the time
+// of this scheduler's last reload would hide that the owner has removed the job (J17).
 ScheduledJob::Turn ScheduledJob::LeaveRecordAlone() {
   stands_by_ = true;
   listed_ = schedulers_.self.loaded;
   reported_ = state_.settled();
   closing_.reset();
-  return {};
+  return kNothingToDo;
 }
 
-// J19: begins to take the name from a user of lower rank. Register() and Attend() complete that.
+// Begins to take the job's name from a user of lower rank (J19). The job record changes later, in
+// Register() and Attend().
 void ScheduledJob::DisplaceOwner() {
+  Assert(state_.responsible_scheduler() != nullptr, "only a known owner is displaced");
   const ResponsibleScheduler& owner = *state_.responsible_scheduler();
-  if (owner.recorded_user.empty()) displaced_ = owner;
-  Notify(absl::StrCat("the job displaces that of the same name at ", owner.origin), false);
+  const bool is_older_version = owner.recorded_user.empty();
+  if (is_older_version) displaced_ = owner;
+  Notify(absl::StrCat("the job displaces that of the same name at ", owner.origin), Repeat::kNever);
 }
 
-// J19: if another owner has given the name up, begins to take it for a user's job.
+// Begins to take the name for a user's job, if another owner has given that name up (J19).
 void ScheduledJob::SucceedFormerOwner(JobTime now) {
   if (spec_.user.empty()) return;
   const bool has_no_owner = state_.responsible_scheduler() == nullptr;
-  const bool is_freed = HasOtherOwner() || (yields_ && has_no_owner && !IsInForce());
-  if (!is_freed) return;
-  // The former owner's job is retired first, so that the user's job owes none of its times.
+  const bool was_name_given_up = HasOtherOwner() || (yields_ && has_no_owner && !IsInForce());
+  if (!was_name_given_up) return;
+  // The former owner's job is retired first, so that the user's job catches up none of its runs.
   start_ = now;
-  const JobSchedule retired = {state_.schedule().number + 1, start_ - milliseconds(1)};
-  state_.Note(retired, state_.settled());
+  RetireStoredSchedule();
+}
+
+// Replaces the stored schedule with an empty one. That one is dated just before this scheduler's
+// definition of the job, so that Register() replaces it in turn.
+void ScheduledJob::RetireStoredSchedule() {
+  const JobSchedule empty_schedule = {.number = state_.schedule().number + 1,
+                                      .since = start_ - milliseconds(1)};
+  state_.Note(empty_schedule, state_.settled());
 }
 
 std::string ScheduledJob::ConflictingUser() const {
@@ -207,114 +258,130 @@ std::string ScheduledJob::ConflictingUser() const {
   return "";
 }
 
-// J15, J17. Returns whether the record has changed.
+// Notes in the job record that this scheduler had the job at its last start or reload (J17), and
+// makes it the job's responsible scheduler if necessary (J15). Returns whether the record changed.
 bool ScheduledJob::Attend(const JobNodes& nodes) {
-  const JobTime loaded = schedulers_.self.loaded;
+  const JobTime loaded_at = schedulers_.self.loaded;
   if (state_.schedule().number == 0) {
-    if (!spec_.after) listed_ = loaded;  // A job that has never been enabled has no record.
+    // A job that has never been enabled gets no record, so there is no write to wait for.
+    if (!spec_.after) listed_ = loaded_at;
     return false;
   }
-  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
-  const bool succeeds = IsInForce() && (responsible == nullptr || HasOtherOwner() ||
-                                        responsible->heartbeat.loaded < loaded ||
-                                        (responsible->heartbeat.id != schedulers_.self.id &&
-                                         schedulers_.heartbeats.AbsenceOf(state_)));
-  if (succeeds) {
+  const bool becomes_responsible = MustBecomeResponsible();
+  if (becomes_responsible) {
     SchedulerHeartbeat self = schedulers_.self;
     self.scheduler.seen = nodes.Clock();
     state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
   }
-  const bool changed = succeeds || state_.listed() < loaded;
-  state_.List(loaded);
-  const auto shows_load = [&](const JobNode& node) { return node.state.listed() >= loaded; };
-  if (!changed && nodes.Quorum(shows_load)) listed_ = loaded;
-  return changed;
+  const bool has_changed = becomes_responsible || state_.listed() < loaded_at;
+  state_.List(loaded_at);
+  const auto shows_load = [&](const JobNode& node) { return node.state.listed() >= loaded_at; };
+  if (!has_changed && nodes.Quorum(shows_load)) listed_ = loaded_at;
+  return has_changed;
 }
 
-// J16
+// A scheduler that has the stored schedule takes over from a responsible scheduler that has another
+// owner, has loaded its jobs earlier, is gone, or no longer has the job (J15).
+bool ScheduledJob::MustBecomeResponsible() const {
+  if (!IsInForce()) return false;
+  const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
+  if (responsible == nullptr || HasOtherOwner()) return true;
+  if (responsible->heartbeat.loaded < schedulers_.self.loaded) return true;
+  const bool is_another_scheduler = responsible->heartbeat.id != schedulers_.self.id;
+  return is_another_scheduler && schedulers_.heartbeats.AbsenceOf(state_).has_value();
+}
+
+// Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
 bool ScheduledJob::IsAbandoned(const JobNodes& nodes) {
-  if (state_.schedule().times.empty()) return false;  // A job that was switched off stays off.
+  if (state_.schedule().times.empty()) return false;  // A disabled or retired job stays off.
   // After an outage, the other schedulers need time to show that they are alive.
   if (host_.Now() < schedulers_.known_since + kSuccessionTime) return false;
   if (state_.responsible_scheduler() != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).unattended;
   }
-  // An earlier release has no heartbeat, so only a neglected run shows that it is gone.
-  const NextJobTime stored = host_.ParseTimes(state_.schedule().times);
-  if (!stored || nodes.Running(state_) || !nodes.Quorum(&JobNode::open)) return false;
-  return FirstOpenTime(state_, stored) + state_.schedule().delay + kSuccessionTime < nodes.Clock();
+  // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
+  const NextJobTime stored_times = host_.ParseTimes(state_.schedule().times);
+  if (!stored_times || nodes.Running(state_) || !nodes.Quorum(&JobNode::open)) return false;
+  const JobTime pending_time = FirstOpenTime(state_, stored_times);
+  return pending_time + state_.schedule().delay + kSuccessionTime < nodes.Clock();
 }
 
+// Registers the schedule, or else handles the oldest scheduled time without an outcome. `now` is
+// the host's time, but no further ahead of the nodes' clocks than the nodes accept.
 ScheduledJob::Turn ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
-  const std::optional<JobGap> closed = std::exchange(closing_, std::nullopt);
+  Assert(nodes.answered(), "a decision rests on the answers of a quorum");
+  const std::optional<JobGap> synced_gap = std::exchange(closing_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
   if (!reported_ && stored.number > 0) reported_ = state_.settled();
-  if (const auto blocked = nodes.BlockedUntil(state_); blocked && spec_.after) {
-    Notify(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(*blocked),
-                        ", which is in the future, so a clock is or was wrong. If the clocks are ",
-                        "right now, reset the job (holdfast jobs reset)"),
-           true);
-    return {std::min(std::max(NextDue(host_.Now()), NextNotice()),
-                     host_.Now() + (*blocked - nodes.Clock()))};
-  }
+  const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
+  if (blocked_until && spec_.after) return WaitWhileBlocked(nodes, *blocked_until);
   if (!IsInForce()) {
-    closing_ = closed;
+    closing_ = synced_gap;
     return Register(nodes);
   }
-  if (!spec_.after) return {};
+  if (!spec_.after) return kNothingToDo;
+
   const JobTime time = FirstOpenTime(state_, spec_.after);
-  const JobTime due = time + spec_.delay;
-  if (due > host_.Now()) {
+  const JobTime due_at = time + spec_.delay;
+  if (due_at > host_.Now()) {
     notice_ = 0;
     behind_since_ = kJobNever;
-    return {due};
+    return {.sync_at = due_at};
   }
   WorkOn(time);
-  if (due > now) return Wait("the clocks of the servers have not reached that time");
+  if (due_at > now) return Wait("the clocks of the servers have not reached that time");
   behind_since_ = std::min(behind_since_, now);
-  const auto own = own_runs_.empty() ? std::nullopt : std::optional(own_runs_.rbegin()->second);
+  std::optional<StartedRun> own_run;
+  if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
   const JobRules rules(
-      {state_, nodes, spec_.after, time, closed, behind_since_, work_.tried_in_vain});
-  if (due < restored_) return Follow(rules.Close(restored_ - spec_.delay, ReasonOfChange()));
-  return Follow(rules.Decide(spec_, now, own));
+      {state_, nodes, spec_.after, time, synced_gap, behind_since_, work_.tried_in_vain});
+  if (due_at < restored_) return Follow(rules.Close(restored_ - spec_.delay, ReasonOfChange()));
+  return Follow(rules.Decide(spec_, now, own_run));
 }
 
+// Logs that a wrong clock has blocked the job (J11). The next sync is when that line is to be
+// repeated, or when the block ends.
+ScheduledJob::Turn ScheduledJob::WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until) {
+  Notify(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
+                      ", which is in the future, so a clock is or was wrong. If the clocks are ",
+                      "right now, reset the job (holdfast jobs reset)"),
+         Repeat::kWithBackoff);
+  const JobTime log_again_at = std::max(NextDue(host_.Now()), NextNotice());
+  const JobTime unblocked_at = host_.Now() + (blocked_until - nodes.Clock());
+  return {.sync_at = std::min(log_again_at, unblocked_at)};
+}
+
+// Replaces the stored schedule with this scheduler's, unless the stored one is newer. The due runs
+// of the old schedule are given up first, which may take several syncs (J6).
 ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
-  const std::optional<JobGap> closed = std::exchange(closing_, std::nullopt);
+  Assert(!IsInForce(), "a schedule is registered only if the stored one differs");
+  const std::optional<JobGap> synced_gap = std::exchange(closing_, std::nullopt);
   const JobSchedule stored = state_.schedule();
-  // J19: the higher rank wins, whichever job was loaded first.
-  const bool displaces = OutranksOwner();
-  // J7: the schedule that was deployed last is in force.
-  if (stored.number > 0 && stored.since >= start_ && !displaces) {
-    stands_by_ = true;
-    retired_ = stored.times.empty();
-    reported_ = state_.settled();
-    Notify(absl::StrCat("standing by: another schedule was registered at ",
-                        JobTimeText(stored.since), " (", ScheduleText(stored.times),
-                        "). If the schedule of this host should apply, reload or restart it"),
-           false);
-    return {};
-  }
-  // J6: during a quarantine, other schedulers may still be restoring the record.
+  // The schedule that was deployed last applies (J7). But an owner of higher rank wins, whichever
+  // job was loaded first (J19).
+  const bool displaces_owner = OutranksOwner();
+  const bool is_stored_newer = stored.number > 0 && stored.since >= start_;
+  if (is_stored_newer && !displaces_owner) return StandBy();
+  // While nodes are in quarantine after a restart, other schedulers may still be restoring the job
+  // record on them (J6).
   if (!nodes.Quorum(&JobNode::open)) return AwaitServers(nodes);
-  JobTime settled = stored.times == spec_.times ? state_.settled() : start_;
-  const NextJobTime before = stored.times == spec_.times ? nullptr : host_.ParseTimes(stored.times);
-  if (const JobTime time = before ? FirstOpenTime(state_, before) : kJobNever; time <= start_) {
-    WorkOn(time);
-    const GapReason why = ReasonOfChange();
-    return Follow(JobRules({state_, nodes, before, time, closed}).Close(start_, why));
+
+  // If the times stay the same and only the delay changes, the pending runs stay, too.
+  const bool has_same_times = stored.times == spec_.times;
+  JobTime settled = has_same_times ? state_.settled() : start_;
+  const NextJobTime old_times = has_same_times ? nullptr : host_.ParseTimes(stored.times);
+  const JobTime old_pending_time = old_times ? FirstOpenTime(state_, old_times) : kJobNever;
+  if (old_pending_time <= start_) {
+    WorkOn(old_pending_time);
+    const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
+    return Follow(old_rules.Close(start_, ReasonOfChange()));
   }
-  if (stored.number == 0) {
-    // What new nodes refuse is not owed.
-    settled = std::max(start_, nodes.AcceptedAfter(spec_.unknown));
-    // Earlier releases leave no schedule. A run for a scheduled time shows that there was one.
-    const JobTime last = std::max(state_.Decided(), nodes.RecordedUpTo());
-    if (last != JobTime() && !IsClockReading(last)) settled = std::min(last, start_);
-  }
-  if (displaces) {
-    // An earlier release may have replaced this schedule. The times since then are still owed.
+  if (stored.number == 0) settled = SettledTimeOfFirstSchedule(nodes);
+  if (displaces_owner) {
+    // A scheduler of an older Holdfast version may have replaced this job's schedule with the
+    // user's. The runs that were due since then are still caught up.
     settled = std::max(settled, state_.settled());
-    // That release stands by only for a schedule that is newer than its own.
+    // Such a scheduler stands by only for a schedule that is newer than its own.
     start_ = std::max(start_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
@@ -324,10 +391,34 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
       absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
                    ScheduleText(spec_.times),
                    spec_.after ? ", from " + JobTimeText(spec_.after(settled)) + " on" : ""),
-      false);
+      Repeat::kNever);
   return kSyncAtOnce;
 }
 
+// Leaves the job to the schedulers of the stored schedule, which is newer than this one's (J7).
+ScheduledJob::Turn ScheduledJob::StandBy() {
+  const JobSchedule& stored = state_.schedule();
+  stands_by_ = true;
+  retired_ = stored.times.empty();
+  reported_ = state_.settled();
+  Notify(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
+                      " (", ScheduleText(stored.times),
+                      "). If the schedule of this host should apply, reload or restart it"),
+         Repeat::kNever);
+  return kNothingToDo;
+}
+
+// Returns the time after which the runs of a job begin that has no stored schedule yet (J6).
+JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
+  // Older Holdfast versions store no schedule. A run for a scheduled time shows that the job had
+  // one, so the job catches up from there.
+  const JobTime last_run = std::max(state_.Decided(), nodes.RecordedUpTo());
+  if (last_run != JobTime() && !IsClockReading(last_run)) return std::min(last_run, start_);
+  // A new job begins after the times that newly started nodes refuse, so that it misses no run.
+  return std::max(start_, nodes.AcceptedAfter(spec_.unknown));
+}
+
+// Returns the reason to record for runs that a change of the schedule makes obsolete.
 GapReason ScheduledJob::ReasonOfChange() const {
   return state_.pause().paused ? GapReason::kPaused : GapReason::kScheduleChanged;
 }
@@ -339,9 +430,11 @@ ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
     work_.start_by = verdict.start_by;
     work_.is_contested = verdict.is_contested;
-    return host_.Now() < work_.retry_at ? Wait(work_.detail, "retry") : Turn{.wants_attempt = true};
+    if (host_.Now() < work_.retry_at) return Wait(work_.detail, "retry");
+    return {.wants_attempt = true};
   }
   JobGap& gap = verdict.gap;
+  Assert(gap.first <= gap.last, "a gap has at least one scheduled time");
   if (!verdict.why.empty()) work_.detail = verdict.why;
   const bool is_late = gap.reason == GapReason::kTooLate || gap.reason == GapReason::kSuperseded;
   if (is_late && work_.failed_start) {
@@ -358,63 +451,79 @@ ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
   return kSyncAtOnce;
 }
 
-// The scheduler syncs all jobs when the nodes return.
+// Waits for enough nodes to be available. The job polls only while a run is due, because the
+// scheduler syncs all jobs when the nodes return.
 ScheduledJob::Turn ScheduledJob::AwaitServers(const JobNodes& nodes) {
-  if (!spec_.after) return {};
-  const JobTime time = state_.schedule().times == spec_.times ? FirstOpenTime(state_, spec_.after)
-                                                              : spec_.after(start_);
-  if (time + spec_.delay > host_.Now()) return {time + spec_.delay};
+  if (!spec_.after) return kNothingToDo;
+  const bool has_same_times = state_.schedule().times == spec_.times;
+  const JobTime time = has_same_times ? FirstOpenTime(state_, spec_.after) : spec_.after(start_);
+  const JobTime due_at = time + spec_.delay;
+  if (due_at > host_.Now()) return {.sync_at = due_at};
   WorkOn(time);
   return Wait(nodes.Troubles(), "servers");
 }
 
-// Waits of one `kind` count as the same wait, although the details in `why` keep changing.
-ScheduledJob::Turn ScheduledJob::Wait(const std::string& why, const char* kind) {
+// Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category` count
+// as the same wait, although the details in `why` keep changing.
+ScheduledJob::Turn ScheduledJob::Wait(const std::string& why, const char* category) {
   const JobTime now = host_.Now();
   const milliseconds waited = now - work_.since;
   if (!why.empty()) work_.detail = why;
-  // On a lossy network, the reason changes with each sync.
-  const bool has_noticed = noticed_at_ >= work_.since + kQuietWait;
-  if (!why.empty() && waited >= kQuietWait && (!has_noticed || now >= noticed_at_ + kNoticePause)) {
+  // Even a new reason is not logged at once, because on a lossy network it changes with each sync.
+  const bool was_wait_logged = noticed_at_ >= work_.since + kQuietWait;
+  const bool may_log = !was_wait_logged || now >= noticed_at_ + kNoticePause;
+  if (!why.empty() && waited >= kQuietWait && may_log) {
     const std::string lead = absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ");
-    Notify(lead + why, true, kind == nullptr ? "" : lead + kind);
+    const std::string topic = category == nullptr ? "" : lead + category;
+    Notify(lead + why, Repeat::kWithBackoff, topic);
   }
-  // The next time may supersede this one, and must not be late for it.
-  return {std::min(now + std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll), NextDue(now))};
+  const milliseconds poll_interval = std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll);
+  // The next run may take the place of the waiting one, so the poll must not make it late.
+  return {.sync_at = std::min(now + poll_interval, NextDue(now))};
 }
 
 void ScheduledJob::WorkOn(JobTime time) {
   if (time != work_.time) work_ = {.time = time, .since = host_.Now()};
 }
 
-// The scheduler syncs again when it has a slot. Until then, only a later time can change the
-// verdict.
-ScheduledJob::Turn ScheduledJob::AwaitSlot(bool is_full) {
-  if (is_full) {
+// The scheduler syncs the job again as soon as it has room for an attempt. Until then, the decision
+// changes only when the next run is due, or when this run has become too late.
+ScheduledJob::Turn ScheduledJob::AwaitSlot(bool is_at_max_running) {
+  if (is_at_max_running) {
     work_.detail = "this host is running its maximum number of jobs";
     Notify(absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ", work_.detail),
-           false);
+           Repeat::kNever);
   }
-  return {std::min(NextDue(host_.Now()), std::min(work_.start_by, kJobNever) + seconds(1))};
+  const JobTime too_late_at = std::min(work_.start_by, kJobNever) + seconds(1);
+  return {.sync_at = std::min(NextDue(host_.Now()), too_late_at)};
 }
 
 void ScheduledJob::BeginAttempt(std::uint64_t id) {
+  Assert(!attempt_.has_value(), "a job has one current attempt at most");
+  Assert(spec_.after != nullptr, "a disabled job is not attempted");
   const JobTime now = host_.Now();
-  const JobTime due = work_.time + spec_.delay;
-  const milliseconds wait = std::clamp(std::max(NextDue(due) - now, now - work_.since),
-                                       kShortestAttempt, kLongestAttempt);
-  const bool late = due < std::max(start_ - seconds(1), now - kCatchUpAfter);
+  const JobTime due_at = work_.time + spec_.delay;
+  const milliseconds until_next_run = NextDue(due_at) - now;
+  const milliseconds waited = now - work_.since;
+  const milliseconds lock_wait =
+      std::clamp(std::max(until_next_run, waited), kShortestAttempt, kLongestAttempt);
+  const bool is_catch_up = due_at < std::max(start_ - seconds(1), now - kCatchUpAfter);
   attempt_ = {id, now};
-  listener_.StartAttempt({id, spec_.name, work_.time, wait, late, spec_.user});
+  listener_.StartAttempt({id, spec_.name, work_.time, lock_wait, is_catch_up, spec_.user});
 }
 
-// J4: the wait for the lock may have taken long.
+bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
+  return attempt_ && attempt_->id == id;
+}
+
+// While the attempt waited for the lock, the job may have been disabled, or the run may have become
+// too late (J4).
 bool ScheduledJob::MayStart(std::uint64_t id) {
-  return attempt_ && attempt_->id == id && spec_.after && host_.Now() <= work_.start_by;
+  return IsCurrentAttempt(id) && spec_.after && host_.Now() <= work_.start_by;
 }
 
 void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
-  if (attempt_ && attempt_->id == id) attempt_.reset();
+  if (IsCurrentAttempt(id)) attempt_.reset();
   state_.Note(run);
   if (run.run.ended) {
     own_runs_.erase(id);
@@ -426,55 +535,66 @@ void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
 
 void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
   own_runs_.erase(id);
-  if (!attempt_ || attempt_->id != id) return;
+  if (!IsCurrentAttempt(id)) return;
   const JobTime now = host_.Now();
   if (work_.is_contested && !failed_start) work_.tried_in_vain += now - attempt_->began;
   attempt_.reset();
-  // J10: other hosts get their chance, and the cause may be fixed before the time is closed.
-  const milliseconds least = failed_start ? kShortestAttempt : kShortestJobPoll;
-  work_.retry_at = now + std::clamp((now - work_.since) / 2, least, kLongestRetryPause);
+  // A host that cannot start the command pauses longer, so that other hosts get their chance. It
+  // does try again, because the cause may be fixed before the run is given up (J10).
+  const milliseconds shortest_pause = failed_start ? kShortestAttempt : kShortestJobPoll;
+  const milliseconds waited = now - work_.since;
+  work_.retry_at = now + std::clamp(waited / 2, shortest_pause, kLongestRetryPause);
   work_.failed_start = failed_start;
   work_.detail = error;
 }
 
+// Reports the new outcomes in the job record to the listener, apart from this scheduler's own runs.
 void ScheduledJob::ReportOutcomes() {
   if (!reported_) return;
-  const JobTime last = state_.settled();
-  const JobTime before = std::exchange(*reported_, last);
-  if (before >= last) return;
+  const JobTime after = *reported_;
+  const JobTime up_to = state_.settled();
+  reported_ = up_to;
+  if (after >= up_to) return;
   for (const auto& [planned, run] : state_.runs()) {
     const bool is_own = std::count(ran_here_.begin(), ran_here_.end(), planned) > 0;
-    if (before < planned && planned <= last && !is_own) {
+    if (after < planned && planned <= up_to && !is_own) {
       listener_.OnRunElsewhere(spec_.name, run.run);
     }
   }
-  std::erase_if(ran_here_, [&](JobTime planned) { return planned <= last; });
+  std::erase_if(ran_here_, [&](JobTime planned) { return planned <= up_to; });
   for (JobGap gap : state_.gaps()) {
-    if (gap.last <= before || gap.first > last) continue;
-    // The gap has grown since it was reported.
-    if (gap.first <= before) gap.first = spec_.after ? spec_.after(before) : gap.last;
+    if (gap.last <= after || gap.first > up_to) continue;
+    // Of a gap that has grown since it was reported, only the new part is reported.
+    if (gap.first <= after) gap.first = spec_.after ? spec_.after(after) : gap.last;
     gap.first = std::min(gap.first, gap.last);
-    const bool is_mine = gap.first <= work_.time && work_.time <= gap.last;
-    listener_.OnGap(spec_.name, gap, is_mine ? work_.detail : "");
+    const bool has_waited_for_it = gap.first <= work_.time && work_.time <= gap.last;
+    listener_.OnGap(spec_.name, gap, has_waited_for_it ? work_.detail : "");
   }
 }
 
-// A notice that `repeats` comes again for later scheduled times, ever more rarely. With a `topic`,
-// changes of the text do not make it a new notice.
-void ScheduledJob::Notify(const std::string& text, bool repeats, const std::string& topic) {
+// Writes a line to the log, unless it equals the previous line. With Repeat::kWithBackoff, an equal
+// line is written again when later runs are due, ever more rarely. Lines with the same nonempty
+// `topic` count as equal, whatever their text.
+void ScheduledJob::Notify(const std::string& text, Repeat repeat, const std::string& topic) {
   const JobTime now = host_.Now();
   const std::size_t hash = std::hash<std::string>()(topic.empty() ? text : topic);
-  const bool is_same = std::exchange(notice_, hash) == hash;
-  if (is_same && (!repeats || now < NextNotice())) return;
-  notice_pause_ = is_same ? std::min(2 * notice_pause_, kLongestNoticePause) : kNoticePause;
+  if (hash == notice_) {
+    if (repeat == Repeat::kNever || now < NextNotice()) return;
+    notice_pause_ = std::min(2 * notice_pause_, kLongestNoticePause);
+  } else {
+    notice_ = hash;
+    notice_pause_ = kNoticePause;
+  }
   noticed_at_ = now;
   listener_.OnLogLine(spec_.name, text);
 }
 
+// Returns the earliest time at which the last log line may be written again.
 JobTime ScheduledJob::NextNotice() const {
   return std::max(NextDue(noticed_at_), noticed_at_ + notice_pause_);
 }
 
+// Returns the first moment after `time` at which a run is due, including the job's delay.
 JobTime ScheduledJob::NextDue(JobTime time) const {
   return spec_.after ? spec_.after(time - spec_.delay) + spec_.delay : kJobNever;
 }

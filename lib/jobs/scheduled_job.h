@@ -1,5 +1,10 @@
-// ScheduledJob: one scheduler's copy of a job's record, and its part in registering the schedule
-// and in giving each scheduled time an outcome (docs/internals/jobs.md, Job records).
+// ScheduledJob: one job of one scheduler. It keeps a copy of the job record, which holds the job's
+// schedule and history. After each *sync*, which merges that copy with those of the nodes, it
+// decides whether to register the schedule, to run the job, to give a run up, or to wait.
+//
+// A *load* is a start or reload of the scheduler. A scheduled time is *pending* until it has an
+// outcome. The job's *owner* is the system, or the user whose crontab has the job.
+// Numbers such as J6 refer to the rules in docs/internals/jobs.md.
 #ifndef HOLDFAST_JOBS_SCHEDULED_JOB_H_
 #define HOLDFAST_JOBS_SCHEDULED_JOB_H_
 
@@ -18,71 +23,84 @@ namespace holdfast::core {
 
 // What a scheduler knows about itself and the other schedulers.
 struct KnownSchedulers {
-  SchedulerHeartbeat self =
-      {};  // `loaded` is its last load, even if some records do not show that yet.
+  // This scheduler. Unlike the heartbeat that it sends, this copy has the time of its last start or
+  // reload even before all job records show that time.
+  SchedulerHeartbeat self = {};
   Heartbeats heartbeats = {};
-  JobTime known_since = kJobNever;  // Since when each heartbeat has reached a quorum.
+  // Since when each heartbeat of this scheduler has reached a quorum. kJobNever after a failure.
+  JobTime known_since = kJobNever;
 };
 
 class ScheduledJob {
  public:
   // What the scheduler does next for this job.
   struct Turn {
-    JobTime sync_at = kJobNever;  // Zero: at once.
-    bool wants_attempt = false;   // The scheduler calls BeginAttempt() or AwaitSlot().
+    JobTime sync_at = kJobNever;  // When to sync the job again. Zero means at once.
+    bool wants_attempt = false;   // If set, the scheduler calls BeginAttempt() or AwaitSlot().
   };
 
   ScheduledJob(JobHost& host, JobListener& listener, const KnownSchedulers& schedulers)
       : host_(host), listener_(listener), schedulers_(schedulers) {}
 
-  // `start` is when the scheduler got this definition (J6). See SchedulerCore::Put for `rivals`.
-  void Define(JobSpec spec, JobTime start, std::vector<JobSpec> rivals);
-  // The job was removed, and may be defined again.
+  // Sets or replaces the job's definition, whose name must not change. `defined_at` is when the
+  // scheduler got it. `rivals` are the jobs of the same name in the crontabs of other users.
+  void Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals);
+  // Notes that the scheduler no longer has the job. Define() may bring it back.
   void Leave() {
     arrived_ = false;
     added_by_reload_ = true;
   }
   const JobSpec& spec() const { return spec_; }
+  // Whether the scheduler only syncs the job, because another schedule or owner is in force.
   bool stands_by() const { return stands_by_; }
-  // J19: returns a user who has a job of this name without owning the name, or "".
+  // Returns a user who has a job of this name without owning the name, or "" (J19).
   std::string ConflictingUser() const;
-  // Whether the record on a quorum shows the scheduler's last load.
+  // Whether the job record on a quorum shows the scheduler's last start or reload.
   bool is_listed() const { return listed_ == schedulers_.self.loaded; }
 
-  // The arguments of the next sync.
+  // This scheduler's copy of the job record, which a sync updates.
   JobState& state() { return state_; }
+  // The scheduled times that the next sync makes the nodes refuse, because they are given up.
   const std::optional<JobGap>& closing() const { return closing_; }
 
-  // Takes the next step, after a sync with this result.
+  // Decides what to do next, from the nodes' answers to the sync that has just ended.
   Turn Decide(const JobNodes& nodes);
+  // Has the listener attempt the pending run. Decide() must have asked for an attempt.
   void BeginAttempt(std::uint64_t id);
-  Turn AwaitSlot(bool is_full);
+  // Puts off the attempt that Decide() has asked for, because too many are in progress.
+  Turn AwaitSlot(bool is_at_max_running);
 
-  // See SchedulerCore.
+  // SchedulerCore's functions of the same names pass the progress of an attempt on to these.
   bool MayStart(std::uint64_t id);
   void OnRun(std::uint64_t id, const StartedRun& run);
   void OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start);
 
  private:
-  // The open time that this scheduler works on.
+  // The oldest scheduled time without an outcome, and this scheduler's efforts to run it.
   struct Work {
     JobTime time{};
-    JobTime since{};  // By the host's clock, as `retry_at`.
-    JobTime start_by{};
-    JobTime retry_at{};
-    bool failed_start = false;
-    bool is_contested = false;  // As in the last verdict.
-    milliseconds tried_in_vain{0};
-    std::string detail = {};  // The last reason for a delay.
+    JobTime since{};            // When this scheduler began to handle the time, by its own clock.
+    JobTime start_by{};         // The run is too late if it has not started by then.
+    JobTime retry_at{};         // The earliest start of the next attempt, by the scheduler's clock.
+    bool failed_start = false;  // Whether the last attempt could not start the job's command.
+    bool is_contested = false;  // Whether some node refused the time at the last decision to run.
+    milliseconds tried_in_vain{0};  // How long the attempts took that failed during such a refusal.
+    std::string detail = {};        // The last reason why the run had to wait, for the log.
   };
+  // An attempt to acquire the job's lock and start a run.
   struct Attempt {
     std::uint64_t id = 0;
     JobTime began{};
   };
 
-  Turn DecideWithQuorum(const JobNodes& nodes, JobTime now);
+  void AdjustToClockSetBack(JobTime now);
   bool IsInForce() const;
-  bool Arrive(JobTime now);
+
+  // The first decision after the job was added.
+  bool MustWaitForHeartbeats(JobTime now) const;
+  void Arrive();
+
+  // Which owner gets a name that several have.
   bool HasOtherOwner() const;
   bool OutranksOwner() const;
   void ChooseOwnersSpec();
@@ -92,48 +110,76 @@ class ScheduledJob {
   Turn LeaveRecordAlone();
   void DisplaceOwner();
   void SucceedFormerOwner(JobTime now);
+  void RetireStoredSchedule();
+
+  // Which scheduler is responsible for the stored schedule.
   bool Attend(const JobNodes& nodes);
+  bool MustBecomeResponsible() const;
   bool IsAbandoned(const JobNodes& nodes);
+
+  // Registering the schedule, and running or giving up its times.
+  Turn DecideWithQuorum(const JobNodes& nodes, JobTime now);
+  Turn WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
   Turn Register(const JobNodes& nodes);
+  Turn StandBy();
+  JobTime SettledTimeOfFirstSchedule(const JobNodes& nodes) const;
   GapReason ReasonOfChange() const;
   Turn Follow(JobVerdict verdict);
   Turn AwaitServers(const JobNodes& nodes);
-  Turn Wait(const std::string& why, const char* kind = nullptr);
+  Turn Wait(const std::string& why, const char* category = nullptr);
   void WorkOn(JobTime time);
-  void ReportOutcomes();
-  void Notify(const std::string& text, bool repeats, const std::string& topic = "");
-  JobTime NextNotice() const;
+  bool IsCurrentAttempt(std::uint64_t id) const;
   JobTime NextDue(JobTime time) const;
+
+  // Reports to the listener.
+  void ReportOutcomes();
+  enum class Repeat { kNever, kWithBackoff };
+  void Notify(const std::string& text, Repeat repeat, const std::string& topic = "");
+  JobTime NextNotice() const;
 
   JobHost& host_;
   JobListener& listener_;
   const KnownSchedulers& schedulers_;
+
+  // The job as this scheduler has it.
   JobSpec spec_;
-  // J19: one name, and several owners.
-  std::vector<JobSpec> rivals_;  // The jobs of other users that this scheduler has too.
-  std::optional<ResponsibleScheduler>
-      displaced_;        // An earlier release, which reports no conflict itself.
-  bool yields_ = false;  // `spec_` does not own the name.
-  std::optional<ResponsibleScheduler> yielded_to_;  // The last known owner, while `yields_`.
-  bool retired_ = false;  // Since its last load, the job was retired, or disabled by another host.
-  JobTime start_{};
-  JobTime first_read_ = kJobNever;
+  JobTime start_{};  // A schedule that this scheduler registers applies from this time on.
+  bool added_by_reload_ = false;    // Whether the job was added after the scheduler's start.
+  bool arrived_ = false;            // Whether Arrive() has run since the job was added.
+  JobTime first_read_ = kJobNever;  // When a quorum first answered a sync of the job.
+  // Runs that were due before this time count as missed, because the job had been removed (J17).
+  JobTime restored_{};
+  // The latest start or reload of this scheduler that the job record needs no further write for.
   JobTime listed_{};
-  JobTime restored_{};  // J17: runs that were due before this time are missed.
-  bool added_by_reload_ = false;
-  bool arrived_ = false;
   bool stands_by_ = false;
+  // Whether the job was retired, or disabled by another host, since this scheduler last loaded it.
+  bool retired_ = false;
+
+  // Several owners may have a job of the same name, but only one of these jobs runs (J19).
+  std::vector<JobSpec> rivals_;  // The jobs of that name that this scheduler has from other users.
+  // A scheduler of an older Holdfast version from which this job has taken the name. That version
+  // reports no conflicts, so this scheduler does so in its place.
+  std::optional<ResponsibleScheduler> displaced_;
+  bool yields_ = false;  // Whether `spec_` is ignored, because its name belongs to another owner.
+  // While `yields_` is set: the last known scheduler of that other owner.
+  std::optional<ResponsibleScheduler> yielded_to_;
+
   JobState state_;
   std::optional<JobGap> closing_;
   Work work_;
+  // Since when some run has been due without a break. kJobNever while the job is up to date.
   JobTime behind_since_ = kJobNever;
-  std::optional<Attempt> attempt_;                // Until its run has started.
-  std::map<std::uint64_t, StartedRun> own_runs_;  // Those in progress, by attempt.
-  std::vector<JobTime> ran_here_;                 // Runs that ReportOutcomes() has not passed yet.
-  std::optional<JobTime> reported_;               // The outcomes up to this time were reported.
-  std::size_t notice_ = 0;                        // The hash of the last notice.
+  std::optional<Attempt> attempt_;  // The current attempt, until its run starts or it fails.
+  // This scheduler's runs of the job that are in progress, by the ID of their attempt.
+  std::map<std::uint64_t, StartedRun> own_runs_;
+
+  // The scheduled times that this scheduler has run, so that it does not report them as run
+  // elsewhere. ReportOutcomes() removes those that it has passed.
+  std::vector<JobTime> ran_here_;
+  std::optional<JobTime> reported_;  // The listener knows the outcomes up to this scheduled time.
+  std::size_t notice_ = 0;           // Identifies the last log line, so that it is not repeated.
   JobTime noticed_at_{};
-  milliseconds notice_pause_{0};
+  milliseconds notice_pause_{0};  // The least time until the last log line is written again.
 };
 
 }  // namespace holdfast::core

@@ -1,6 +1,10 @@
-// SchedulerCore: the jobs of one scheduler. Decides when each job is synced, and bounds the syncs
-// and the runs in progress. The library's Scheduler, the program and the simulator all run this
-// class.
+// SchedulerCore: the jobs of one scheduler. It decides when each job is synced, limits the syncs
+// and runs in progress, and sends the scheduler's heartbeat. The library's Scheduler, the program
+// and the simulator all run this class.
+//
+// A *sync* merges the scheduler's copy of a job's record with the copies on the nodes. An *attempt*
+// tries to acquire a job's lock and run the job. A *slot* is room for one more attempt.
+// Numbers such as J17 refer to the rules in docs/internals/jobs.md.
 #ifndef HOLDFAST_JOBS_SCHEDULER_CORE_H_
 #define HOLDFAST_JOBS_SCHEDULER_CORE_H_
 
@@ -20,112 +24,149 @@ namespace holdfast::core {
 
 struct SchedulerCoreOptions {
   std::string key_prefix = {};
-  milliseconds max_ttl{0};      // The length of a quarantine.
-  std::size_t max_running = 0;  // 0: no limit.
+  milliseconds max_ttl{0};      // The longest TTL of a lock, and so the length of a quarantine.
+  std::size_t max_running = 0;  // The most attempts and runs at a time. 0 means no limit.
 };
 
-// Calls only note what has to be done. After any of them, and after any answer of the nodes, the
-// owner calls Advance(). The scheduler must not be destroyed while it waits for answers.
+// The other functions only note what has to be done, and Advance() does it. So call Advance() after
+// each of them, and after each answer of the nodes.
+//
+// The scheduler must not be destroyed while it waits for answers. That has no assertion, because a
+// destructor cannot throw.
 class SchedulerCore {
  public:
   SchedulerCore(JobHost& host, JobListener& listener, SchedulerCoreOptions options)
       : host_(host), listener_(listener), options_(std::move(options)) {}
 
-  // Starts the heartbeat. Put the first jobs before the next Advance(), or they count as dropped.
+  // Starts the heartbeat. Put() the first jobs before the next Advance(), or other schedulers
+  // conclude that they were removed from this scheduler's file.
   void Introduce(std::string id, SchedulerRecord self);
-  // While some jobs could not be read, none counts as dropped (J17).
-  void SetIncomplete(bool incomplete) { incomplete_ = incomplete; }
+  // Sets whether some jobs could not be read. While that is so, the heartbeat does not show a
+  // reload, so nobody concludes that the missing jobs were removed (J17).
+  void SetIncomplete(bool is_incomplete);
 
-  // Adds a job, or replaces its definition. Runs in progress continue, also after Remove().
-  // `rivals` are jobs of the same name in the crontabs of other users. If the name belongs to one
-  // of these users, that job takes the place of `spec`, unless `spec` is from a system file (J19).
-  void Put(JobSpec spec, JobTime start, std::vector<JobSpec> rivals = {});
+  // Adds a job, or replaces its definition. `defined_at` is when the scheduler got the definition.
+  // Runs in progress continue, also after Remove().
+  // `rivals` are jobs in the crontabs of other users, and must have the same name. If the name
+  // belongs to one of these users, that job replaces `spec`, unless `spec` outranks it (J19).
+  void Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals = {});
   void Remove(const std::string& name);
-  // Starts nothing more. The ends of the runs in progress are still recorded.
-  void Stop() { stopped_ = true; }
-  // Whether nothing is in progress or left to record, after Stop() and Advance().
+  // Starts no further runs. The ends of the runs in progress are still recorded.
+  void Stop();
+  // After Stop() and Advance(): whether nothing is in progress or left to record.
   bool idle() const { return attempts_.empty() && syncing_ == 0; }
 
+  // Whether a sync or a heartbeat waits for the nodes' answers.
   bool is_syncing() const { return syncing_ > 0; }
-  // The host has connected again, perhaps to other nodes. No sync may be in progress.
+  // Syncs all jobs, because the host has connected again, perhaps to other nodes. is_syncing() must
+  // be false.
   void UseNodes(std::string key_prefix, milliseconds max_ttl);
 
-  // Starts the syncs that are due, and returns when it must be called again.
+  // Starts the syncs and the heartbeat that are due. Returns when the next call is due.
   JobTime Advance();
 
-  // The progress of an attempt. Once the listener has the lock, it calls MayStart(), and withdraws
-  // if that returns false. It calls OnRun() when the run has started, and again with its end.
-  bool MayStart(std::uint64_t attempt);
-  void OnRun(std::uint64_t attempt, const StartedRun& run);
+  // The listener reports the progress of an attempt with the next three functions. `attempt_id`
+  // must come from JobListener::StartAttempt(), and the attempt must not be over.
+  //
+  // Call this once the attempt has the lock. If it returns false, withdraw without running the job.
+  bool MayStart(std::uint64_t attempt_id);
+  // Call this when the run has started, and again when it has ended.
+  void OnRun(std::uint64_t attempt_id, const StartedRun& run);
   // The last call for each attempt. `error` says why the run has not started, unless another host
-  // has taken it. With `failed_start`, this host cannot start the job's command.
-  void OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start);
+  // has taken it. `failed_start` means that this host cannot start the job's command.
+  void OnAttemptOver(std::uint64_t attempt_id, const std::string& error, bool failed_start);
 
  private:
+  // A job, and the state of its syncs and attempts.
   struct Entry {
     ScheduledJob tracker;
     JobTime sync_at = kJobNever;
-    int attempts = 0;
+    int attempts = 0;  // How many of the job's attempts are not over yet.
     bool syncing = false;
-    bool sync_again = false;
-    bool outdated = false;  // The job or its run has changed during the sync.
-    bool unsaved = false;   // A run was reported, and no sync has begun since.
-    bool removed = false;
-    bool awaits_slot = false;
+    bool sync_again = false;  // Whether another sync became due during the one in progress.
+    bool outdated = false;    // Whether the job or one of its runs has changed during the sync.
+    bool unsaved = false;  // Whether a run's start or end was reported after the last sync began.
+    bool removed = false;  // A removed job stays until its runs have ended and were synced.
+    bool awaits_slot = false;  // Whether the job is queued in `awaiting_slot_`.
   };
+  // How many nodes can vote: all, a quorum, or fewer. A later value is worse.
   enum class Health { kAllVote, kDegraded, kNoQuorum };
   struct Attempt {
     Entry* entry = nullptr;
-    bool started = false;
+    bool started = false;  // Whether the attempt has started its run.
   };
+  class ReentryCheck;
 
   void Schedule(Entry& entry, JobTime time);
   void SyncSoon(Entry& entry);
+  void SyncAllSoon();
+  void Tick(JobTime now, milliseconds interval);
+  void SyncJobsAwaitingSlot();
+  void SyncDueJobs();
+  void Sweep();
+  void Sync(Entry& entry, bool is_for_slot);
+  void OnSynced(Entry& entry, const JobSyncResult& result);
+  bool EraseIfDone(Entry& entry);
+
   void NoteLoad();
   JobTime Beat(JobTime now);
   void SendHeartbeat();
+  void OnHeartbeatAnswered(const QueryResult& result);
   std::map<std::uint64_t, std::string> Conflicts() const;
-  void Sweep();
-  void Sync(Entry& entry, bool for_slot);
-  void OnSynced(Entry& entry, const JobSyncResult& result);
+
   void Watch(int group, const JobNodes& nodes);
   void ReportHealth(int group, const JobNodes& nodes);
+  void LogRecovery(Health health, const JobNodes& nodes);
+
+  // `reserved` counts slots that are promised to jobs whose sync is in progress.
   bool is_full(std::size_t reserved = 0) const;
   bool HasSlot(std::size_t reserved = 0) const;
-  bool EraseIfDone(Entry& entry);
+  void BeginAttempt(Entry& entry);
+  Attempt& AttemptWithId(std::uint64_t attempt_id);
+
+  void CheckSyncInvariants() const;
+  void CheckAttemptInvariants() const;
 
   JobHost& host_;
   JobListener& listener_;
   SchedulerCoreOptions options_;
-  std::map<std::string, Entry> entries_;
+  std::map<std::string, Entry> entries_;  // By the job's name.
+  // The `sync_at` and name of each job that has a sync scheduled. The names point into the jobs.
   std::set<std::pair<JobTime, std::string_view>> timers_;
+  // The names of the jobs whose due run waits until fewer attempts are in progress, oldest first.
   std::deque<std::string> awaiting_slot_;
-  std::map<std::uint64_t, Attempt> attempts_;
+  std::map<std::uint64_t, Attempt> attempts_;  // The attempts that are not over, by ID.
   std::uint64_t last_attempt_ = 0;
-  std::size_t starting_ = 0;  // The attempts whose runs have not started.
-  std::size_t syncing_ = 0;
+  std::size_t starting_ = 0;  // How many attempts have not started their run yet.
+  std::size_t syncing_ = 0;   // How many syncs are in progress. A heartbeat counts as one.
+  // How many of the syncs in progress are of jobs that have been promised a slot.
   std::size_t syncing_for_slot_ = 0;
 
-  // J14
+  // The heartbeat, which shows other schedulers that this one is alive (J14).
   KnownSchedulers schedulers_;
-  JobTime published_{};  // SchedulerHeartbeat::loaded.
-  JobTime beat_at_{};
-  std::map<std::uint64_t, std::string> reported_conflicts_;
-  bool jobs_changed_ = false;  // Since the last Advance().
+  JobTime published_{};  // The start or reload that the heartbeat shows.
+  JobTime beat_at_{};    // When the last heartbeat was sent. Zero makes the next one due at once.
+  std::map<std::uint64_t, std::string> reported_conflicts_;  // Those in the last heartbeat.
+  bool jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
   bool incomplete_ = false;
   bool beating_ = false;
 
-  // J1: all jobs are synced in turn.
-  std::string swept_;         // The job that was synced last.
-  std::size_t to_sweep_ = 0;  // How many jobs follow without a pause.
+  // The periodic sync, which takes all jobs in turn, some at each tick (J1).
+  std::string swept_;         // The name of the job that the periodic sync took last.
+  std::size_t to_sweep_ = 0;  // How many more jobs it takes without waiting for the next tick.
   JobTime last_tick_{};
-  std::map<int, std::vector<std::string>> lives_;  // JobNode::life, by group and node.
+
+  // What the syncs have shown about the nodes.
+  std::map<int, std::vector<std::string>> lives_;  // The last JobNode::life, by group and node.
   std::map<int, Health> troubled_;                 // The groups in which some node does not vote.
-  Health reported_ = Health::kAllVote;
-  Health worst_reported_ = Health::kAllVote;  // At trouble_reported_at_.
+  Health reported_ = Health::kAllVote;             // What the log last said about the nodes.
+  // What the last log line about failing nodes said, and when it was written.
+  Health worst_reported_ = Health::kAllVote;
   JobTime trouble_reported_at_{};
-  bool readmit_ = false;
+  bool readmit_ = false;  // Whether the next tick calls JobHost::Readmit().
+
   bool stopped_ = false;
+  bool is_in_call_ = false;  // Whether a call of this class, or a callback into it, is in progress.
 };
 
 }  // namespace holdfast::core

@@ -1,4 +1,5 @@
 // What the random scenes do not reach, on the same stage and with the same checks.
+#include "base/assert.h"
 #include "core/suite.h"
 #include "sim/jobs/stage.h"
 
@@ -516,6 +517,75 @@ TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser)
   Until(T(3) + 4s);
   EXPECT_EQ(Record().schedule().times, "UTC all");
   EXPECT_GT(Record().schedule().since, record.schedule().since);
+}
+
+// A host and listener that does only what a test tells it to. No node ever answers by itself.
+class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobListener {
+ protected:
+  JobTime Now() override { return kEpoch; }
+  NextJobTime ParseTimes(const std::string&) override { return nullptr; }
+  int GroupOf(const std::string&) override { return 0; }
+  void Send(int, Query, QueryDone done) override {
+    if (answers_at_once_) {
+      done({});
+    } else {
+      unanswered_.push_back(std::move(done));
+    }
+  }
+  void Readmit() override {}
+
+  void StartAttempt(const JobAttempt&) override {}
+  void OnRunElsewhere(const std::string&, const JobRecord::Run&) override {}
+  void OnGap(const std::string&, const JobGap&, const std::string&) override {}
+  void OnLogLine(const std::string&, const std::string&) override {
+    if (removes_job_while_logging_) scheduler_.Remove("job");
+  }
+
+  // Without assertions, a misuse has no defined result, so it is not committed.
+  static void ExpectBrokenInvariant(const std::function<void()>& misuse) {
+    if (kAssertions) {
+      EXPECT_THROW(misuse(), BrokenInvariant);
+    }
+  }
+
+  SchedulerCore scheduler_{*this, *this, {.max_ttl = 30s}};
+  std::vector<QueryDone> unanswered_;
+  bool answers_at_once_ = false;
+  bool removes_job_while_logging_ = false;
+};
+
+TEST_F(SchedulerMisuseTest, NodesMustNotChangeDuringASync) {
+  scheduler_.Put({.name = "job"}, kEpoch);
+  scheduler_.Advance();
+  ASSERT_TRUE(scheduler_.is_syncing());
+  ExpectBrokenInvariant([this] { scheduler_.UseNodes("", 30s); });
+}
+
+TEST_F(SchedulerMisuseTest, OnlyAnAttemptInProgressMayBeReportedOn) {
+  ExpectBrokenInvariant([this] { scheduler_.MayStart(1); });
+  ExpectBrokenInvariant([this] { scheduler_.OnRun(1, {}); });
+  ExpectBrokenInvariant([this] { scheduler_.OnAttemptOver(1, "", false); });
+}
+
+TEST_F(SchedulerMisuseTest, RivalsMustHaveTheNameOfTheJob) {
+  const JobSpec job = {.name = "job", .user = "alice"};
+  scheduler_.Put(job, kEpoch, {{.name = "job", .user = "bob"}});
+  ExpectBrokenInvariant([&] { scheduler_.Put(job, kEpoch, {{.name = "other", .user = "bob"}}); });
+}
+
+TEST_F(SchedulerMisuseTest, HostMustNotAnswerFromWithinSend) {
+  answers_at_once_ = true;
+  scheduler_.Put({.name = "job"}, kEpoch);
+  ExpectBrokenInvariant([this] { scheduler_.Advance(); });
+}
+
+TEST_F(SchedulerMisuseTest, ListenerMustNotCallTheScheduler) {
+  removes_job_while_logging_ = true;
+  scheduler_.Put({.name = "job"}, kEpoch);
+  scheduler_.Advance();
+  ASSERT_EQ(unanswered_.size(), 1U);
+  // An answer without any node makes the scheduler log an outage.
+  ExpectBrokenInvariant([this] { unanswered_.front()({}); });
 }
 
 }  // namespace

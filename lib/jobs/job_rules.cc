@@ -175,7 +175,7 @@ JobVerdict JobRules::Compete(bool is_next_run_due, Unknown unknown) const {
     return node.open && !has_foreign_lock;
   };
   const bool lacks_votes =
-      at_.tried_in_vain >= kSupersededAfter ||
+      at_.failed_attempts_duration >= kSupersededAfter ||
       !nodes.Quorum([&](const JobNode& node) { return is_usable(node) && accepts_time(node); });
   if (is_next_run_due && is_contested && lacks_votes && nodes.Quorum(is_usable)) {
     return Close(at_.time, GapReason::kSuperseded);

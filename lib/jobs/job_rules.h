@@ -69,7 +69,7 @@ class JobRules {
     // Since when some run has been due without a break. Runs that were due before then were missed.
     JobTime behind_since = kJobNever;
     // How long the attempts for `time` took that failed while some node refused that time.
-    milliseconds tried_in_vain{0};
+    milliseconds failed_attempts_duration{0};
   };
   explicit JobRules(const Situation& situation) : at_(situation) {}
 

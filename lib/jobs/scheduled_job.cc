@@ -11,28 +11,29 @@ namespace {
 
 using std::chrono::seconds;
 
-constexpr ScheduledJob::Turn kSyncAtOnce = {.sync_at = JobTime()};
+constexpr ScheduledJob::NextStep kSyncAtOnce = {.sync_at = JobTime()};
 // The job needs no sync of its own, apart from the scheduler's periodic sync of all jobs.
-constexpr ScheduledJob::Turn kNothingToDo = {.sync_at = kJobNever};
+constexpr ScheduledJob::NextStep kNothingToDo = {.sync_at = kJobNever};
 
 // The bounds of the time between two syncs while a due run has to wait.
 constexpr milliseconds kShortestJobPoll{20};
 constexpr milliseconds kLongestJobPoll{2'000};
 // The bounds of the time for which an attempt waits for the job's lock.
-constexpr milliseconds kShortestAttempt{1'000};
-constexpr milliseconds kLongestAttempt{10'000};
+constexpr milliseconds kShortestLockWait{1'000};
+constexpr milliseconds kLongestLockWait{10'000};
 // An attempt that takes longer than this is in a stopped process, and must not hold up the job.
-constexpr milliseconds kStalledAttempt{60'000};
+constexpr milliseconds kAttemptStalledAfter{60'000};
 constexpr milliseconds kLongestRetryPause{30'000};
-constexpr milliseconds kQuietWait{1'000};  // A shorter wait is not worth a line in the log.
+constexpr milliseconds kShortestLoggedWait{
+    1'000};  // A shorter wait is not worth a line in the log.
 // The bounds of the time after which a log line is repeated.
-constexpr milliseconds kNoticePause{10'000};
-constexpr milliseconds kLongestNoticePause = std::chrono::hours(1);
+constexpr milliseconds kShortestLogRepeatInterval{10'000};
+constexpr milliseconds kLongestLogRepeatInterval = std::chrono::hours(1);
 // A run that starts more than this after it was due is reported as a catch-up.
 constexpr milliseconds kCatchUpAfter{60'000};
 // How long a newly added job waits for the schedulers' heartbeats, and how often it checks.
-constexpr milliseconds kLongestRosterWait{3'000};
-constexpr milliseconds kRosterPoll{100};
+constexpr milliseconds kLongestWaitForHeartbeats{3'000};
+constexpr milliseconds kHeartbeatsPollInterval{100};
 
 // Formats a stored schedule, "<zone> <times>", for the log.
 std::string ScheduleText(const std::string& times) {
@@ -53,61 +54,62 @@ bool Outranks(const std::string& user, const std::string& other) {
 void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals) {
   const bool is_first_definition = spec_.name.empty();
   if (is_first_definition) {
-    added_by_reload_ = schedulers_.self.loaded != JobTime();
+    was_added_by_reload_ = schedulers_.self.loaded != JobTime();
   } else {
     Assert(spec.name == spec_.name, "a job keeps its name");
   }
   spec_ = std::move(spec);
   rivals_ = std::move(rivals);
-  start_ = defined_at;
-  retired_ = false;
-  work_.retry_at = {};
+  effective_from_ = defined_at;
+  was_retired_ = false;
+  pending_.retry_at = {};
 }
 
-ScheduledJob::Turn ScheduledJob::Decide(const JobNodes& nodes) {
+ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   const JobTime now = host_.Now();
   AdjustToClockSetBack(now);
   const bool is_attempt_in_progress =
-      attempt_ && std::chrono::abs(now - attempt_->began) < kStalledAttempt;
-  if (is_attempt_in_progress) return {.sync_at = attempt_->began + kStalledAttempt};
+      attempt_ && std::chrono::abs(now - attempt_->began) < kAttemptStalledAfter;
+  if (is_attempt_in_progress) return {.sync_at = attempt_->began + kAttemptStalledAfter};
   attempt_.reset();
   // Attempts that failed during an outage say nothing about whether the run is still possible.
-  if (!nodes.Quorum(&JobNode::open)) work_.tried_in_vain = {};
+  if (!nodes.Quorum(&JobNode::open)) pending_.failed_attempts_duration = {};
   if (!nodes.answered()) return AwaitServers(nodes);
 
   // The nodes' clocks limit the present time, because a host whose clock is ahead must not give up
   // runs that are still to come.
   const JobTime agreed_now = std::min(now, nodes.Clock() + kJobClockSlack);
-  start_ = std::min(start_, agreed_now);
-  if (!arrived_) {
-    first_read_ = std::min(first_read_, now);
-    if (MustWaitForHeartbeats(now)) return {.sync_at = now + kRosterPoll};
-    Arrive();
-    arrived_ = true;
+  effective_from_ = std::min(effective_from_, agreed_now);
+  if (!has_checked_for_removal_) {
+    first_synced_at_ = std::min(first_synced_at_, now);
+    if (MustWaitForHeartbeats(now)) return {.sync_at = now + kHeartbeatsPollInterval};
+    PreventCatchUpAfterRemoval();
+    has_checked_for_removal_ = true;
   }
 
-  ChooseOwnersSpec();
-  if (MustYield(nodes)) return Yield();
+  SwitchToOwnersDefinition();
+  if (MustYieldName(nodes)) return YieldNameToOwner();
   // A retired job does not take its name back from a new owner before it is loaded again (J19).
-  if (retired_ && HasOtherOwner()) return LeaveRecordAlone();
-  retired_ = false;  // StandBy() sets it again if the stored schedule is still disabled or retired.
+  if (was_retired_ && HasOtherOwner()) return LeaveRecordAlone();
+  was_retired_ =
+      false;  // StandBy() sets it again if the stored schedule is still disabled or retired.
   if (OutranksOwner()) {
     DisplaceOwner();
   } else {
-    SucceedFormerOwner(agreed_now);
+    TakeNameIfGivenUp(agreed_now);
   }
-  yields_ = false;
+  is_yielding_ = false;
   yielded_to_.reset();
 
-  const bool was_standing_by = std::exchange(stands_by_, false);
-  if (was_standing_by && !IsInForce() && IsAbandoned(nodes)) {
-    Notify("the schedulers of the stored schedule are gone, so this host replaces it",
-           Repeat::kNever);
-    // This scheduler's schedule then counts as the newer one, so Register() stores it (J16).
-    start_ = agreed_now;
+  const bool was_standing_by = std::exchange(is_standing_by_, false);
+  if (was_standing_by && !IsOwnScheduleStored() && IsStoredScheduleAbandoned(nodes)) {
+    Log("the schedulers of the stored schedule are gone, so this host replaces it", Repeat::kNever);
+    // This scheduler's schedule then counts as the newer one, so RegisterSchedule() stores it
+    // (J16).
+    effective_from_ = agreed_now;
   }
-  Turn next = DecideWithQuorum(nodes, agreed_now);
-  const bool has_changed_record = Attend(nodes);
+  NextStep next = DecideWithQuorum(nodes, agreed_now);
+  const bool has_changed_record = RecordLoadAndResponsibility(nodes);
   if (has_changed_record) next.sync_at = kSyncAtOnce.sync_at;
   ReportOutcomes();
   return next;
@@ -116,14 +118,15 @@ ScheduledJob::Turn ScheduledJob::Decide(const JobNodes& nodes) {
 // If the host's clock was set back, times that were noted earlier are in the future. This function
 // moves them to the present, so that the job does not wait for the clock to catch up.
 void ScheduledJob::AdjustToClockSetBack(JobTime now) {
-  for (JobTime* const time : {&start_, &restored_, &work_.since, &noticed_at_}) {
+  for (JobTime* const time :
+       {&effective_from_, &missed_before_, &pending_.waiting_since, &last_logged_at_}) {
     *time = std::min(*time, now);
   }
-  if (work_.retry_at > now + kLongestRetryPause) work_.retry_at = now;
+  if (pending_.retry_at > now + kLongestRetryPause) pending_.retry_at = now;
 }
 
 // Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
-bool ScheduledJob::IsInForce() const {
+bool ScheduledJob::IsOwnScheduleStored() const {
   const JobSchedule& stored = state_.schedule();
   return stored.times == spec_.times && (!spec_.after || stored.delay == spec_.delay);
 }
@@ -132,13 +135,13 @@ bool ScheduledJob::IsInForce() const {
 // added job waits briefly for them before its first decision.
 bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
   return state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.known() &&
-         now < first_read_ + kLongestRosterWait;
+         now < first_synced_at_ + kLongestWaitForHeartbeats;
 }
 
 // A job that was removed from its file and has been added again must not catch up on the runs in
 // between. If the removal is certain, the job is treated as retired, and is registered again.
 // Otherwise these runs are recorded as missed (J17).
-void ScheduledJob::Arrive() {
+void ScheduledJob::PreventCatchUpAfterRemoval() {
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
   const bool was_dropped = absence && absence->dropped;
   if (was_dropped && absence->certain) {
@@ -150,8 +153,8 @@ void ScheduledJob::Arrive() {
       responsible == nullptr ? state_.schedule().number > 0
                              : absence || responsible->heartbeat.id == schedulers_.self.id;
   const bool was_restored_by_reload =
-      added_by_reload_ && lacks_other_scheduler && !schedulers_.self.scheduler.file.empty();
-  if (was_dropped || was_restored_by_reload) restored_ = start_;
+      was_added_by_reload_ && lacks_other_scheduler && !schedulers_.self.scheduler.file.empty();
+  if (was_dropped || was_restored_by_reload) missed_before_ = effective_from_;
 }
 
 // Whether the stored schedule is known to belong to another owner than this scheduler's job. An
@@ -167,7 +170,7 @@ bool ScheduledJob::OutranksOwner() const {
 
 // If this scheduler has jobs of this name from several unprivileged users, switches to the job of
 // the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
-void ScheduledJob::ChooseOwnersSpec() {
+void ScheduledJob::SwitchToOwnersDefinition() {
   if (!HasOtherOwner() || OutranksOwner()) return;
   const auto owners_spec =
       std::ranges::find(rivals_, state_.responsible_scheduler()->User(), &JobSpec::user);
@@ -176,13 +179,13 @@ void ScheduledJob::ChooseOwnersSpec() {
 
 // Whether this job comes from a user's crontab, and must be ignored because a system file or
 // another user may still have a job of its name (J19).
-bool ScheduledJob::MustYield(const JobNodes& nodes) {
+bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   if (spec_.user.empty() || OutranksOwner()) return false;
   const bool is_switched_off = state_.schedule().times.empty();
   if (state_.responsible_scheduler() == nullptr) {
     if (is_switched_off) return OwnerMayMissRetirement(nodes);
     // Holdfast 0.1.0 stores no owner. If the stored schedule is equal, it most likely is this job.
-    return !IsInForce() && !IsAbandoned(nodes);
+    return !IsOwnScheduleStored() && !IsStoredScheduleAbandoned(nodes);
   }
   if (!HasOtherOwner()) return false;
   const SchedulerAbsence absence =
@@ -200,71 +203,73 @@ bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
 }
 
 // Leaves the job's name to its owner, and logs the conflict.
-ScheduledJob::Turn ScheduledJob::Yield() {
-  yields_ = true;
+ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
+  is_yielding_ = true;
   if (state_.responsible_scheduler() != nullptr) yielded_to_ = *state_.responsible_scheduler();
   const bool has_origin = yielded_to_ && !yielded_to_->origin.empty();
-  Notify(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
-                      "belongs to ", has_origin ? yielded_to_->origin : "another scheduler's job",
-                      ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
-                      "holdfast jobs retire ", spec_.name),
-         Repeat::kNever);
+  Log(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
+                   "belongs to ", has_origin ? yielded_to_->origin : "another scheduler's job",
+                   ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
+                   "holdfast jobs retire ", spec_.name),
+      Repeat::kNever);
   return LeaveRecordAlone();
 }
 
 // Stands by without changing the job record, which belongs to another owner. Even adding the time
 // of this scheduler's last reload would hide that the owner has removed the job (J17).
-ScheduledJob::Turn ScheduledJob::LeaveRecordAlone() {
-  stands_by_ = true;
-  listed_ = schedulers_.self.loaded;
-  reported_ = state_.settled();
-  closing_.reset();
+ScheduledJob::NextStep ScheduledJob::LeaveRecordAlone() {
+  is_standing_by_ = true;
+  recorded_load_ = schedulers_.self.loaded;
+  reported_up_to_ = state_.settled();
+  gap_to_close_.reset();
   return kNothingToDo;
 }
 
 // Begins to take the job's name from a user of lower rank (J19). The job record changes later, in
-// Register() and Attend().
+// RegisterSchedule() and RecordLoadAndResponsibility().
 void ScheduledJob::DisplaceOwner() {
   Assert(state_.responsible_scheduler() != nullptr, "only a known owner is displaced");
   const ResponsibleScheduler& owner = *state_.responsible_scheduler();
   const bool is_older_version = owner.recorded_user.empty();
-  if (is_older_version) displaced_ = owner;
-  Notify(absl::StrCat("the job displaces that of the same name at ", owner.origin), Repeat::kNever);
+  if (is_older_version) displaced_scheduler_ = owner;
+  Log(absl::StrCat("the job displaces that of the same name at ", owner.origin), Repeat::kNever);
 }
 
 // Begins to take the name for a user's job, if another owner has given that name up (J19).
-void ScheduledJob::SucceedFormerOwner(JobTime now) {
+void ScheduledJob::TakeNameIfGivenUp(JobTime now) {
   if (spec_.user.empty()) return;
   const bool has_no_owner = state_.responsible_scheduler() == nullptr;
-  const bool was_name_given_up = HasOtherOwner() || (yields_ && has_no_owner && !IsInForce());
+  const bool was_name_given_up =
+      HasOtherOwner() || (is_yielding_ && has_no_owner && !IsOwnScheduleStored());
   if (!was_name_given_up) return;
   // The former owner's job is retired first, so that the user's job catches up none of its runs.
-  start_ = now;
+  effective_from_ = now;
   RetireStoredSchedule();
 }
 
 // Replaces the stored schedule with an empty one. That one is dated just before this scheduler's
-// definition of the job, so that Register() replaces it in turn.
+// definition of the job, so that RegisterSchedule() replaces it in turn.
 void ScheduledJob::RetireStoredSchedule() {
   const JobSchedule empty_schedule = {.number = state_.schedule().number + 1,
-                                      .since = start_ - milliseconds(1)};
+                                      .since = effective_from_ - milliseconds(1)};
   state_.Note(empty_schedule, state_.settled());
 }
 
 std::string ScheduledJob::ConflictingUser() const {
-  if (yields_) return spec_.user;
+  if (is_yielding_) return spec_.user;
   if (!rivals_.empty()) return rivals_.front().user;
-  if (displaced_ && schedulers_.heartbeats.StillHasJob(*displaced_)) return displaced_->User();
+  if (displaced_scheduler_ && schedulers_.heartbeats.StillHasJob(*displaced_scheduler_))
+    return displaced_scheduler_->User();
   return "";
 }
 
 // Notes in the job record that this scheduler had the job at its last start or reload (J17), and
 // makes it the job's responsible scheduler if necessary (J15). Returns whether the record changed.
-bool ScheduledJob::Attend(const JobNodes& nodes) {
+bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
   const JobTime loaded_at = schedulers_.self.loaded;
   if (state_.schedule().number == 0) {
     // A job that has never been enabled gets no record, so there is no write to wait for.
-    if (!spec_.after) listed_ = loaded_at;
+    if (!spec_.after) recorded_load_ = loaded_at;
     return false;
   }
   const bool becomes_responsible = MustBecomeResponsible();
@@ -276,14 +281,14 @@ bool ScheduledJob::Attend(const JobNodes& nodes) {
   const bool has_changed = becomes_responsible || state_.listed() < loaded_at;
   state_.List(loaded_at);
   const auto shows_load = [&](const JobNode& node) { return node.state.listed() >= loaded_at; };
-  if (!has_changed && nodes.Quorum(shows_load)) listed_ = loaded_at;
+  if (!has_changed && nodes.Quorum(shows_load)) recorded_load_ = loaded_at;
   return has_changed;
 }
 
 // A scheduler that has the stored schedule takes over from a responsible scheduler that has another
 // owner, has loaded its jobs earlier, is gone, or no longer has the job (J15).
 bool ScheduledJob::MustBecomeResponsible() const {
-  if (!IsInForce()) return false;
+  if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
   if (responsible == nullptr || HasOtherOwner()) return true;
   if (responsible->heartbeat.loaded < schedulers_.self.loaded) return true;
@@ -292,10 +297,10 @@ bool ScheduledJob::MustBecomeResponsible() const {
 }
 
 // Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
-bool ScheduledJob::IsAbandoned(const JobNodes& nodes) {
+bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   if (state_.schedule().times.empty()) return false;  // A disabled or retired job stays off.
   // After an outage, the other schedulers need time to show that they are alive.
-  if (host_.Now() < schedulers_.known_since + kSuccessionTime) return false;
+  if (host_.Now() < schedulers_.heartbeats_known_since + kSuccessionTime) return false;
   if (state_.responsible_scheduler() != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).unattended;
   }
@@ -308,59 +313,61 @@ bool ScheduledJob::IsAbandoned(const JobNodes& nodes) {
 
 // Registers the schedule, or else handles the oldest scheduled time without an outcome. `now` is
 // the host's time, but no further ahead of the nodes' clocks than the nodes accept.
-ScheduledJob::Turn ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
+ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
   Assert(nodes.answered(), "a decision rests on the answers of a quorum");
-  const std::optional<JobGap> synced_gap = std::exchange(closing_, std::nullopt);
+  const std::optional<JobGap> synced_gap = std::exchange(gap_to_close_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
-  if (!reported_ && stored.number > 0) reported_ = state_.settled();
+  if (!reported_up_to_ && stored.number > 0) reported_up_to_ = state_.settled();
   const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
   if (blocked_until && spec_.after) return WaitWhileBlocked(nodes, *blocked_until);
-  if (!IsInForce()) {
-    closing_ = synced_gap;
-    return Register(nodes);
+  if (!IsOwnScheduleStored()) {
+    gap_to_close_ = synced_gap;
+    return RegisterSchedule(nodes);
   }
   if (!spec_.after) return kNothingToDo;
 
   const JobTime time = FirstOpenTime(state_, spec_.after);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) {
-    notice_ = 0;
+    last_log_hash_ = 0;
     behind_since_ = kJobNever;
     return {.sync_at = due_at};
   }
-  WorkOn(time);
-  if (due_at > now) return Wait("the clocks of the servers have not reached that time");
+  SetPendingTime(time);
+  if (due_at > now) return PostponeRun("the clocks of the servers have not reached that time");
   behind_since_ = std::min(behind_since_, now);
   std::optional<StartedRun> own_run;
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
-  const JobRules rules(
-      {state_, nodes, spec_.after, time, synced_gap, behind_since_, work_.tried_in_vain});
-  if (due_at < restored_) return Follow(rules.Close(restored_ - spec_.delay, ReasonOfChange()));
-  return Follow(rules.Decide(spec_, now, own_run));
+  const JobRules rules({state_, nodes, spec_.after, time, synced_gap, behind_since_,
+                        pending_.failed_attempts_duration});
+  if (due_at < missed_before_)
+    return ApplyVerdict(rules.Close(missed_before_ - spec_.delay, GapReasonForScheduleChange()));
+  return ApplyVerdict(rules.Decide(spec_, now, own_run));
 }
 
 // Logs that a wrong clock has blocked the job (J11). The next sync is when that line is to be
 // repeated, or when the block ends.
-ScheduledJob::Turn ScheduledJob::WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until) {
-  Notify(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
-                      ", which is in the future, so a clock is or was wrong. If the clocks are ",
-                      "right now, reset the job (holdfast jobs reset)"),
-         Repeat::kWithBackoff);
-  const JobTime log_again_at = std::max(NextDue(host_.Now()), NextNotice());
+ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
+                                                      JobTime blocked_until) {
+  Log(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
+                   ", which is in the future, so a clock is or was wrong. If the clocks are ",
+                   "right now, reset the job (holdfast jobs reset)"),
+      Repeat::kWithBackoff);
+  const JobTime log_again_at = std::max(NextDueAfter(host_.Now()), NextLogRepeatAt());
   const JobTime unblocked_at = host_.Now() + (blocked_until - nodes.Clock());
   return {.sync_at = std::min(log_again_at, unblocked_at)};
 }
 
 // Replaces the stored schedule with this scheduler's, unless the stored one is newer. The due runs
 // of the old schedule are given up first, which may take several syncs (J6).
-ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
-  Assert(!IsInForce(), "a schedule is registered only if the stored one differs");
-  const std::optional<JobGap> synced_gap = std::exchange(closing_, std::nullopt);
+ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
+  Assert(!IsOwnScheduleStored(), "a schedule is registered only if the stored one differs");
+  const std::optional<JobGap> synced_gap = std::exchange(gap_to_close_, std::nullopt);
   const JobSchedule stored = state_.schedule();
   // The schedule that was deployed last applies (J7). But an owner of higher rank wins, whichever
   // job was loaded first (J19).
   const bool displaces_owner = OutranksOwner();
-  const bool is_stored_newer = stored.number > 0 && stored.since >= start_;
+  const bool is_stored_newer = stored.number > 0 && stored.since >= effective_from_;
   if (is_stored_newer && !displaces_owner) return StandBy();
   // While nodes are in quarantine after a restart, other schedulers may still be restoring the job
   // record on them (J6).
@@ -368,13 +375,13 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
 
   // If the times stay the same and only the delay changes, the pending runs stay, too.
   const bool has_same_times = stored.times == spec_.times;
-  JobTime settled = has_same_times ? state_.settled() : start_;
+  JobTime settled = has_same_times ? state_.settled() : effective_from_;
   const NextJobTime old_times = has_same_times ? nullptr : host_.ParseTimes(stored.times);
   const JobTime old_pending_time = old_times ? FirstOpenTime(state_, old_times) : kJobNever;
-  if (old_pending_time <= start_) {
-    WorkOn(old_pending_time);
+  if (old_pending_time <= effective_from_) {
+    SetPendingTime(old_pending_time);
     const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
-    return Follow(old_rules.Close(start_, ReasonOfChange()));
+    return ApplyVerdict(old_rules.Close(effective_from_, GapReasonForScheduleChange()));
   }
   if (stored.number == 0) settled = SettledTimeOfFirstSchedule(nodes);
   if (displaces_owner) {
@@ -382,13 +389,12 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
     // user's. The runs that were due since then are still caught up.
     settled = std::max(settled, state_.settled());
     // Such a scheduler stands by only for a schedule that is newer than its own.
-    start_ = std::max(start_, stored.since + milliseconds(1));
+    effective_from_ = std::max(effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
-  state_.Note(JobSchedule{stored.number + 1, start_, spec_.delay, spec_.times}, settled);
-  reported_ = settled;
-  Notify(
-      absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
+  state_.Note(JobSchedule{stored.number + 1, effective_from_, spec_.delay, spec_.times}, settled);
+  reported_up_to_ = settled;
+  Log(absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
                    ScheduleText(spec_.times),
                    spec_.after ? ", from " + JobTimeText(spec_.after(settled)) + " on" : ""),
       Repeat::kNever);
@@ -396,15 +402,15 @@ ScheduledJob::Turn ScheduledJob::Register(const JobNodes& nodes) {
 }
 
 // Leaves the job to the schedulers of the stored schedule, which is newer than this one's (J7).
-ScheduledJob::Turn ScheduledJob::StandBy() {
+ScheduledJob::NextStep ScheduledJob::StandBy() {
   const JobSchedule& stored = state_.schedule();
-  stands_by_ = true;
-  retired_ = stored.times.empty();
-  reported_ = state_.settled();
-  Notify(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
-                      " (", ScheduleText(stored.times),
-                      "). If the schedule of this host should apply, reload or restart it"),
-         Repeat::kNever);
+  is_standing_by_ = true;
+  was_retired_ = stored.times.empty();
+  reported_up_to_ = state_.settled();
+  Log(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
+                   " (", ScheduleText(stored.times),
+                   "). If the schedule of this host should apply, reload or restart it"),
+      Repeat::kNever);
   return kNothingToDo;
 }
 
@@ -413,31 +419,32 @@ JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
   // Older Holdfast versions store no schedule. A run for a scheduled time shows that the job had
   // one, so the job catches up from there.
   const JobTime last_run = std::max(state_.Decided(), nodes.RecordedUpTo());
-  if (last_run != JobTime() && !IsClockReading(last_run)) return std::min(last_run, start_);
+  if (last_run != JobTime() && !IsClockReading(last_run))
+    return std::min(last_run, effective_from_);
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
-  return std::max(start_, nodes.AcceptedAfter(spec_.unknown));
+  return std::max(effective_from_, nodes.AcceptedAfter(spec_.unknown));
 }
 
 // Returns the reason to record for runs that a change of the schedule makes obsolete.
-GapReason ScheduledJob::ReasonOfChange() const {
+GapReason ScheduledJob::GapReasonForScheduleChange() const {
   return state_.pause().paused ? GapReason::kPaused : GapReason::kScheduleChanged;
 }
 
-ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
+ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
   if (verdict.kind == JobVerdict::Kind::kWait) {
-    return Wait(verdict.why, verdict.lacks_servers ? "servers" : nullptr);
+    return PostponeRun(verdict.why, verdict.lacks_servers ? "servers" : nullptr);
   }
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
-    work_.start_by = verdict.start_by;
-    work_.is_contested = verdict.is_contested;
-    if (host_.Now() < work_.retry_at) return Wait(work_.detail, "retry");
+    pending_.start_by = verdict.start_by;
+    pending_.is_contested = verdict.is_contested;
+    if (host_.Now() < pending_.retry_at) return PostponeRun(pending_.wait_reason, "retry");
     return {.wants_attempt = true};
   }
   JobGap& gap = verdict.gap;
   Assert(gap.first <= gap.last, "a gap has at least one scheduled time");
-  if (!verdict.why.empty()) work_.detail = verdict.why;
+  if (!verdict.why.empty()) pending_.wait_reason = verdict.why;
   const bool is_late = gap.reason == GapReason::kTooLate || gap.reason == GapReason::kSuperseded;
-  if (is_late && work_.failed_start) {
+  if (is_late && pending_.failed_start) {
     gap.reason = GapReason::kFailedStart;
     gap.last = gap.first;
   }
@@ -446,70 +453,73 @@ ScheduledJob::Turn ScheduledJob::Follow(JobVerdict verdict) {
     state_.Settle(gap.last);
     ReportOutcomes();
   } else {
-    closing_ = gap;
+    gap_to_close_ = gap;
   }
   return kSyncAtOnce;
 }
 
 // Waits for enough nodes to be available. The job polls only while a run is due, because the
 // scheduler syncs all jobs when the nodes return.
-ScheduledJob::Turn ScheduledJob::AwaitServers(const JobNodes& nodes) {
+ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.after) return kNothingToDo;
   const bool has_same_times = state_.schedule().times == spec_.times;
-  const JobTime time = has_same_times ? FirstOpenTime(state_, spec_.after) : spec_.after(start_);
+  const JobTime time =
+      has_same_times ? FirstOpenTime(state_, spec_.after) : spec_.after(effective_from_);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) return {.sync_at = due_at};
-  WorkOn(time);
-  return Wait(nodes.Troubles(), "servers");
+  SetPendingTime(time);
+  return PostponeRun(nodes.Troubles(), "servers");
 }
 
 // Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category` count
 // as the same wait, although the details in `why` keep changing.
-ScheduledJob::Turn ScheduledJob::Wait(const std::string& why, const char* category) {
+ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const char* category) {
   const JobTime now = host_.Now();
-  const milliseconds waited = now - work_.since;
-  if (!why.empty()) work_.detail = why;
+  const milliseconds waited = now - pending_.waiting_since;
+  if (!why.empty()) pending_.wait_reason = why;
   // Even a new reason is not logged at once, because on a lossy network it changes with each sync.
-  const bool was_wait_logged = noticed_at_ >= work_.since + kQuietWait;
-  const bool may_log = !was_wait_logged || now >= noticed_at_ + kNoticePause;
-  if (!why.empty() && waited >= kQuietWait && may_log) {
-    const std::string lead = absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ");
+  const bool was_wait_logged = last_logged_at_ >= pending_.waiting_since + kShortestLoggedWait;
+  const bool may_log = !was_wait_logged || now >= last_logged_at_ + kShortestLogRepeatInterval;
+  if (!why.empty() && waited >= kShortestLoggedWait && may_log) {
+    const std::string lead =
+        absl::StrCat("the run of ", JobTimeText(pending_.time), " is waiting: ");
     const std::string topic = category == nullptr ? "" : lead + category;
-    Notify(lead + why, Repeat::kWithBackoff, topic);
+    Log(lead + why, Repeat::kWithBackoff, topic);
   }
   const milliseconds poll_interval = std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll);
   // The next run may take the place of the waiting one, so the poll must not make it late.
-  return {.sync_at = std::min(now + poll_interval, NextDue(now))};
+  return {.sync_at = std::min(now + poll_interval, NextDueAfter(now))};
 }
 
-void ScheduledJob::WorkOn(JobTime time) {
-  if (time != work_.time) work_ = {.time = time, .since = host_.Now()};
+void ScheduledJob::SetPendingTime(JobTime time) {
+  if (time != pending_.time) pending_ = {.time = time, .waiting_since = host_.Now()};
 }
 
 // The scheduler syncs the job again as soon as it has room for an attempt. Until then, the decision
 // changes only when the next run is due, or when this run has become too late.
-ScheduledJob::Turn ScheduledJob::AwaitSlot(bool is_at_max_running) {
+ScheduledJob::NextStep ScheduledJob::AwaitSlot(bool is_at_max_running) {
   if (is_at_max_running) {
-    work_.detail = "this host is running its maximum number of jobs";
-    Notify(absl::StrCat("the run of ", JobTimeText(work_.time), " is waiting: ", work_.detail),
-           Repeat::kNever);
+    pending_.wait_reason = "this host is running its maximum number of jobs";
+    Log(absl::StrCat("the run of ", JobTimeText(pending_.time),
+                     " is waiting: ", pending_.wait_reason),
+        Repeat::kNever);
   }
-  const JobTime too_late_at = std::min(work_.start_by, kJobNever) + seconds(1);
-  return {.sync_at = std::min(NextDue(host_.Now()), too_late_at)};
+  const JobTime too_late_at = std::min(pending_.start_by, kJobNever) + seconds(1);
+  return {.sync_at = std::min(NextDueAfter(host_.Now()), too_late_at)};
 }
 
 void ScheduledJob::BeginAttempt(std::uint64_t id) {
   Assert(!attempt_.has_value(), "a job has one current attempt at most");
   Assert(spec_.after != nullptr, "a disabled job is not attempted");
   const JobTime now = host_.Now();
-  const JobTime due_at = work_.time + spec_.delay;
-  const milliseconds until_next_run = NextDue(due_at) - now;
-  const milliseconds waited = now - work_.since;
+  const JobTime due_at = pending_.time + spec_.delay;
+  const milliseconds until_next_run = NextDueAfter(due_at) - now;
+  const milliseconds waited = now - pending_.waiting_since;
   const milliseconds lock_wait =
-      std::clamp(std::max(until_next_run, waited), kShortestAttempt, kLongestAttempt);
-  const bool is_catch_up = due_at < std::max(start_ - seconds(1), now - kCatchUpAfter);
+      std::clamp(std::max(until_next_run, waited), kShortestLockWait, kLongestLockWait);
+  const bool is_catch_up = due_at < std::max(effective_from_ - seconds(1), now - kCatchUpAfter);
   attempt_ = {id, now};
-  listener_.StartAttempt({id, spec_.name, work_.time, lock_wait, is_catch_up, spec_.user});
+  listener_.StartAttempt({id, spec_.name, pending_.time, lock_wait, is_catch_up, spec_.user});
 }
 
 bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
@@ -519,7 +529,7 @@ bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
 // While the attempt waited for the lock, the job may have been disabled, or the run may have become
 // too late (J4).
 bool ScheduledJob::MayStart(std::uint64_t id) {
-  return IsCurrentAttempt(id) && spec_.after && host_.Now() <= work_.start_by;
+  return IsCurrentAttempt(id) && spec_.after && host_.Now() <= pending_.start_by;
 }
 
 void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
@@ -530,72 +540,73 @@ void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
     return;
   }
   own_runs_[id] = run;
-  ran_here_.push_back(run.run.planned);
+  times_run_here_.push_back(run.run.planned);
 }
 
 void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start) {
   own_runs_.erase(id);
   if (!IsCurrentAttempt(id)) return;
   const JobTime now = host_.Now();
-  if (work_.is_contested && !failed_start) work_.tried_in_vain += now - attempt_->began;
+  if (pending_.is_contested && !failed_start)
+    pending_.failed_attempts_duration += now - attempt_->began;
   attempt_.reset();
   // A host that cannot start the command pauses longer, so that other hosts get their chance. It
   // does try again, because the cause may be fixed before the run is given up (J10).
-  const milliseconds shortest_pause = failed_start ? kShortestAttempt : kShortestJobPoll;
-  const milliseconds waited = now - work_.since;
-  work_.retry_at = now + std::clamp(waited / 2, shortest_pause, kLongestRetryPause);
-  work_.failed_start = failed_start;
-  work_.detail = error;
+  const milliseconds shortest_pause = failed_start ? kShortestLockWait : kShortestJobPoll;
+  const milliseconds waited = now - pending_.waiting_since;
+  pending_.retry_at = now + std::clamp(waited / 2, shortest_pause, kLongestRetryPause);
+  pending_.failed_start = failed_start;
+  pending_.wait_reason = error;
 }
 
 // Reports the new outcomes in the job record to the listener, apart from this scheduler's own runs.
 void ScheduledJob::ReportOutcomes() {
-  if (!reported_) return;
-  const JobTime after = *reported_;
+  if (!reported_up_to_) return;
+  const JobTime after = *reported_up_to_;
   const JobTime up_to = state_.settled();
-  reported_ = up_to;
+  reported_up_to_ = up_to;
   if (after >= up_to) return;
   for (const auto& [planned, run] : state_.runs()) {
-    const bool is_own = std::count(ran_here_.begin(), ran_here_.end(), planned) > 0;
+    const bool is_own = std::count(times_run_here_.begin(), times_run_here_.end(), planned) > 0;
     if (after < planned && planned <= up_to && !is_own) {
       listener_.OnRunElsewhere(spec_.name, run.run);
     }
   }
-  std::erase_if(ran_here_, [&](JobTime planned) { return planned <= up_to; });
+  std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });
   for (JobGap gap : state_.gaps()) {
     if (gap.last <= after || gap.first > up_to) continue;
     // Of a gap that has grown since it was reported, only the new part is reported.
     if (gap.first <= after) gap.first = spec_.after ? spec_.after(after) : gap.last;
     gap.first = std::min(gap.first, gap.last);
-    const bool has_waited_for_it = gap.first <= work_.time && work_.time <= gap.last;
-    listener_.OnGap(spec_.name, gap, has_waited_for_it ? work_.detail : "");
+    const bool has_waited_for_it = gap.first <= pending_.time && pending_.time <= gap.last;
+    listener_.OnGap(spec_.name, gap, has_waited_for_it ? pending_.wait_reason : "");
   }
 }
 
 // Writes a line to the log, unless it equals the previous line. With Repeat::kWithBackoff, an equal
 // line is written again when later runs are due, ever more rarely. Lines with the same nonempty
 // `topic` count as equal, whatever their text.
-void ScheduledJob::Notify(const std::string& text, Repeat repeat, const std::string& topic) {
+void ScheduledJob::Log(const std::string& text, Repeat repeat, const std::string& topic) {
   const JobTime now = host_.Now();
   const std::size_t hash = std::hash<std::string>()(topic.empty() ? text : topic);
-  if (hash == notice_) {
-    if (repeat == Repeat::kNever || now < NextNotice()) return;
-    notice_pause_ = std::min(2 * notice_pause_, kLongestNoticePause);
+  if (hash == last_log_hash_) {
+    if (repeat == Repeat::kNever || now < NextLogRepeatAt()) return;
+    log_repeat_interval_ = std::min(2 * log_repeat_interval_, kLongestLogRepeatInterval);
   } else {
-    notice_ = hash;
-    notice_pause_ = kNoticePause;
+    last_log_hash_ = hash;
+    log_repeat_interval_ = kShortestLogRepeatInterval;
   }
-  noticed_at_ = now;
+  last_logged_at_ = now;
   listener_.OnLogLine(spec_.name, text);
 }
 
 // Returns the earliest time at which the last log line may be written again.
-JobTime ScheduledJob::NextNotice() const {
-  return std::max(NextDue(noticed_at_), noticed_at_ + notice_pause_);
+JobTime ScheduledJob::NextLogRepeatAt() const {
+  return std::max(NextDueAfter(last_logged_at_), last_logged_at_ + log_repeat_interval_);
 }
 
 // Returns the first moment after `time` at which a run is due, including the job's delay.
-JobTime ScheduledJob::NextDue(JobTime time) const {
+JobTime ScheduledJob::NextDueAfter(JobTime time) const {
   return spec_.after ? spec_.after(time - spec_.delay) + spec_.delay : kJobNever;
 }
 

@@ -28,13 +28,13 @@ struct KnownSchedulers {
   SchedulerHeartbeat self = {};
   Heartbeats heartbeats = {};
   // Since when each heartbeat of this scheduler has reached a quorum. kJobNever after a failure.
-  JobTime known_since = kJobNever;
+  JobTime heartbeats_known_since = kJobNever;
 };
 
 class ScheduledJob {
  public:
   // What the scheduler does next for this job.
-  struct Turn {
+  struct NextStep {
     JobTime sync_at = kJobNever;  // When to sync the job again. Zero means at once.
     bool wants_attempt = false;   // If set, the scheduler calls BeginAttempt() or AwaitSlot().
   };
@@ -46,29 +46,29 @@ class ScheduledJob {
   // scheduler got it. `rivals` are the jobs of the same name in the crontabs of other users.
   void Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals);
   // Notes that the scheduler no longer has the job. Define() may bring it back.
-  void Leave() {
-    arrived_ = false;
-    added_by_reload_ = true;
+  void OnRemoved() {
+    has_checked_for_removal_ = false;
+    was_added_by_reload_ = true;
   }
   const JobSpec& spec() const { return spec_; }
   // Whether the scheduler only syncs the job, because another schedule or owner is in force.
-  bool stands_by() const { return stands_by_; }
+  bool is_standing_by() const { return is_standing_by_; }
   // Returns a user who has a job of this name without owning the name, or "" (J19).
   std::string ConflictingUser() const;
   // Whether the job record on a quorum shows the scheduler's last start or reload.
-  bool is_listed() const { return listed_ == schedulers_.self.loaded; }
+  bool is_last_load_recorded() const { return recorded_load_ == schedulers_.self.loaded; }
 
   // This scheduler's copy of the job record, which a sync updates.
   JobState& state() { return state_; }
   // The scheduled times that the next sync makes the nodes refuse, because they are given up.
-  const std::optional<JobGap>& closing() const { return closing_; }
+  const std::optional<JobGap>& gap_to_close() const { return gap_to_close_; }
 
   // Decides what to do next, from the nodes' answers to the sync that has just ended.
-  Turn Decide(const JobNodes& nodes);
+  NextStep Decide(const JobNodes& nodes);
   // Has the listener attempt the pending run. Decide() must have asked for an attempt.
   void BeginAttempt(std::uint64_t id);
   // Puts off the attempt that Decide() has asked for, because too many are in progress.
-  Turn AwaitSlot(bool is_at_max_running);
+  NextStep AwaitSlot(bool is_at_max_running);
 
   // SchedulerCore's functions of the same names pass the progress of an attempt on to these.
   bool MayStart(std::uint64_t id);
@@ -77,15 +77,16 @@ class ScheduledJob {
 
  private:
   // The oldest scheduled time without an outcome, and this scheduler's efforts to run it.
-  struct Work {
+  struct PendingRun {
     JobTime time{};
-    JobTime since{};            // When this scheduler began to handle the time, by its own clock.
+    JobTime waiting_since{};    // When this scheduler began to handle the time, by its own clock.
     JobTime start_by{};         // The run is too late if it has not started by then.
     JobTime retry_at{};         // The earliest start of the next attempt, by the scheduler's clock.
     bool failed_start = false;  // Whether the last attempt could not start the job's command.
     bool is_contested = false;  // Whether some node refused the time at the last decision to run.
-    milliseconds tried_in_vain{0};  // How long the attempts took that failed during such a refusal.
-    std::string detail = {};        // The last reason why the run had to wait, for the log.
+    milliseconds failed_attempts_duration{
+        0};                        // How long the attempts took that failed during such a refusal.
+    std::string wait_reason = {};  // The last reason why the run had to wait, for the log.
   };
   // An attempt to acquire the job's lock and start a run.
   struct Attempt {
@@ -94,48 +95,48 @@ class ScheduledJob {
   };
 
   void AdjustToClockSetBack(JobTime now);
-  bool IsInForce() const;
+  bool IsOwnScheduleStored() const;
 
   // The first decision after the job was added.
   bool MustWaitForHeartbeats(JobTime now) const;
-  void Arrive();
+  void PreventCatchUpAfterRemoval();
 
   // Which owner gets a name that several have.
   bool HasOtherOwner() const;
   bool OutranksOwner() const;
-  void ChooseOwnersSpec();
-  bool MustYield(const JobNodes& nodes);
+  void SwitchToOwnersDefinition();
+  bool MustYieldName(const JobNodes& nodes);
   bool OwnerMayMissRetirement(const JobNodes& nodes) const;
-  Turn Yield();
-  Turn LeaveRecordAlone();
+  NextStep YieldNameToOwner();
+  NextStep LeaveRecordAlone();
   void DisplaceOwner();
-  void SucceedFormerOwner(JobTime now);
+  void TakeNameIfGivenUp(JobTime now);
   void RetireStoredSchedule();
 
   // Which scheduler is responsible for the stored schedule.
-  bool Attend(const JobNodes& nodes);
+  bool RecordLoadAndResponsibility(const JobNodes& nodes);
   bool MustBecomeResponsible() const;
-  bool IsAbandoned(const JobNodes& nodes);
+  bool IsStoredScheduleAbandoned(const JobNodes& nodes);
 
   // Registering the schedule, and running or giving up its times.
-  Turn DecideWithQuorum(const JobNodes& nodes, JobTime now);
-  Turn WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
-  Turn Register(const JobNodes& nodes);
-  Turn StandBy();
+  NextStep DecideWithQuorum(const JobNodes& nodes, JobTime now);
+  NextStep WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
+  NextStep RegisterSchedule(const JobNodes& nodes);
+  NextStep StandBy();
   JobTime SettledTimeOfFirstSchedule(const JobNodes& nodes) const;
-  GapReason ReasonOfChange() const;
-  Turn Follow(JobVerdict verdict);
-  Turn AwaitServers(const JobNodes& nodes);
-  Turn Wait(const std::string& why, const char* category = nullptr);
-  void WorkOn(JobTime time);
+  GapReason GapReasonForScheduleChange() const;
+  NextStep ApplyVerdict(JobVerdict verdict);
+  NextStep AwaitServers(const JobNodes& nodes);
+  NextStep PostponeRun(const std::string& why, const char* category = nullptr);
+  void SetPendingTime(JobTime time);
   bool IsCurrentAttempt(std::uint64_t id) const;
-  JobTime NextDue(JobTime time) const;
+  JobTime NextDueAfter(JobTime time) const;
 
   // Reports to the listener.
   void ReportOutcomes();
   enum class Repeat { kNever, kWithBackoff };
-  void Notify(const std::string& text, Repeat repeat, const std::string& topic = "");
-  JobTime NextNotice() const;
+  void Log(const std::string& text, Repeat repeat, const std::string& topic = "");
+  JobTime NextLogRepeatAt() const;
 
   JobHost& host_;
   JobListener& listener_;
@@ -143,30 +144,32 @@ class ScheduledJob {
 
   // The job as this scheduler has it.
   JobSpec spec_;
-  JobTime start_{};  // A schedule that this scheduler registers applies from this time on.
-  bool added_by_reload_ = false;    // Whether the job was added after the scheduler's start.
-  bool arrived_ = false;            // Whether Arrive() has run since the job was added.
-  JobTime first_read_ = kJobNever;  // When a quorum first answered a sync of the job.
+  JobTime effective_from_{};  // A schedule that this scheduler registers applies from this time on.
+  bool was_added_by_reload_ = false;  // Whether the job was added after the scheduler's start.
+  bool has_checked_for_removal_ =
+      false;  // Whether PreventCatchUpAfterRemoval() has run since the job was added.
+  JobTime first_synced_at_ = kJobNever;  // When a quorum first answered a sync of the job.
   // Runs that were due before this time count as missed, because the job had been removed (J17).
-  JobTime restored_{};
+  JobTime missed_before_{};
   // The latest start or reload of this scheduler that the job record needs no further write for.
-  JobTime listed_{};
-  bool stands_by_ = false;
+  JobTime recorded_load_{};
+  bool is_standing_by_ = false;
   // Whether the job was retired, or disabled by another host, since this scheduler last loaded it.
-  bool retired_ = false;
+  bool was_retired_ = false;
 
   // Several owners may have a job of the same name, but only one of these jobs runs (J19).
   std::vector<JobSpec> rivals_;  // The jobs of that name that this scheduler has from other users.
   // A scheduler of an older Holdfast version from which this job has taken the name. That version
   // reports no conflicts, so this scheduler does so in its place.
-  std::optional<ResponsibleScheduler> displaced_;
-  bool yields_ = false;  // Whether `spec_` is ignored, because its name belongs to another owner.
-  // While `yields_` is set: the last known scheduler of that other owner.
+  std::optional<ResponsibleScheduler> displaced_scheduler_;
+  bool is_yielding_ =
+      false;  // Whether `spec_` is ignored, because its name belongs to another owner.
+  // While `is_yielding_` is set: the last known scheduler of that other owner.
   std::optional<ResponsibleScheduler> yielded_to_;
 
   JobState state_;
-  std::optional<JobGap> closing_;
-  Work work_;
+  std::optional<JobGap> gap_to_close_;
+  PendingRun pending_;
   // Since when some run has been due without a break. kJobNever while the job is up to date.
   JobTime behind_since_ = kJobNever;
   std::optional<Attempt> attempt_;  // The current attempt, until its run starts or it fails.
@@ -175,11 +178,12 @@ class ScheduledJob {
 
   // The scheduled times that this scheduler has run, so that it does not report them as run
   // elsewhere. ReportOutcomes() removes those that it has passed.
-  std::vector<JobTime> ran_here_;
-  std::optional<JobTime> reported_;  // The listener knows the outcomes up to this scheduled time.
-  std::size_t notice_ = 0;           // Identifies the last log line, so that it is not repeated.
-  JobTime noticed_at_{};
-  milliseconds notice_pause_{0};  // The least time until the last log line is written again.
+  std::vector<JobTime> times_run_here_;
+  std::optional<JobTime>
+      reported_up_to_;             // The listener knows the outcomes up to this scheduled time.
+  std::size_t last_log_hash_ = 0;  // Identifies the last log line, so that it is not repeated.
+  JobTime last_logged_at_{};
+  milliseconds log_repeat_interval_{0};  // The least time until the last log line is written again.
 };
 
 }  // namespace holdfast::core

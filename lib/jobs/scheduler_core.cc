@@ -82,7 +82,7 @@ void SchedulerCore::Remove(const std::string& name) {
   if (found == entries_.end()) return;
   Entry& entry = found->second;
   entry.removed = true;
-  entry.tracker.Leave();
+  entry.tracker.OnRemoved();
   jobs_changed_ = true;
   EraseIfDone(entry);
 }
@@ -213,7 +213,7 @@ JobTime SchedulerCore::Beat(JobTime now) {
   // whose record does not show it. So the records of all its jobs must show it first (J17).
   const auto shows_load = [](const auto& name_and_entry) {
     const Entry& entry = name_and_entry.second;
-    return entry.removed || entry.tracker.is_listed();
+    return entry.removed || entry.tracker.is_last_load_recorded();
   };
   const bool has_load_to_publish = !incomplete_ && published_ != schedulers_.self.loaded;
   const bool publishes_load =
@@ -231,7 +231,7 @@ void SchedulerCore::SendHeartbeat() {
   SchedulerHeartbeat heartbeat = schedulers_.self;
   heartbeat.loaded = published_;
   for (const auto& [name, entry] : entries_) {
-    if (entry.tracker.stands_by()) ++heartbeat.scheduler.standing_by;
+    if (entry.tracker.is_standing_by()) ++heartbeat.scheduler.standing_by;
   }
   reported_conflicts_ = Conflicts();
   heartbeat.conflicts = reported_conflicts_;
@@ -248,9 +248,9 @@ void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   --syncing_;
   schedulers_.heartbeats = Heartbeats(result);
   if (schedulers_.heartbeats.known()) {
-    schedulers_.known_since = std::min(schedulers_.known_since, host_.Now());
+    schedulers_.heartbeats_known_since = std::min(schedulers_.heartbeats_known_since, host_.Now());
   } else {
-    schedulers_.known_since = kJobNever;
+    schedulers_.heartbeats_known_since = kJobNever;
   }
   // The other heartbeats may show that a conflict about a job's name has ended, because the
   // displaced scheduler is gone. Then the next heartbeat reports that at once (J19).
@@ -297,7 +297,7 @@ void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
   const auto send = [this, group](Query query, QueryDone done) {
     host_.Send(group, std::move(query), std::move(done));
   };
-  SyncJob(send, options_.key_prefix + name, entry.tracker.state(), entry.tracker.closing(),
+  SyncJob(send, options_.key_prefix + name, entry.tracker.state(), entry.tracker.gap_to_close(),
           [this, &entry, group, is_for_slot](const JobSyncResult& result) {
             const ReentryCheck check(*this);
             Assert(entry.syncing, "a sync ends once");
@@ -323,7 +323,7 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   }
   if (stopped_) return;
   const std::string conflicting_user = entry.tracker.ConflictingUser();
-  ScheduledJob::Turn next = entry.tracker.Decide(result.nodes);
+  ScheduledJob::NextStep next = entry.tracker.Decide(result.nodes);
   // The health check learns of conflicts about a job's name from the heartbeat, so a change makes
   // the next heartbeat due at once (J19).
   if (entry.tracker.ConflictingUser() != conflicting_user) beat_at_ = {};

@@ -115,7 +115,8 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   SchedulerAbsence absence = {.since =
                                   has_job ? last_seen_at : std::min(last_seen_at, latest.loaded)};
   const auto job_count = static_cast<std::int64_t>(responsible.scheduler.jobs);
-  absence.unattended = absence.since + kSuccessionTime + job_count * kSweepSpacing <= read_at_;
+  absence.unattended =
+      absence.since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob <= read_at_;
   // Reloads on other hosts count only during a deployment, in which the responsible scheduler has
   // stopped cleanly or reloaded, too. They do not count after its crash.
   const bool may_be_deployment = latest.stopped || !has_job;

@@ -18,11 +18,11 @@ namespace holdfast::core {
 
 inline constexpr milliseconds kHeartbeatPause{5'000};
 // The time within which another scheduler takes over from a responsible scheduler that is gone
-// (J15). It is longer by kSweepSpacing for each job.
-inline constexpr milliseconds kSuccessionTime{40'000};
+// (J15). It is longer by kPeriodicSyncTimePerJob for each job.
+inline constexpr milliseconds kTakeoverTime{40'000};
 // The periodic sync of all jobs takes one job in this time. That limits the requests of an idle
 // scheduler with very many jobs.
-inline constexpr milliseconds kSweepSpacing{21};
+inline constexpr milliseconds kPeriodicSyncTimePerJob{21};
 
 // Returns the query that writes the heartbeat `own`, unless it is null, and reads all heartbeats.
 // It is meant for the first group of nodes.

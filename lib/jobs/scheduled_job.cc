@@ -199,7 +199,8 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
   if (!yielded_to_ || !schedulers_.heartbeats.StillHasJob(*yielded_to_)) return false;
   const auto job_count = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
-  return nodes.Clock() < state_.schedule().since + kSuccessionTime + job_count * kSweepSpacing;
+  return nodes.Clock() <
+         state_.schedule().since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob;
 }
 
 // Leaves the job's name to its owner, and logs the conflict.
@@ -300,7 +301,7 @@ bool ScheduledJob::MustBecomeResponsible() const {
 bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   if (state_.schedule().times.empty()) return false;  // A disabled or retired job stays off.
   // After an outage, the other schedulers need time to show that they are alive.
-  if (host_.Now() < schedulers_.heartbeats_known_since + kSuccessionTime) return false;
+  if (host_.Now() < schedulers_.heartbeats_known_since + kTakeoverTime) return false;
   if (state_.responsible_scheduler() != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).unattended;
   }
@@ -308,7 +309,7 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   const NextJobTime stored_times = host_.ParseTimes(state_.schedule().times);
   if (!stored_times || nodes.Running(state_) || !nodes.Quorum(&JobNode::open)) return false;
   const JobTime pending_time = FirstOpenTime(state_, stored_times);
-  return pending_time + state_.schedule().delay + kSuccessionTime < nodes.Clock();
+  return pending_time + state_.schedule().delay + kTakeoverTime < nodes.Clock();
 }
 
 // Registers the schedule, or else handles the oldest scheduled time without an outcome. `now` is

@@ -8,10 +8,10 @@
 namespace holdfast::core {
 namespace {
 
-constexpr std::size_t kMostSyncs = 64;
+constexpr std::size_t kMostSyncsInProgress = 64;
 // Limits the attempts that have not started their run yet. Each has a process or a thread, and of
 // all hosts' attempts at one run, only one succeeds.
-constexpr std::size_t kMostStarting = 32;
+constexpr std::size_t kMostStartingAttempts = 32;
 
 // The clock is read at least this often, because it may be set, and the host may be suspended.
 constexpr milliseconds kLongestTick{10'000};
@@ -23,10 +23,10 @@ constexpr std::size_t kLongestFileName = 300;
 constexpr std::size_t kMostReportedConflicts = 20;
 constexpr std::size_t kLongestUserName = 32;
 // A sync that could not update all nodes that answered is repeated after this time.
-constexpr milliseconds kSaveAgainAfter{200};
+constexpr milliseconds kIncompleteSyncRetryDelay{200};
 // The least time between two log lines about an outage. On a lossy network, the quorum comes and
 // goes with each sync.
-constexpr milliseconds kOutageNoticePause{10'000};
+constexpr milliseconds kOutageLogInterval{10'000};
 
 // The heartbeats are stored on the first group of nodes.
 constexpr int kHeartbeatGroup = 0;
@@ -53,12 +53,12 @@ void SchedulerCore::Introduce(std::string id, SchedulerRecord self) {
   self.host = Printable(self.host);
   self.file = Printable(self.file, kLongestFileName);
   schedulers_.self = {std::move(id), std::move(self)};
-  jobs_changed_ = true;
+  have_jobs_changed_ = true;
 }
 
 void SchedulerCore::SetIncomplete(bool is_incomplete) {
   const ReentryCheck check(*this);
-  incomplete_ = is_incomplete;
+  is_incomplete_ = is_incomplete;
 }
 
 void SchedulerCore::Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals) {
@@ -69,10 +69,10 @@ void SchedulerCore::Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> r
   Entry& entry =
       entries_.try_emplace(spec.name, Entry{{host_, listener_, schedulers_}}).first->second;
   // The job's timer points to the name in the old definition, so it is removed before that is.
-  Schedule(entry, kJobNever);
-  entry.removed = false;
-  jobs_changed_ = true;
-  entry.tracker.Define(std::move(spec), defined_at, std::move(rivals));
+  SetSyncTime(entry, kJobNever);
+  entry.is_removed = false;
+  have_jobs_changed_ = true;
+  entry.job.Define(std::move(spec), defined_at, std::move(rivals));
   SyncSoon(entry);
 }
 
@@ -81,15 +81,15 @@ void SchedulerCore::Remove(const std::string& name) {
   const auto found = entries_.find(name);
   if (found == entries_.end()) return;
   Entry& entry = found->second;
-  entry.removed = true;
-  entry.tracker.OnRemoved();
-  jobs_changed_ = true;
+  entry.is_removed = true;
+  entry.job.OnRemoved();
+  have_jobs_changed_ = true;
   EraseIfDone(entry);
 }
 
 void SchedulerCore::Stop() {
   const ReentryCheck check(*this);
-  stopped_ = true;
+  is_stopped_ = true;
 }
 
 void SchedulerCore::UseNodes(std::string key_prefix, milliseconds max_ttl) {
@@ -97,33 +97,34 @@ void SchedulerCore::UseNodes(std::string key_prefix, milliseconds max_ttl) {
   Assert(!is_syncing(), "the nodes do not change during a sync");
   options_.key_prefix = std::move(key_prefix);
   options_.max_ttl = max_ttl;
-  troubled_.clear();
-  beat_at_ = {};
+  unhealthy_groups_.clear();
+  last_heartbeat_at_ = {};
   SyncAllSoon();
 }
 
 // Erases a removed job that has nothing in progress or left to record. Returns whether it did.
 bool SchedulerCore::EraseIfDone(Entry& entry) {
-  if (!entry.removed || entry.syncing || entry.unsaved || entry.attempts > 0) return false;
-  Schedule(entry, kJobNever);
-  entries_.erase(entries_.find(entry.tracker.spec().name));
+  if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run || entry.attempt_count > 0)
+    return false;
+  SetSyncTime(entry, kJobNever);
+  entries_.erase(entries_.find(entry.job.spec().name));
   return true;
 }
 
 // Sets the time of the job's next sync. kJobNever cancels that sync.
-void SchedulerCore::Schedule(Entry& entry, JobTime time) {
-  const std::string_view name = entry.tracker.spec().name;
-  const bool had_timer = timers_.erase({entry.sync_at, name}) > 0;
+void SchedulerCore::SetSyncTime(Entry& entry, JobTime time) {
+  const std::string_view name = entry.job.spec().name;
+  const bool had_timer = sync_timers_.erase({entry.sync_at, name}) > 0;
   Assert(had_timer == (entry.sync_at < kJobNever), "a job has a timer if it has a sync time");
   entry.sync_at = std::min(time, kJobNever);
-  if (time < kJobNever) timers_.emplace(time, name);
+  if (time < kJobNever) sync_timers_.emplace(time, name);
 }
 
 // Has the job synced as soon as possible. A sync in progress is outdated, and will be repeated.
 void SchedulerCore::SyncSoon(Entry& entry) {
-  entry.outdated = entry.syncing;
+  entry.has_changed_during_sync = entry.is_syncing;
   // The timer gets the present time rather than zero, so that a busy job cannot starve the others.
-  if (!entry.syncing) Schedule(entry, std::min(entry.sync_at, host_.Now()));
+  if (!entry.is_syncing) SetSyncTime(entry, std::min(entry.sync_at, host_.Now()));
 }
 
 void SchedulerCore::SyncAllSoon() {
@@ -134,22 +135,22 @@ JobTime SchedulerCore::Advance() {
   const ReentryCheck check(*this);
   const JobTime now = host_.Now();
   const milliseconds tick_interval =
-      std::min(options_.max_ttl / 3, troubled_.empty() ? kLongestTick : kDegradedTick);
-  if (jobs_changed_) {
-    jobs_changed_ = false;
+      std::min(options_.max_ttl / 3, unhealthy_groups_.empty() ? kLongestTick : kDegradedTick);
+  if (have_jobs_changed_) {
+    have_jobs_changed_ = false;
     NoteLoad();
   }
-  const JobTime next_heartbeat_at = Beat(now);
+  const JobTime next_heartbeat_at = SendHeartbeatIfDue(now);
   // After the clock was set back, the jobs' timers would fire too late.
-  const bool was_clock_set_back = now < last_tick_;
+  const bool was_clock_set_back = now < last_tick_at_;
   if (was_clock_set_back) SyncAllSoon();
-  if (was_clock_set_back || now >= last_tick_ + tick_interval) Tick(now, tick_interval);
+  if (was_clock_set_back || now >= last_tick_at_ + tick_interval) Tick(now, tick_interval);
   SyncJobsAwaitingSlot();
   SyncDueJobs();
-  Sweep();
-  const bool may_start_sync = !timers_.empty() && syncing_ < kMostSyncs;
-  const JobTime next_sync_at = may_start_sync ? timers_.begin()->first : kJobNever;
-  return std::min({next_heartbeat_at, last_tick_ + tick_interval, next_sync_at});
+  ContinuePeriodicSync();
+  const bool may_start_sync = !sync_timers_.empty() && syncs_in_progress_ < kMostSyncsInProgress;
+  const JobTime next_sync_at = may_start_sync ? sync_timers_.begin()->first : kJobNever;
+  return std::min({next_heartbeat_at, last_tick_at_ + tick_interval, next_sync_at});
 }
 
 // Does the periodic work: lets the periodic sync take its next jobs, and readmits nodes.
@@ -159,18 +160,18 @@ void SchedulerCore::Tick(JobTime now, milliseconds interval) {
     CheckSyncInvariants();
     CheckAttemptInvariants();
   }
-  last_tick_ = now;
-  const auto jobs_per_tick = static_cast<std::size_t>(interval / kSweepSpacing);
-  to_sweep_ = std::max<std::size_t>({to_sweep_, 1, jobs_per_tick});
-  if (readmit_) {
-    readmit_ = false;
+  last_tick_at_ = now;
+  const auto jobs_per_tick = static_cast<std::size_t>(interval / kPeriodicSyncTimePerJob);
+  periodic_syncs_left_ = std::max<std::size_t>({periodic_syncs_left_, 1, jobs_per_tick});
+  if (needs_readmission_) {
+    needs_readmission_ = false;
     host_.Readmit();
   }
 }
 
 // For each free slot, syncs one of the jobs that wait for a slot. The sync may lead to an attempt.
 void SchedulerCore::SyncJobsAwaitingSlot() {
-  while (!awaiting_slot_.empty() && HasSlot(syncing_for_slot_) && !stopped_) {
+  while (!awaiting_slot_.empty() && HasSlot(reserved_slots_) && !is_stopped_) {
     const auto found = entries_.find(awaiting_slot_.front());
     awaiting_slot_.pop_front();
     if (found == entries_.end()) continue;
@@ -180,11 +181,12 @@ void SchedulerCore::SyncJobsAwaitingSlot() {
 }
 
 void SchedulerCore::SyncDueJobs() {
-  while (syncing_ < kMostSyncs && !timers_.empty() && timers_.begin()->first <= host_.Now()) {
-    Entry& entry = entries_.at(std::string(timers_.begin()->second));
+  while (syncs_in_progress_ < kMostSyncsInProgress && !sync_timers_.empty() &&
+         sync_timers_.begin()->first <= host_.Now()) {
+    Entry& entry = entries_.at(std::string(sync_timers_.begin()->second));
     // After Stop(), a job is synced only to record the start or end of a run.
-    if (stopped_ && !entry.unsaved) {
-      Schedule(entry, kJobNever);
+    if (is_stopped_ && !entry.has_unsynced_run) {
+      SetSyncTime(entry, kJobNever);
     } else {
       Sync(entry, /*is_for_slot=*/false);
     }
@@ -195,7 +197,7 @@ void SchedulerCore::SyncDueJobs() {
 void SchedulerCore::NoteLoad() {
   std::vector<std::string_view> names;
   for (const auto& [name, entry] : entries_) {
-    if (!entry.removed) names.push_back(name);
+    if (!entry.is_removed) names.push_back(name);
   }
   SchedulerHeartbeat& self = schedulers_.self;
   self.scheduler.jobs = names.size();
@@ -205,47 +207,49 @@ void SchedulerCore::NoteLoad() {
 
 // Sends a heartbeat if one is due (J14). Returns when the next one is due, or kJobNever while one
 // is in progress or none will follow.
-JobTime SchedulerCore::Beat(JobTime now) {
-  if (schedulers_.self.id.empty() || schedulers_.self.stopped || beating_) return kJobNever;
+JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
+  if (schedulers_.self.id.empty() || schedulers_.self.stopped || is_sending_heartbeat_)
+    return kJobNever;
   const milliseconds interval = schedulers_.heartbeats.known() ? kHeartbeatPause : kDegradedTick;
-  const bool is_due = stopped_ || now < beat_at_ || now >= beat_at_ + interval;
+  const bool is_due =
+      is_stopped_ || now < last_heartbeat_at_ || now >= last_heartbeat_at_ + interval;
   // Once the heartbeat shows a start or reload, others conclude that this scheduler lacks each job
   // whose record does not show it. So the records of all its jobs must show it first (J17).
   const auto shows_load = [](const auto& name_and_entry) {
     const Entry& entry = name_and_entry.second;
-    return entry.removed || entry.tracker.is_last_load_recorded();
+    return entry.is_removed || entry.job.is_last_load_recorded();
   };
-  const bool has_load_to_publish = !incomplete_ && published_ != schedulers_.self.loaded;
-  const bool publishes_load =
-      has_load_to_publish && (is_due || syncing_ == 0) && std::ranges::all_of(entries_, shows_load);
-  if (publishes_load) published_ = schedulers_.self.loaded;
-  if (!is_due && !publishes_load) return beat_at_ + interval;
-  beat_at_ = now;
-  schedulers_.self.stopped = stopped_;
+  const bool has_load_to_publish = !is_incomplete_ && published_load_ != schedulers_.self.loaded;
+  const bool publishes_load = has_load_to_publish && (is_due || syncs_in_progress_ == 0) &&
+                              std::ranges::all_of(entries_, shows_load);
+  if (publishes_load) published_load_ = schedulers_.self.loaded;
+  if (!is_due && !publishes_load) return last_heartbeat_at_ + interval;
+  last_heartbeat_at_ = now;
+  schedulers_.self.stopped = is_stopped_;
   SendHeartbeat();
   return kJobNever;
 }
 
 void SchedulerCore::SendHeartbeat() {
-  Assert(!beating_, "one heartbeat is in progress at most");
+  Assert(!is_sending_heartbeat_, "one heartbeat is in progress at most");
   SchedulerHeartbeat heartbeat = schedulers_.self;
-  heartbeat.loaded = published_;
+  heartbeat.loaded = published_load_;
   for (const auto& [name, entry] : entries_) {
-    if (entry.tracker.is_standing_by()) ++heartbeat.scheduler.standing_by;
+    if (entry.job.is_standing_by()) ++heartbeat.scheduler.standing_by;
   }
   reported_conflicts_ = Conflicts();
   heartbeat.conflicts = reported_conflicts_;
-  beating_ = true;
-  ++syncing_;
+  is_sending_heartbeat_ = true;
+  ++syncs_in_progress_;
   host_.Send(kHeartbeatGroup, HeartbeatQuery(options_.key_prefix, &heartbeat),
              [this](const QueryResult& result) { OnHeartbeatAnswered(result); });
 }
 
 void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   const ReentryCheck check(*this);
-  Assert(beating_, "a heartbeat is answered once");
-  beating_ = false;
-  --syncing_;
+  Assert(is_sending_heartbeat_, "a heartbeat is answered once");
+  is_sending_heartbeat_ = false;
+  --syncs_in_progress_;
   schedulers_.heartbeats = Heartbeats(result);
   if (schedulers_.heartbeats.known()) {
     schedulers_.heartbeats_known_since = std::min(schedulers_.heartbeats_known_since, host_.Now());
@@ -254,15 +258,15 @@ void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   }
   // The other heartbeats may show that a conflict about a job's name has ended, because the
   // displaced scheduler is gone. Then the next heartbeat reports that at once (J19).
-  if (Conflicts() != reported_conflicts_) beat_at_ = {};
+  if (Conflicts() != reported_conflicts_) last_heartbeat_at_ = {};
 }
 
 // Returns the users who have a job whose name belongs to somebody else, by the hash of that name.
 std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
   std::map<std::uint64_t, std::string> conflicts;
   for (const auto& [name, entry] : entries_) {
-    const std::string user = entry.tracker.ConflictingUser();
-    if (entry.removed || user.empty()) continue;
+    const std::string user = entry.job.ConflictingUser();
+    if (entry.is_removed || user.empty()) continue;
     conflicts[HashOfJob(name)] = Printable(user, kLongestUserName);
     if (conflicts.size() == kMostReportedConflicts) break;
   }
@@ -270,14 +274,14 @@ std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
 }
 
 // Syncs the next jobs of the periodic sync, which cycles through all jobs by name (J1).
-void SchedulerCore::Sweep() {
-  to_sweep_ = stopped_ ? 0 : std::min(to_sweep_, entries_.size());
-  while (to_sweep_ > 0 && syncing_ < kMostSyncs) {
-    auto next = entries_.upper_bound(swept_);
+void SchedulerCore::ContinuePeriodicSync() {
+  periodic_syncs_left_ = is_stopped_ ? 0 : std::min(periodic_syncs_left_, entries_.size());
+  while (periodic_syncs_left_ > 0 && syncs_in_progress_ < kMostSyncsInProgress) {
+    auto next = entries_.upper_bound(last_periodic_job_);
     if (next == entries_.end()) next = entries_.begin();
-    swept_ = next->first;
+    last_periodic_job_ = next->first;
     Sync(next->second, /*is_for_slot=*/false);
-    --to_sweep_;
+    --periodic_syncs_left_;
   }
 }
 
@@ -285,26 +289,26 @@ void SchedulerCore::Sweep() {
 void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
   // If a sync is in progress, another one follows, but the first one's result is still used.
   // Otherwise a slow node could prevent all decisions.
-  entry.sync_again = entry.syncing;
-  if (entry.syncing) return;
-  const std::string& name = entry.tracker.spec().name;
+  entry.needs_another_sync = entry.is_syncing;
+  if (entry.is_syncing) return;
+  const std::string& name = entry.job.spec().name;
   const int group = host_.GroupOf(name);
-  Schedule(entry, kJobNever);
-  entry.syncing = true;
-  entry.unsaved = false;
-  ++syncing_;
-  if (is_for_slot) ++syncing_for_slot_;
+  SetSyncTime(entry, kJobNever);
+  entry.is_syncing = true;
+  entry.has_unsynced_run = false;
+  ++syncs_in_progress_;
+  if (is_for_slot) ++reserved_slots_;
   const auto send = [this, group](Query query, QueryDone done) {
     host_.Send(group, std::move(query), std::move(done));
   };
-  SyncJob(send, options_.key_prefix + name, entry.tracker.state(), entry.tracker.gap_to_close(),
+  SyncJob(send, options_.key_prefix + name, entry.job.state(), entry.job.gap_to_close(),
           [this, &entry, group, is_for_slot](const JobSyncResult& result) {
             const ReentryCheck check(*this);
-            Assert(entry.syncing, "a sync ends once");
-            entry.syncing = false;
-            --syncing_;
-            if (is_for_slot) --syncing_for_slot_;
-            Watch(group, result.nodes);
+            Assert(entry.is_syncing, "a sync ends once");
+            entry.is_syncing = false;
+            --syncs_in_progress_;
+            if (is_for_slot) --reserved_slots_;
+            ObserveNodes(group, result.nodes);
             OnSynced(entry, result);
           });
 }
@@ -312,81 +316,82 @@ void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
 void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   // Decide() may replace the job's definition, into which a timer would point.
   Assert(entry.sync_at == kJobNever, "a job gets no timer during its sync");
-  if (entry.outdated) {
-    entry.outdated = false;
+  if (entry.has_changed_during_sync) {
+    entry.has_changed_during_sync = false;
     SyncSoon(entry);
     return;
   }
-  if (entry.removed) {
+  if (entry.is_removed) {
     EraseIfDone(entry);
     return;
   }
-  if (stopped_) return;
-  const std::string conflicting_user = entry.tracker.ConflictingUser();
-  ScheduledJob::NextStep next = entry.tracker.Decide(result.nodes);
+  if (is_stopped_) return;
+  const std::string conflicting_user = entry.job.ConflictingUser();
+  ScheduledJob::NextStep next = entry.job.Decide(result.nodes);
   // The health check learns of conflicts about a job's name from the heartbeat, so a change makes
   // the next heartbeat due at once (J19).
-  if (entry.tracker.ConflictingUser() != conflicting_user) beat_at_ = {};
+  if (entry.job.ConflictingUser() != conflicting_user) last_heartbeat_at_ = {};
   if (next.wants_attempt && HasSlot()) {
     BeginAttempt(entry);
   } else if (next.wants_attempt) {
-    next = entry.tracker.AwaitSlot(is_full());
-    if (!entry.awaits_slot) awaiting_slot_.push_back(entry.tracker.spec().name);
+    next = entry.job.AwaitSlot(IsAtMaxRunning());
+    if (!entry.awaits_slot) awaiting_slot_.push_back(entry.job.spec().name);
     entry.awaits_slot = true;
   }
   const JobTime now = host_.Now();
   if (result.nodes.answered() && !result.complete) {
-    next.sync_at = std::min(next.sync_at, now + kSaveAgainAfter);
+    next.sync_at = std::min(next.sync_at, now + kIncompleteSyncRetryDelay);
   }
-  Schedule(entry, entry.sync_again ? now : std::max(next.sync_at, now));
+  SetSyncTime(entry, entry.needs_another_sync ? now : std::max(next.sync_at, now));
 }
 
 // Notes what a sync has shown about the nodes of a group: which have restarted, and which vote.
-void SchedulerCore::Watch(int group, const JobNodes& nodes) {
-  std::vector<std::string>& incarnations = lives_[group];
+void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
+  std::vector<std::string>& incarnations = node_incarnations_[group];
   const bool is_first_sync = incarnations.empty();
   incarnations.resize(std::max(incarnations.size(), nodes.all().size()));
   int open_count = 0;
   for (std::size_t i = 0; i < nodes.all().size(); ++i) {
     const JobNode& node = nodes.all()[i];
     if (node.open) ++open_count;
-    if (node.awaits_admission) readmit_ = true;
+    if (node.awaits_admission) needs_readmission_ = true;
     const bool has_changed = incarnations[i] != node.life;
     incarnations[i] = node.life;
     // A node that has restarted or returned needs the records of all jobs before the next node
     // restarts, so all jobs are synced at once (J1).
-    if (has_changed && !node.life.empty() && !is_first_sync) to_sweep_ = entries_.size();
+    if (has_changed && !node.life.empty() && !is_first_sync) periodic_syncs_left_ = entries_.size();
   }
   // A node that was open when it was read counts as healthy, even if a write has failed since.
   // Otherwise a node that refuses writes would seem to come and go.
   if (open_count < nodes.quorum()) {
-    troubled_[group] = Health::kNoQuorum;
+    unhealthy_groups_[group] = Health::kNoQuorum;
   } else if (open_count < std::ssize(nodes.all())) {
-    troubled_[group] = Health::kDegraded;
+    unhealthy_groups_[group] = Health::kDegraded;
   } else {
-    troubled_.erase(group);
+    unhealthy_groups_.erase(group);
   }
-  ReportHealth(group, nodes);
+  LogHealthChange(group, nodes);
 }
 
 // Logs a change in the health of the worst group. `nodes` are those of `group`, which has just
 // answered a sync.
-void SchedulerCore::ReportHealth(int group, const JobNodes& nodes) {
+void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   Health health = Health::kAllVote;
-  for (const auto& [unhealthy_group, its_health] : troubled_) health = std::max(health, its_health);
-  if (health < reported_) {
+  for (const auto& [unhealthy_group, its_health] : unhealthy_groups_)
+    health = std::max(health, its_health);
+  if (health < logged_health_) {
     LogRecovery(health, nodes);
     return;
   }
   // Lines about failing nodes are spaced out. But a loss of the quorum is logged at once if the
   // last such line only said that some nodes fail.
   const bool was_logged_recently =
-      std::chrono::abs(host_.Now() - trouble_reported_at_) < kOutageNoticePause;
-  const bool may_log = !was_logged_recently || health > worst_reported_;
-  if (health == reported_ || !may_log || !troubled_.contains(group)) return;
-  reported_ = health;
-  worst_reported_ = health;
-  trouble_reported_at_ = host_.Now();
+      std::chrono::abs(host_.Now() - failure_logged_at_) < kOutageLogInterval;
+  const bool may_log = !was_logged_recently || health > last_logged_failure_;
+  if (health == logged_health_ || !may_log || !unhealthy_groups_.contains(group)) return;
+  logged_health_ = health;
+  last_logged_failure_ = health;
+  failure_logged_at_ = host_.Now();
   const std::string first_use_wait = nodes.FirstWait();
   if (!first_use_wait.empty()) {
     listener_.OnLogLine("", "jobs are waiting: " + first_use_wait);
@@ -397,8 +402,8 @@ void SchedulerCore::ReportHealth(int group, const JobNodes& nodes) {
 }
 
 void SchedulerCore::LogRecovery(Health health, const JobNodes& nodes) {
-  const bool had_quorum = reported_ != Health::kNoQuorum;
-  reported_ = health;
+  const bool had_quorum = logged_health_ != Health::kNoQuorum;
+  logged_health_ = health;
   if (nodes.all().size() == 1) {
     listener_.OnLogLine("", "the server grants locks, so jobs start again");
   } else if (had_quorum) {
@@ -408,22 +413,22 @@ void SchedulerCore::LogRecovery(Health health, const JobNodes& nodes) {
   }
 }
 
-bool SchedulerCore::is_full(std::size_t reserved) const {
+bool SchedulerCore::IsAtMaxRunning(std::size_t reserved) const {
   return options_.max_running > 0 && attempts_.size() + reserved >= options_.max_running;
 }
 
 bool SchedulerCore::HasSlot(std::size_t reserved) const {
-  return !is_full(reserved) && starting_ + reserved < kMostStarting;
+  return !IsAtMaxRunning(reserved) && starting_attempt_count_ + reserved < kMostStartingAttempts;
 }
 
 void SchedulerCore::BeginAttempt(Entry& entry) {
-  Assert(!stopped_, "a stopped scheduler begins no attempt");
-  Assert(!entry.removed, "a removed job gets no attempt");
-  ++last_attempt_;
-  attempts_[last_attempt_] = {.entry = &entry};
-  ++entry.attempts;
-  ++starting_;
-  entry.tracker.BeginAttempt(last_attempt_);
+  Assert(!is_stopped_, "a stopped scheduler begins no attempt");
+  Assert(!entry.is_removed, "a removed job gets no attempt");
+  ++last_attempt_id_;
+  attempts_[last_attempt_id_] = {.entry = &entry};
+  ++entry.attempt_count;
+  ++starting_attempt_count_;
+  entry.job.BeginAttempt(last_attempt_id_);
 }
 
 SchedulerCore::Attempt& SchedulerCore::AttemptWithId(std::uint64_t attempt_id) {
@@ -434,17 +439,17 @@ SchedulerCore::Attempt& SchedulerCore::AttemptWithId(std::uint64_t attempt_id) {
 bool SchedulerCore::MayStart(std::uint64_t attempt_id) {
   const ReentryCheck check(*this);
   Entry& entry = *AttemptWithId(attempt_id).entry;
-  return !stopped_ && !entry.removed && entry.tracker.MayStart(attempt_id);
+  return !is_stopped_ && !entry.is_removed && entry.job.MayStart(attempt_id);
 }
 
 void SchedulerCore::OnRun(std::uint64_t attempt_id, const StartedRun& run) {
   const ReentryCheck check(*this);
   Attempt& attempt = AttemptWithId(attempt_id);
-  if (!attempt.started) --starting_;
-  attempt.started = true;
+  if (!attempt.has_started_run) --starting_attempt_count_;
+  attempt.has_started_run = true;
   Entry& entry = *attempt.entry;
-  entry.tracker.OnRun(attempt_id, run);
-  entry.unsaved = true;
+  entry.job.OnRun(attempt_id, run);
+  entry.has_unsynced_run = true;
   SyncSoon(entry);
 }
 
@@ -453,11 +458,11 @@ void SchedulerCore::OnAttemptOver(std::uint64_t attempt_id, const std::string& e
   const ReentryCheck check(*this);
   const Attempt attempt = AttemptWithId(attempt_id);
   attempts_.erase(attempt_id);
-  if (!attempt.started) --starting_;
+  if (!attempt.has_started_run) --starting_attempt_count_;
   Entry& entry = *attempt.entry;
-  Assert(entry.attempts > 0, "a job counts each of its attempts");
-  --entry.attempts;
-  entry.tracker.OnAttemptOver(attempt_id, error, failed_start);
+  Assert(entry.attempt_count > 0, "a job counts each of its attempts");
+  --entry.attempt_count;
+  entry.job.OnAttemptOver(attempt_id, error, failed_start);
   const bool was_erased = EraseIfDone(entry);
   if (!was_erased) SyncSoon(entry);
 }
@@ -467,17 +472,18 @@ void SchedulerCore::CheckSyncInvariants() const {
   std::size_t syncing_jobs = 0;
   std::size_t jobs_with_timer = 0;
   for (const auto& [name, entry] : entries_) {
-    Assert(entry.tracker.spec().name == name, "a job is kept under its name");
-    if (entry.syncing) ++syncing_jobs;
+    Assert(entry.job.spec().name == name, "a job is kept under its name");
+    if (entry.is_syncing) ++syncing_jobs;
     if (entry.sync_at == kJobNever) continue;
     ++jobs_with_timer;
-    Assert(!entry.syncing, "a job has no timer during its sync");
-    Assert(timers_.contains({entry.sync_at, name}), "a job's timer is set to its sync time");
+    Assert(!entry.is_syncing, "a job has no timer during its sync");
+    Assert(sync_timers_.contains({entry.sync_at, name}), "a job's timer is set to its sync time");
   }
-  Assert(timers_.size() == jobs_with_timer, "each timer belongs to a job");
-  const std::size_t heartbeats_in_progress = beating_ ? 1 : 0;
-  Assert(syncing_ == syncing_jobs + heartbeats_in_progress, "each sync and heartbeat is counted");
-  Assert(syncing_for_slot_ <= syncing_jobs, "a slot is reserved only during a sync");
+  Assert(sync_timers_.size() == jobs_with_timer, "each timer belongs to a job");
+  const std::size_t heartbeats_in_progress = is_sending_heartbeat_ ? 1 : 0;
+  Assert(syncs_in_progress_ == syncing_jobs + heartbeats_in_progress,
+         "each sync and heartbeat is counted");
+  Assert(reserved_slots_ <= syncing_jobs, "a slot is reserved only during a sync");
 }
 
 // Checks that the counts of attempts agree with the attempts, and stay within their limits.
@@ -486,16 +492,18 @@ void SchedulerCore::CheckAttemptInvariants() const {
   std::size_t attempts_without_run = 0;
   for (const auto& [id, attempt] : attempts_) {
     ++attempts_by_job[attempt.entry];
-    if (!attempt.started) ++attempts_without_run;
+    if (!attempt.has_started_run) ++attempts_without_run;
   }
-  Assert(starting_ == attempts_without_run, "each attempt without a run counts as starting");
-  Assert(starting_ <= kMostStarting, "the starting attempts stay within their limit");
+  Assert(starting_attempt_count_ == attempts_without_run,
+         "each attempt without a run counts as starting");
+  Assert(starting_attempt_count_ <= kMostStartingAttempts,
+         "the starting attempts stay within their limit");
   if (options_.max_running > 0) {
     Assert(attempts_.size() <= options_.max_running, "the attempts stay within max_running");
   }
   std::size_t jobs_awaiting_slot = 0;
   for (const auto& [name, entry] : entries_) {
-    Assert(entry.attempts == attempts_by_job[&entry], "a job counts each of its attempts");
+    Assert(entry.attempt_count == attempts_by_job[&entry], "a job counts each of its attempts");
     if (entry.awaits_slot) ++jobs_awaiting_slot;
   }
   Assert(attempts_by_job.size() == entries_.size(), "a job is kept until its attempts are over");

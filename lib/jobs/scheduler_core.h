@@ -54,10 +54,10 @@ class SchedulerCore {
   // Starts no further runs. The ends of the runs in progress are still recorded.
   void Stop();
   // After Stop() and Advance(): whether nothing is in progress or left to record.
-  bool idle() const { return attempts_.empty() && syncing_ == 0; }
+  bool idle() const { return attempts_.empty() && syncs_in_progress_ == 0; }
 
   // Whether a sync or a heartbeat waits for the nodes' answers.
-  bool is_syncing() const { return syncing_ > 0; }
+  bool is_syncing() const { return syncs_in_progress_ > 0; }
   // Syncs all jobs, because the host has connected again, perhaps to other nodes. is_syncing() must
   // be false.
   void UseNodes(std::string key_prefix, milliseconds max_ttl);
@@ -79,47 +79,49 @@ class SchedulerCore {
  private:
   // A job, and the state of its syncs and attempts.
   struct Entry {
-    ScheduledJob tracker;
+    ScheduledJob job;
     JobTime sync_at = kJobNever;
-    int attempts = 0;  // How many of the job's attempts are not over yet.
-    bool syncing = false;
-    bool sync_again = false;  // Whether another sync became due during the one in progress.
-    bool outdated = false;    // Whether the job or one of its runs has changed during the sync.
-    bool unsaved = false;  // Whether a run's start or end was reported after the last sync began.
-    bool removed = false;  // A removed job stays until its runs have ended and were synced.
+    int attempt_count = 0;  // How many of the job's attempts are not over yet.
+    bool is_syncing = false;
+    bool needs_another_sync = false;  // Whether another sync became due during the one in progress.
+    bool has_changed_during_sync =
+        false;  // Whether the job or one of its runs has changed during the sync.
+    bool has_unsynced_run =
+        false;  // Whether a run's start or end was reported after the last sync began.
+    bool is_removed = false;   // A removed job stays until its runs have ended and were synced.
     bool awaits_slot = false;  // Whether the job is queued in `awaiting_slot_`.
   };
   // How many nodes can vote: all, a quorum, or fewer. A later value is worse.
   enum class Health { kAllVote, kDegraded, kNoQuorum };
   struct Attempt {
     Entry* entry = nullptr;
-    bool started = false;  // Whether the attempt has started its run.
+    bool has_started_run = false;  // Whether the attempt has started its run.
   };
   class ReentryCheck;
 
-  void Schedule(Entry& entry, JobTime time);
+  void SetSyncTime(Entry& entry, JobTime time);
   void SyncSoon(Entry& entry);
   void SyncAllSoon();
   void Tick(JobTime now, milliseconds interval);
   void SyncJobsAwaitingSlot();
   void SyncDueJobs();
-  void Sweep();
+  void ContinuePeriodicSync();
   void Sync(Entry& entry, bool is_for_slot);
   void OnSynced(Entry& entry, const JobSyncResult& result);
   bool EraseIfDone(Entry& entry);
 
   void NoteLoad();
-  JobTime Beat(JobTime now);
+  JobTime SendHeartbeatIfDue(JobTime now);
   void SendHeartbeat();
   void OnHeartbeatAnswered(const QueryResult& result);
   std::map<std::uint64_t, std::string> Conflicts() const;
 
-  void Watch(int group, const JobNodes& nodes);
-  void ReportHealth(int group, const JobNodes& nodes);
+  void ObserveNodes(int group, const JobNodes& nodes);
+  void LogHealthChange(int group, const JobNodes& nodes);
   void LogRecovery(Health health, const JobNodes& nodes);
 
   // `reserved` counts slots that are promised to jobs whose sync is in progress.
-  bool is_full(std::size_t reserved = 0) const;
+  bool IsAtMaxRunning(std::size_t reserved = 0) const;
   bool HasSlot(std::size_t reserved = 0) const;
   void BeginAttempt(Entry& entry);
   Attempt& AttemptWithId(std::uint64_t attempt_id);
@@ -132,40 +134,43 @@ class SchedulerCore {
   SchedulerCoreOptions options_;
   std::map<std::string, Entry> entries_;  // By the job's name.
   // The `sync_at` and name of each job that has a sync scheduled. The names point into the jobs.
-  std::set<std::pair<JobTime, std::string_view>> timers_;
+  std::set<std::pair<JobTime, std::string_view>> sync_timers_;
   // The names of the jobs whose due run waits until fewer attempts are in progress, oldest first.
   std::deque<std::string> awaiting_slot_;
   std::map<std::uint64_t, Attempt> attempts_;  // The attempts that are not over, by ID.
-  std::uint64_t last_attempt_ = 0;
-  std::size_t starting_ = 0;  // How many attempts have not started their run yet.
-  std::size_t syncing_ = 0;   // How many syncs are in progress. A heartbeat counts as one.
+  std::uint64_t last_attempt_id_ = 0;
+  std::size_t starting_attempt_count_ = 0;  // How many attempts have not started their run yet.
+  std::size_t syncs_in_progress_ = 0;  // How many syncs are in progress. A heartbeat counts as one.
   // How many of the syncs in progress are of jobs that have been promised a slot.
-  std::size_t syncing_for_slot_ = 0;
+  std::size_t reserved_slots_ = 0;
 
   // The heartbeat, which shows other schedulers that this one is alive (J14).
   KnownSchedulers schedulers_;
-  JobTime published_{};  // The start or reload that the heartbeat shows.
-  JobTime beat_at_{};    // When the last heartbeat was sent. Zero makes the next one due at once.
+  JobTime published_load_{};     // The start or reload that the heartbeat shows.
+  JobTime last_heartbeat_at_{};  // When the last heartbeat was sent. Zero makes the next one due at
+                                 // once.
   std::map<std::uint64_t, std::string> reported_conflicts_;  // Those in the last heartbeat.
-  bool jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
-  bool incomplete_ = false;
-  bool beating_ = false;
+  bool have_jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
+  bool is_incomplete_ = false;
+  bool is_sending_heartbeat_ = false;
 
   // The periodic sync, which takes all jobs in turn, some at each tick (J1).
-  std::string swept_;         // The name of the job that the periodic sync took last.
-  std::size_t to_sweep_ = 0;  // How many more jobs it takes without waiting for the next tick.
-  JobTime last_tick_{};
+  std::string last_periodic_job_;  // The name of the job that the periodic sync took last.
+  std::size_t periodic_syncs_left_ =
+      0;  // How many more jobs it takes without waiting for the next tick.
+  JobTime last_tick_at_{};
 
   // What the syncs have shown about the nodes.
-  std::map<int, std::vector<std::string>> lives_;  // The last JobNode::life, by group and node.
-  std::map<int, Health> troubled_;                 // The groups in which some node does not vote.
-  Health reported_ = Health::kAllVote;             // What the log last said about the nodes.
+  std::map<int, std::vector<std::string>>
+      node_incarnations_;                    // The last JobNode::life, by group and node.
+  std::map<int, Health> unhealthy_groups_;   // The groups in which some node does not vote.
+  Health logged_health_ = Health::kAllVote;  // What the log last said about the nodes.
   // What the last log line about failing nodes said, and when it was written.
-  Health worst_reported_ = Health::kAllVote;
-  JobTime trouble_reported_at_{};
-  bool readmit_ = false;  // Whether the next tick calls JobHost::Readmit().
+  Health last_logged_failure_ = Health::kAllVote;
+  JobTime failure_logged_at_{};
+  bool needs_readmission_ = false;  // Whether the next tick calls JobHost::Readmit().
 
-  bool stopped_ = false;
+  bool is_stopped_ = false;
   bool is_in_call_ = false;  // Whether a call of this class, or a callback into it, is in progress.
 };
 

@@ -15,7 +15,7 @@ namespace {
 // A scheduler counts as gone when its last heartbeat is this old.
 constexpr milliseconds kSilentAfter = 3 * kHeartbeatPause;
 // How long a silent scheduler remains in the list of schedulers.
-constexpr milliseconds kListedFor = std::chrono::hours(1);
+constexpr milliseconds kSilentSchedulerListedFor = std::chrono::hours(1);
 // Reloads on different hosts count as one deployment if they are less than this time apart.
 constexpr milliseconds kLongestDeploy = std::chrono::minutes(10);
 constexpr std::size_t kSampledJobs = 4;
@@ -28,10 +28,11 @@ enum HeartbeatReplyField { kHeartbeatLines, kHeartbeatClock, kHeartbeatReplySize
 bool HasSameFile(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat& other) {
   const std::string& file = responsible.scheduler.file;
   if (file.empty() || file != other.scheduler.file) return false;
-  for (const absl::string_view hash : absl::StrSplit(responsible.sample, ' ', absl::SkipEmpty())) {
-    if (absl::StrContains(other.sample, hash)) return true;
+  for (const absl::string_view hash :
+       absl::StrSplit(responsible.job_name_sample, ' ', absl::SkipEmpty())) {
+    if (absl::StrContains(other.job_name_sample, hash)) return true;
   }
-  return other.sample.empty() || responsible.scheduler.host == other.scheduler.host;
+  return other.job_name_sample.empty() || responsible.scheduler.host == other.scheduler.host;
 }
 
 }  // namespace
@@ -50,11 +51,11 @@ std::string SampleOfJobs(const std::vector<std::string_view>& names) {
     lowest.insert(static_cast<std::uint32_t>(HashOfJob(name)));
     if (lowest.size() > kSampledJobs) lowest.erase(std::prev(lowest.end()));
   }
-  std::string sample;
+  std::string job_name_sample;
   for (const std::uint32_t hash : lowest) {
-    absl::StrAppend(&sample, absl::Hex(hash, absl::kZeroPad8), " ");
+    absl::StrAppend(&job_name_sample, absl::Hex(hash, absl::kZeroPad8), " ");
   }
-  return sample;
+  return job_name_sample;
 }
 
 Heartbeats::Heartbeats(const QueryResult& result) {
@@ -78,7 +79,7 @@ Heartbeats::Heartbeats(const QueryResult& result) {
       if (!heartbeat) continue;
       // The nodes' clocks may differ, so only the heartbeat's age on its node counts.
       heartbeat->scheduler.seen += read_at_ - node_clock;
-      SchedulerHeartbeat& latest = beats_[heartbeat->id];
+      SchedulerHeartbeat& latest = heartbeats_[heartbeat->id];
       if (recency(*heartbeat) > recency(latest)) latest = *heartbeat;
     }
   }
@@ -90,8 +91,9 @@ bool Heartbeats::IsAlive(const SchedulerHeartbeat& heartbeat) const {
 
 std::vector<SchedulerRecord> Heartbeats::Schedulers() const {
   std::vector<SchedulerRecord> schedulers;
-  for (const auto& [id, heartbeat] : beats_) {
-    if (heartbeat.stopped || heartbeat.scheduler.seen + kListedFor < read_at_) continue;
+  for (const auto& [id, heartbeat] : heartbeats_) {
+    if (heartbeat.stopped || heartbeat.scheduler.seen + kSilentSchedulerListedFor < read_at_)
+      continue;
     SchedulerRecord& scheduler = schedulers.emplace_back(heartbeat.scheduler);
     scheduler.alive = IsAlive(heartbeat);
   }
@@ -103,8 +105,8 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   if (state.responsible_scheduler() == nullptr) return std::nullopt;
   // The job record has the scheduler's heartbeat from the time when it became responsible.
   const SchedulerHeartbeat& responsible = state.responsible_scheduler()->heartbeat;
-  const auto found = beats_.find(responsible.id);
-  const bool has_heartbeat = found != beats_.end();
+  const auto found = heartbeats_.find(responsible.id);
+  const bool has_heartbeat = found != heartbeats_.end();
   SchedulerHeartbeat latest = has_heartbeat ? found->second : responsible;
   JobTime& last_seen_at = latest.scheduler.seen;
   last_seen_at = std::max(last_seen_at, responsible.scheduler.seen);
@@ -120,9 +122,10 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   // Reloads on other hosts count only during a deployment, in which the responsible scheduler has
   // stopped cleanly or reloaded, too. They do not count after its crash.
   const bool may_be_deployment = latest.stopped || !has_job;
-  const JobTime dropped_at = DroppedBy(responsible, state.listed(), absence, may_be_deployment);
+  const JobTime dropped_at =
+      LoadThatDroppedJob(responsible, state.listed(), absence, may_be_deployment);
   absence.certain =
-      DroppedBy(responsible, state.listed(), absence, /*any_host=*/false) != JobTime();
+      LoadThatDroppedJob(responsible, state.listed(), absence, /*any_host=*/false) != JobTime();
   absence.dropped = dropped_at != JobTime();
   // If the nodes no longer keep the scheduler's heartbeat, it may have run the job until the drop.
   if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
@@ -130,14 +133,14 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
 }
 
 bool Heartbeats::StillHasJob(const ResponsibleScheduler& responsible) const {
-  const auto found = beats_.find(responsible.heartbeat.id);
-  if (found == beats_.end()) return false;
+  const auto found = heartbeats_.find(responsible.heartbeat.id);
+  if (found == heartbeats_.end()) return false;
   return IsAlive(found->second) && found->second.loaded <= responsible.heartbeat.loaded;
 }
 
 std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) const {
   const std::uint64_t hash = HashOfJob(job);
-  for (const auto& [id, heartbeat] : beats_) {
+  for (const auto& [id, heartbeat] : heartbeats_) {
     const auto conflict = heartbeat.conflicts.find(hash);
     if (conflict == heartbeat.conflicts.end() || !IsAlive(heartbeat)) continue;
     return JobRecord::Conflict{.user = conflict->second, .host = heartbeat.scheduler.host};
@@ -145,10 +148,11 @@ std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) 
   return std::nullopt;
 }
 
-JobTime Heartbeats::DroppedBy(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
-                              const SchedulerAbsence& absence, bool any_host) const {
+JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
+                                       JobTime last_load_with_job, const SchedulerAbsence& absence,
+                                       bool any_host) const {
   JobTime dropped_at{};
-  for (const auto& [id, other] : beats_) {
+  for (const auto& [id, other] : heartbeats_) {
     if (other.loaded == JobTime() || !HasSameFile(responsible, other)) continue;
     const bool may_have_job = other.loaded <= last_load_with_job;
     if (may_have_job) {

@@ -71,11 +71,11 @@ class Heartbeats {
   // Returns the latest start or reload that shows that the job was removed from its file, or zero.
   // `last_load_with_job` is the latest one that included the job. Schedulers on other hosts than
   // the responsible scheduler's count only with `any_host`.
-  JobTime DroppedBy(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
-                    const SchedulerAbsence& absence, bool any_host) const;
+  JobTime LoadThatDroppedJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
+                             const SchedulerAbsence& absence, bool any_host) const;
 
   JobTime read_at_{};  // By the clocks of the nodes. Zero if no quorum has answered.
-  std::map<std::string, SchedulerHeartbeat> beats_;  // By the scheduler's ID.
+  std::map<std::string, SchedulerHeartbeat> heartbeats_;  // By the scheduler's ID.
 };
 
 }  // namespace holdfast::core

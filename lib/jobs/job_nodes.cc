@@ -39,7 +39,7 @@ constexpr std::int64_t kTtlOfMissingLock = -2;
 
 // Older Holdfast versions pause and resume a job only by a line among its run records. Returns such
 // a pause or resume, if the node's job record lacks it (J9).
-std::optional<JobPause> ReleasedCommand(const JobNode& node) {
+std::optional<JobPause> PauseByOlderVersion(const JobNode& node) {
   const std::vector<RunEntry>& lines = node.entries.lines();
   const JobPause& stored = node.state.pause();
   const auto version_at = [&](JobTime time) {
@@ -57,7 +57,7 @@ std::optional<JobPause> ReleasedCommand(const JobNode& node) {
 }
 
 // Whether so many runs have started and ended since `paused_at` that the job cannot be paused.
-bool HasRunSince(const JobState& state, JobTime paused_at, JobTime now) {
+bool HasKeptRunningSince(const JobState& state, JobTime paused_at, JobTime now) {
   const auto is_later = [&](const auto& entry) {
     const JobRecord::Run& run = entry.second.run;
     return run.ended && paused_at < run.began && run.began <= now;
@@ -80,14 +80,14 @@ void JobNode::Update(const QueryAnswer& answer) {
   // So its answer does not count.
   answered = reply.size() == kJobReplySize && status.vote != Vote::kRefused;
   const std::string& failure = answered ? "quarantined" : answer.reason;
-  trouble = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
-  looks_new = status.cause == NodeCause::kFirstWait;
-  if (looks_new) trouble = status.reason;
+  failure_text = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
+  awaits_first_use = status.cause == NodeCause::kFirstWait;
+  if (awaits_first_use) failure_text = status.reason;
   entries_text = answered ? reply[kJobReplyEntries].text() : "";
   state_text = answered ? reply[kJobReplyRecord].text() : "";
   entries = RunEntries::Parse(entries_text);
   state = JobState::Parse(state_text);
-  locked = answered && reply[kJobReplyLockTtl].integer() != kTtlOfMissingLock;
+  is_locked = answered && reply[kJobReplyLockTtl].integer() != kTtlOfMissingLock;
   if (!answered) return;
 
   // The value of a Holdfast lock has three parts. It begins with the nonce, and ends with the
@@ -103,16 +103,16 @@ void JobNode::Update(const QueryAnswer& answer) {
   // The guard has a pass only while the node is out of quarantine.
   const holdfast::Reply pass = reply[kJobReplyPass];
   const holdfast::Reply quarantine_end = reply[kJobReplyQuarantineEnd];
-  unchecked = status.vote == Vote::kError || status.vote == Vote::kDenied;
-  open = !pass.text().empty() && !unchecked;
+  has_failed_admission = status.vote == Vote::kError || status.vote == Vote::kDenied;
+  open = !pass.text().empty() && !has_failed_admission;
   awaits_admission = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
-  life = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
+  incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
   // A node without a guard may have lost its run records for all times that it accepts.
   lost_up_to = has_guard ? ParseJobTime(reply[kJobReplyLostUpTo].text()) : now + kJobClockSlack;
 }
 
-bool JobNode::IsFresh(const RunEntry& run_record) const {
+bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
   return run_record.is_run_record() && run_record.ended.empty() &&
          std::chrono::abs(now - run_record.began) < kTimeToReport;
 }
@@ -124,14 +124,14 @@ JobTime JobNode::RefusesUpTo(Unknown unknown) const {
   for (const RunEntry& line : entries.lines()) {
     // An attempt that still has the lock, or has only just voted, withdraws if it fails (J4).
     const bool may_be_withdrawn =
-        line.is_run_record() && (line.nonce == lock_nonce || IsFresh(line));
+        line.is_run_record() && (line.nonce == lock_nonce || IsAwaitingStartReport(line));
     if (!line.is_pause() && !may_be_withdrawn) return std::max(too_old, line.scheduled_time);
   }
   return too_old;
 }
 
 JobTime JobNode::RemembersAfter() const {
-  const JobTime oldest = unchecked ? JobTime() : entries.Oldest();
+  const JobTime oldest = has_failed_admission ? JobTime() : entries.Oldest();
   return std::max(lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
@@ -139,7 +139,7 @@ JobNodes::JobNodes(const QueryResult& result) : quorum_(std::max(result.quorum, 
   for (const QueryAnswer& answer : result.nodes) nodes_.emplace_back().Update(answer);
 }
 
-JobTime JobNodes::Ranked(int n, const TimeOfNode& time_of) const {
+JobTime JobNodes::NthLatest(int n, const TimeOfNode& time_of) const {
   std::vector<JobTime> times;
   for (const JobNode& node : nodes_) {
     if (node.answered) times.push_back(time_of(node));
@@ -149,13 +149,14 @@ JobTime JobNodes::Ranked(int n, const TimeOfNode& time_of) const {
 }
 
 JobTime JobNodes::LatestOfEarliestQuorum(const TimeOfNode& time_of) const {
-  return Ranked(Count(&JobNode::answered) - quorum_ + 1, time_of);
+  return NthLatest(Count(&JobNode::answered) - quorum_ + 1, time_of);
 }
 
-JobTime JobNodes::Clock() const { return Ranked(quorum_, &JobNode::now); }
+JobTime JobNodes::Clock() const { return NthLatest(quorum_, &JobNode::now); }
 
 JobTime JobNodes::RefusedUpTo(Unknown unknown) const {
-  return Ranked(blocking(), [unknown](const JobNode& node) { return node.RefusesUpTo(unknown); });
+  return NthLatest(blocking_count(),
+                   [unknown](const JobNode& node) { return node.RefusesUpTo(unknown); });
 }
 
 JobTime JobNodes::ForgottenUpTo() const {
@@ -177,12 +178,12 @@ JobTime JobNodes::RememberedAfter() const {
 }
 
 JobTime JobNodes::RecordedUpTo() const {
-  return Ranked(blocking(), [](const JobNode& node) { return node.entries.Latest(); });
+  return NthLatest(blocking_count(), [](const JobNode& node) { return node.entries.Latest(); });
 }
 
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
   const JobTime resumed_at = state.pause().paused ? JobTime() : state.pause().at;
-  const JobTime until = std::max({RecordedUpTo(), resumed_at, state.Decided()});
+  const JobTime until = std::max({RecordedUpTo(), resumed_at, state.LatestDecidedTime()});
   return answered() && until > Clock() + kBlockedBeyond ? std::optional(until) : std::nullopt;
 }
 
@@ -203,17 +204,17 @@ std::optional<StartedRun> JobNodes::Running(const JobState& state) const {
   return std::nullopt;
 }
 
-std::string JobNodes::FirstWait() const {
-  const auto node = std::ranges::find_if(nodes_, &JobNode::looks_new);
-  return node == nodes_.end() ? "" : node->trouble;
+std::string JobNodes::FirstUseWaitText() const {
+  const auto node = std::ranges::find_if(nodes_, &JobNode::awaits_first_use);
+  return node == nodes_.end() ? "" : node->failure_text;
 }
 
 std::string JobNodes::Troubles() const {
   // This text is short, because the scheduler logs the full explanation once, for all jobs.
-  if (!FirstWait().empty()) return "no locks are granted during the wait on first use";
+  if (!FirstUseWaitText().empty()) return "no locks are granted during the wait on first use";
   std::vector<std::string> troubles;
   for (const JobNode& node : nodes_) {
-    if (!node.answered || !node.open) troubles.push_back(node.trouble);
+    if (!node.answered || !node.open) troubles.push_back(node.failure_text);
   }
   if (nodes_.size() == 1) return "the server is unavailable (" + Joined(troubles) + ")";
   return absl::StrCat(Count(&JobNode::open), " of ", nodes_.size(), " servers can vote, and ",
@@ -237,11 +238,11 @@ void JobNodes::MergeInto(JobState& state) const {
   };
   if (state.listed() != JobTime() && Quorum(lacks_load_time)) state.List(Clock());
   for (const JobNode& node : nodes_) {
-    std::optional<JobPause> command = ReleasedCommand(node);
+    std::optional<JobPause> command = PauseByOlderVersion(node);
     if (!command) continue;
     // If the job has kept running, this node has missed a resume, whose line the other nodes have
     // trimmed since (J9).
-    if (command->paused && HasRunSince(state, command->at, Clock())) {
+    if (command->paused && HasKeptRunningSince(state, command->at, Clock())) {
       command = JobPause{command->version + 1, /*paused=*/false, command->at};
     }
     if (answered()) command->at = std::min(command->at, Clock());

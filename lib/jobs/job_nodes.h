@@ -30,12 +30,12 @@ Query ReadJobQuery(const std::string& lock_key);
 
 // One node's answer about the job.
 struct JobNode {
-  // Takes the node's latest answer. If the node has failed to answer, `life` and `open` keep their
-  // values.
+  // Takes the node's latest answer. If the node has failed to answer, `incarnation` and `open` keep
+  // their values.
   void Update(const QueryAnswer& answer);
 
   // Whether the run record is so new that its host may be about to report the start of the run.
-  bool IsFresh(const RunEntry& run_record) const;
+  bool IsAwaitingStartReport(const RunEntry& run_record) const;
   // Returns the time up to which the node will never vote, unless a stalled host withdraws its run
   // record. With Unknown::kRun, the node also votes for times whose records it may have lost.
   JobTime RefusesUpTo(Unknown unknown) const;
@@ -43,19 +43,20 @@ struct JobNode {
   JobTime RemembersAfter() const;
 
   bool answered = false;
-  std::string trouble = {};  // The node's name, and why it does not answer or vote.
-  bool looks_new = false;    // Whether all nodes look new, and so wait once before their first use.
-  JobTime now{};             // The node's clock.
+  std::string failure_text = {};  // The node's name, and why it does not answer or vote.
+  bool awaits_first_use =
+      false;      // Whether all nodes look new, and so wait once before their first use.
+  JobTime now{};  // The node's clock.
   // A text that changes when the node restarts, loses its data, or leaves its quarantine.
-  std::string life = {};
+  std::string incarnation = {};
   bool has_guard = false;
   bool open = false;  // Whether the node is out of quarantine, and so votes.
   // Whether the node stays closed until a client admits it again, however long one waits.
   bool awaits_admission = false;
   JobTime lost_up_to{};  // The node may have lost its run records for times up to this one (J3).
   // Whether the client's check of the node has failed, so that a loss of data may be undetected.
-  bool unchecked = false;
-  bool locked = false;
+  bool has_failed_admission = false;
+  bool is_locked = false;
   std::string lock_nonce = {};  // Identifies the attempt with the lock. Empty for a foreign lock.
   std::string lock_owner = {};
   // The stored texts of `entries` and `state`. A write succeeds only if the node still has them.
@@ -111,7 +112,7 @@ class JobNodes {
   // Returns why some nodes do not vote, for a message.
   std::string Troubles() const;
   // If new servers are waiting before their first use, returns the message about that, or else "".
-  std::string FirstWait() const;
+  std::string FirstUseWaitText() const;
 
   // Merges into `state` the nodes' job records, the runs that have ended (J2), and the pauses and
   // resumes by older Holdfast versions (J9).
@@ -121,11 +122,11 @@ class JobNodes {
   using TimeOfNode = std::function<JobTime(const JobNode&)>;
 
   // Returns the `n`-th latest of the nodes' times, counted from 1. Zero if fewer have answered.
-  JobTime Ranked(int n, const TimeOfNode& time_of) const;
+  JobTime NthLatest(int n, const TimeOfNode& time_of) const;
   // Returns the earliest time that the times of a quorum do not exceed. Zero without a quorum.
   JobTime LatestOfEarliestQuorum(const TimeOfNode& time_of) const;
   // The smallest number of refusing nodes that leaves no quorum.
-  int blocking() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
+  int blocking_count() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
 
   int quorum_ = 1;
   std::vector<JobNode> nodes_;

@@ -28,14 +28,14 @@ constexpr milliseconds kOldestCaughtUp = kOldestJobTime - std::chrono::minutes(1
 
 JobVerdict WaitFor(std::string why) { return {.kind = VerdictKind::kWait, .why = std::move(why)}; }
 
-std::string StillRunning(const JobRecord::Run& run) {
+std::string StillRunningText(const JobRecord::Run& run) {
   return absl::StrCat("the previous run is still in progress, by ", Visible(run.owner), " since ",
                       JobTimeText(run.began));
 }
 
 // Returns the time by which a run must start. Only `missed: none` sets such a limit.
-JobTime StartBy(const JobSpec& spec, const JobState& state, JobTime due_at,
-                bool is_previous_running) {
+JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at,
+                      bool is_previous_running) {
   if (spec.missed != Missed::kNone) return JobTime::max();
   if (spec.overlap != Overlap::kQueue) return due_at + kLateAfter;
   // A run that waits for the previous run is not late before that run has ended.
@@ -46,9 +46,9 @@ JobTime StartBy(const JobSpec& spec, const JobState& state, JobTime due_at,
 
 // Whether the job record has a run that a host's own timer, such as cron, started just after the
 // scheduled `time`. Such a run counts as the run for that time (J18).
-bool IsServed(const JobState& state, const NextJobTime& next_time_after, JobTime time) {
+bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, JobTime time) {
   const auto run = state.runs().upper_bound(time);
-  return run != state.runs().end() && ServesTime(run->first, time) &&
+  return run != state.runs().end() && CountsAsRunFor(run->first, time) &&
          run->first < next_time_after(time);
 }
 
@@ -58,8 +58,8 @@ JobTime FirstOpenTime(JobState& state, const NextJobTime& next_time_after) {
   while (true) {
     const JobTime time = next_time_after(state.settled());
     const JobTime outcome_end = state.OutcomeEnd(time);
-    if (outcome_end == JobTime() && !IsServed(state, next_time_after, time)) return time;
-    state.Settle(std::max(time, outcome_end));
+    if (outcome_end == JobTime() && !HasTimerRunFor(state, next_time_after, time)) return time;
+    state.SettleUpTo(std::max(time, outcome_end));
   }
 }
 
@@ -67,175 +67,178 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
                             const std::optional<StartedRun>& own_run) const {
   // Because of the job's delay, only the scheduled times up to this one are due.
   const JobTime due_up_to = now - spec.delay;
-  const JobTime due_at = at_.time + spec.delay;
+  const JobTime due_at = situation_.time + spec.delay;
   Assert(due_at <= now, "a decision is about a run that is due");
-  if (auto verdict = JoinClosing()) return *verdict;
-  const JobPause& pause = at_.state.pause();
-  if (pause.paused) return Close(due_up_to, GapReason::kPaused);
-  const bool was_resumed_later = at_.time <= pause.at;
-  if (was_resumed_later) return Close(std::min(pause.at, due_up_to), GapReason::kPaused);
+  if (auto verdict = ContinueGivingUp()) return *verdict;
+  const JobPause& pause = situation_.state.pause();
+  if (pause.paused) return GiveUp(due_up_to, GapReason::kPaused);
+  const bool was_resumed_later = situation_.time <= pause.at;
+  if (was_resumed_later) return GiveUp(std::min(pause.at, due_up_to), GapReason::kPaused);
 
-  std::optional<StartedRun> running = at_.nodes.Running(at_.state);
+  std::optional<StartedRun> running = situation_.nodes.Running(situation_.state);
   if (!running && spec.overlap != Overlap::kAllow) running = own_run;
-  const bool is_previous_running = running && running->run.planned < at_.time;
+  const bool is_previous_running = running && running->run.planned < situation_.time;
   // A previous run that began after this one was due is part of a catch-up. Then this run is not
   // skipped, but is next in line (J4).
   if (spec.overlap == Overlap::kSkip && is_previous_running && running->run.began <= due_at) {
-    JobVerdict skip = Close(due_up_to, GapReason::kOverlap);
-    skip.why = StillRunning(running->run);
+    JobVerdict skip = GiveUp(due_up_to, GapReason::kOverlap);
+    skip.why = StillRunningText(running->run);
     return skip;
   }
   if (auto verdict = SkipIfOverrun(spec, now)) return *verdict;
-  const JobTime start_by = StartBy(spec, at_.state, due_at, is_previous_running);
-  if (auto verdict = CloseIfLate(spec, now, start_by)) return *verdict;
-  const JobTime refused_up_to = at_.nodes.RefusedUpTo(spec.unknown);
-  if (at_.time <= refused_up_to) {
-    return Close(std::min(refused_up_to, due_up_to), GapReason::kOvertaken);
+  const JobTime start_by = StartDeadline(spec, situation_.state, due_at, is_previous_running);
+  if (auto verdict = GiveUpIfLate(spec, now, start_by)) return *verdict;
+  const JobTime refused_up_to = situation_.nodes.RefusedUpTo(spec.unknown);
+  if (situation_.time <= refused_up_to) {
+    return GiveUp(std::min(refused_up_to, due_up_to), GapReason::kOvertaken);
   }
 
-  const bool is_next_run_due = at_.after(at_.time) <= due_up_to;
-  if (is_previous_running) return WaitFor(StillRunning(running->run));
+  const bool is_next_run_due = situation_.after(situation_.time) <= due_up_to;
+  if (is_previous_running) return WaitFor(StillRunningText(running->run));
   // The run in progress is for this time or a later one. Older Holdfast versions do not report the
   // start of a run, and later scheduled times must not wait for its end.
-  if (running && is_next_run_due) return Close(at_.time, GapReason::kOvertaken);
+  if (running && is_next_run_due) return GiveUp(situation_.time, GapReason::kOvertaken);
   // Missed runs are caught up one after the other, even if runs may overlap.
-  const bool is_catching_up = own_run && is_next_run_due && due_at <= at_.behind_since;
+  const bool is_catching_up = own_run && is_next_run_due && due_at <= situation_.behind_since;
   if (running || is_catching_up) return WaitFor("");
-  JobVerdict verdict = Compete(is_next_run_due, spec.unknown);
+  JobVerdict verdict = AttemptOrWait(is_next_run_due, spec.unknown);
   verdict.start_by = start_by;
   return verdict;
 }
 
 // If some scheduler has begun to give up the pending run, continues that, with the reason from its
 // cutoff. The cause, such as an overlapping run, may be gone by now.
-std::optional<JobVerdict> JobRules::JoinClosing() const {
+std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   const RunEntry* nearest = nullptr;
-  for (const JobNode& node : at_.nodes.all()) {
+  for (const JobNode& node : situation_.nodes.all()) {
     for (const RunEntry& line : node.entries.lines()) {
-      if (!line.closed_for() || line.scheduled_time < at_.time) continue;
+      if (!line.closed_for() || line.scheduled_time < situation_.time) continue;
       if (nearest == nullptr || line.scheduled_time < nearest->scheduled_time) nearest = &line;
     }
   }
   if (nearest == nullptr) return std::nullopt;
-  const bool is_in_future = nearest->scheduled_time > at_.nodes.Clock() + kJobClockSlack;
+  const bool is_in_future = nearest->scheduled_time > situation_.nodes.Clock() + kJobClockSlack;
   if (is_in_future) return std::nullopt;
-  return Close(nearest->scheduled_time, nearest->closed_for().value_or(GapReason::kOvertaken));
+  return GiveUp(nearest->scheduled_time, nearest->closed_for().value_or(GapReason::kOvertaken));
 }
 
 // Skips the runs that became due during a catch-up, if the last run took longer than the job's
 // interval. Otherwise the catch-up would never end.
 std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime now) const {
-  const JobTime due_at = at_.time + spec.delay;
+  const JobTime due_at = situation_.time + spec.delay;
   const bool catches_up = spec.missed == Missed::kAll && spec.overlap == Overlap::kSkip;
-  if (!catches_up || due_at <= at_.behind_since || at_.state.runs().empty()) return std::nullopt;
-  const JobRecord::Run& last_run = at_.state.runs().rbegin()->second.run;
+  if (!catches_up || due_at <= situation_.behind_since || situation_.state.runs().empty())
+    return std::nullopt;
+  const JobRecord::Run& last_run = situation_.state.runs().rbegin()->second.run;
   const JobTime ended = std::min(last_run.ended.value_or(JobTime()), now);
   if (ended < due_at) return std::nullopt;
-  const milliseconds interval = at_.after(last_run.planned) - last_run.planned;
+  const milliseconds interval = situation_.after(last_run.planned) - last_run.planned;
   if (ended - last_run.began < interval) return std::nullopt;
-  return Close(ended - spec.delay, GapReason::kOverlap);
+  return GiveUp(ended - spec.delay, GapReason::kOverlap);
 }
 
 // Gives up the pending run if it is too old for the nodes, if later runs supersede it, or if
 // `start_by` has passed.
-std::optional<JobVerdict> JobRules::CloseIfLate(const JobSpec& spec, JobTime now,
-                                                JobTime start_by) const {
+std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime now,
+                                                 JobTime start_by) const {
   const JobTime due_up_to = now - spec.delay;
-  const JobTime oldest = std::max(now, at_.nodes.Clock()) - kOldestCaughtUp;
-  if (at_.time < oldest) return Close(std::min(oldest, due_up_to), GapReason::kTooLate);
+  const JobTime oldest = std::max(now, situation_.nodes.Clock()) - kOldestCaughtUp;
+  if (situation_.time < oldest) return GiveUp(std::min(oldest, due_up_to), GapReason::kTooLate);
   const std::size_t runs_to_keep = spec.missed == Missed::kAll ? kMostCaughtUp : 1;
   const JobTime superseded_up_to =
-      std::min(Latest(due_up_to, runs_to_keep + 1), due_up_to - kSupersededAfter);
-  const std::vector<JobGap>& gaps = at_.state.gaps();
+      std::min(LatestScheduledTime(due_up_to, runs_to_keep + 1), due_up_to - kSupersededAfter);
+  const std::vector<JobGap>& gaps = situation_.state.gaps();
   const bool was_previous_superseded = !gaps.empty() &&
                                        gaps.back().reason == GapReason::kSuperseded &&
-                                       gaps.back().last == at_.state.settled();
+                                       gaps.back().last == situation_.state.settled();
   const bool gets_more_time =
-      was_previous_superseded && due_up_to - at_.time < kSupersededAgainAfter;
-  if (at_.time <= superseded_up_to && !gets_more_time) {
-    return Close(superseded_up_to, GapReason::kSuperseded);
+      was_previous_superseded && due_up_to - situation_.time < kSupersededAgainAfter;
+  if (situation_.time <= superseded_up_to && !gets_more_time) {
+    return GiveUp(superseded_up_to, GapReason::kSuperseded);
   }
-  if (now > start_by) return Close(at_.time, GapReason::kTooLate);
+  if (now > start_by) return GiveUp(situation_.time, GapReason::kTooLate);
   return std::nullopt;
 }
 
 // Asks for an attempt if a quorum would grant the lock and vote for the pending time.
-JobVerdict JobRules::Compete(bool is_next_run_due, Unknown unknown) const {
-  const JobNodes& nodes = at_.nodes;
+JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const {
+  const JobNodes& nodes = situation_.nodes;
   if (!nodes.Quorum(&JobNode::open)) return {.why = nodes.Troubles(), .lacks_servers = true};
   const auto accepts_time = [&](const JobNode& node) {
-    return node.open && node.RefusesUpTo(unknown) < at_.time;
+    return node.open && node.RefusesUpTo(unknown) < situation_.time;
   };
   const bool is_contested = nodes.Count(accepts_time) < nodes.Count(&JobNode::open);
   // If some nodes refuse this time, the run needs the others, and one of those may be of no use.
   // That must not hold up the next run, which the refusing nodes would accept (J4). Some faults
   // show only in failed attempts, such as a node that refuses writes.
   const auto is_usable = [](const JobNode& node) {
-    const bool has_foreign_lock = node.locked && node.lock_nonce.empty();
+    const bool has_foreign_lock = node.is_locked && node.lock_nonce.empty();
     return node.open && !has_foreign_lock;
   };
   const bool lacks_votes =
-      at_.failed_attempts_duration >= kSupersededAfter ||
+      situation_.failed_attempts_duration >= kSupersededAfter ||
       !nodes.Quorum([&](const JobNode& node) { return is_usable(node) && accepts_time(node); });
   if (is_next_run_due && is_contested && lacks_votes && nodes.Quorum(is_usable)) {
-    return Close(at_.time, GapReason::kSuperseded);
+    return GiveUp(situation_.time, GapReason::kSuperseded);
   }
   if (!nodes.Quorum(accepts_time)) {
     return WaitFor("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
-    return accepts_time(node) && !node.locked && node.entries.Latest() < at_.time;
+    return accepts_time(node) && !node.is_locked && node.entries.Latest() < situation_.time;
   };
   if (nodes.Quorum(is_free)) return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
   for (const JobNode& node : nodes.all()) {
-    if (!node.locked) continue;
+    if (!node.is_locked) continue;
     return WaitFor("its lock is held by " +
                    (node.lock_nonce.empty() ? "another program" : Visible(node.lock_owner)));
   }
   return WaitFor("");
 }
 
-JobVerdict JobRules::Close(JobTime end, GapReason reason) const {
+JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   // All times of a gap have the same outcome, so the gap ends where the evidence changes: at the
   // next outcome, at the cutoff that the last sync wrote, where the nodes' memory begins, and at a
   // run record.
-  end = std::min(end, at_.state.NextOutcome(at_.time) - kSmallestTimeStep);
-  if (at_.closing && at_.closing->first == at_.time) end = std::min(end, at_.closing->last);
-  const JobTime remembered_after = at_.nodes.RememberedAfter();
-  if (at_.time <= remembered_after) end = std::min(end, remembered_after);
-  for (const JobNode& node : at_.nodes.all()) {
+  end = std::min(end, situation_.state.NextTimeWithOutcome(situation_.time) - kSmallestTimeStep);
+  if (situation_.gap_being_closed && situation_.gap_being_closed->first == situation_.time)
+    end = std::min(end, situation_.gap_being_closed->last);
+  const JobTime remembered_after = situation_.nodes.RememberedAfter();
+  if (situation_.time <= remembered_after) end = std::min(end, remembered_after);
+  for (const JobNode& node : situation_.nodes.all()) {
     for (const RunEntry& line : node.entries.lines()) {
-      if (!line.is_run_record() || line.scheduled_time < at_.time) continue;
-      if (line.scheduled_time == at_.time && node.IsFresh(line)) return WaitFor("");
-      end = std::min(end, std::max(at_.time, line.scheduled_time - kSmallestTimeStep));
+      if (!line.is_run_record() || line.scheduled_time < situation_.time) continue;
+      if (line.scheduled_time == situation_.time && node.IsAwaitingStartReport(line))
+        return WaitFor("");
+      end = std::min(end, std::max(situation_.time, line.scheduled_time - kSmallestTimeStep));
     }
   }
-  JobTime last = std::max(at_.time, Latest(end));
+  JobTime last = std::max(situation_.time, LatestScheduledTime(end));
   // A time that a host's own timer may have run must not count as missed. So it is left out of the
   // gap, or gets an unknown outcome if it is the gap's only time (J18).
-  if (IsServed(at_.state, at_.after, last) || IsClaimedByTimer(last)) {
-    if (last == at_.time) reason = GapReason::kUnreported;
-    last = std::max(at_.time, Latest(last - kSmallestTimeStep));
+  if (HasTimerRunFor(situation_.state, situation_.after, last) || HasVoteForTimerRun(last)) {
+    if (last == situation_.time) reason = GapReason::kUnreported;
+    last = std::max(situation_.time, LatestScheduledTime(last - kSmallestTimeStep));
   }
-  return Conclude({at_.state.settled(), at_.time, last, reason});
+  return DetermineOutcome({situation_.state.settled(), situation_.time, last, reason});
 }
 
 // Whether some node has voted for a run that a host's own timer started just after the scheduled
 // `time`. The job record does not show such a run until it has ended (J18).
-bool JobRules::IsClaimedByTimer(JobTime time) const {
+bool JobRules::HasVoteForTimerRun(JobTime time) const {
   const auto serves_time = [&](const RunEntry& line) {
-    return line.is_run_record() && ServesTime(line.scheduled_time, time) &&
-           line.scheduled_time < at_.after(time);
+    return line.is_run_record() && CountsAsRunFor(line.scheduled_time, time) &&
+           line.scheduled_time < situation_.after(time);
   };
   const auto has_such_run = [&](const JobNode& node) {
     return std::ranges::any_of(node.entries.lines(), serves_time);
   };
-  return at_.nodes.Count(has_such_run) > 0;
+  return situation_.nodes.Count(has_such_run) > 0;
 }
 
 // Determines the outcome of runs that are given up. Every run needs run records on a quorum. So if
 // a quorum has never voted for these times, and never will, they certainly have no run (J5).
-JobVerdict JobRules::Conclude(JobGap gap) const {
+JobVerdict JobRules::DetermineOutcome(JobGap gap) const {
   const auto has_run_record = [&](const JobNode& node) {
     return node.entries.HasRunRecordIn(gap.first, gap.last);
   };
@@ -243,27 +246,28 @@ JobVerdict JobRules::Conclude(JobGap gap) const {
     return node.entries.HasCutoffFrom(gap.last) && node.RemembersAfter() < gap.first &&
            !has_run_record(node);
   };
-  if (at_.nodes.Quorum(rules_out_run)) return {VerdictKind::kClosed, gap};
+  if (situation_.nodes.Quorum(rules_out_run)) return {VerdictKind::kClosed, gap};
   const auto awaits_cutoff = [&](const JobNode& node) {
     return !node.entries.HasCutoffFrom(gap.last) && node.entries.Oldest() < gap.last &&
            gap.last <= node.now + kJobClockSlack;
   };
-  if (at_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kClose, gap};
+  if (situation_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kClose, gap};
   // No further cutoff can be written, so it stays unknown whether the job has run.
-  gap.reason = at_.nodes.Count(has_run_record) > 0 ? GapReason::kUnreported : GapReason::kForgotten;
+  gap.reason =
+      situation_.nodes.Count(has_run_record) > 0 ? GapReason::kUnreported : GapReason::kForgotten;
   return {VerdictKind::kClosed, gap};
 }
 
 // A schedule can only be read forwards, so this function searches a window that ends at `end`. The
 // window grows step by step, because a job may be due each second, or not for months.
-JobTime JobRules::Latest(JobTime end, std::size_t n) const {
+JobTime JobRules::LatestScheduledTime(JobTime end, std::size_t n) const {
   constexpr milliseconds kFirstWindow{4'000};
   constexpr int kWindowGrowth = 4;
-  const JobTime before_pending = at_.time - kSmallestTimeStep;
+  const JobTime before_pending = situation_.time - kSmallestTimeStep;
   for (milliseconds window = kFirstWindow;; window *= kWindowGrowth) {
     const JobTime from = std::max(before_pending, end - window);
     std::deque<JobTime> latest_times;
-    for (JobTime time = at_.after(from); time <= end; time = at_.after(time)) {
+    for (JobTime time = situation_.after(from); time <= end; time = situation_.after(time)) {
       latest_times.push_back(time);
       if (latest_times.size() > n) latest_times.pop_front();
     }

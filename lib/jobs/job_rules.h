@@ -65,33 +65,33 @@ class JobRules {
     const NextJobTime& after;
     JobTime time;  // The oldest scheduled time without an outcome.
     // The scheduled times that the last sync has asked the nodes to refuse.
-    std::optional<JobGap> closing;
+    std::optional<JobGap> gap_being_closed;
     // Since when some run has been due without a break. Runs that were due before then were missed.
     JobTime behind_since = kJobNever;
     // How long the attempts for `time` took that failed while some node refused that time.
     milliseconds failed_attempts_duration{0};
   };
-  explicit JobRules(const Situation& situation) : at_(situation) {}
+  explicit JobRules(const Situation& situation) : situation_(situation) {}
 
   // The pending time must be due at `now`. `own_run` is this scheduler's run in progress, if any.
   JobVerdict Decide(const JobSpec& spec, JobTime now,
                     const std::optional<StartedRun>& own_run) const;
   // Gives up the runs from the pending time up to `end`. If the nodes' evidence about these runs
   // differs, the verdict covers only the first of them.
-  JobVerdict Close(JobTime end, GapReason reason) const;
+  JobVerdict GiveUp(JobTime end, GapReason reason) const;
 
  private:
-  std::optional<JobVerdict> JoinClosing() const;
+  std::optional<JobVerdict> ContinueGivingUp() const;
   std::optional<JobVerdict> SkipIfOverrun(const JobSpec& spec, JobTime now) const;
-  std::optional<JobVerdict> CloseIfLate(const JobSpec& spec, JobTime now, JobTime start_by) const;
-  JobVerdict Compete(bool is_next_run_due, Unknown unknown) const;
-  bool IsClaimedByTimer(JobTime time) const;
-  JobVerdict Conclude(JobGap gap) const;
+  std::optional<JobVerdict> GiveUpIfLate(const JobSpec& spec, JobTime now, JobTime start_by) const;
+  JobVerdict AttemptOrWait(bool is_next_run_due, Unknown unknown) const;
+  bool HasVoteForTimerRun(JobTime time) const;
+  JobVerdict DetermineOutcome(JobGap gap) const;
   // Returns the `n`-th latest scheduled time from the pending time up to `end`. Zero if there are
   // fewer.
-  JobTime Latest(JobTime end, std::size_t n = 1) const;
+  JobTime LatestScheduledTime(JobTime end, std::size_t n = 1) const;
 
-  Situation at_;
+  Situation situation_;
 };
 
 }  // namespace holdfast::core

@@ -181,7 +181,7 @@ std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view lin
                                           .standing_by = count_in(kBeatJobsStandingBy),
                                           .seen = ParseJobTime(fields[kBeatTime])},
                             .loaded = ParseJobTime(fields[kBeatLoadTime]),
-                            .sample = fields[kBeatSample],
+                            .job_name_sample = fields[kBeatSample],
                             .stopped = fields[kBeatStopped] == "1",
                             .conflicts = ParseConflicts(conflicts)};
 }
@@ -189,7 +189,7 @@ std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view lin
 std::string SchedulerHeartbeat::Text() const {
   return absl::StrCat(UnixMs(scheduler.seen), "\t", id, "\t", scheduler.host, "\t", scheduler.pid,
                       "\t", scheduler.version, "\t", scheduler.file, "\t", scheduler.jobs, "\t",
-                      scheduler.standing_by, "\t", UnixMs(loaded), "\t", sample, "\t",
+                      scheduler.standing_by, "\t", UnixMs(loaded), "\t", job_name_sample, "\t",
                       stopped ? 1 : 0, conflicts.empty() ? "" : "\t",
                       absl::StrJoin(conflicts, ":", absl::PairFormatter("=")));
 }
@@ -211,7 +211,7 @@ bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view jo
   return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
 }
 
-bool ServesTime(JobTime planned, JobTime time) {
+bool CountsAsRunFor(JobTime planned, JobTime time) {
   return IsClockReading(planned) && time < planned && planned < time + std::chrono::minutes(1);
 }
 
@@ -374,7 +374,7 @@ bool JobState::HasRunFor(const JobGap& gap) const {
   // the time is given up as unreported, or by older Holdfast versions as overtaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
-  return run->first == gap.first || (was_claimed && ServesTime(run->first, gap.first));
+  return run->first == gap.first || (was_claimed && CountsAsRunFor(run->first, gap.first));
 }
 
 void JobState::Note(const JobGap& gap) {
@@ -465,7 +465,7 @@ JobTime JobState::OutcomeEnd(JobTime time) const {
   return end;
 }
 
-JobTime JobState::NextOutcome(JobTime time) const {
+JobTime JobState::NextTimeWithOutcome(JobTime time) const {
   const auto run = runs_.upper_bound(time);
   JobTime next = run == runs_.end() ? JobTime::max() : run->first;
   for (const JobGap& gap : gaps_) {
@@ -474,7 +474,7 @@ JobTime JobState::NextOutcome(JobTime time) const {
   return next;
 }
 
-JobTime JobState::Decided() const {
+JobTime JobState::LatestDecidedTime() const {
   return std::max(settled_, runs_.empty() ? JobTime() : runs_.rbegin()->first);
 }
 

@@ -109,7 +109,7 @@ struct SchedulerHeartbeat {
   SchedulerRecord scheduler = {};
   // The scheduler's last start or reload that the records of all its jobs show. Zero if none yet.
   JobTime loaded{};
-  std::string sample = {};  // Hashes of some of its jobs' names, separated by blanks.
+  std::string job_name_sample = {};  // Hashes of some of its jobs' names, separated by blanks.
   bool stopped = false;
   // The users who have a job whose name belongs to somebody else, by the hash of that name (J19).
   std::map<std::uint64_t, std::string> conflicts = {};
@@ -147,7 +147,7 @@ inline bool IsClockReading(JobTime time) { return time.time_since_epoch().count(
 
 // Whether a run for `planned`, which a host's own timer has started, counts as the run for the
 // scheduled `time` (J18). The caller checks that no other scheduled time lies between the two.
-bool ServesTime(JobTime planned, JobTime time);
+bool CountsAsRunFor(JobTime planned, JobTime time);
 
 // One copy of a job record.
 class JobState {
@@ -176,7 +176,7 @@ class JobState {
   // Notes that a scheduler had the job when it started or reloaded at `time`.
   void List(JobTime time) { listed_ = std::max(listed_, time); }
   // Notes that all scheduled times up to `time` have an outcome.
-  void Settle(JobTime time) { settled_ = std::max(settled_, time); }
+  void SettleUpTo(JobTime time) { settled_ = std::max(settled_, time); }
 
   const JobSchedule& schedule() const { return schedule_; }
   // All times of the schedule up to this one have an outcome.
@@ -202,9 +202,9 @@ class JobState {
   JobTime OutcomeEnd(JobTime time) const;
   // Returns the first scheduled time after `time` at which a run is recorded or a gap begins, or
   // JobTime::max().
-  JobTime NextOutcome(JobTime time) const;
+  JobTime NextTimeWithOutcome(JobTime time) const;
   // Returns the latest scheduled time that has certainly been run or given up.
-  JobTime Decided() const;
+  JobTime LatestDecidedTime() const;
 
  private:
   void ParseLine(std::string_view text);

@@ -12,7 +12,7 @@ namespace {
 
 // A write fails if another client has changed the node since it was read. So a sync repeats its
 // writes, up to this number of rounds.
-constexpr int kMostSyncWrites = 5;
+constexpr int kMostWriteRounds = 5;
 
 // Returns the run records and cutoffs that the node should have, to agree with the job record.
 std::string WantedEntries(const JobNode& node, const JobState& state,
@@ -26,8 +26,9 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
   entries.ShowPause(pause);
   // The earlier cutoff is added first, because on an empty node it could not be inserted below the
   // later one.
-  if (state.settled() <= latest_allowed) entries.Settle(state.settled(), node.now);
-  if (state.Decided() <= latest_allowed) entries.Settle(state.Decided(), node.now);
+  if (state.settled() <= latest_allowed) entries.AddSettledCutoff(state.settled(), node.now);
+  if (state.LatestDecidedTime() <= latest_allowed)
+    entries.AddSettledCutoff(state.LatestDecidedTime(), node.now);
   const bool has_missed_resume = !pause.paused && pause.rank() != node.state.pause().rank();
   if (has_missed_resume) entries.Resume(std::min(pause.at, node.now), pause);
   if (gap_to_close && gap_to_close->last <= latest_allowed) {
@@ -42,13 +43,13 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
   RunningSync(SendJobQuery send, const std::string& lock_key, JobState& state,
               const std::optional<JobGap>& gap_to_close, JobSyncDone done)
       : send_(std::move(send)),
-        read_(ReadJobQuery(lock_key)),
+        read_query_(ReadJobQuery(lock_key)),
         state_(state),
-        closing_(gap_to_close),
+        gap_to_close_(gap_to_close),
         done_(std::move(done)) {}
 
   void Read() {
-    send_(read_, [self = shared_from_this()](const QueryResult& result) {
+    send_(read_query_, [self = shared_from_this()](const QueryResult& result) {
       self->nodes_ = JobNodes(result);
       self->MergeAndWrite();
     });
@@ -66,27 +67,27 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     for (int i = 0; i < std::ssize(nodes_.all()); ++i) {
       const JobNode& node = nodes_.all()[i];
       if (!node.answered) continue;
-      std::string entries_text = WantedEntries(node, state_, closing_);
+      std::string entries_text = WantedEntries(node, state_, gap_to_close_);
       if (entries_text == node.entries_text && state_text == node.state_text) continue;
-      if (writes_ == kMostSyncWrites) {
+      if (write_rounds_ == kMostWriteRounds) {
         Finish(/*is_complete=*/false);
         return;
       }
       Write(i, std::move(entries_text), state_text);
     }
-    ++writes_;
-    if (pending_ == 0) Finish(/*is_complete=*/true);
+    ++write_rounds_;
+    if (unanswered_writes_ == 0) Finish(/*is_complete=*/true);
   }
 
   // Replaces both texts on one node, if they are still as they were read. The node answers with
   // what it stores afterwards.
   void Write(int node_index, std::string entries_text, const std::string& state_text) {
     const JobNode& node = nodes_.all()[node_index];
-    Query write = read_;
+    Query write = read_query_;
     write.nodes = NodeSet().set(node_index);
     write.arguments = {node.entries_text, node.state_text, std::move(entries_text), state_text,
                        absl::StrCat(kRunsRetention.count())};
-    ++pending_;
+    ++unanswered_writes_;
     send_(std::move(write), [self = shared_from_this(), node_index](const QueryResult& result) {
       self->OnWritten(node_index, result);
     });
@@ -95,23 +96,23 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
   void OnWritten(int node_index, const QueryResult& result) {
     nodes_.all()[node_index].Update(result.nodes.empty() ? QueryAnswer()
                                                          : result.nodes[node_index]);
-    --pending_;
-    if (pending_ == 0) MergeAndWrite();
+    --unanswered_writes_;
+    if (unanswered_writes_ == 0) MergeAndWrite();
   }
 
   void Finish(bool is_complete) {
-    Assert(pending_ == 0, "a sync ends only when all its writes are answered");
+    Assert(unanswered_writes_ == 0, "a sync ends only when all its writes are answered");
     done_({std::move(nodes_), is_complete});
   }
 
   const SendJobQuery send_;
-  const Query read_;
+  const Query read_query_;
   JobState& state_;
-  const std::optional<JobGap> closing_;
+  const std::optional<JobGap> gap_to_close_;
   JobSyncDone done_;
   JobNodes nodes_;
-  int writes_ = 0;
-  int pending_ = 0;
+  int write_rounds_ = 0;
+  int unanswered_writes_ = 0;
 };
 
 // Applies an operator's command to `state`. Returns whether there was anything to change.
@@ -125,7 +126,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
     // A retired job can be retired again if it has run since.
     const bool is_retired = schedule.number > 0 && schedule.times.empty();
     const bool has_nothing_to_retire =
-        is_retired ? state.Decided() <= schedule.since : state.Text().empty();
+        is_retired ? state.LatestDecidedTime() <= schedule.since : state.Text().empty();
     if (has_nothing_to_retire) return false;
     state.Note(JobSchedule{schedule.number + 1, now}, state.settled());
   } else {

@@ -32,14 +32,14 @@ enum RunEntryField {
 }  // namespace
 
 std::optional<GapReason> RunEntry::closed_for() const {
-  if (is_run_record() || !how.starts_with(kClosedFor)) return std::nullopt;
-  return ParseGapWord(std::string_view(how).substr(kClosedFor.size()));
+  if (is_run_record() || !result.starts_with(kClosedFor)) return std::nullopt;
+  return ParseGapWord(std::string_view(result).substr(kClosedFor.size()));
 }
 
 StartedRun RunEntry::AsRun() const {
   const auto end = ended.empty() ? std::nullopt : std::optional(ParseJobTime(ended));
-  JobRecord::Run run = {
-      scheduled_time, began, end, how, owner, ParseNumber<std::uint64_t>(fence).value_or(0)};
+  JobRecord::Run run = {scheduled_time, began, end,
+                        result,         owner, ParseNumber<std::uint64_t>(fence).value_or(0)};
   // fire.lua writes a zero before the fencing token if the run may be a repeat (J13).
   run.may_repeat = fence.size() > 1 && fence.front() == '0';
   return {std::move(run), nonce};
@@ -64,7 +64,7 @@ std::string RunEntries::Text() const {
     const RunEntry& line = lines_[i];
     absl::StrAppend(&text, i == 0 ? "" : "\n", line.scheduled_time.time_since_epoch().count(), ":",
                     line.nonce, ":", line.fence, ":", line.began.time_since_epoch().count(), ":",
-                    line.ended, ":", line.how, ":", line.owner);
+                    line.ended, ":", line.result, ":", line.owner);
   }
   return text;
 }
@@ -98,11 +98,11 @@ void RunEntries::Close(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffFrom(time)) return;
   Insert({.scheduled_time = time,
           .began = now,
-          .how = std::string(kClosedFor).append(GapWord(reason))});
+          .result = std::string(kClosedFor).append(GapWord(reason))});
 }
 
-void RunEntries::Settle(JobTime time, JobTime now) {
-  if (Latest() < time) Insert({.scheduled_time = time, .began = now, .how = "closed"});
+void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {
+  if (Latest() < time) Insert({.scheduled_time = time, .began = now, .result = "closed"});
 }
 
 void RunEntries::Resume(JobTime time, const JobPause& pause) {
@@ -110,7 +110,7 @@ void RunEntries::Resume(JobTime time, const JobPause& pause) {
   Insert({.scheduled_time = time,
           .fence = absl::StrCat(pause.version),
           .began = pause.at,
-          .how = "resumed",
+          .result = "resumed",
           .owner = pause.by});
 }
 
@@ -124,7 +124,7 @@ void RunEntries::Insert(RunEntry cutoff) {
   // A row of equal cutoffs would push the run records out of the list. So a cutoff replaces an
   // equal one just below it, unless that is the oldest line.
   const bool replaces_older =
-      lines_.end() - older > 1 && older->is_cutoff() && older->how == cutoff.how;
+      lines_.end() - older > 1 && older->is_cutoff() && older->result == cutoff.result;
   if (replaces_older) older = lines_.erase(older);
   lines_.insert(older, std::move(cutoff));
 }
@@ -139,7 +139,7 @@ void RunEntries::ShowPause(const JobPause& pause) {
   RunEntry pause_line = {.scheduled_time = kPausedUntil,
                          .fence = version,
                          .began = pause.at,
-                         .how = "paused",
+                         .result = "paused",
                          .owner = pause.by};
   lines_.insert(lines_.begin(), std::move(pause_line));
 }

@@ -25,13 +25,13 @@ struct RunEntry {
   // nothing if an older Holdfast version wrote the line.
   std::string fence = {};
   JobTime began{};
-  std::string ended = {};  // In Unix milliseconds. Empty until the run has ended.
-  std::string how = {};    // How the run ended, or why a line without a run was written.
+  std::string ended = {};   // In Unix milliseconds. Empty until the run has ended.
+  std::string result = {};  // How the run ended, or why a line without a run was written.
   std::string owner = {};
 
   bool is_run_record() const { return !nonce.empty(); }
-  bool is_pause() const { return !is_run_record() && how == "paused"; }
-  bool is_resume() const { return !is_run_record() && how == "resumed"; }
+  bool is_pause() const { return !is_run_record() && result == "paused"; }
+  bool is_resume() const { return !is_run_record() && result == "resumed"; }
   bool is_cutoff() const { return !is_run_record() && !is_pause(); }
   // If a scheduler wrote this cutoff to give up runs, returns its reason.
   std::optional<GapReason> closed_for() const;
@@ -57,7 +57,7 @@ class RunEntries {
   // The runs up to `time` are given up for `reason`.
   void Close(JobTime time, GapReason reason, JobTime now);
   // The runs up to `time` already have an outcome in the job record.
-  void Settle(JobTime time, JobTime now);
+  void AddSettledCutoff(JobTime time, JobTime now);
   // The job was resumed at `time`, and does not catch up on the pause.
   void Resume(JobTime time, const JobPause& pause);
 

@@ -342,7 +342,7 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   const JobRules rules({state_, nodes, spec_.after, time, synced_gap, behind_since_,
                         pending_.failed_attempts_duration});
   if (due_at < missed_before_)
-    return ApplyVerdict(rules.Close(missed_before_ - spec_.delay, GapReasonForScheduleChange()));
+    return ApplyVerdict(rules.GiveUp(missed_before_ - spec_.delay, GapReasonForScheduleChange()));
   return ApplyVerdict(rules.Decide(spec_, now, own_run));
 }
 
@@ -382,7 +382,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   if (old_pending_time <= effective_from_) {
     SetPendingTime(old_pending_time);
     const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
-    return ApplyVerdict(old_rules.Close(effective_from_, GapReasonForScheduleChange()));
+    return ApplyVerdict(old_rules.GiveUp(effective_from_, GapReasonForScheduleChange()));
   }
   if (stored.number == 0) settled = SettledTimeOfFirstSchedule(nodes);
   if (displaces_owner) {
@@ -419,7 +419,7 @@ ScheduledJob::NextStep ScheduledJob::StandBy() {
 JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
   // Older Holdfast versions store no schedule. A run for a scheduled time shows that the job had
   // one, so the job catches up from there.
-  const JobTime last_run = std::max(state_.Decided(), nodes.RecordedUpTo());
+  const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.RecordedUpTo());
   if (last_run != JobTime() && !IsClockReading(last_run))
     return std::min(last_run, effective_from_);
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
@@ -451,7 +451,7 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
   }
   if (verdict.kind == JobVerdict::Kind::kClosed) {
     state_.Note(gap);
-    state_.Settle(gap.last);
+    state_.SettleUpTo(gap.last);
     ReportOutcomes();
   } else {
     gap_to_close_ = gap;

@@ -201,7 +201,7 @@ void SchedulerCore::NoteLoad() {
   }
   SchedulerHeartbeat& self = schedulers_.self;
   self.scheduler.jobs = names.size();
-  self.sample = SampleOfJobs(names);
+  self.job_name_sample = SampleOfJobs(names);
   self.loaded = std::max(host_.Now(), self.loaded + milliseconds(1));
 }
 
@@ -355,11 +355,12 @@ void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
     const JobNode& node = nodes.all()[i];
     if (node.open) ++open_count;
     if (node.awaits_admission) needs_readmission_ = true;
-    const bool has_changed = incarnations[i] != node.life;
-    incarnations[i] = node.life;
+    const bool has_changed = incarnations[i] != node.incarnation;
+    incarnations[i] = node.incarnation;
     // A node that has restarted or returned needs the records of all jobs before the next node
     // restarts, so all jobs are synced at once (J1).
-    if (has_changed && !node.life.empty() && !is_first_sync) periodic_syncs_left_ = entries_.size();
+    if (has_changed && !node.incarnation.empty() && !is_first_sync)
+      periodic_syncs_left_ = entries_.size();
   }
   // A node that was open when it was read counts as healthy, even if a write has failed since.
   // Otherwise a node that refuses writes would seem to come and go.
@@ -392,7 +393,7 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   logged_health_ = health;
   last_logged_failure_ = health;
   failure_logged_at_ = host_.Now();
-  const std::string first_use_wait = nodes.FirstWait();
+  const std::string first_use_wait = nodes.FirstUseWaitText();
   if (!first_use_wait.empty()) {
     listener_.OnLogLine("", "jobs are waiting: " + first_use_wait);
     return;

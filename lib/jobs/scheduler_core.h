@@ -162,7 +162,7 @@ class SchedulerCore {
 
   // What the syncs have shown about the nodes.
   std::map<int, std::vector<std::string>>
-      node_incarnations_;                    // The last JobNode::life, by group and node.
+      node_incarnations_;                    // The last JobNode::incarnation, by group and node.
   std::map<int, Health> unhealthy_groups_;   // The groups in which some node does not vote.
   Health logged_health_ = Health::kAllVote;  // What the log last said about the nodes.
   // What the last log line about failing nodes said, and when it was written.

@@ -42,7 +42,7 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
     std::stop_token stop;  // Fires when the scheduler is asked to stop.
     // Fires when the stopping scheduler has waited for SchedulerOptions::patience. It asks the
     // job's function to return.
-    std::stop_token hurry;
+    std::stop_token patience_over;
     // Called when the attempt is over. SchedulerCore::OnAttemptOver() describes the arguments.
     std::function<void(const std::string& error, bool failed_start)> on_over;
   };
@@ -68,12 +68,12 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   const asio::any_io_executor& strand() const { return context_.setup.strand; }
   // Whether the function has succeeded or was interrupted. Only then does a lost lock become the
   // run's outcome. Otherwise the function's own error does.
-  bool is_blameless() const { return event_.status.ok() || interrupted_; }
+  bool has_no_error_of_its_own() const { return event_.status.ok() || was_interrupted_; }
 
   const Context context_;
   const core::JobAttempt attempt_;
   std::shared_ptr<JobTable::Entry> entry_;
-  std::optional<StopSignal> signal_;  // Cancels the wait for the lock.
+  std::optional<StopSignal> cancel_acquire_;  // Cancels the wait for the lock.
   std::optional<Lock> lock_;
   std::string error_;  // Why the run has not started.
   bool failed_start_ = false;
@@ -82,13 +82,13 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   JobWorker worker_;
   std::optional<Held> held_;
   // Asks the function to return, when the lock is lost or a stopping scheduler waits no longer.
-  std::optional<net::AnyStop> should_end_;
+  std::optional<net::AnyStop> stop_function_;
   std::optional<JobRun> run_;
-  core::StartedRun started_;
-  std::chrono::steady_clock::time_point began_;
+  core::StartedRun started_run_;
+  std::chrono::steady_clock::time_point began_at_;
   JobEvent event_;
-  int retries_ = 0;
-  bool interrupted_ =
+  int retry_count_ = 0;
+  bool was_interrupted_ =
       false;  // Whether the function was cancelled, or lost its lock before it began.
 };
 
@@ -108,15 +108,16 @@ void InProcessRun::Begin() {
                                .ttl = entry_->options.ttl,
                                .max_run = entry_->options.max_run});
   if (acquire.firing) acquire.firing->unknown = entry_->options.unknown;
-  signal_.emplace(strand(), context_.stop);
+  cancel_acquire_.emplace(strand(), context_.stop);
   context_.setup.client.Acquire(
       attempt_.job, acquire,
-      asio::bind_cancellation_slot(signal_->slot(), net::WeakHandler(strand(), weak_from_this(),
-                                                                     &InProcessRun::OnAcquired)));
+      asio::bind_cancellation_slot(
+          cancel_acquire_->slot(),
+          net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnAcquired)));
 }
 
 void InProcessRun::OnAcquired(absl::StatusOr<Lock> lock) {
-  signal_.reset();
+  cancel_acquire_.reset();
   if (!lock.ok()) {
     if (!IsAlreadyRun(lock.status())) error_ = std::string(lock.status().message());
     End();
@@ -149,22 +150,22 @@ void InProcessRun::Withdraw(std::string why, bool failed_start) {
 }
 
 void InProcessRun::StartRun() {
-  started_ = {{.planned = attempt_.planned,
-               .began = UnixNow(),
-               .owner = OwnerOf(AdminCalls::StateOf(context_.setup.client).options()),
-               .fence = lock_->fence(),
-               .overlaps = entry_->options.overlap == Overlap::kAllow,
-               .may_repeat = lock_->may_repeat()},
-              std::string(lock_->token())};
-  context_.scheduler.OnRun(attempt_.id, started_);
+  started_run_ = {{.planned = attempt_.planned,
+                   .began = UnixNow(),
+                   .owner = OwnerOf(AdminCalls::StateOf(context_.setup.client).options()),
+                   .fence = lock_->fence(),
+                   .overlaps = entry_->options.overlap == Overlap::kAllow,
+                   .may_repeat = lock_->may_repeat()},
+                  std::string(lock_->token())};
+  context_.scheduler.OnRun(attempt_.id, started_run_);
   event_ = {.job = attempt_.job,
             .planned = std::chrono::floor<std::chrono::seconds>(attempt_.planned),
             .late = attempt_.late,
             .fence = lock_->fence()};
   held_.emplace(*lock_);
-  should_end_.emplace({context_.hurry, held_->lost()});
-  run_.emplace(event_.planned, *held_, should_end_->token());
-  began_ = std::chrono::steady_clock::now();
+  stop_function_.emplace({context_.patience_over, held_->lost()});
+  run_.emplace(event_.planned, *held_, stop_function_->token());
+  began_at_ = std::chrono::steady_clock::now();
   CallFunction();
 }
 
@@ -184,22 +185,22 @@ void InProcessRun::CallOnWorker() {
   }
   // The worker was busy for so long that the lock is gone, so the function is not called. If this
   // was to be a retry, the error of the previous call remains the outcome.
-  if (retries_ == 0) {
-    interrupted_ = true;
+  if (retry_count_ == 0) {
+    was_interrupted_ = true;
     event_.status = absl::CancelledError("the lock was lost before the job could start");
   }
   EndRun();
 }
 
 void InProcessRun::OnReturned(const CallEnd& end) {
-  interrupted_ = WasInterrupted(end, run_->stop());
-  event_.status = interrupted_ ? absl::CancelledError("the job was cancelled before its end")
-                               : StatusOfCall(end, "the job");
-  if (event_.status.ok() || retries_ == entry_->options.retries) {
+  was_interrupted_ = WasInterrupted(end, run_->stop());
+  event_.status = was_interrupted_ ? absl::CancelledError("the job was cancelled before its end")
+                                   : StatusOfCall(end, "the job");
+  if (event_.status.ok() || retry_count_ == entry_->options.retries) {
     EndRun();
     return;
   }
-  ++retries_;
+  ++retry_count_;
   net::AwaitStop(
       strand(), {context_.stop, run_->stop()}, [self = shared_from_this()] { self->Retry(); },
       entry_->options.retry_delay);
@@ -215,25 +216,26 @@ void InProcessRun::Retry() {
 
 void InProcessRun::EndRun() {
   // The release fires the lock's lost() token, which must not look like a request to stop the run.
-  should_end_.reset();
-  event_.took = std::chrono::steady_clock::now() - began_;
+  stop_function_.reset();
+  event_.took = std::chrono::steady_clock::now() - began_at_;
   event_.kind = event_.status.ok() ? JobEvent::Kind::kRan : JobEvent::Kind::kFailed;
-  started_.run.ended = UnixNow();
-  started_.run.outcome = OutcomeOf(event_.status);
-  if (is_blameless() && held_->valid_for().count() == 0) {
+  started_run_.run.ended = UnixNow();
+  started_run_.run.outcome = OutcomeOf(event_.status);
+  if (has_no_error_of_its_own() && held_->valid_for().count() == 0) {
     // A lock that reaches `max_run` is reported as lost up to one `ttl` before that limit.
     const JobOptions& options = entry_->options;
     const bool has_reached_max_run =
         options.max_run.count() > 0 && event_.took > options.max_run - options.ttl;
-    started_.run.outcome = has_reached_max_run ? "max hold" : "lost";
+    started_run_.run.outcome = has_reached_max_run ? "max hold" : "lost";
   }
-  lock_->SetOutcome(started_.run.outcome);
+  lock_->SetOutcome(started_run_.run.outcome);
   lock_->Release(net::WeakHandler(strand(), weak_from_this(), &InProcessRun::OnReleased));
 }
 
 void InProcessRun::OnReleased(const absl::Status& released) {
-  context_.scheduler.OnRun(attempt_.id, started_);
-  if (const absl::Status lost = LossOf(attempt_.job, released); is_blameless() && !lost.ok()) {
+  context_.scheduler.OnRun(attempt_.id, started_run_);
+  if (const absl::Status lost = LossOf(attempt_.job, released);
+      has_no_error_of_its_own() && !lost.ok()) {
     event_.kind = JobEvent::Kind::kLost;
     event_.status = lost;
   }
@@ -278,7 +280,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
                        jobs().options().max_running);
     jobs().Watch([strand = setup_.strand, weak = weak_from_this()](const std::string& job) {
       asio::post(strand, [weak, job] {
-        if (const auto self = weak.lock()) self->Update(job);
+        if (const auto self = weak.lock()) self->OnJobChanged(job);
       });
     });
     scheduler_->Introduce(jobs().options().source);
@@ -295,10 +297,11 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   JobTable& jobs() const { return *setup_.jobs; }
 
   void Stop() {
-    if (stopped_) return;
-    stopped_ = true;
+    if (is_stopped_) return;
+    is_stopped_ = true;
     net::AwaitStop(
-        setup_.strand, {ended_.get_token()}, [hurry = hurry_]() mutable { hurry.request_stop(); },
+        setup_.strand, {ended_.get_token()},
+        [patience_over = patience_over_]() mutable { patience_over.request_stop(); },
         jobs().options().patience);
     scheduler_->Stop([this] {
       jobs().Watch(nullptr);
@@ -308,7 +311,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
   }
 
   // Passes on to the scheduler that a job was added to the table or removed from it.
-  void Update(const std::string& job) {
+  void OnJobChanged(const std::string& job) {
     if (!scheduler_) return;
     const std::shared_ptr<JobTable::Entry> entry = jobs().Find(job);
     if (entry == nullptr) {
@@ -316,7 +319,7 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
       return;
     }
     scheduler_->Put(SpecOf(job, entry->times, entry->options, jobs().options().source),
-                    entry->added);
+                    entry->added_at);
   }
 
   void StartAttempt(const core::JobAttempt& attempt) override {
@@ -324,14 +327,14 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
       // A request to stop cancels the attempts. The scheduler must learn of that request first, or
       // it would treat a cancelled attempt as a failed one.
       if (stop_.requested()) Stop();
-      calls_.erase(id);
+      runs_.erase(id);
       scheduler_->OnAttemptOver(id, error, failed_start);
     };
     const auto run = std::make_shared<InProcessRun>(
-        InProcessRun::Context{setup_, *scheduler_, stop_.token(), hurry_.get_token(),
+        InProcessRun::Context{setup_, *scheduler_, stop_.token(), patience_over_.get_token(),
                               std::move(on_over)},
         attempt);
-    calls_[attempt.id] = run;
+    runs_[attempt.id] = run;
     // Begin() is posted, because it may call the scheduler, which a listener must not do.
     asio::post(setup_.strand, [run] { run->Begin(); });
   }
@@ -371,11 +374,11 @@ class InProcessScheduler final : public std::enable_shared_from_this<InProcessSc
 
   const JobLoopSetup setup_;
   const net::AnyStop stop_;
-  std::stop_source hurry_;
+  std::stop_source patience_over_;
   std::stop_source ended_;  // Fires when the scheduler has stopped, and all its runs have ended.
   std::optional<SchedulerIo> scheduler_;  // Set from Begin() until the loop has ended.
-  std::map<std::uint64_t, std::shared_ptr<InProcessRun>> calls_;  // By the ID of the attempt.
-  bool stopped_ = false;
+  std::map<std::uint64_t, std::shared_ptr<InProcessRun>> runs_;  // By the ID of the attempt.
+  bool is_stopped_ = false;
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ using ProblemKind = JobProblem::Kind;
 constexpr std::chrono::seconds kTimeToReportOverlap{1};
 
 // A run counts as stuck once it has kept this many later runs from starting.
-constexpr int kTimesUntilStuck = 3;
+constexpr int kDelayedRunsUntilStuck = 3;
 
 OutcomeKind KindOfRun(const JobRecord::Run& run, bool holds_lock) {
   if (!run.ended) return holds_lock || run.overlaps ? OutcomeKind::kRunning : OutcomeKind::kUnknown;
@@ -130,8 +130,8 @@ std::optional<JobProblem> ProblemOfLongRun(const JobRecord& job,
   const JobRecord::Run& run = job.runs.front();
   const auto delay = job.schedule->delay;
   const int delayed_runs = detail::CountJobTimes(job, std::max(run.planned, run.began - delay),
-                                                 job.read_at - delay, kTimesUntilStuck);
-  if (delayed_runs < kTimesUntilStuck || job.read_at - run.began < min_duration)
+                                                 job.read_at - delay, kDelayedRunsUntilStuck);
+  if (delayed_runs < kDelayedRunsUntilStuck || job.read_at - run.began < min_duration)
     return std::nullopt;
   return JobProblem{ProblemKind::kStuck, job.name,
                     absl::StrCat("the run of ", core::JobTimeText(run.planned), " by ", run.owner,
@@ -151,7 +151,8 @@ std::optional<JobProblem> ProblemOfOwners(const JobRecord& job) {
 }
 
 // Reports a job that the caller expects, but that the servers do not have.
-std::optional<JobProblem> ProblemOfAbsence(const JobRecord& job, const JobCheckOptions& options) {
+std::optional<JobProblem> ProblemOfMissingJob(const JobRecord& job,
+                                              const JobCheckOptions& options) {
   if (!job.schedule && options.scheduled.contains(job.name)) {
     return JobProblem{ProblemKind::kUnregistered, job.name,
                       job.retired_since
@@ -231,7 +232,7 @@ std::vector<JobProblem> CheckJob(const JobRecord& job, const JobCheckOptions& op
   const auto add = [&problems](std::optional<JobProblem> problem) {
     if (problem) problems.push_back(*std::move(problem));
   };
-  add(ProblemOfAbsence(job, options));
+  add(ProblemOfMissingJob(job, options));
   add(ProblemOfOwners(job));
   if (IsRetiredJob(job)) return problems;
   add(ProblemOfOutcome(job));

@@ -32,9 +32,9 @@ absl::Status JobTable::Add(const std::string& job, CronTimes times, AsyncCall<Jo
                            const JobOptions& options) {
   RETURN_IF_ERROR(CheckJobToAdd(job, options));
   const std::lock_guard lock(mutex_);
-  ++added_;
+  ++last_job_number_;
   const auto entry = std::make_shared<Entry>(
-      Entry{std::move(times), std::move(call), options, UnixNow(), added_, {.job = job}});
+      Entry{std::move(times), std::move(call), options, UnixNow(), last_job_number_, {.job = job}});
   const bool is_new = entries_.try_emplace(job, entry).second;
   if (!is_new) {
     return core::InvalidArgument(

@@ -26,7 +26,7 @@ class JobTable {
     CronTimes times;
     AsyncCall<JobRun> call;
     JobOptions options;
-    core::JobTime added;
+    core::JobTime added_at;
     std::uint64_t number;  // Orders the jobs as they were added.
     JobStats stats;        // Guarded by mutex_.
   };
@@ -58,7 +58,7 @@ class JobTable {
   SoleRun run_;
   mutable std::mutex mutex_;  // Guards the members below.
   std::map<std::string, std::shared_ptr<Entry>> entries_;
-  std::uint64_t added_ = 0;
+  std::uint64_t last_job_number_ = 0;
   Watcher watcher_;
 };
 

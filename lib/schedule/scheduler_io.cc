@@ -46,12 +46,13 @@ SchedulerIo::SchedulerIo(const asio::any_io_executor& strand, Client client,
 
 void SchedulerIo::UseClient(Client client) {
   ClientState& state = AdminCalls::StateOf(client);
-  ++connecting_;
-  ++clients_;
-  auto on_connected = [this, client = std::move(client), number = clients_](auto&&) mutable {
+  ++connecting_clients_;
+  ++last_client_number_;
+  auto on_connected = [this, client = std::move(client),
+                       number = last_client_number_](auto&&) mutable {
     asio::post(strand_, [this, client = std::move(client), number] {
-      --connecting_;
-      if (number == clients_) next_client_ = client;
+      --connecting_clients_;
+      if (number == last_client_number_) next_client_ = client;
       Wake();
     });
   };
@@ -99,8 +100,8 @@ void SchedulerIo::OnAttemptOver(std::uint64_t attempt, const std::string& error,
 }
 
 void SchedulerIo::Wake() {
-  if (woken_) return;
-  woken_ = true;
+  if (is_advance_posted_) return;
+  is_advance_posted_ = true;
   asio::post(strand_, [this] {
     Advance();
     if (!on_idle_ || !idle()) return;
@@ -111,7 +112,7 @@ void SchedulerIo::Wake() {
 }
 
 void SchedulerIo::Advance() {
-  woken_ = false;
+  is_advance_posted_ = false;
   if (next_client_) {
     if (scheduler_.is_syncing()) return;
     state_ = &AdminCalls::StateOf(*next_client_);

@@ -58,7 +58,7 @@ class SchedulerIo final : private core::JobHost {
   // Switches to this client, once it has tried to connect to all nodes, and the scheduler waits for
   // no more answers from the previous one.
   void UseClient(Client client);
-  bool idle() const { return connecting_ == 0 && !woken_ && scheduler_.idle(); }
+  bool idle() const { return connecting_clients_ == 0 && !is_advance_posted_ && scheduler_.idle(); }
 
   bool MayStart(std::uint64_t attempt) { return scheduler_.MayStart(attempt); }
   void OnRun(std::uint64_t attempt, const core::StartedRun& run);
@@ -87,9 +87,9 @@ class SchedulerIo final : private core::JobHost {
   // weak pointer to this member.
   const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
   std::function<void()> on_idle_;
-  int connecting_ = 0;  // How many clients are still trying to connect to their nodes.
-  int clients_ = 0;     // Numbers the calls of UseClient(), so that the last one wins.
-  bool woken_ = false;
+  int connecting_clients_ = 0;  // How many clients are still trying to connect to their nodes.
+  int last_client_number_ = 0;  // Numbers the calls of UseClient(), so that the last one wins.
+  bool is_advance_posted_ = false;
 };
 
 }  // namespace holdfast::detail

@@ -142,7 +142,7 @@ absl::Status AddCronRange(CronFieldIndex index, std::string_view item, CronRule&
 
 // Adds a special day of month to `rule`: `L`, `L-3`, `LW` or `15W`. `upper` is `item` in upper
 // case.
-absl::Status AddCronDayForm(std::string_view item, std::string_view upper, CronRule& rule) {
+absl::Status AddSpecialCronDay(std::string_view item, std::string_view upper, CronRule& rule) {
   if (upper == "L") {
     rule.days_before_last |= CronBit(0);
     return absl::OkStatus();
@@ -164,7 +164,7 @@ absl::Status AddCronDayForm(std::string_view item, std::string_view upper, CronR
 }
 
 // Adds a special day of week to `rule`: `5L` or `5#2`. `upper` is `item` in upper case.
-absl::Status AddCronWeekdayForm(std::string_view item, std::string_view upper, CronRule& rule) {
+absl::Status AddSpecialCronWeekday(std::string_view item, std::string_view upper, CronRule& rule) {
   if (upper == "L") {
     return CronItemError(item,
                          "alone can be read in two ways: for the last day of the week write sat or "
@@ -193,7 +193,7 @@ absl::Status AddCronWeekdayForm(std::string_view item, std::string_view upper, C
 
 // Whether the upper-case item has `letter` with its special meaning, as in 5L, L-3, LW and FRIL,
 // rather than as part of a name, as in JUL and WED.
-bool HasCronMark(std::string_view upper, char letter) {
+bool HasSpecialCronLetter(std::string_view upper, char letter) {
   for (const absl::string_view part : absl::StrSplit(
            core::ToAbsl(upper), absl::ByAnyChar("0123456789*-/#()"), absl::SkipEmpty())) {
     const std::string_view word = core::ToStd(part);
@@ -213,16 +213,16 @@ absl::Status AddCronItem(CronFieldIndex index, std::string_view item, CronRule& 
     return CronItemError(item, "is not allowed: ? must be the whole day of month or day of week; ",
                          "write * for any value");
   }
-  if (has('~') || (upper[0] == 'H' && HasCronMark(upper, 'H'))) {
+  if (has('~') || (upper[0] == 'H' && HasSpecialCronLetter(upper, 'H'))) {
     return CronItemError(item, "asks for a ", has('~') ? "random" : "hashed",
                          " value, which is not supported: write a fixed value, and use the "
                          "job's option spread to keep jobs apart");
   }
-  const bool has_l = HasCronMark(upper, 'L');
-  const bool has_w = HasCronMark(upper, 'W');
+  const bool has_l = HasSpecialCronLetter(upper, 'L');
+  const bool has_w = HasSpecialCronLetter(upper, 'W');
   if (!has_l && !has_w && !has('#')) return AddCronRange(index, item, rule);
-  if (index == kCronDay && !has('#')) return AddCronDayForm(item, upper, rule);
-  if (index == kCronWeekday && !has_w) return AddCronWeekdayForm(item, upper, rule);
+  if (index == kCronDay && !has('#')) return AddSpecialCronDay(item, upper, rule);
+  if (index == kCronWeekday && !has_w) return AddSpecialCronWeekday(item, upper, rule);
   if (has('#') && index != kCronWeekday) {
     return CronItemError(item, "has #, which belongs in the day of week");
   }

@@ -157,8 +157,8 @@ absl::StatusOr<CronRule> ParseCronFields(CronWords words) {
   }
   if (words.size() > count) return CronSurplusError(words.subspan(count));
   const auto is_wildcard = [&](CronFieldIndex i) { return words[i][0] == '*' || words[i] == "?"; };
-  rule.by_real_time = is_wildcard(kCronMinute) || is_wildcard(kCronHour);
-  rule.either_day = !is_wildcard(kCronDay) && !is_wildcard(kCronWeekday);
+  rule.follows_real_time = is_wildcard(kCronMinute) || is_wildcard(kCronHour);
+  rule.is_either_day_enough = !is_wildcard(kCronDay) && !is_wildcard(kCronWeekday);
   rule.text = absl::StrJoin(words, " ");
   return rule;
 }

@@ -74,7 +74,8 @@ std::uint64_t CronDays(const CronRule& rule, MonthShape month) {
       by_day_of_week |= CronBit(day);
     }
   }
-  return rule.either_day ? by_day_of_month | by_day_of_week : by_day_of_month & by_day_of_week;
+  return rule.is_either_day_enough ? by_day_of_month | by_day_of_week
+                                   : by_day_of_month & by_day_of_week;
 }
 
 // Whether the rule matches any date at all. Each month begins on each day of the week in some year,
@@ -133,11 +134,11 @@ std::optional<absl::Time> CronDueAt(const CronRule& rule, absl::CivilMinute loca
                                     absl::Time time) {
   const absl::TimeZone::TimeInfo at = rule.zone.At(absl::CivilSecond(local));
   const bool is_skipped = at.kind == absl::TimeZone::TimeInfo::SKIPPED;
-  if (is_skipped && rule.by_real_time) return std::nullopt;
+  if (is_skipped && rule.follows_real_time) return std::nullopt;
   const absl::Time first = is_skipped ? at.trans : at.pre;
   if (first > time) return first;
   // If the clocks show this local time twice, `pre` is the first moment, and `post` the second.
-  if (rule.by_real_time && at.post > time) return at.post;
+  if (rule.follows_real_time && at.post > time) return at.post;
   return std::nullopt;
 }
 
@@ -159,7 +160,7 @@ bool IsAlwaysSkipped(const CronRule& rule) {
   // zone's permanent rule applies, so that the answer does not depend on today's date.
   constexpr int kYearsPerCalendarCycle = 400;
   const absl::CivilSecond from(kLastCronYear - kYearsPerCalendarCycle);
-  return rule.by_real_time &&
+  return rule.follows_real_time &&
          FirstCronDue(rule, from, absl::InfinitePast()) == absl::InfiniteFuture();
 }
 
@@ -219,7 +220,7 @@ std::chrono::sys_seconds CronTimes::After(std::chrono::sys_seconds time) const {
   absl::Time due = FirstCronDue(*rule_, local + 1, start);
   const absl::TimeZone::TimeInfo here = rule_->zone.At(local);
   // In the first of two repeated hours, earlier local times than `local` are still to come.
-  if (rule_->by_real_time && here.kind == absl::TimeZone::TimeInfo::REPEATED &&
+  if (rule_->follows_real_time && here.kind == absl::TimeZone::TimeInfo::REPEATED &&
       start < here.trans) {
     due = std::min(due, FirstCronDue(*rule_, rule_->zone.At(here.trans).cs, start));
   }

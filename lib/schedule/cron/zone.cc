@@ -18,7 +18,7 @@
 namespace holdfast::detail {
 namespace {
 
-constexpr const char* kZoneWayOut = ": write an IANA name such as Europe/Berlin, or UTC";
+constexpr const char* kZoneAdvice = ": write an IANA name such as Europe/Berlin, or UTC";
 
 // Whether the name means a different zone on each host. `localtime` and `posixrules` are links to a
 // zone that the host chooses, and `Local` is Go's name for the host's zone.
@@ -72,18 +72,18 @@ bool IsZoneOffset(std::string_view name) {
 
 std::string WhyNoZone(std::string_view name) {
   if (IsZoneOfHost(name) || name.ends_with(":localtime")) {
-    return absl::StrCat("depends on the host, so each host would have its own times", kZoneWayOut);
+    return absl::StrCat("depends on the host, so each host would have its own times", kZoneAdvice);
   }
   if (name.starts_with('/') || name.starts_with('.') || name.starts_with(':') ||
       name.starts_with("file:") || name.find("..") != name.npos) {
-    return absl::StrCat("names a file, which may differ between hosts", kZoneWayOut);
+    return absl::StrCat("names a file, which may differ between hosts", kZoneAdvice);
   }
   if (IsZoneOffset(name)) {
     return absl::StrCat("is an offset, whose sign ISO 8601 and POSIX read in opposite ways",
-                        kZoneWayOut, "; two hours east of UTC all year is Etc/GMT-2");
+                        kZoneAdvice, "; two hours east of UTC all year is Etc/GMT-2");
   }
   if (name.starts_with("right/")) {
-    return absl::StrCat("counts leap seconds, which the system's clock does not", kZoneWayOut);
+    return absl::StrCat("counts leap seconds, which the system's clock does not", kZoneAdvice);
   }
   if (const std::string similar = SimilarZone(name); !similar.empty()) {
     return absl::StrCat("is unknown: names must be complete and exact, also in letter case; write ",
@@ -94,7 +94,7 @@ std::string WhyNoZone(std::string_view name) {
     return absl::StrCat("is unknown, because ", core::Printable(ZoneDirectory().native()),
                         " has no time zones: install the package tzdata, or write UTC");
   }
-  return absl::StrCat("is unknown to this host's tzdata", kZoneWayOut);
+  return absl::StrCat("is unknown to this host's tzdata", kZoneAdvice);
 }
 
 }  // namespace

@@ -44,8 +44,8 @@ struct JobNode {
 
   bool answered = false;
   std::string failure_text = {};  // The node's name, and why it does not answer or vote.
-  bool awaits_first_use =
-      false;      // Whether all nodes look new, and so wait once before their first use.
+  // Whether all nodes look new, and so wait once before their first use.
+  bool awaits_first_use = false;
   JobTime now{};  // The node's clock.
   // A text that changes when the node restarts, loses its data, or leaves its quarantine.
   std::string incarnation = {};

@@ -91,8 +91,8 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (MustYieldName(nodes)) return YieldNameToOwner();
   // A retired job does not take its name back from a new owner before it is loaded again (J19).
   if (was_retired_ && HasOtherOwner()) return LeaveRecordAlone();
-  was_retired_ =
-      false;  // StandBy() sets it again if the stored schedule is still disabled or retired.
+  // StandBy() sets it again if the stored schedule is still disabled or retired.
+  was_retired_ = false;
   if (OutranksOwner()) {
     DisplaceOwner();
   } else {
@@ -104,8 +104,7 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   const bool was_standing_by = std::exchange(is_standing_by_, false);
   if (was_standing_by && !IsOwnScheduleStored() && IsStoredScheduleAbandoned(nodes)) {
     Log("the schedulers of the stored schedule are gone, so this host replaces it", Repeat::kNever);
-    // This scheduler's schedule then counts as the newer one, so RegisterSchedule() stores it
-    // (J16).
+    // This scheduler's schedule then counts as the newer one, and is registered (J16).
     effective_from_ = agreed_now;
   }
   NextStep next = DecideWithQuorum(nodes, agreed_now);

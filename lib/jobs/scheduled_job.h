@@ -84,8 +84,8 @@ class ScheduledJob {
     JobTime retry_at{};         // The earliest start of the next attempt, by the scheduler's clock.
     bool failed_start = false;  // Whether the last attempt could not start the job's command.
     bool is_contested = false;  // Whether some node refused the time at the last decision to run.
-    milliseconds failed_attempts_duration{
-        0};                        // How long the attempts took that failed during such a refusal.
+    // The total duration of the attempts that failed while some node refused the time.
+    milliseconds failed_attempts_duration{0};
     std::string wait_reason = {};  // The last reason why the run had to wait, for the log.
   };
   // An attempt to acquire the job's lock and start a run.
@@ -146,12 +146,12 @@ class ScheduledJob {
   JobSpec spec_;
   JobTime effective_from_{};  // A schedule that this scheduler registers applies from this time on.
   bool was_added_by_reload_ = false;  // Whether the job was added after the scheduler's start.
-  bool has_checked_for_removal_ =
-      false;  // Whether PreventCatchUpAfterRemoval() has run since the job was added.
+  // Whether PreventCatchUpAfterRemoval() has run since the job was added.
+  bool has_checked_for_removal_ = false;
   JobTime first_synced_at_ = kJobNever;  // When a quorum first answered a sync of the job.
   // Runs that were due before this time count as missed, because the job had been removed (J17).
   JobTime missed_before_{};
-  // The latest start or reload of this scheduler that the job record needs no further write for.
+  // This scheduler's latest start or reload that a quorum's job records show, or need not show.
   JobTime recorded_load_{};
   bool is_standing_by_ = false;
   // Whether the job was retired, or disabled by another host, since this scheduler last loaded it.
@@ -162,8 +162,8 @@ class ScheduledJob {
   // A scheduler of an older Holdfast version from which this job has taken the name. That version
   // reports no conflicts, so this scheduler does so in its place.
   std::optional<ResponsibleScheduler> displaced_scheduler_;
-  bool is_yielding_ =
-      false;  // Whether `spec_` is ignored, because its name belongs to another owner.
+  // Whether `spec_` is ignored, because its name belongs to another owner.
+  bool is_yielding_ = false;
   // While `is_yielding_` is set: the last known scheduler of that other owner.
   std::optional<ResponsibleScheduler> yielded_to_;
 
@@ -179,8 +179,8 @@ class ScheduledJob {
   // The scheduled times that this scheduler has run, so that it does not report them as run
   // elsewhere. ReportOutcomes() removes those that it has passed.
   std::vector<JobTime> times_run_here_;
-  std::optional<JobTime>
-      reported_up_to_;             // The listener knows the outcomes up to this scheduled time.
+  // The listener knows the outcomes up to this scheduled time.
+  std::optional<JobTime> reported_up_to_;
   std::size_t last_log_hash_ = 0;  // Identifies the last log line, so that it is not repeated.
   JobTime last_logged_at_{};
   milliseconds log_repeat_interval_{0};  // The least time until the last log line is written again.

@@ -84,10 +84,10 @@ class SchedulerCore {
     int attempt_count = 0;  // How many of the job's attempts are not over yet.
     bool is_syncing = false;
     bool needs_another_sync = false;  // Whether another sync became due during the one in progress.
-    bool has_changed_during_sync =
-        false;  // Whether the job or one of its runs has changed during the sync.
-    bool has_unsynced_run =
-        false;  // Whether a run's start or end was reported after the last sync began.
+    // Whether the job was redefined, or an attempt has reported, since the current sync began.
+    bool has_changed_during_sync = false;
+    // Whether a run's start or end was reported after the last sync began.
+    bool has_unsynced_run = false;
     bool is_removed = false;   // A removed job stays until its runs have ended and were synced.
     bool awaits_slot = false;  // Whether the job is queued in `awaiting_slot_`.
   };
@@ -95,7 +95,7 @@ class SchedulerCore {
   enum class Health { kAllVote, kDegraded, kNoQuorum };
   struct Attempt {
     Entry* entry = nullptr;
-    bool has_started_run = false;  // Whether the attempt has started its run.
+    bool has_started_run = false;
   };
   class ReentryCheck;
 
@@ -146,23 +146,23 @@ class SchedulerCore {
 
   // The heartbeat, which shows other schedulers that this one is alive (J14).
   KnownSchedulers schedulers_;
-  JobTime published_load_{};     // The start or reload that the heartbeat shows.
-  JobTime last_heartbeat_at_{};  // When the last heartbeat was sent. Zero makes the next one due at
-                                 // once.
-  std::map<std::uint64_t, std::string> reported_conflicts_;  // Those in the last heartbeat.
+  JobTime published_load_{};  // The start or reload that the heartbeat shows.
+  // When the last heartbeat was sent. Zero makes the next one due at once.
+  JobTime last_heartbeat_at_{};
+  std::map<std::uint64_t, std::string> reported_conflicts_;  // As sent in the last heartbeat.
   bool have_jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
-  bool is_incomplete_ = false;
+  bool is_incomplete_ = false;      // Whether some jobs could not be read at the last load.
   bool is_sending_heartbeat_ = false;
 
   // The periodic sync, which takes all jobs in turn, some at each tick (J1).
   std::string last_periodic_job_;  // The name of the job that the periodic sync took last.
-  std::size_t periodic_syncs_left_ =
-      0;  // How many more jobs it takes without waiting for the next tick.
+  // How many more jobs the periodic sync takes without waiting for the next tick.
+  std::size_t periodic_syncs_left_ = 0;
   JobTime last_tick_at_{};
 
   // What the syncs have shown about the nodes.
-  std::map<int, std::vector<std::string>>
-      node_incarnations_;                    // The last JobNode::incarnation, by group and node.
+  // The last JobNode::incarnation, by group and node.
+  std::map<int, std::vector<std::string>> node_incarnations_;
   std::map<int, Health> unhealthy_groups_;   // The groups in which some node does not vote.
   Health logged_health_ = Health::kAllVote;  // What the log last said about the nodes.
   // What the last log line about failing nodes said, and when it was written.

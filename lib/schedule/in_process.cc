@@ -88,8 +88,8 @@ class InProcessRun : public std::enable_shared_from_this<InProcessRun> {
   std::chrono::steady_clock::time_point began_at_;
   JobEvent event_;
   int retry_count_ = 0;
-  bool was_interrupted_ =
-      false;  // Whether the function was cancelled, or lost its lock before it began.
+  // Whether the function was cancelled, or lost its lock before it began.
+  bool was_interrupted_ = false;
 };
 
 void InProcessRun::Begin() {

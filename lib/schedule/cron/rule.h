@@ -38,8 +38,8 @@ struct CronRule {
   std::uint64_t last_weekdays = 0;  // `5L`, the month's last Friday, is bit 5.
   std::uint64_t nth_weekdays = 0;   // `5#n`, the month's n-th Friday, is bit 5 + 7 * (n - 1).
 
-  bool is_either_day_enough =
-      false;  // Whether it is enough that the day of month or the day of week matches.
+  // Whether it is enough that the day of month or the day of week matches.
+  bool is_either_day_enough = false;
   // Whether the job follows real time when the clocks change. It then does not run for skipped
   // local times, and runs twice for repeated ones. Other jobs run once in both cases.
   bool follows_real_time = false;

@@ -65,7 +65,8 @@ class ScheduledJob {
 
   // Decides what to do next, from the nodes' answers to the sync that has just ended.
   NextStep Decide(const JobNodes& nodes);
-  // Has the listener attempt the pending run. Decide() must have asked for an attempt.
+  // Has the listener attempt the pending run, after Decide() has asked for that. The job must be
+  // enabled, and must have no current attempt.
   void BeginAttempt(std::uint64_t id);
   // Puts off the attempt that Decide() has asked for, because too many are in progress.
   NextStep AwaitSlot(bool is_at_max_running);

@@ -1,3 +1,4 @@
+// Helpers for the templates that run a function under a lock (holdfast/detail/held_call.h).
 #include <optional>
 #include <string>
 

@@ -20,7 +20,11 @@
 namespace holdfast {
 namespace {
 
-// The background releases under way. exit(3) destroys no local or leaked client that would wait.
+// The longest time for which exit(3) waits for releases that run in the background.
+constexpr std::chrono::seconds kMaxWaitAtExit{1};
+
+// Counts the releases that run in the background, so that an atexit handler can wait for them. A
+// client's destructor would wait too, but exit(3) does not destroy local or leaked clients.
 std::atomic<int>& PendingReleases() {
   static net::PerProcess<std::atomic<int>> count;
   return count.Get([] { return std::atomic<int>(0); });
@@ -30,8 +34,8 @@ std::atomic<bool> process_exits = false;
 
 void AwaitPendingReleases() {
   process_exits = true;
-  const core::TimePoint end = net::Now() + std::chrono::seconds(1);
-  while (PendingReleases() > 0 && net::Now() < end) {
+  const core::TimePoint deadline = net::Now() + kMaxWaitAtExit;
+  while (PendingReleases() > 0 && net::Now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
 }
@@ -39,7 +43,7 @@ void AwaitPendingReleases() {
 }  // namespace
 
 absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try {
-  // Rule 7: the release of a lost lock returns at once.
+  // A lost lock needs no background release, because its Release() returns at once (rule 7).
   if (!in_background || process_exits || lock.valid_for().count() == 0) return lock.Release();
   lock.TrackRelease();
   return absl::OkStatus();
@@ -47,9 +51,11 @@ absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try
   return absl::ResourceExhaustedError("no memory to wait for the release");
 }
 
+// Makes the exit of the process wait for the release that this lock's destructor will start.
 void BlockingLock::TrackRelease() {
-  static std::atomic<bool> registered = false;
-  if (!registered.exchange(true)) static_cast<void>(std::atexit(AwaitPendingReleases));
+  static std::atomic<bool> has_exit_handler = false;
+  const bool had_exit_handler = has_exit_handler.exchange(true);
+  if (!had_exit_handler) static_cast<void>(std::atexit(AwaitPendingReleases));
   std::atomic<int>& pending = PendingReleases();
   lock_->parts_.state->on_released() = [&pending](const absl::Status&) { --pending; };
   ++pending;
@@ -65,11 +71,13 @@ BlockingLock::~BlockingLock() { LetGo(); }
 BlockingLock& BlockingLock::operator=(BlockingLock&& other) noexcept {
   if (this == &other) return *this;
   LetGo();
-  lock_ = std::move(other.lock_);  // First, because ~IoThread() waits for the last lock.
+  // The old lock must go before the old thread, because ~IoThread() waits for the last lock.
+  lock_ = std::move(other.lock_);
   thread_ = std::move(other.thread_);
   return *this;
 }
 
+// If the lock is still held, passes it to the I/O thread, which releases it in the background.
 void BlockingLock::LetGo() noexcept {
   if (thread_ != nullptr && !lock_->ended()) thread_->LetGo(std::move(*lock_));
 }
@@ -120,22 +128,26 @@ absl::StatusOr<BlockingClient> BlockingClient::Create(ClientOptions options) {
 
 absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, AcquireOptions options,
                                                      std::stop_token cancel) const {
-  // Most calls cannot be cancelled, and need no signal.
+  // The cancellation signal is allocated only if `cancel` can be stopped, which is rare.
   const auto signal =
       cancel.stop_possible() ? std::make_shared<asio::cancellation_signal>() : nullptr;
   auto emit = [thread = signal ? thread_ : nullptr, signal] {
-    // The signal is not thread-safe, so it is only used in the loop.
+    // The signal is not thread-safe, so it is emitted inside the event loop.
     asio::post(thread->io(), [signal] { signal->emit(asio::cancellation_type::terminal); });
   };
-  // Registered after the call has started. An earlier stop request is noticed then.
+  // This callback is registered only after the acquisition has started, so that there is something
+  // to cancel. If a stop was requested earlier, it runs at once.
   std::optional<std::stop_callback<decltype(emit)>> on_cancel;
   auto lock = thread_->Await<absl::StatusOr<Lock>>([&](auto handler) {
-    if (signal == nullptr) return client_->Acquire(names, options, std::move(handler));
+    if (signal == nullptr) {
+      client_->Acquire(names, options, std::move(handler));
+      return;
+    }
     client_->Acquire(names, options, asio::bind_cancellation_slot(signal->slot(), handler));
     on_cancel.emplace(cancel, emit);
   });
   if (!lock.ok()) return lock.status();
-  Recheck(lock);
+  Recheck(lock);  // Turns the lock into an error if it has expired before this thread woke up.
   if (!lock.ok()) return lock.status();
   return BlockingLock(thread_, *std::move(lock));
 }

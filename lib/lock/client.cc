@@ -14,31 +14,31 @@
 namespace holdfast {
 namespace {
 
-// Returns the client for other commands than locks, or null if the options do not say which server
-// to use.
+// Returns the client for ordinary Redis commands, which Client::redis() hands out. Returns null if
+// the options leave open which server such commands should go to.
 absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
     const asio::any_io_executor& executor, const ClientOptions& options,
     const detail::Voters& voters) {
-  RedisOptions made;
+  RedisOptions redis_options;
   std::shared_ptr<wire::LoginSource> logins;
   net::Shortcut shortcut;
   if (options.cache) {
-    made = *options.cache;
+    redis_options = *options.cache;
   } else if (options.connector && !options.nodes.empty()) {
-    made.url = options.nodes.back();
+    redis_options.url = options.nodes.back();
     shortcut = std::bind_front(&detail::Connector::Connect, options.connector);
   } else if (core::NamedVoters(options) == 1 && !options.connector) {
-    if (!options.nodes.empty()) made.url = options.nodes.front();
-    if (!options.clusters.empty()) made.cluster = options.clusters.front();
-    if (!options.sentinel_groups.empty()) made.sentinel = options.sentinel_groups.front();
+    if (!options.nodes.empty()) redis_options.url = options.nodes.front();
+    if (!options.clusters.empty()) redis_options.cluster = options.clusters.front();
+    if (!options.sentinel_groups.empty()) redis_options.sentinel = options.sentinel_groups.front();
     logins = voters.logins.front();
-    made.tls = options.tls;
-    made.client_name = options.client_name;
-    made.connect_timeout = options.connect_timeout;
+    redis_options.tls = options.tls;
+    redis_options.client_name = options.client_name;
+    redis_options.connect_timeout = options.connect_timeout;
   } else {
     return nullptr;
   }
-  ASSIGN_OR_RETURN(auto state, detail::RedisState::Make(executor, std::move(made),
+  ASSIGN_OR_RETURN(auto state, detail::RedisState::Make(executor, std::move(redis_options),
                                                         std::move(logins), std::move(shortcut)));
   return std::make_shared<detail::RedisHandle>(std::move(state));
 }
@@ -76,7 +76,9 @@ absl::StatusOr<Lock> Client::Attach(Names names, std::string_view token) const {
   Lock attached({handle_, std::move(lock)});
   status = handle_->state().CheckOpen();
   if (status.ok()) return attached;
-  attached.Detach();  // The client was closed in the meantime, and could not release the lock.
+  // Another thread has closed the client meanwhile. The lock is detached, because the client could
+  // not release it.
+  attached.Detach();
   return status;
 }
 
@@ -94,7 +96,7 @@ absl::StatusOr<Redis> Client::redis() const {
   redis->state().EnsureStarted();
   status = handle_->state().CheckOpen();
   if (status.ok()) return Redis(redis);
-  redis->state().Disconnect();  // The client was closed in the meantime.
+  redis->state().Disconnect();  // Another thread has closed the client meanwhile.
   return status;
 }
 
@@ -133,10 +135,10 @@ void Client::Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint
       [call_id](core::Engine& engine, core::TimePoint now) { engine.Cancel(call_id, now); });
 }
 
-void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& given,
+void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOptions& requested,
                           detail::Completion<absl::StatusOr<Lock>> done) const {
-  AcquireOptions options = given;
-  options.ttl = detail::TtlWithin(given.ttl, given.max_hold);
+  AcquireOptions options = requested;
+  options.ttl = detail::TtlWithin(requested.ttl, requested.max_hold);
   absl::Status status = core::CheckNames(names.list());
   if (status.ok()) {
     const ClientOptions& client = handle_->state().options();
@@ -151,9 +153,15 @@ void Client::StartAcquire(std::uint64_t call_id, Names&& names, const AcquireOpt
   }
   if (status.ok()) status = handle_->state().CheckProcess();
   if (status.ok() && handle_->state().options().read_only) status = state().CheckWritable();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   const auto group = handle_->state().GroupOf(names.list());
-  if (!group.ok()) return done(group.status());
+  if (!group.ok()) {
+    done(group.status());
+    return;
+  }
   auto lock = std::allocate_shared<detail::LockState>(
       detail::RecyclingAllocator<detail::LockState>(), handle_->state(), *group, std::move(names),
       std::move(done));
@@ -165,7 +173,10 @@ void Client::StartResize(std::string name, int max_holders,
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = core::CheckPermits(max_holders);
   if (status.ok()) status = handle_->state().CheckWritable();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   const int group = handle_->state().GroupOf(name);
   handle_->state().Run(group, [name = std::move(name), max_holders, done = std::move(done)](
                                   core::Engine& engine, core::TimePoint now) mutable {
@@ -175,26 +186,38 @@ void Client::StartResize(std::string name, int max_holders,
 
 void Client::StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
   absl::Status status = handle_->state().CheckOpen();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   handle_->state().WhenSettled(std::move(done));
 }
 
 void Client::StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const {
   absl::Status status = handle_->state().CheckWritable();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   handle_->state().Probe(std::move(done));
 }
 
 void Client::StartGetStats(detail::Completion<absl::StatusOr<Stats>> done) const {
   absl::Status status = handle_->state().CheckProcess();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   handle_->state().GetStats(std::move(done));
 }
 
 void Client::StartReconfigure(
     detail::Completion<absl::StatusOr<std::vector<NodeStatus>>> done) const {
   absl::Status status = handle_->state().CheckWritable();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   handle_->state().Reconfigure(std::move(done));
 }
 

@@ -19,20 +19,28 @@
 namespace holdfast::detail {
 namespace {
 
-// How long a client that shuts down waits for its last releases. The time is longer if a lock would
-// otherwise stay taken for the rest of its ttl.
+// How long a client that shuts down waits for its releases, if the keys that remain are too few to
+// keep other clients from taking the lock.
 constexpr core::milliseconds kKeysTime{200};
+// How long a client that shuts down waits for its releases, if a lock might otherwise stay taken
+// for the rest of its TTL.
 constexpr core::milliseconds kLocksTime{1'000};
+// How often a client that shuts down checks whether its releases have ended.
 constexpr core::milliseconds kDrainStep{1};
 
-// Rule 4: how long a client that shuts down waits for the reply to its last release.
+// How long a client that shuts down waits for the reply to the last repetition of a release
+// (rule 4).
 constexpr core::milliseconds kLastReplyTime{200};
 
-// The command timeout finds out that a node has vanished, but only if commands are sent. This
-// option does so for idle connections.
+// TCP keep-alive detects a vanished node on an idle connection. The command timeout does that only
+// while commands are sent.
 constexpr core::milliseconds kKeepAlive{30'000};
 
-// Collects the answers of all groups, in their order.
+// An error message quotes at most this many bytes of a lock's name.
+constexpr std::size_t kMaxQuotedNameBytes = 40;
+
+// Collects a list of answers from each group. When all have arrived, calls `done` with the lists
+// concatenated in the order of the groups.
 template <class Answer>
 class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
  public:
@@ -50,7 +58,8 @@ class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
 
   void Take(int group, Answers answers) {
     parts_[static_cast<std::size_t>(group)] = std::move(answers);
-    if (--missing_ > 0) return;
+    --missing_;
+    if (missing_ > 0) return;
     Answers all;
     for (Answers& part : parts_) std::move(part.begin(), part.end(), std::back_inserter(all));
     done_(std::move(all));
@@ -62,7 +71,9 @@ class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
   Done done_;
 };
 
-// Other Redlock libraries have no key prefix, and their refused attempts leave no trace.
+// Returns when a lock's queue pauses, so that clients that poll get a chance. Without a key prefix,
+// the locks may be shared with other Redlock libraries. Their polling leaves no trace and cannot be
+// detected, so kAuto then means kAlways (Q2).
 PauseForPollers PauseOf(const ClientOptions& options) {
   const bool is_auto = options.pause_for_pollers == PauseForPollers::kAuto;
   return is_auto && options.key_prefix.empty() ? PauseForPollers::kAlways
@@ -144,12 +155,13 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
 void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& connection) {
   for (const std::vector<Endpoint>& roots : voters.clusters) {
     wire::LinkOptions link = connection.link;
-    link.logins = voters.logins[voters.nodes.size() + clusters_.size()];
+    const std::size_t voter_index = voters.nodes.size() + clusters_.size();
+    link.logins = voters.logins[voter_index];
     clusters_.push_back(
         std::make_shared<ClusterSeats>(strand_, MakeSeatsOptions(options_, roots, link)));
   }
   const auto labels = std::make_shared<core::LabelTable>(options_.metric_label);
-  const auto make = [&](core::AdmissionOptions admission, Observer* observer) {
+  const auto make_group = [&](core::AdmissionOptions admission, Observer* observer) {
     const bool has_witnesses = core::AreHere(admission.witnesses);
     auto routes = RoutesOf(voters, admission.tags, connection);
     auto group = std::make_unique<LockGroup>(
@@ -159,27 +171,32 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
     return group;
   };
   NodeGroups node_groups = NodeGroupsOf(options_, voters);
-  // Every client connects to all groups, so the first one is enough for the list of prefixes.
-  core::AdmissionOptions& first = node_groups.groups.front();
-  first.key_prefix = options_.key_prefix;
-  first.prefix_check = options_.prefix_check;
-  if (options_.read_only) first.prefix_check.records = false;
+  // The nodes record which key prefixes their clients use. Every client connects to all groups, so
+  // it is enough that the first group keeps this list.
+  core::AdmissionOptions& first_group = node_groups.groups.front();
+  first_group.key_prefix = options_.key_prefix;
+  first_group.prefix_check = options_.prefix_check;
+  if (options_.read_only) first_group.prefix_check.records = false;
   for (core::AdmissionOptions& admission : node_groups.groups) {
-    groups_.push_back(make(std::move(admission), options_.observer.get()));
+    groups_.push_back(make_group(std::move(admission), options_.observer.get()));
   }
-  // Without an observer, because these seats have no votes on locks to report.
-  if (node_groups.witnesses) no_locks_ = make(*std::move(node_groups.witnesses), nullptr);
+  if (node_groups.witnesses) {
+    // This group gets no observer, because it has no votes on locks to report.
+    no_locks_ = make_group(*std::move(node_groups.witnesses), /*observer=*/nullptr);
+  }
 }
 
-// Returns the routes to all seats of a single cluster. Otherwise returns those to the nodes, to one
-// seat of each cluster, and to the Sentinel groups.
+// Returns how to find, and log in to, each voter of one group. On a single cluster, the voters are
+// the seats with the hash tags `tags`. Otherwise they are the plain nodes, one seat of each
+// cluster, and the Sentinel groups, in this order.
 std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
                                                const std::vector<std::string>& tags,
                                                const ConnectionOptions& connection) const {
   std::vector<wire::Route> routes;
   const auto add = [&](std::shared_ptr<core::Locator> locator) {
-    routes.push_back(
-        {std::move(locator), voters.logins[voters.is_one_cluster() ? 0 : routes.size()]});
+    // All seats of a single cluster share one login.
+    const std::size_t login_index = voters.is_one_cluster() ? 0 : routes.size();
+    routes.push_back({std::move(locator), voters.logins[login_index]});
   };
   if (voters.is_one_cluster()) {
     for (const std::string& tag : tags) add(clusters_.front()->LocatorFor(tag));
@@ -240,7 +257,8 @@ void ClientState::Shutdown() {
   polls_->Call([self = shared_from_this()] {
     if (self->phase_ >= Phase::kShuttingDown) return;
     self->phase_ = Phase::kShuttingDown;
-    // A call of its own, which is also made if an observer throws in CancelAll().
+    // The rest of the shutdown is queued as a separate call, so that it runs even if an observer
+    // throws in CancelAll() below.
     self->polls_->Call([self] {
       const core::TimePoint now = net::Now();
       if (self->Leftover() != core::Leftover::kNothing) {
@@ -253,13 +271,11 @@ void ClientState::Shutdown() {
 }
 
 core::Leftover ClientState::Leftover() const {
-  core::Leftover most = core::Leftover::kNothing;
-  for (const auto& group : groups_) most = std::max(most, group->engine().leftover());
-  return most;
+  core::Leftover worst = core::Leftover::kNothing;
+  for (const auto& group : groups_) worst = std::max(worst, group->engine().leftover());
+  return worst;
 }
 
-// Rule 4: an unanswered request can take a lock until its deadline. If the client were
-// gone by then, the name would stay blocked for a ttl.
 bool ClientState::IsLastReleasePending(core::TimePoint now) const {
   if (skips_last_release_) return false;
   return std::ranges::any_of(groups_, [now](const auto& group) {
@@ -267,21 +283,28 @@ bool ClientState::IsLastReleasePending(core::TimePoint now) const {
   });
 }
 
-void ClientState::Drain(core::TimePoint since) {
+// Polls until the pending releases have ended or their time is up, and then closes the connections.
+void ClientState::Drain(core::TimePoint shutdown_began_at) {
   const core::TimePoint now = net::Now();
-  const core::Leftover left = Leftover();
-  const core::milliseconds time = left == core::Leftover::kLocks ? kLocksTime : kKeysTime;
-  const bool awaits_leftover = left != core::Leftover::kNothing && now < since + time;
-  if (!awaits_leftover && !IsLastReleasePending(now)) return CloseAll();
+  const core::Leftover leftover = Leftover();
+  const core::milliseconds max_wait = leftover == core::Leftover::kLocks ? kLocksTime : kKeysTime;
+  const bool awaits_leftover =
+      leftover != core::Leftover::kNothing && now < shutdown_began_at + max_wait;
+  if (!awaits_leftover && !IsLastReleasePending(now)) {
+    CloseAll();
+    return;
+  }
   drain_timer_.expires_after(kDrainStep);
-  drain_timer_.async_wait(
-      [self = shared_from_this(), since](asio::error_code) { self->Drain(since); });
+  drain_timer_.async_wait([self = shared_from_this(), shutdown_began_at](asio::error_code) {
+    self->Drain(shutdown_began_at);
+  });
 }
 
 void ClientState::CloseAll() {
   phase_ = Phase::kClosed;
   if (close_called_ && redis_ != nullptr) redis_->state().Disconnect();
-  if (handle_.expired()) redis_ = nullptr;  // Else other threads may still ask for it.
+  // While a Client or Lock exists, other threads may still read `redis_`.
+  if (handle_.expired()) redis_ = nullptr;
   timer_.Close();
   for (const auto& cluster : clusters_) cluster->Stop();
   if (no_locks_) no_locks_->Close();
@@ -312,20 +335,21 @@ absl::StatusOr<int> ClientState::GroupOf(std::span<const std::string> names) con
   const int group = GroupOf(names.front());
   for (const std::string& name : names) {
     if (GroupOf(name) == group) continue;
-    return core::InvalidArgument("the names \"" + core::Printable(names.front(), 40) + "\" and \"" +
-                                 core::Printable(name, 40) +
-                                 "\" belong to different groups of seats, and cannot be locked "
-                                 "together; a common hash "
-                                 "tag, as \"{orders}\", in all names brings them into one");
+    return core::InvalidArgument(
+        "the names \"" + core::Printable(names.front(), kMaxQuotedNameBytes) + "\" and \"" +
+        core::Printable(name, kMaxQuotedNameBytes) +
+        "\" belong to different groups of seats, and cannot be locked together; a common hash "
+        "tag, as \"{orders}\", in all names brings them into one");
   }
   return group;
 }
 
 void ClientState::WhenSettled(StatusesDone done) {
   if (group_count() == 1) {
-    return Run(0, [done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
+    Run(0, [done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
       engine.WhenSettled(std::move(done), now);
     });
+    return;
   }
   const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
   for (int group = 0; group < group_count(); ++group) {
@@ -335,10 +359,11 @@ void ClientState::WhenSettled(StatusesDone done) {
   }
 }
 
-// The witnesses come first, because the other seats need their answer.
+// Reconfigures the group with the cluster's witnesses first, because the other groups send nothing
+// until the witnesses have confirmed the configuration.
 void ClientState::Reconfigure(StatusesDone done) {
   const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
-  auto rest = [self = shared_from_this(), collected] {
+  auto reconfigure_others = [self = shared_from_this(), collected] {
     for (int group = 0; group < self->group_count(); ++group) {
       if (self->groups_[group].get() == self->witnesses_) continue;
       self->polls_->Call([self, collected, group] {
@@ -348,14 +373,19 @@ void ClientState::Reconfigure(StatusesDone done) {
       });
     }
   };
-  if (witnesses_ == nullptr) return rest();
-  polls_->Call([this, collected, rest = std::move(rest)]() mutable {
-    auto taken = [this, collected, rest = std::move(rest)](std::vector<NodeStatus> statuses) {
+  if (witnesses_ == nullptr) {
+    reconfigure_others();
+    return;
+  }
+  polls_->Call([this, collected, reconfigure_others = std::move(reconfigure_others)]() mutable {
+    auto on_witnesses_done = [this, collected, reconfigure_others = std::move(reconfigure_others)](
+                                 std::vector<NodeStatus> statuses) {
+      // Witnesses that also vote on locks are the seats of group 0.
       if (witnesses_ != no_locks_.get()) collected->Take(0, std::move(statuses));
-      rest();
+      reconfigure_others();
     };
     witnesses_->Enter([&](core::Engine& engine, core::TimePoint now) {
-      engine.Reconfigure(std::move(taken), now);
+      engine.Reconfigure(std::move(on_witnesses_done), now);
     });
   });
 }
@@ -388,9 +418,11 @@ void ClientState::AfterCall(LockGroup& group) {
 void ClientState::OnException() {
   if (no_locks_) no_locks_->Abandon();
   for (const auto& group : groups_) group->Abandon();
-  if (phase_ != Phase::kOpen) CancelAll();  // The new engines.
+  // Abandon() has replaced the engines, and the new ones do not know that the client is closing.
+  if (phase_ != Phase::kOpen) CancelAll();
 }
 
+// Passes any change in what the cluster's witnesses report on to the engines of the other groups.
 void ClientState::ShareWitnesses() {
   const core::WitnessState& state = witnesses_->engine().witnesses();
   if (state == shared_witnesses_) return;

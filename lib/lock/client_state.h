@@ -1,4 +1,9 @@
-// The state of a Client: the engines and connections of its locks, and their strand.
+// The state behind a Client: its engines, their connections, and the strand on which they all run.
+//
+// An engine (core::Engine) implements the lock protocol without doing any I/O. A group (LockGroup)
+// is one engine with its connections. A client has one group, except on a Redis Cluster. There the
+// voters are seats, which are fixed hash slots, and the seats may form several groups. Three fixed
+// slots, the witnesses, store the configuration on which all clients of the cluster must agree.
 #ifndef HOLDFAST_LOCK_CLIENT_STATE_H_
 #define HOLDFAST_LOCK_CLIENT_STATE_H_
 
@@ -33,36 +38,39 @@ namespace holdfast::detail {
 class ClientHandle;
 class RedisHandle;
 
-// Returns the owner that other processes see in the locks of such a client.
+// Returns the text that identifies a client with these options as the holder of its locks:
+// `options.owner`, or by default "<host>:<pid>" and the label.
 std::string OwnerOf(const ClientOptions& options);
 
-// All members are for the strand only, unless they are const or their comments say otherwise.
+// Members may be used only on the client's strand, unless they are const or marked as thread-safe.
 class ClientState final : public std::enable_shared_from_this<ClientState>,
                           public LockGroup::Owner {
  public:
-  // `redis` is the client for other commands. It may be null.
+  // `redis` is what Client::redis() returns, for ordinary Redis commands. It may be null.
   ClientState(const asio::any_io_executor& executor, ClientOptions options, const Voters& voters,
               std::shared_ptr<const net::TlsContext> tls, std::shared_ptr<RedisHandle> redis);
   ~ClientState();
 
+  // Starts the engines' timer, and begins to connect to the nodes.
   absl::Status Start();
 
-  // Any thread. There is one group of locks, or on a cluster as many as `ClientOptions::groups`.
-  // The name of a lock decides its group.
+  // Thread-safe. A client has one group, or on a cluster as many as `ClientOptions::groups`. The
+  // name of a lock determines its group.
   int group_count() const { return static_cast<int>(groups_.size()); }
   int GroupOf(const std::string& name) const;
   // Returns kInvalidArgument if the names belong to different groups.
   absl::StatusOr<int> GroupOf(std::span<const std::string> names) const;
 
-  // Any thread. Runs `call(engine, now)` for the engine of the group, on the strand. Calls run in
-  // the order in which they were made. `now` is not before the call of this function, but may be
-  // slightly old when `call` runs. The caller must keep the client alive until this function
+  // Thread-safe. Runs `call(engine, now)` on the strand, with the engine of `group`. Calls run in
+  // the order in which they were made. `now` is never earlier than the call of this function, but
+  // may be slightly old when `call` runs. The caller must keep the client alive until this function
   // returns.
   template <class Call>
   void Run(int group, Call call) {
     polls_->Call([this, group, call = std::move(call)]() mutable { groups_[group]->Enter(call); });
   }
-  // The same, for a step of a longer operation. Close() waits for the step.
+  // Like Run(), for one step of a longer operation. A client that is closing does not shut down
+  // while such a step is pending.
   template <class Call>
   void RunStep(int group, Call call) {
     ++pending_steps_;
@@ -71,7 +79,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
       call(engine, now);
     });
   }
-  // The same, after `delay`.
+  // Like RunStep(), but runs the step after `delay`.
   template <class Call>
   void RunStepAfter(core::nanoseconds delay, int group, Call call) {
     ++pending_steps_;
@@ -83,7 +91,8 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
       });
     });
   }
-  // The same, for a call that has its own memory and enters the group itself.
+  // Thread-safe. Queues `call` for the strand without allocating memory. To reach an engine, the
+  // call must use LockGroup::Enter() itself.
   void Run(net::CallQueue::Call& call) noexcept { polls_->Push(call); }
   LockGroup& group(int group) const { return *groups_[group]; }
 
@@ -92,59 +101,74 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // Returns null if there is no Client and no Lock any more.
   std::shared_ptr<ClientHandle> handle() const { return handle_.lock(); }
 
-  // Any thread. Runs `call(engine, now)` for the engines of all groups.
+  // Thread-safe. Runs `call(engine, now)` on the strand, once with the engine of each group.
   template <class Call>
   void RunOnAll(Call call) {
     polls_->Call([this, call = std::move(call)] { EnterAll(call); });
   }
 
-  // Any thread.
+  // Thread-safe. These call the engine's function of the same name in every group, and pass the
+  // combined results to `done`.
   using StatusesDone = core::StatusesDone;
   void WhenSettled(StatusesDone done);
   void Reconfigure(StatusesDone done);
   void Probe(core::VotesDone done);
   void GetStats(absl::AnyInvocable<void(Stats)> done);
 
-  // LockGroup::Owner
+  // Implements LockGroup::Owner.
   void AfterCall(LockGroup& group) override;
   void OnException() override;
 
-  // Gives the next call of an engine the exact time.
+  // Makes the next call of an engine read the clock, instead of using the time that the event loop
+  // has cached.
   void LookAtTheClock() { polls_->LookAtTheClock(); }
 
-  // Any thread. Tries at once to restore the broken connections.
+  // Thread-safe. Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();
 
-  // Any thread. Cancels all waiting operations, gives releases some time to reach the nodes (on new
-  // connections if the old ones broke), awaits the last release, and closes the connections.
+  // Thread-safe. Cancels all waiting operations, and closes the connections. Before it closes them,
+  // it gives pending releases some time to reach the nodes, on new connections if the old ones
+  // broke, and waits while IsLastReleasePending().
   void Shutdown();
 
-  // On the strand. See ClosingWatch.
+  // Whether the shutdown is complete, and the connections are closed.
   bool is_closed() const { return phase_ == Phase::kClosed; }
+  // Whether a shutdown must still wait for the release that follows an unanswered acquire request.
+  // Such a request can take the lock until its deadline, so the release is repeated after that.
+  // Otherwise the name could stay locked for a whole TTL (rule 4). Only for the strand.
   bool IsLastReleasePending(core::TimePoint now) const;
+  // Makes IsLastReleasePending() return false, so that a shutdown does not wait for that release.
   void SkipLastRelease() { skips_last_release_ = true; }
 
-  // Any thread. Cancels all acquisitions, also later ones. Shuts down when the last lock and the
-  // last operation have ended.
+  // Thread-safe. Cancels all present and future calls to acquire a lock. The client shuts down when
+  // its last lock and its last operation have ended.
   void Close();
 
-  // Any thread. Returns an error in a process that was forked after the client was created, because
-  // the connections and nonces belong to the parent.
+  // Thread-safe. Returns an error in a process that was forked after the client was created,
+  // because the connections and nonces belong to the parent.
   absl::Status CheckProcess() const;
-  // Returns an error also if the client was closed.
+  // Like CheckProcess(), but also returns an error if the client was closed.
   absl::Status CheckOpen() const;
-  // Returns an error also if the client is `read_only`.
+  // Like CheckOpen(), but also returns an error if the client is `read_only`.
   absl::Status CheckWritable() const;
 
-  // Any thread.
+  // These accessors and NextCallId() are thread-safe.
   const asio::any_io_executor& executor() const { return executor_; }
   const ClientOptions& options() const { return options_; }
   net::LossWatch& watch() const { return *watch_; }  // Valid after Start().
-  // Valid while there is a handle.
+  // The client for ordinary Redis commands, or null. Call this only while holding a ClientHandle.
   const std::shared_ptr<RedisHandle>& redis() const { return redis_; }
   std::uint64_t NextCallId() { return next_call_id_.fetch_add(1); }
 
  private:
+  // The phases follow each other in this order. Shutdown() may skip kClosing.
+  enum class Phase {
+    kOpen,
+    kClosing,       // Acquires no further locks, and waits until the last one has ended.
+    kShuttingDown,  // Waits for the last releases to reach the nodes.
+    kClosed,
+  };
+
   void CancelAll();
   bool IsInUse() const;
   template <class Call>
@@ -158,7 +182,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
                                     const ConnectionOptions& connection) const;
   void ShareWitnesses();
   core::Leftover Leftover() const;
-  void Drain(core::TimePoint since);
+  void Drain(core::TimePoint shutdown_began_at);
   void CloseAll();
 
   const asio::any_io_executor executor_;
@@ -170,22 +194,25 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   const std::shared_ptr<net::PollSet> polls_;
   std::vector<std::shared_ptr<ClusterSeats>> clusters_;
   std::vector<std::unique_ptr<LockGroup>> groups_;
-  std::unique_ptr<LockGroup> no_locks_;  // The witnesses' own group, if no other includes them.
-  LockGroup* witnesses_ = nullptr;       // The group with the witnesses; null if nobody needs them.
-  core::WitnessState shared_witnesses_;  // The state that all groups know.
+  // A group that holds no locks, and only checks the configuration on the cluster's witnesses. Null
+  // if the witnesses need no check, or are the seats of one of `groups_`.
+  std::unique_ptr<LockGroup> no_locks_;
+  // The group that is connected to the witnesses. Null if no other group depends on them.
+  LockGroup* witnesses_ = nullptr;
+  // The state of the witnesses that was last passed on to the other groups.
+  core::WitnessState shared_witnesses_;
   std::shared_ptr<RedisHandle> redis_;
-  net::BootTimer timer_;
+  net::BootTimer timer_;  // Calls OnTimer() of all engines.
   net::LossWatch* watch_ = nullptr;
   asio::steady_timer drain_timer_;
   std::atomic<int> pending_steps_ = 0;
   std::atomic<bool> close_called_ = false;
   bool skips_last_release_ = false;
-  // kClosing: gets no further locks, and waits for the end of the last one.
-  enum class Phase { kOpen, kClosing, kShuttingDown, kClosed } phase_ = Phase::kOpen;
+  Phase phase_ = Phase::kOpen;
 };
 
-// All Clients and Locks share this handle. When the last of them is destroyed, the client shuts
-// down.
+// Keeps a client running. All copies of a Client, and all its Locks, share one handle. When the
+// last of them is destroyed, the client shuts down.
 class ClientHandle {
  public:
   explicit ClientHandle(std::shared_ptr<ClientState> state) : state_(std::move(state)) {}

@@ -29,21 +29,24 @@ class ClusterSeats::SeatLocator final : public core::Locator,
       : seats_(std::move(seats)), slot_(slot) {}
 
   void Locate(core::TimePoint deadline, Located done) override {
-    auto read = [weak = weak_from_this(),
-                 done = std::move(done)](const absl::Status& status) mutable {
+    auto on_read = [weak = weak_from_this(),
+                    done = std::move(done)](const absl::Status& status) mutable {
       if (const auto self = weak.lock()) done(self->Master(status));
     };
-    seats_->reader_->Read({.lost = last_, .deadline = deadline, .done = std::move(read)});
+    seats_->reader_->Read({.lost = last_, .deadline = deadline, .done = std::move(on_read)});
   }
 
  private:
-  absl::StatusOr<Endpoint> Master(const absl::Status& read) {
-    // Not kPermissionDenied: a Subscriber would stop trying, and the seat's notices would be lost.
-    if (absl::IsPermissionDenied(read)) {
-      return core::WithCode(read, absl::StatusCode::kUnauthenticated);
+  // Returns the master that owns the seat's slot, once the topology has been read.
+  absl::StatusOr<Endpoint> Master(const absl::Status& read_status) {
+    // The code is changed because a Subscriber stops retrying after kPermissionDenied. The client
+    // would then miss this seat's notifications that a lock was handed over.
+    if (absl::IsPermissionDenied(read_status)) {
+      return core::WithCode(read_status, absl::StatusCode::kUnauthenticated);
     }
-    if (absl::IsFailedPrecondition(read)) return read;  // The servers are no cluster.
-    if (!read.ok()) return core::WithCode(read, absl::StatusCode::kUnavailable);
+    // kFailedPrecondition means that the servers are not a cluster.
+    if (absl::IsFailedPrecondition(read_status)) return read_status;
+    if (!read_status.ok()) return core::WithCode(read_status, absl::StatusCode::kUnavailable);
     const core::Topology& topology = seats_->reader_->topology();
     const int owner = topology.OwnerOf(slot_);
     if (owner == core::Topology::kNobody) return absl::UnavailableError("nobody owns its slot");
@@ -60,7 +63,9 @@ class ClusterSeats::SeatLocator final : public core::Locator,
 
   const std::shared_ptr<ClusterSeats> seats_;
   const std::uint16_t slot_;
-  core::NodeAddress last_;  // The master of the last answer.
+  // The master that Locate() last returned. The next lookup asks it last, because it may have been
+  // replaced and have an outdated view of the cluster.
+  core::NodeAddress last_;
 };
 
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)

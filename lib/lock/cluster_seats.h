@@ -1,4 +1,7 @@
-// Finds the master that owns the slot of each seat in a cluster.
+// Finds the server of each seat in a Redis Cluster.
+//
+// A seat is a fixed hash slot that votes on locks like a node. Its server is whichever master owns
+// the slot at present. A connection asks its locator for that address each time before it connects.
 #ifndef HOLDFAST_LOCK_CLUSTER_SEATS_H_
 #define HOLDFAST_LOCK_CLUSTER_SEATS_H_
 
@@ -17,16 +20,19 @@
 
 namespace holdfast::detail {
 
-// There is one object for each cluster. It must be created by std::make_shared, and its locators
-// keep it alive. The object and its locators are for one strand, `executor`.
+// Makes the locators for the seats of one cluster. The object must be created by std::make_shared,
+// and its locators keep it alive. Use it and its locators only on the strand `executor`.
 class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
  public:
   struct Options {
-    std::vector<Endpoint> roots = {};               // At least one; see ClientOptions::clusters.
-    wire::LinkOptions link = {};                    // As for the connections of the seats.
-    std::string client_name = {};                   // Empty: none.
-    NodeFilter filter = {};                         // Empty: all masters may be used.
-    std::map<std::string, std::string> zones = {};  // For the filter, by host:port.
+    // The servers that `ClientOptions::clusters` lists for this cluster. At least one.
+    std::vector<Endpoint> roots = {};
+    // How to connect for reading the topology. The same options as for the seats' connections.
+    wire::LinkOptions link = {};
+    std::string client_name = {};  // If empty, the connections get no name.
+    NodeFilter filter = {};        // If empty, all masters may be used.
+    // The zone of each server, by "host:port". It is passed to `filter`.
+    std::map<std::string, std::string> zones = {};
   };
 
   ClusterSeats(const asio::any_io_executor& executor, const Options& options);
@@ -34,8 +40,8 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
   // Returns a new locator for the seat with this hash tag, such as "{fjl}".
   std::shared_ptr<core::Locator> LocatorFor(const std::string& tag);
 
-  // Ends all searches with the error that the client was closed. Their callbacks run inside this
-  // call.
+  // Fails all pending lookups of the locators with the error that the client was closed. Their
+  // callbacks run inside this call.
   void Stop();
 
  private:

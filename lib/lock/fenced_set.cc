@@ -7,11 +7,13 @@
 namespace holdfast {
 namespace {
 
-// `script` is the text of the script, or its SHA-1.
+// Returns the command that runs fenced_set.lua. `command` is "EVAL" with the text of the script in
+// `script`, or "EVALSHA" with its SHA-1.
 std::vector<std::string> CommandWords(std::string_view command, std::string_view script,
                                       const FencedSet& write) {
+  constexpr char kKeyCount[] = "2";
   std::vector<std::string> words = {
-      std::string(command), std::string(script),        "2", write.key, FenceKey(write.key),
+      std::string(command), std::string(script),        kKeyCount, write.key, FenceKey(write.key),
       write.value,          std::to_string(write.fence)};
   if (write.ttl.has_value()) words.push_back(std::to_string(write.ttl->count()));
   return words;

@@ -1,5 +1,6 @@
 #include "lock/group.h"
 
+#include <cstddef>
 #include <optional>
 #include <utility>
 
@@ -14,8 +15,8 @@ std::shared_ptr<core::NodeConnection> MakeConnection(const asio::any_io_executor
                                                      ConnectionOptions options,
                                                      core::NodeConnection::Listener& listener) {
   auto make_link = [strand, link = options.link](wire::Link::Owner& owner,
-                                                 std::vector<std::string> tried) mutable {
-    link.addresses.last = std::move(tried);
+                                                 std::vector<std::string> tried_addresses) mutable {
+    link.addresses.last = std::move(tried_addresses);
     return std::make_shared<wire::Link>(strand, link, owner);
   };
   core::NodeConnection::Io io = {std::move(locator), options.link.connect_timeout,
@@ -35,10 +36,10 @@ LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions opti
       routes_(std::move(routes)) {
   engine_.emplace(options_, *this, randomness_, wall_clock_, net::Now());
   for (int node = 0; node < engine_->node_count(); ++node) {
-    ConnectionOptions of_node = connection;
-    of_node.link.logins = routes_[node].logins;
+    ConnectionOptions node_options = connection;
+    node_options.link.logins = routes_[node].logins;
     connections_.push_back(MakeConnection(strand, node, routes_[node].locator, TagOf(node),
-                                          std::move(of_node), *this));
+                                          std::move(node_options), *this));
   }
 }
 
@@ -63,13 +64,16 @@ void LockGroup::Close() {
   Enter([](core::Engine& engine, core::TimePoint now) { engine.Stop(now); });
 }
 
-// The new engine answers later calls: none of its nodes may vote, and waiting cannot mend that.
+// Replaces the engine with a new one, whose only task is to fail later calls. All its nodes count
+// as refusing the client, so that these calls do not wait for a quorum.
 void LockGroup::Abandon() {
-  if (std::exchange(abandoned_, true)) return;
+  if (abandoned_) return;
+  abandoned_ = true;
   if (notifications_ != nullptr) notifications_->Close();
   engine_->Abandon();
   engine_.emplace(options_, *this, randomness_, wall_clock_, net::Now());
-  asks_ = awaits_one_ = false;
+  awaits_one_ = false;
+  asks_ = false;
   for (const auto& connection : connections_) {
     connection->Close({Vote::kRefused, "the client was closed by an exception"});
   }
@@ -81,22 +85,24 @@ void LockGroup::Ask() {
   asks_ = false;
 }
 
-// Wakes up only for the node whose answers decide, because all other wake-ups are wasted time.
+// If the pending requests will be decided by the replies of one particular node, lets only that
+// node's socket wake up the event loop. Waking up for the other nodes would be wasted time.
 void LockGroup::ChooseAwaited() {
-  const std::optional<int> deciding = engine_->DecidingNode();
-  if (!deciding && !awaits_one_) return;
-  awaits_one_ = deciding.has_value();
+  const std::optional<int> deciding_node = engine_->DecidingNode();
+  if (!deciding_node && !awaits_one_) return;
+  awaits_one_ = deciding_node.has_value();
   for (int node = 0; node < engine_->node_count(); ++node) {
-    connections_[node]->SetAwaited(!deciding || node == *deciding);
+    connections_[node]->SetAwaited(!deciding_node || node == *deciding_node);
   }
 }
 
 bool LockGroup::Send(int node, std::span<const core::Tag> tags, const core::ScriptCall& call,
                      bool urgent, core::TimePoint now) {
   if (!connections_[node]->Send(tags, call, urgent, now)) return false;
-  // Q3: only a client that waits in a queue needs to know.
-  if (&call.script() == &core::kWaitScript &&
-      options_.pause_for_pollers == PauseForPollers::kAuto) {
+  // Older versions of Holdfast poll for locks, so queues must pause for them. Only a client that
+  // joins a queue needs to know whether such versions use the node (Q3).
+  const bool joins_queue = &call.script() == &core::kWaitScript;
+  if (joins_queue && options_.pause_for_pollers == PauseForPollers::kAuto) {
     connections_[node]->CheckForOldClients(now);
   }
   return true;
@@ -113,8 +119,11 @@ void LockGroup::Listen(int node, const std::string& channel) {
                                                      connection_options_.policy.client_name);
   }
   const std::string tag = TagOf(node);
-  notifications_->Listen(node, {routes_[node].locator, tag + channel, !tag.empty(),
-                                connections_[node]->address(), routes_[node].logins});
+  notifications_->Listen(node, {.locator = routes_[node].locator,
+                                .channel = tag + channel,
+                                .sharded = !tag.empty(),
+                                .address = connections_[node]->address(),
+                                .logins = routes_[node].logins});
 }
 
 void LockGroup::OnListening(int node, bool listening) {
@@ -123,7 +132,8 @@ void LockGroup::OnListening(int node, bool listening) {
 }
 
 void LockGroup::OnNotification(int node, std::string_view text, bool persisted) {
-  // After a stop of this process, a replaced master's notice may be read before any timer runs.
+  // If this process was suspended, the notification may come from a master that has been replaced
+  // meanwhile. The timer that would close such a stale connection may not have run yet.
   if (connections_[node]->EndIfStale()) return;
   Enter([&](core::Engine& engine, core::TimePoint now) {
     engine.OnNotification(node, text, now, persisted);
@@ -145,8 +155,9 @@ void LockGroup::OnDown(int node, core::NodeProblem problem) {
   });
 }
 
-// Extensions need the exact time, because an answer that comes too late must not count, and the
-// process may have been stopped since the turn began.
+// The reply to an extension is timed by the clock itself, not by the event loop's cached time. A
+// reply that comes too late must not count, and the process may have been suspended since the time
+// was cached.
 void LockGroup::OnReply(int node, core::Tag tag, core::ReplyView reply) {
   if (engine_->IsExtension(tag)) polls_.LookAtTheClock();
   Enter([&](core::Engine& engine, core::TimePoint now) {
@@ -155,19 +166,31 @@ void LockGroup::OnReply(int node, core::Tag tag, core::ReplyView reply) {
 }
 
 void LockGroup::OnAnswers(int node, core::Pipeline::Answers& answers) {
-  // An observer may take long between two answers, so each of them needs its own time.
-  const bool each = options_.observer != nullptr || engine_->IsExtension(answers.first());
-  if (each) return Listener::OnAnswers(node, answers);
+  // The records for the answers at these distances ahead are prefetched into the CPU cache.
+  constexpr std::size_t kNearPrefetch = 1;
+  constexpr std::size_t kFarPrefetch = 3;
+
+  // The answers to a joined call normally share one reading of the clock. But the user's observer
+  // may run for long between two of them, and extensions always need the exact time. The base class
+  // passes each answer to OnReply().
+  const bool needs_time_per_answer =
+      options_.observer != nullptr || engine_->IsExtension(answers.first());
+  if (needs_time_per_answer) {
+    Listener::OnAnswers(node, answers);
+    return;
+  }
   Enter([&](core::Engine& engine, core::TimePoint now) {
     answers.ForEach([&](core::Tag tag, core::ReplyView reply) {
-      if (answers.left() > 3) engine.ExpectReplies(answers.upcoming(1), answers.upcoming(3));
+      if (answers.left() > kFarPrefetch) {
+        engine.ExpectReplies(answers.upcoming(kNearPrefetch), answers.upcoming(kFarPrefetch));
+      }
       engine.OnNodeReply(node, tag, reply, now);
     });
   });
 }
 
 void LockGroup::OnNoReply(int node, core::Tag tag) {
-  if (abandoned_) return;  // The previous engine sent this command.
+  if (abandoned_) return;  // The command came from the engine that Abandon() has replaced.
   Enter([&](core::Engine& engine, core::TimePoint now) { engine.OnNodeNoReply(node, tag, now); });
 }
 

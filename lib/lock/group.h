@@ -1,4 +1,8 @@
-// A group of locks with the same voters: their engine, and its connections.
+// LockGroup joins one engine to its connections.
+//
+// The engine (core::Engine) implements the lock protocol for all locks that have the same voting
+// nodes, and does no I/O itself. A client has one group, except on a Redis Cluster. There the nodes
+// are seats, which are fixed hash slots, and the seats may form several groups.
 #ifndef HOLDFAST_LOCK_GROUP_H_
 #define HOLDFAST_LOCK_GROUP_H_
 
@@ -26,15 +30,16 @@ struct ConnectionOptions {
   wire::LinkOptions link = {};
 };
 
-// Returns a connection that uses sockets and timers on `strand`.
+// Returns a connection to one node, with real sockets and timers that run on `strand`. `tag` is the
+// node's hash tag if it is a seat, and otherwise empty.
 std::shared_ptr<core::NodeConnection> MakeConnection(const asio::any_io_executor& strand, int node,
                                                      std::shared_ptr<core::Locator> locator,
                                                      std::string_view tag,
                                                      ConnectionOptions options,
                                                      core::NodeConnection::Listener& listener);
 
-// Passes the engine's commands to the connections, and their events to the engine. A client has one
-// group, or on a cluster one for each group of seats. Only for the client's strand.
+// Passes the engine's commands to the connections, and the connections' events to the engine. Use
+// it only on the client's strand.
 class LockGroup final : public core::Transport,
                         public core::NodeConnection::Listener,
                         public Notifications::Owner,
@@ -42,10 +47,11 @@ class LockGroup final : public core::Transport,
  public:
   class Owner {
    public:
-    // Called after each call of the engine, which may have changed its next timer, its requests
-    // and its witnesses.
+    // Called after each call of the group's engine. The call may have changed when the engine needs
+    // its timer, which requests it has to send, and what it knows of the cluster's witnesses.
     virtual void AfterCall(LockGroup& group) = 0;
-    // An exception left an engine in an undefined state: calls Abandon() of all groups.
+    // Called when an exception has left an engine in an undefined state. The owner must call
+    // Abandon() on all its groups.
     virtual void OnException() = 0;
 
    protected:
@@ -63,44 +69,57 @@ class LockGroup final : public core::Transport,
   // ends the client: all its locks are lost, and its connections are closed.
   template <class Call>
   void Enter(Call&& call) {
-    const std::uint64_t callbacks = engine_->callbacks();
-    if (options_.observer != nullptr) polls_.LookAtTheClock();  // An observer may take long.
+    const std::uint64_t callbacks_before = engine_->callbacks();
+    // The user's observer may have run for long, so the time that the loop has cached may be old.
+    if (options_.observer != nullptr) polls_.LookAtTheClock();
     try {
       call(*engine_, polls_.now());
-      // A closed client may be destroyed before the end of the turn, so its calls fail at once.
+      // Requests are normally sent at the end of the event loop's iteration. A closed client may be
+      // destroyed before then, so its requests are processed, and fail, right here.
       if (closed_) engine_->SendPending(polls_.now());
     } catch (...) {
       owner_.OnException();
       throw;
     }
-    if (engine_->callbacks() != callbacks) polls_.AwaitHandlers();
+    // The handlers of completed operations may make further requests, which can share one write.
+    const bool has_completed_operations = engine_->callbacks() != callbacks_before;
+    if (has_completed_operations) polls_.AwaitHandlers();
     owner_.AfterCall(*this);
   }
 
   const core::Engine& engine() const { return *engine_; }
 
   void Start();
-  // Avoids long pauses between tries to restore broken connections, until `until`.
+  // Keeps the delays between attempts to reconnect short, until the time `until`.
   void Hurry(core::TimePoint until);
-  // Ends the current pauses between such tries.
+  // Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();
   void Close();
-  // Tells all holders that their locks are lost, and all callers that the client was closed. Later
-  // calls fail at once.
+  // Gives up the engine after an exception. Reports to all holders that their locks are lost, and
+  // to all callers that the client was closed. Later calls fail at once.
   void Abandon();
 
-  // Returns true if Ask() must be called and the caller has to schedule it, which is told once.
+  // Returns true if the caller must schedule a call of Ask(), which sends the engine's pending
+  // requests. It then returns false until that call has run.
   bool TakeAskRequest() {
-    return (engine_->has_pending() || awaits_one_) && !std::exchange(asks_, true);
+    const bool has_work = engine_->has_pending() || awaits_one_;
+    if (!has_work || asks_) return false;
+    asks_ = true;
+    return true;
   }
 
  private:
+  // Implements core::Transport, through which the engine reaches the nodes.
   bool Send(int node, std::span<const core::Tag> tags, const core::ScriptCall& call, bool urgent,
             core::TimePoint now) override;
   void Hurry(int node, core::TimePoint until) override;
   void Listen(int node, const std::string& channel) override;
+
+  // Implements Notifications::Owner.
   void OnListening(int node, bool listening) override;
   void OnNotification(int node, std::string_view text, bool persisted) override;
+
+  // Implements core::NodeConnection::Listener.
   void OnConnecting(int node, core::NodeProblem missing) override;
   void OnReady(int node, const core::HandshakeResult& handshake) override;
   void OnDown(int node, core::NodeProblem problem) override;
@@ -111,8 +130,12 @@ class LockGroup final : public core::Transport,
     engine_->OnOldClientsChecked(node, found);
   }
   std::uint64_t Random() override;
+
+  // Called at the end of the event loop's iteration. Sends the engine's pending requests together.
   void Ask() override;
+
   void ChooseAwaited();
+  // Returns the node's hash tag if it is a seat of a cluster, and otherwise an empty string.
   std::string TagOf(int node) const {
     return options_.admission.tags.empty() ? "" : options_.admission.tags[node];
   }
@@ -124,14 +147,16 @@ class LockGroup final : public core::Transport,
   const ConnectionOptions connection_options_;
   net::SystemRandomness randomness_;
   net::SystemWallClock wall_clock_;
-  std::optional<core::Engine> engine_;  // Always has a value.
+  std::optional<core::Engine>
+      engine_;  // Never empty. It is optional so that Abandon() can replace it.
   std::vector<wire::Route> routes_;
   std::vector<std::shared_ptr<core::NodeConnection>> connections_;
   std::shared_ptr<Notifications> notifications_;  // Null until a caller waits in a queue.
   bool closed_ = false;
   bool abandoned_ = false;
-  bool asks_ = false;        // Ask() is scheduled.
-  bool awaits_one_ = false;  // Wakes up only for the deciding node.
+  bool asks_ = false;  // Whether a call of Ask() is scheduled.
+  // Whether the event loop wakes up for the replies of only one node. ChooseAwaited() sets this.
+  bool awaits_one_ = false;
 };
 
 }  // namespace holdfast::detail

@@ -1,4 +1,7 @@
-// Leader and CoLeader.
+// Leader election, for threads (Leader) and for coroutines (CoLeader).
+//
+// Each candidate waits for the same lock, and runs the user's function while it holds it. A term is
+// one such period of holding the lock, and is numbered by the lock's fencing token.
 #include "holdfast/sync/leader.h"
 
 #include <asio/bind_cancellation_slot.hpp>
@@ -25,7 +28,8 @@ namespace holdfast::detail {
 // Any thread may call the members.
 class Candidate {
  public:
-  // The candidate leads while this object lives and its lock is valid. The lock must outlive it.
+  // One term of leadership. The candidate leads while this object exists and the lock is valid. The
+  // lock must outlive this object.
   class LeaderTerm {
    public:
     LeaderTerm(Candidate& candidate, Held held, const std::stop_token& stop)
@@ -40,14 +44,16 @@ class Candidate {
     }
 
     const Term& term() const { return term_; }
-    // For the moment when the function has returned. If false, its result ends the run.
+    // Call this right after the user's function has returned. Returns true if the lock was lost and
+    // no stop was requested, so that the candidate waits for the lock again. Otherwise the election
+    // ends with the function's result.
     bool RunsAgain() const { return held_.valid_for().count() == 0 && !stop_.stop_requested(); }
 
    private:
     Candidate& candidate_;
     const Held held_;
     const std::stop_token stop_;
-    const net::AnyStop over_;
+    const net::AnyStop over_;  // Stopped by a stop request, or by the loss of the lock.
     const Term term_{held_.fence(), over_.token()};
   };
 
@@ -56,12 +62,15 @@ class Candidate {
         acquire_{.ttl = options.ttl,
                  .wait = kWaitForever,
                  .retry_delay = options.retry_delay,
-                 .gives_way = false,  // Another machine leads at once.
+                 // The lock's queue never pauses for polling clients, so that the next candidate
+                 // takes over at once.
+                 .gives_way = false,
                  .auto_extend = true} {}
 
   const std::string& name() const { return name_; }
   const AcquireOptions& acquire() const { return acquire_; }
 
+  // Fails if an election of this candidate is running already. It runs while the ticket exists.
   absl::StatusOr<SoleRun::Ticket> BeginRun() { return run_.Begin("the leader"); }
   bool running() const { return run_.running(); }
 
@@ -80,8 +89,8 @@ class Candidate {
   const std::string name_;
   const AcquireOptions acquire_;
   SoleRun run_;
-  mutable std::mutex mutex_;  // Guards the members below.
-  const Held* held_ = nullptr;
+  mutable std::mutex mutex_;    // Guards the members below.
+  const Held* held_ = nullptr;  // The lock of the current term, or null between terms.
   std::uint64_t terms_ = 0;
 };
 
@@ -90,6 +99,8 @@ class Candidate {
 namespace holdfast {
 namespace {
 
+// Acquires the lock and runs `function`, again after each loss of the lock. Returns when a stop is
+// requested, the lock cannot be acquired, or `function` returns while the lock is still valid.
 absl::Status StandUntil(const BlockingClient& client, detail::Candidate& candidate,
                         const detail::StatusCall<Term>& function, const std::stop_token& stop) {
   while (!stop.stop_requested()) {
@@ -98,10 +109,10 @@ absl::Status StandUntil(const BlockingClient& client, detail::Candidate& candida
     std::optional<detail::Candidate::LeaderTerm> leader_term(std::in_place, candidate, Held(*lock),
                                                              stop);
     absl::Status result = function(leader_term->term());
-    const bool again = leader_term->RunsAgain();
+    const bool should_campaign_again = leader_term->RunsAgain();
     leader_term.reset();
     lock->Release().IgnoreError();
-    if (!again || stop.stop_requested()) return result;
+    if (!should_campaign_again || stop.stop_requested()) return result;
   }
   return absl::OkStatus();
 }
@@ -125,15 +136,18 @@ absl::Status Leader::RunElection(const detail::StatusCall<Term>& function,
 absl::Status Leader::StandInBackground(detail::StatusCall<Term> function) {
   auto ticket = candidate_->BeginRun();
   if (!ticket.ok()) return ticket.status();
-  auto unmasked = [function = std::move(function),
-                   mask = net::CurrentSignalMask()](const Term& term) {
-    const net::ScopedSignalMask of_caller(mask);
+  // The background thread blocks signals. The user's function runs with the caller's signal mask.
+  auto with_callers_mask = [function = std::move(function),
+                            mask = net::CurrentSignalMask()](const Term& term) {
+    const net::ScopedSignalMask scoped_mask(mask);
     return function(term);
   };
   return background_->Start(
       "holdfast-leader",
-      [this, ticket = *std::move(ticket), call = detail::StatusCall<Term>(std::move(unmasked))](
-          const std::stop_token& stop) { return StandUntil(client_, *candidate_, call, stop); });
+      [this, ticket = *std::move(ticket),
+       call = detail::StatusCall<Term>(std::move(with_callers_mask))](const std::stop_token& stop) {
+        return StandUntil(client_, *candidate_, call, stop);
+      });
 }
 
 absl::Status Leader::Stop() { return background_->Stop(); }
@@ -144,7 +158,8 @@ std::uint64_t Leader::term() const { return candidate_->term(); }
 
 LeaderStats Leader::GetStats() const { return candidate_->GetStats(); }
 
-// One call of Run(). All members run on the strand.
+// The state of one call of CoLeader::Run(), which acquires the lock, runs the user's function,
+// releases the lock, and may start over. All member functions run on `strand_`.
 class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop> {
  public:
   ElectionLoop(asio::any_io_executor strand, const Parts& parts, const std::stop_token& stop,
@@ -166,7 +181,10 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
 
  private:
   void RunElection() {
-    if (stop_.requested()) return End(absl::OkStatus());
+    if (stop_.requested()) {
+      End(absl::OkStatus());
+      return;
+    }
     parts_.client.Acquire(
         parts_.candidate->name(), parts_.candidate->acquire(),
         asio::bind_cancellation_slot(signal_->slot(), net::WeakHandler(strand_, weak_from_this(),
@@ -174,7 +192,10 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   }
 
   void OnAcquired(absl::StatusOr<Lock> lock) {
-    if (!lock.ok()) return End(stop_.requested() ? absl::OkStatus() : lock.status());
+    if (!lock.ok()) {
+      End(stop_.requested() ? absl::OkStatus() : lock.status());
+      return;
+    }
     lock_ = *std::move(lock);
     leader_term_.emplace(*parts_.candidate, Held(*lock_), stop_.token());
     (*parts_.function)(
@@ -183,17 +204,21 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   }
 
   void OnReturned(const detail::CallEnd& end) {
-    const bool interrupted = detail::WasInterrupted(end, leader_term_->term().stop());
-    result_ = interrupted ? absl::OkStatus() : detail::StatusOfCall(end, "the function");
-    again_ = leader_term_->RunsAgain() && (interrupted || end.error == nullptr);
+    const bool was_interrupted = detail::WasInterrupted(end, leader_term_->term().stop());
+    result_ = was_interrupted ? absl::OkStatus() : detail::StatusOfCall(end, "the function");
+    again_ = leader_term_->RunsAgain() && (was_interrupted || end.error == nullptr);
     leader_term_.reset();
     lock_->Release(net::WeakHandler(strand_, weak_from_this(), &ElectionLoop::OnReleased));
   }
 
-  // A lock that could not be released expires.
+  // The result of the release is ignored, because a lock that could not be released expires anyway.
   void OnReleased(const absl::Status&) {
     lock_.reset();
-    again_ && !stop_.requested() ? RunElection() : End(result_);
+    if (again_ && !stop_.requested()) {
+      RunElection();
+    } else {
+      End(result_);
+    }
   }
 
   void End(absl::Status result) {
@@ -210,7 +235,7 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   std::optional<detail::Candidate::LeaderTerm> leader_term_;
   absl::Status result_;
   bool again_ = false;
-  std::stop_source ended_;
+  std::stop_source ended_;  // Stopped by End(), which completes the call of Run().
 };
 
 CoLeader::Parts CoLeader::MakeParts(Client client, std::string name,
@@ -225,7 +250,10 @@ CoLeader::~CoLeader() { parts_.destroyed.request_stop(); }
 void CoLeader::StartRun(const Parts& parts, const std::stop_token& stop,
                         const std::stop_token& cancelled, detail::Completion<absl::Status> done) {
   auto ticket = parts.candidate->BeginRun();
-  if (!ticket.ok()) return done(ticket.status());
+  if (!ticket.ok()) {
+    done(ticket.status());
+    return;
+  }
   const asio::any_io_executor strand = net::MakeStrand(parts.client.get_executor());
   asio::post(strand, [loop = std::make_shared<ElectionLoop>(strand, parts, stop, cancelled),
                       ticket = *std::move(ticket), done = std::move(done)]() mutable {

@@ -1,4 +1,8 @@
-// The validity of a lock, and the notification of its loss.
+// Tracks how long a held lock is valid, and notifies its holder when it is lost.
+//
+// A listener is anybody who has asked for the lock's stop token, by Lock::lost(). The watch thread
+// (net::LossWatch) is one thread per process, which reports losses even if the client's strand is
+// busy. The safety margin is the time by which a lock counts as lost before its validity ends.
 #ifndef HOLDFAST_LOCK_LEASE_TERM_H_
 #define HOLDFAST_LOCK_LEASE_TERM_H_
 
@@ -12,9 +16,9 @@
 
 namespace holdfast::detail {
 
-// The strand reports the loss of a lock a margin before the end of its validity. If the strand is
-// busy for a quarter of the margin, the watch thread does that. If there are no listeners, left()
-// notices the loss instead.
+// Normally the strand reports a loss, when the safety margin begins. If it has not done so after a
+// quarter of the margin, the watch thread does. A lock without listeners is not watched, and left()
+// detects its loss instead.
 class LeaseTerm final : public net::LossWatch::Target {
  public:
   explicit LeaseTerm(net::LossWatch& watch) : watch_(watch) {}
@@ -22,29 +26,32 @@ class LeaseTerm final : public net::LossWatch::Target {
   LeaseTerm(const LeaseTerm&) = delete;
   LeaseTerm& operator=(const LeaseTerm&) = delete;
 
-  // Any thread. Marks the lock as given up by its holder. Returns true only for the first caller,
-  // which must make sure that End() is called.
+  // Thread-safe. Records that the holder releases or detaches the lock. Returns true only for the
+  // first caller, which must make sure that End() is called.
   bool GiveUp() { return !given_up_.exchange(true); }
   bool given_up() const { return given_up_.load(); }
 
-  // Any thread. Returns the remaining validity. It is 0 before the first Hold(), and after the lock
-  // is lost or given up.
+  // Thread-safe. Returns the remaining validity. It is 0 before the first Start() or Hold(), and
+  // after the lock is lost or given up.
   std::chrono::nanoseconds left();
 
-  // Any thread. Returns a token that fires when the lock is over. `self` points to this object, and
-  // shares ownership with the object that contains it. The watch thread may be its last owner.
+  // Thread-safe. Returns a token that is stopped when the lock is lost or given up. `self` must
+  // point to this object, and share ownership with the object that contains it. The watch thread
+  // may become its last owner.
   std::stop_token Listen(std::weak_ptr<net::LossWatch::Target> self);
 
-  // The first Hold(), before other threads know this object.
+  // Sets the first validity. A cheaper form of Hold(), for use before other threads know this
+  // object.
   void Start(core::TimePoint valid_until, core::TimePoint lost_at);
 
-  // Strand only. The lock is valid until `valid_until`, and counts as lost from `lost_at` on if
-  // there is no further Hold(). Returns false if the lock is lost, or should be: a lost lock never
-  // becomes valid again. GiveUp() is no loss: the strand may handle extensions before the release.
+  // Only for the strand. Records that the lock is valid until `valid_until`, and counts as lost
+  // from `lost_at` on, unless Hold() is called again. Returns false if the lock is lost already, or
+  // its loss is overdue: a lost lock never becomes valid again. GiveUp() does not make this call
+  // fail, because the strand may still handle extensions before the release.
   bool Hold(core::TimePoint valid_until, core::TimePoint lost_at);
 
-  // Any thread. Ends the lock for good, and notifies the listeners, but only once. Returns whether
-  // there were any to notify.
+  // Thread-safe. Ends the lock for good, and notifies the listeners unless that was done before.
+  // Returns whether this call has notified them.
   bool End();
 
  private:
@@ -56,18 +63,21 @@ class LeaseTerm final : public net::LossWatch::Target {
     net::LossWatch::Ticket ticket;
   };
 
+  // Returns when the watch thread reports the loss: a quarter of the way into the safety margin.
   static core::TimePoint WatchedAt(core::TimePoint valid_until, core::TimePoint lost_at) {
     return lost_at + (valid_until - lost_at) / 4;
   }
   bool IsOver() const;
   void OnDeadline() noexcept override;
+  // Returns false if there are no listeners, or if they were notified before.
   bool Tell();
 
   net::LossWatch& watch_;
+  // From this time on, any thread may declare the lock lost, without waiting for the strand.
   Instant watched_at_ = core::kNever;
   Instant valid_until_ = core::kLongAgo;
-  // Created by the first Listen(). There is no mutex, because it might stay locked for ever in a
-  // forked child.
+  // Created by the first Listen(). The pointer is atomic rather than guarded by a mutex, because a
+  // mutex might stay locked forever in a forked child.
   std::atomic<Listeners*> listeners_ = nullptr;
   std::atomic<bool> given_up_ = false;
 };

@@ -1,5 +1,6 @@
 #include "holdfast/lock.h"
 
+#include <cstddef>
 #include <utility>
 
 #include "base/text.h"
@@ -29,8 +30,10 @@ std::stop_token LockState::LossOf(const std::shared_ptr<LockState>& lock) {
 }
 
 void LockState::SetToken(std::string_view nonce, const core::Share& share) {
-  char* const suffix = token_.data() + nonce.copy(token_.data(), core::kNonceDigits);
-  core::TokenSuffix(share.slot).copy(suffix, token_.size() - core::kNonceDigits - 1);
+  const std::size_t nonce_size = nonce.copy(token_.data(), core::kNonceDigits);
+  const std::size_t max_suffix_size =
+      token_.size() - core::kNonceDigits - 1;  // Keeps the null byte.
+  core::TokenSuffix(share.slot).copy(token_.data() + nonce_size, max_suffix_size);
   slot_ = share.slot;
   shares_.store(share.shares, std::memory_order_relaxed);
 }
@@ -78,9 +81,13 @@ void LockState::Detach(Lock::Parts lock) noexcept {
 }
 
 void LockState::Run() {
-  if (auto* const acquire = std::get_if<ToAcquire>(&call_)) return Run(*acquire);
-  if (auto* const release = std::get_if<ToRelease>(&call_)) return Run(*release);
-  Run(std::get<ToDetach>(call_));
+  if (auto* const acquire = std::get_if<ToAcquire>(&call_)) {
+    Run(*acquire);
+  } else if (auto* const release = std::get_if<ToRelease>(&call_)) {
+    Run(*release);
+  } else {
+    Run(std::get<ToDetach>(call_));
+  }
 }
 
 void LockState::Run(ToAcquire& call) {
@@ -95,7 +102,7 @@ void LockState::Run(ToAcquire& call) {
 }
 
 void LockState::Run(ToRelease& call) {
-  const Lock::Parts kept = std::move(call.lock);
+  const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
     if (not_run_) engine.WithdrawRun(id_);
     if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
@@ -105,42 +112,54 @@ void LockState::Run(ToRelease& call) {
 }
 
 void LockState::Run(ToDetach& call) {
-  const Lock::Parts kept = std::move(call.lock);
+  const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
     engine.Forget(id_, now);
     OnLost();
   });
 }
 
-// Dropping the call may destroy this object.
+// The queued call may hold the last reference to this object. So it is moved out of `call_` before
+// it is destroyed.
 void LockState::Drop() noexcept { const auto dropped = std::exchange(call_, std::monostate()); }
 
-// `self` is moved from call to call until it is in the Lock that the caller gets.
+// `self` owns this object. On success, it is moved into the Lock that the caller receives.
 void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engine,
                            const absl::StatusOr<core::LeaseId>& id) {
-  if (!id.ok()) return std::exchange(done_, nullptr)(id.status());
+  if (!id.ok()) {
+    auto done = std::exchange(done_, nullptr);
+    done(id.status());
+    return;
+  }
   std::shared_ptr<ClientHandle> client = client_.handle();
   if (client == nullptr) {
+    // The last Client was destroyed during the acquisition, so the lock is given back unused.
     engine.WithdrawRun(*id);
     engine.Release(*id, nullptr, net::Now());
-    return std::exchange(done_, nullptr)(absl::CancelledError("the client was closed"));
+    auto done = std::exchange(done_, nullptr);
+    done(absl::CancelledError("the client was closed"));
+    return;
   }
   SetToken(engine.token(*id), engine.share(*id));
   const std::span<const std::int64_t> fences = engine.fences(*id);
   fences_.assign(fences.begin(), fences.end());
   Open(self, engine, *id);
-  std::exchange(done_, nullptr)(Lock({std::move(client), std::move(self)}));
+  auto done = std::exchange(done_, nullptr);
+  done(Lock({std::move(client), std::move(self)}));
 }
 
 bool LockState::OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
   confirmed_.store(true, std::memory_order_relaxed);
-  if (!done_) return term_.Hold(valid_until, lost_at);
+  const bool is_visible_to_holder = !done_;
+  if (is_visible_to_holder) return term_.Hold(valid_until, lost_at);
   term_.Start(valid_until, lost_at);
   return true;
 }
 
 void LockState::OnLost() {
-  if (term_.End()) client_.LookAtTheClock();
+  const bool has_notified_listeners = term_.End();
+  // The user's stop callbacks may have run for long, so the event loop's cached time may be old.
+  if (has_notified_listeners) client_.LookAtTheClock();
 }
 
 }  // namespace detail
@@ -165,7 +184,9 @@ Lock& Lock::operator=(Lock&& other) noexcept {
 
 void Lock::ReleaseInBackground(const Parts& lock) noexcept {
   if (lock.state == nullptr || lock.state->ended()) return;
-  if (!lock.state->client().CheckProcess().ok() || !lock.state->End()) return;
+  if (!lock.state->client().CheckProcess().ok()) return;
+  const bool is_first_to_end = lock.state->End();
+  if (!is_first_to_end) return;
   detail::LockState::Release(lock, std::move(lock.state->on_released()));
 }
 
@@ -177,7 +198,9 @@ int Lock::slot() const { return parts_.state->slot(); }
 bool Lock::may_repeat() const { return parts_.state->may_repeat(); }
 bool Lock::shared() const { return parts_.state->shared(); }
 std::string_view Lock::token() const { return parts_.state->token(); }
-// Only the parent process hears of a loss.
+
+// A forked child would never be notified of a loss. So there, valid_for() and lost() report the
+// lock as lost from the start.
 std::chrono::nanoseconds Lock::valid_for() const {
   if (!parts_.state->client().CheckProcess().ok()) return std::chrono::nanoseconds(0);
   return parts_.state->valid_for();
@@ -185,9 +208,9 @@ std::chrono::nanoseconds Lock::valid_for() const {
 
 std::stop_token Lock::lost() const {
   if (parts_.state->client().CheckProcess().ok()) return detail::LockState::LossOf(parts_.state);
-  std::stop_source told;
-  told.request_stop();
-  return told.get_token();
+  std::stop_source already_lost;
+  already_lost.request_stop();
+  return already_lost.get_token();
 }
 
 const asio::any_io_executor& Lock::ExecutorOf(const Parts& lock) {
@@ -201,7 +224,8 @@ void Lock::NotRun() noexcept { parts_.state->NotRun(); }
 void Lock::SetOutcome(std::string_view how) { parts_.state->SetOutcome(core::OutcomeText(how)); }
 
 std::string Lock::Detach() {
-  if (parts_.state->End()) detail::LockState::Detach(parts_);
+  const bool is_first_to_end = parts_.state->End();
+  if (is_first_to_end) detail::LockState::Detach(parts_);
   return std::string(token());
 }
 
@@ -214,7 +238,10 @@ void Lock::StartExtend(Parts lock, std::chrono::milliseconds ttl,
   if (status.ok() && state.ended()) {
     status = LostFailure(state.name(), "it was released or detached before");
   }
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   lock.state->RunInEngine(
       [lock, ttl, done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
         engine.Extend(lock.state->id(), ttl, std::move(done), now);
@@ -224,10 +251,19 @@ void Lock::StartExtend(Parts lock, std::chrono::milliseconds ttl,
 void Lock::StartDowngrade(Parts lock, detail::Completion<absl::Status> done) {
   detail::LockState& state = *lock.state;
   absl::Status status = state.client().CheckProcess();
-  if (!status.ok()) return done(std::move(status));
-  if (state.ended()) return done(LostFailure(state.name(), "it was released or detached before"));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  if (state.ended()) {
+    done(LostFailure(state.name(), "it was released or detached before"));
+    return;
+  }
   status = state.BecomeReader();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   state.RunInEngine(
       [lock, done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
         engine.Downgrade(lock.state->id(), std::move(done), now);
@@ -237,25 +273,35 @@ void Lock::StartDowngrade(Parts lock, detail::Completion<absl::Status> done) {
 void Lock::StartRelease(Parts lock, detail::Completion<absl::Status> done) {
   detail::LockState& state = *lock.state;
   absl::Status status = state.client().CheckProcess();
-  if (!status.ok()) return done(std::move(status));
-  if (!state.End()) return done(LostFailure(state.name(), "it was released or detached before"));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
+  const bool is_first_to_end = state.End();
+  if (!is_first_to_end) {
+    done(LostFailure(state.name(), "it was released or detached before"));
+    return;
+  }
   detail::LockState::Release(std::move(lock), std::move(done));
 }
 
-// The wait keeps the state, but not the client.
+// The wait keeps the LockState alive, but does not keep the client from shutting down.
 void Lock::StartWaitLost(const Parts& lock, const std::stop_token& cancelled,
                          detail::Completion<absl::Status> done) {
   const detail::ClientState& client = lock.state->client();
   if (!client.CheckProcess().ok()) {
-    return done(LostFailure(lock.state->name(), "it belongs to the parent of this process"));
+    done(LostFailure(lock.state->name(), "it belongs to the parent of this process"));
+    return;
   }
   const std::stop_token lost = detail::LockState::LossOf(lock.state);
   auto on_end = [state = lock.state, lost, done = std::move(done)]() mutable {
-    if (state->ended()) return done(LostFailure(state->name(), "it was released or detached"));
-    if (!lost.stop_requested()) {
-      return done(absl::CancelledError("the wait for the loss of the lock was cancelled"));
+    if (state->ended()) {
+      done(LostFailure(state->name(), "it was released or detached"));
+    } else if (!lost.stop_requested()) {
+      done(absl::CancelledError("the wait for the loss of the lock was cancelled"));
+    } else {
+      done(LostFailure(state->name(), "it is about to expire, or its keys are gone"));
     }
-    done(LostFailure(state->name(), "it is about to expire, or its keys are gone"));
   };
   net::AwaitStop(net::MakeStrand(client.executor()), {lost, cancelled}, std::move(on_end));
 }

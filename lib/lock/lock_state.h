@@ -1,4 +1,7 @@
-// The state of a Lock.
+// The state behind a Lock, from the call that acquires it until its release.
+//
+// The engine (core::Engine) implements the lock protocol on the client's strand. It calls a held
+// lock a lease. The nonce is the random value by which the lock's keys on the nodes are recognized.
 #ifndef HOLDFAST_LOCK_LOCK_STATE_H_
 #define HOLDFAST_LOCK_LOCK_STATE_H_
 
@@ -27,14 +30,16 @@
 
 namespace holdfast::detail {
 
-// The engine updates this state on the strand, and a Lock reads it from any thread. The state
-// refers to the client without keeping it alive, so all users of the state must do that. The state
-// cannot do it itself, because the watch thread may destroy the state, and a client must be
-// destroyed before its executor.
+// The engine updates this state on the strand, and a Lock reads it from any thread.
+//
+// The state refers to the client without owning it, so whoever uses the state must keep the client
+// alive. The state cannot own the client, because the thread that reports lost locks
+// (net::LossWatch) may destroy the state at any time, and a client must be destroyed before its
+// executor.
 class LockState final : public core::LeaseObserver, private net::CallQueue::Call {
  public:
-  // `group` is the client's group that has the lock. `done` gets the acquired lock, and may be
-  // null.
+  // `group` is the index of the client's LockGroup that manages the lock. `done` receives the
+  // result of Acquire(). It is null for a lock that is attached by its token.
   LockState(ClientState& client, int group, Names&& names, Completion<absl::StatusOr<Lock>>&& done);
 
   ClientState& client() const { return client_; }
@@ -53,46 +58,52 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   int slot() const { return slot_; }
   bool may_repeat() const { return may_repeat_; }
   bool shared() const { return shares_ && slot_ == 0; }
-  // Marks the lock as shared, or returns why it cannot be downgraded.
+  // Records that this exclusive lock becomes a read lock, or returns why it cannot be downgraded.
   absl::Status BecomeReader();
   std::span<const std::uint64_t> fences() const { return fences_; }
   std::chrono::nanoseconds valid_for() { return term_.left(); }
+  // Returns a token that is stopped when the lock is lost, released or detached.
   static std::stop_token LossOf(const std::shared_ptr<LockState>& lock);
 
-  // Acquires the lock for the `done` of the constructor. The call does not keep the client alive:
-  // when the client shuts down, the call is cancelled.
+  // Starts to acquire the lock. The result goes to the `done` that the constructor was given. The
+  // call does not keep the client alive: it is cancelled when the client shuts down.
   static void Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
                       const AcquireOptions& options) noexcept;
 
-  // Returns true only for the first caller, which must then release or detach the lock.
+  // Records that the holder gives up the lock. Returns true only for the first caller, which must
+  // then call Release() or Detach().
   bool End() { return term_.GiveUp(); }
   bool ended() const { return term_.given_up(); }
-  // `done` may be null.
+  // Queues the release on the strand. `done` may be null.
   static void Release(Lock::Parts lock, Completion<absl::Status>&& done) noexcept;
   static void Detach(Lock::Parts lock) noexcept;
-  // Gets the result of the release by the destructor. If it is null, nobody judges that release.
+  // The callback for the result of the release that ~Lock() starts. It is null unless somebody
+  // waits for that release.
   Completion<absl::Status>& on_released() { return on_released_; }
 
-  void NotRun() { not_run_ = true; }  // See Lock::NotRun().
+  // Records that the job under this lock did not start, so that another client may run it.
+  void NotRun() { not_run_ = true; }
+  // Records how the job under this lock ended. The release stores that on the nodes.
   void SetOutcome(std::string how) { outcome_ = std::make_unique<std::string>(std::move(how)); }
 
   // Must be called before other threads know this object.
   void SetToken(std::string_view nonce, const core::Share& share);
 
-  // These are for the strand only.
+  // The functions from here on may be called only on the strand.
   core::LeaseId id() const { return id_; }
-  // Connects `lock` with the lease. From now on the engine reports all changes.
+  // Ties `lock` to the engine's lease `id`. The engine then reports each change of the lease's
+  // validity to OnValidity() and OnLost().
   static void Open(const std::shared_ptr<LockState>& lock, core::Engine& engine, core::LeaseId id);
   bool OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) override;
   void OnLost() override;
 
  private:
-  // The calls that acquire and end a lock, with their arguments. They are stored in the lock, which
-  // saves an allocation for each call.
+  // The arguments of the calls that are queued for the strand. The LockState itself is the element
+  // of that queue, and keeps the arguments in `call_`. This saves an allocation for each call.
   struct ToAcquire {
     std::shared_ptr<LockState> lock;
     std::uint64_t call_id;
-    AcquireOptions options;  // The engine refers to them until it has the lock.
+    AcquireOptions options;  // The engine refers to these until the acquisition has ended.
   };
   struct ToRelease {
     Lock::Parts lock;
@@ -114,19 +125,22 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   const int group_;
   core::LeaseId id_;
   const Names names_;
-  const std::unique_ptr<const std::string> all_names_;  // For messages; null for one name.
-  // The nonce and its suffix. An exclusive lock hides the suffix until it is downgraded.
+  // All names in one string, for messages. Null if the lock has only one name.
+  const std::unique_ptr<const std::string> all_names_;
+  // The release token: the nonce, followed by "-<slot>" and a null byte. For an exclusive lock,
+  // token() leaves out the suffix until the lock is downgraded.
   std::array<char, core::kNonceDigits + sizeof("-1000")> token_ = {};
-  std::atomic<bool> shares_ = false;
-  std::atomic<bool> confirmed_ = false;  // False for an attached lock before its first extension.
+  std::atomic<bool> shares_ = false;  // Whether this is a read lock or a semaphore's permit.
+  // Whether a quorum has confirmed the lock. False for an attached lock until its first extension.
+  std::atomic<bool> confirmed_ = false;
   bool of_job_ = false;
   int slot_ = 0;
   bool may_repeat_ = false;
   absl::InlinedVector<std::uint64_t, 1> fences_;
   std::atomic<bool> not_run_ = false;
-  std::unique_ptr<std::string> outcome_;  // Null for most locks. See Lock::SetOutcome().
+  std::unique_ptr<std::string> outcome_;  // Null unless SetOutcome() was called.
   LeaseTerm term_;
-  Completion<absl::StatusOr<Lock>> done_;  // Null after the lock was acquired.
+  Completion<absl::StatusOr<Lock>> done_;  // Null once the acquisition has ended.
   Completion<absl::Status> on_released_;
   std::variant<std::monostate, ToAcquire, ToRelease, ToDetach> call_;
 };

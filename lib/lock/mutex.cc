@@ -1,4 +1,8 @@
-// Mutex and SharedMutex.
+// Mutex and SharedMutex: distributed locks with the interfaces of the standard library's mutexes.
+//
+// The threads that share a Mutex first take its local mutex, so that only one of them at a time
+// asks the servers for the lock. A SharedMutex uses a Mutex for writing, and a separate read lock
+// for each reading thread.
 #include "holdfast/mutex.h"
 
 #include <algorithm>
@@ -16,7 +20,8 @@
 namespace holdfast {
 namespace {
 
-// Whether waiting longer may help. An endless wait ends with IsNoQuorum only if it is hopeless.
+// Whether lock() should try again after this error. IsNoQuorum is not among these errors, because a
+// wait without a time limit returns it only if waiting cannot help.
 bool MayPass(const absl::Status& status) { return IsHeldByOther(status) || IsUndecided(status); }
 
 absl::Status MisusedSharedMutex(const Names& names, const char* how) {
@@ -55,8 +60,10 @@ milliseconds ToWait(std::chrono::duration<double, std::milli> wait) {
 
 namespace {
 
-// Bounds of the time that try_lock() waits for another thread.
-constexpr milliseconds kShortest{1}, kLongest{100};
+// try_lock() waits a random time for another thread of this process. The upper limit of that time
+// lies between these two values.
+constexpr milliseconds kShortest{1};
+constexpr milliseconds kLongest{100};
 
 absl::Status HeldByAThread(const Names& names) {
   return core::MakeFailure(
@@ -84,35 +91,41 @@ bool Mutex::TryLock(milliseconds wait) { return LockWithin(wait).ok(); }
 
 absl::Status Mutex::LockWithin(milliseconds wait) {
   const steady_clock::time_point start = steady_clock::now();
-  std::unique_lock turn(local_, std::try_to_lock);
-  absl::Status status = Queue(turn, wait.count() == 0 ? Moment() : wait);
+  std::unique_lock local_lock(local_, std::try_to_lock);
+  const bool is_try_lock = wait.count() == 0;
+  absl::Status status = Queue(local_lock, is_try_lock ? Moment() : wait);
   if (status.ok()) {
     const auto waited = std::chrono::floor<milliseconds>(steady_clock::now() - start);
-    // At least 1 ms, because 0 would allow the attempt to last for the whole command timeout.
-    status = Acquire(wait.count() == 0 ? wait : std::max(wait - waited, milliseconds(1)));
+    // A timed call keeps a wait of at least 1 ms. A wait of 0 means a single attempt, which may
+    // last for the whole command timeout.
+    status = Acquire(is_try_lock ? wait : std::max(wait - waited, milliseconds(1)));
   }
-  if (status.ok()) turn.release();  // Stays locked until unlock().
+  if (status.ok()) local_lock.release();  // Leaves `local_` locked until unlock().
   const std::lock_guard guard(guard_);
   status_ = status;
   return status;
 }
 
+// Waits up to `wait` for the local mutex, unless `turn` owns it already.
 absl::Status Mutex::Queue(std::unique_lock<detail::LocalMutex>& turn, nanoseconds wait) {
   if (turn.owns_lock()) return absl::OkStatus();
-  // GetStats() fails in a callback of the client and in a forked child, where the Mutex might never
-  // be unlocked.
+  // GetStats() is called only because it fails inside a callback of the client, and in a forked
+  // child. Waiting there could last forever, since the Mutex might never be unlocked.
   RETURN_IF_ERROR(client_.GetStats().status());
-  return turn.try_lock_for(wait) ? absl::OkStatus() : HeldByAThread(names_);
+  if (!turn.try_lock_for(wait)) return HeldByAThread(names_);
+  return absl::OkStatus();
 }
 
-// Returns how long try_lock() waits for another thread. In std::lock, two threads that each have
-// one of two Mutexes release theirs and try the other one. If both always did that at the same
-// time, it would go on for long. So the time is random, taken from the clock, and up to four times
-// as long as the last release.
+// Returns how long try_lock() waits for another thread of this process. In std::lock(), two threads
+// that each hold one of two Mutexes release theirs and try the other one. If they kept doing that
+// in step, neither would succeed for a long time. So the wait is random, with the clock as the
+// source of randomness, and up to a few times as long as the last release took.
 nanoseconds Mutex::Moment() const {
+  constexpr int kReleasesToWaitFor = 4;
   const std::lock_guard guard(guard_);
-  const nanoseconds most = std::clamp<nanoseconds>(4 * release_took_, kShortest, kLongest);
-  return steady_clock::now().time_since_epoch() % most;
+  const nanoseconds max_wait =
+      std::clamp<nanoseconds>(kReleasesToWaitFor * release_took_, kShortest, kLongest);
+  return steady_clock::now().time_since_epoch() % max_wait;
 }
 
 absl::Status Mutex::Acquire(milliseconds wait) {
@@ -133,7 +146,9 @@ void Mutex::unlock() noexcept {
   guard.unlock();
   const steady_clock::time_point start = steady_clock::now();
   absl::Status status = detail::Finish(*lock, options_.release_in_background);
-  lock.reset();  // A background release must start before the next thread's acquire.
+  // Destroying the lock starts a background release, which must come before the next thread's
+  // request for the lock.
+  lock.reset();
   guard.lock();
   release_took_ = steady_clock::now() - start;
   status_ = std::move(status);
@@ -149,9 +164,9 @@ absl::Status Mutex::status() const {
 std::stop_token Mutex::lost() const {
   const std::lock_guard guard(guard_);
   if (lock_) return lock_->lost();
-  std::stop_source fired;
-  fired.request_stop();
-  return fired.get_token();
+  std::stop_source already_lost;
+  already_lost.request_stop();
+  return already_lost.get_token();
 }
 
 std::uint64_t Mutex::fence() const {
@@ -170,9 +185,10 @@ SharedMutex::SharedMutex(BlockingClient client, Names names, MutexOptions option
 void SharedMutex::lock() {
   if (absl::Status status = CheckNotHeld(); !status.ok()) throw LockError(std::move(status));
   writer_.lock();
-  NoteWriter(true);
+  NoteWriter(/*locked=*/true);
 }
 
+// If `locked`, records the calling thread as the writer. Returns `locked`.
 bool SharedMutex::NoteWriter(bool locked) {
   if (locked) writing_ = std::this_thread::get_id();
   return locked;
@@ -189,7 +205,8 @@ void SharedMutex::lock_shared() {
   if (!status.ok()) throw LockError(std::move(status));
 }
 
-// If the threads shared one lease, they could pass it on for ever while a writer waits.
+// Acquires a separate read lock for the calling thread. If the threads shared one, their reads
+// could overlap and keep it held forever while a writer waits.
 absl::Status SharedMutex::ReadWithin(std::chrono::milliseconds wait) {
   RETURN_IF_ERROR(CheckNotHeld());
   auto lock = writer_.client_.Acquire(writer_.names_, {.ttl = writer_.options_.ttl,
@@ -206,22 +223,28 @@ void SharedMutex::unlock_shared() noexcept {
   std::unique_lock guard(guard_);
   const auto reader = readers_.extract(std::this_thread::get_id());
   guard.unlock();
-  Note(reader ? detail::Finish(reader.mapped(), writer_.options_.release_in_background)
-              : MisusedSharedMutex(writer_.names_, "only a reading thread can call unlock_shared"))
-      .IgnoreError();
+  if (!reader) {
+    Note(MisusedSharedMutex(writer_.names_, "only a reading thread can call unlock_shared"))
+        .IgnoreError();
+    return;
+  }
+  absl::Status status = detail::Finish(reader.mapped(), writer_.options_.release_in_background);
+  Note(std::move(status)).IgnoreError();
 }
 
 void SharedMutex::unlock_and_lock_shared() {
   if (writing_ != std::this_thread::get_id()) {
-    return Note(MisusedSharedMutex(writer_.names_, "only the writing thread can become a reader"))
+    Note(MisusedSharedMutex(writer_.names_, "only the writing thread can become a reader"))
         .IgnoreError();
+    return;
   }
   writing_ = std::thread::id();
   std::unique_lock guard(writer_.guard_);
   std::optional<BlockingLock> lock = std::exchange(writer_.lock_, std::nullopt);
   guard.unlock();
   if (!lock) return;
-  const std::lock_guard turn(writer_.local_, std::adopt_lock);
+  // This thread has held the local mutex since it became the writer, and unlocks it on return.
+  const std::lock_guard local_lock(writer_.local_, std::adopt_lock);
   Note(lock->Downgrade()).IgnoreError();
   AddReader(*std::move(lock));
 }
@@ -241,7 +264,8 @@ std::chrono::nanoseconds SharedMutex::valid_for() const {
   return reader != nullptr ? reader->valid_for() : writer_.valid_for();
 }
 
-// Returns the lease of the calling thread, or null. No other thread removes that lease.
+// Returns the calling thread's read lock, or null. The pointer stays valid without `guard_`,
+// because no other thread removes that lock.
 const BlockingLock* SharedMutex::Reader() const {
   const std::lock_guard guard(guard_);
   const auto found = readers_.find(std::this_thread::get_id());
@@ -259,9 +283,11 @@ void SharedMutex::AddReader(BlockingLock lock) {
   readers_.emplace(std::this_thread::get_id(), std::move(lock));
 }
 
+// Stores `status` as the result that status() reports, and returns it.
 absl::Status SharedMutex::Note(absl::Status status) {
   const std::lock_guard guard(writer_.guard_);
-  return writer_.status_ = std::move(status);
+  writer_.status_ = std::move(status);
+  return writer_.status_;
 }
 
 }  // namespace holdfast

@@ -11,51 +11,56 @@ namespace {
 
 constexpr core::milliseconds kPing{10'000};
 
-// A server sends a notice only after persisting the grant, except when its output had to wait for
-// the client to read. The server may forget the grants of such notices in a crash.
+// A server with `appendfsync always` sends a notification only after it has written the grant to
+// disk, except when its output had to wait for the client to read. A crash may then lose the grant.
+// The client assumes that this has happened if it reads so many bytes in one iteration of its loop.
 constexpr std::size_t kCrowd = 8 * 1024;
 
 }  // namespace
 
-Notifications::Notifications(const asio::any_io_executor& executor, Owner& owner, int nodes,
+Notifications::Notifications(const asio::any_io_executor& executor, Owner& owner, int node_count,
                              const wire::LinkOptions& link, const std::string& client_name)
     : executor_(executor),
       owner_(&owner),
       options_{.link = link, .reconnect = ReconnectWithBackoff()},
-      ears_(static_cast<std::size_t>(nodes)) {
+      ears_(static_cast<std::size_t>(node_count)) {
   options_.login.client_name = client_name;
   options_.ping_interval = kPing;
 }
 
 void Notifications::Listen(int node, Source source) {
   if (owner_ == nullptr) return;
-  Ear& ear = ears_[static_cast<std::size_t>(node)];
-  if (std::exchange(ear.channel, source.channel) == source.channel) return;
-  const bool replaces = ear.subscriber != nullptr;
-  if (replaces) {
-    ear.listener->closed = true;
-    std::exchange(ear.subscriber, nullptr)
-        ->End(absl::CancelledError("another connection takes its place"));
+  Ear& subscription = ears_[static_cast<std::size_t>(node)];
+  if (subscription.channel == source.channel) return;
+  subscription.channel = source.channel;
+  const bool replaces_connection = subscription.subscriber != nullptr;
+  if (replaces_connection) {
+    subscription.listener->closed = true;
+    const auto old_subscriber = std::exchange(subscription.subscriber, nullptr);
+    old_subscriber->End(absl::CancelledError("another connection takes its place"));
   }
-  asio::post(executor_, [self = shared_from_this(), node, replaces, source = std::move(source)] {
-    if (replaces) self->Tell(node, false);
-    if (self->owner_ != nullptr) self->Subscribe(node, source);
-  });
+  asio::post(executor_,
+             [self = shared_from_this(), node, replaces_connection, source = std::move(source)] {
+               if (replaces_connection) self->Tell(node, false);
+               if (self->owner_ != nullptr) self->Subscribe(node, source);
+             });
 }
 
-// After a gap, the node may have skipped the client in its queues.
 void Notifications::Subscribe(int node, const Source& source) {
-  Ear& ear = ears_[static_cast<std::size_t>(node)];
-  if (ear.channel != source.channel) return;  // A later call of Listen() follows.
+  Ear& subscription = ears_[static_cast<std::size_t>(node)];
+  if (subscription.channel != source.channel) return;  // A later Listen() has changed the channel.
   const std::weak_ptr<Notifications> weak = weak_from_this();
   const SubscriptionHandler handler(
       [weak, node](const Message& message) {
         if (const auto self = weak.lock()) self->Hear(node, message.payload);
       },
       [weak, node] {
+        // The subscription was interrupted and is back. The node may have skipped this client in
+        // its queues meanwhile, so the owner must learn of the interruption.
         const auto self = weak.lock();
-        if (self) self->Tell(node, false);
-        if (self) self->Tell(node, true);
+        if (!self) return;
+        self->Tell(node, false);
+        self->Tell(node, true);
       },
       [weak, node](const absl::Status& /*why*/) {
         if (const auto self = weak.lock()) self->OnEnd(node);
@@ -63,19 +68,24 @@ void Notifications::Subscribe(int node, const Source& source) {
   wire::SessionOptions options = options_;
   options.link.addresses.only = source.address;
   options.link.logins = source.logins;
-  ear.subscriber = std::make_shared<wire::Subscriber>(executor_, std::move(options), source.locator,
-                                                      source.sharded);
-  ear.listener = std::make_shared<wire::Listener>(handler);
-  ear.subscriber->Subscribe(ear.listener, source.channel, core::kNever,
-                            [weak, node, listener = ear.listener](const absl::Status& status) {
-                              const auto self = weak.lock();
-                              if (!self || listener->closed) return;
-                              status.ok() ? self->Tell(node, true) : self->OnEnd(node);
-                            });
+  subscription.subscriber = std::make_shared<wire::Subscriber>(executor_, std::move(options),
+                                                               source.locator, source.sharded);
+  subscription.listener = std::make_shared<wire::Listener>(handler);
+  subscription.subscriber->Subscribe(
+      subscription.listener, source.channel, core::kNever,
+      [weak, node, listener = subscription.listener](const absl::Status& status) {
+        const auto self = weak.lock();
+        if (!self || listener->closed) return;
+        if (status.ok()) {
+          self->Tell(node, true);
+        } else {
+          self->OnEnd(node);
+        }
+      });
 }
 
-// The server has refused the subscription. The client waits without the queue, and asks again
-// later.
+// Called when the server has refused the subscription. Callers then poll for their locks instead of
+// queuing, and the engine calls Listen() again later.
 void Notifications::OnEnd(int node) {
   if (owner_ == nullptr) return;
   ears_[static_cast<std::size_t>(node)].channel.clear();
@@ -84,25 +94,28 @@ void Notifications::OnEnd(int node) {
 
 void Notifications::Hear(int node, std::string_view text) {
   if (owner_ == nullptr) return;
-  Ear& ear = ears_[static_cast<std::size_t>(node)];
-  if (ear.heard == 0) {
+  Ear& subscription = ears_[static_cast<std::size_t>(node)];
+  if (subscription.heard == 0) {
     asio::post(executor_, [self = shared_from_this(), node] { self->EndTurn(node); });
   }
-  ear.heard += text.size();
-  owner_->OnNotification(node, text, /*persisted=*/ear.heard < kCrowd && !ear.crowded);
+  subscription.heard += text.size();
+  const bool is_persisted = subscription.heard < kCrowd && !subscription.crowded;
+  owner_->OnNotification(node, text, is_persisted);
 }
 
 void Notifications::EndTurn(int node) {
   if (owner_ == nullptr) return;
-  Ear& ear = ears_[static_cast<std::size_t>(node)];
-  ear.crowded = std::exchange(ear.heard, 0) >= kCrowd;
+  Ear& subscription = ears_[static_cast<std::size_t>(node)];
+  subscription.crowded = subscription.heard >= kCrowd;
+  subscription.heard = 0;
 }
 
 void Notifications::Close() {
   owner_ = nullptr;
-  for (const Ear& ear : std::exchange(ears_, {})) {
-    if (ear.subscriber == nullptr) continue;
-    ear.subscriber->End(absl::CancelledError("the client was closed"));
+  const std::vector<Ear> to_close = std::exchange(ears_, {});
+  for (const Ear& subscription : to_close) {
+    if (subscription.subscriber == nullptr) continue;
+    subscription.subscriber->End(absl::CancelledError("the client was closed"));
   }
 }
 

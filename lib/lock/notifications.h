@@ -1,4 +1,7 @@
-// The subscriptions by which nodes tell a client that its turn in a queue has come.
+// The Pub/Sub subscriptions of a client that waits for locks.
+//
+// Each node keeps a queue of the waiters for a lock. At a release, it grants the lock to the first
+// waiter, and publishes a notification on the channel of that waiter's client.
 #ifndef HOLDFAST_LOCK_NOTIFICATIONS_H_
 #define HOLDFAST_LOCK_NOTIFICATIONS_H_
 
@@ -15,13 +18,15 @@
 
 namespace holdfast::detail {
 
-// Keeps one subscription for each node, until Close(). For one strand, `executor`.
+// Keeps one subscription for each node, until Close(). Use it only on the strand `executor`.
 class Notifications final : public std::enable_shared_from_this<Notifications> {
  public:
   class Owner {
    public:
+    // Called when the subscription on `node` begins or ends.
     virtual void OnListening(int node, bool listening) = 0;
-    // See core::Engine::OnNotification().
+    // Called for each message. `persisted` is false if the server may have sent the message before
+    // it wrote the grant to its disk.
     virtual void OnNotification(int node, std::string_view text, bool persisted) = 0;
 
    protected:
@@ -29,20 +34,23 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
   };
 
   // `owner` must live until Close().
-  Notifications(const asio::any_io_executor& executor, Owner& owner, int nodes,
+  Notifications(const asio::any_io_executor& executor, Owner& owner, int node_count,
                 const wire::LinkOptions& link, const std::string& client_name);
 
+  // Where and how to subscribe for one node.
   struct Source {
     std::shared_ptr<core::Locator> locator;
     std::string channel;
-    bool sharded = false;  // The channel is in the slot of a cluster's seat.
-    // The IP address that the node's locks use, because a host name may lead to several servers.
+    bool sharded = false;  // Whether to use sharded Pub/Sub, as a Redis Cluster requires.
+    // The IP address to which the node's lock requests go, or empty. The subscription must use the
+    // same one, because a host name may lead to several servers.
     std::string address = {};
     std::shared_ptr<wire::LoginSource> logins = {};
   };
 
-  // See core::Transport::Listen(). Another channel gets a new connection, because the old one may
-  // lead to a server that is not the master any more, and has not noticed.
+  // Subscribes to `source.channel` on the node, unless that is its channel already. A different
+  // channel gets a new connection, because the old one may lead to a server that has been replaced
+  // as master without noticing.
   void Listen(int node, Source source);
   void Close();
 
@@ -51,8 +59,11 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
     std::string channel;  // Empty if the server has refused the subscription.
     std::shared_ptr<wire::Subscriber> subscriber;
     std::shared_ptr<wire::Listener> listener;
-    std::size_t heard = 0;  // Bytes, in this turn of the loop.
-    bool crowded = false;   // The last turn brought too many.
+    // The size of the messages that have arrived in this iteration of the event loop.
+    std::size_t heard = 0;
+    // Whether the last iteration with messages brought so many that the server may have had to
+    // buffer its output.
+    bool crowded = false;
   };
 
   void Subscribe(int node, const Source& source);
@@ -64,9 +75,9 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
   }
 
   const asio::any_io_executor executor_;
-  Owner* owner_;
+  Owner* owner_;  // Null after Close().
   wire::SessionOptions options_;
-  std::vector<Ear> ears_;
+  std::vector<Ear> ears_;  // One for each node.
 };
 
 }  // namespace holdfast::detail

@@ -23,26 +23,29 @@ absl::StatusOr<BlockingLock> Semaphore::Acquire(std::chrono::milliseconds wait,
                             .auto_extend = true,
                             .max_hold = options_.max_hold,
                             .max_holders = max_holders_};
-  // The client would take 0 for an exclusive lock.
+  // The number is checked here, because the client would take 0 as a request for an exclusive lock.
   RETURN_IF_ERROR(core::CheckPermits(options.max_holders));
-  bool is_last = false;
+  bool is_last_attempt = false;
   while (true) {
     absl::StatusOr<BlockingLock> permit = client_.Acquire(name_, options, cancel);
     if (!IsMisconfigured(permit.status())) return permit;
-    // A Resize() of this object may be the cause, and may still wait for a silent node.
-    const int stored = GetFailure(permit.status())->max_holders;
-    const int next = stored > 0 && stored == resizing_to_ ? stored : max_holders_.load();
-    if (next == options.max_holders || is_last) return permit;
-    options.max_holders = next;
-    const auto left = wait - (std::chrono::steady_clock::now() - start);
-    options.wait = std::max(std::chrono::ceil<std::chrono::milliseconds>(left), {});
-    is_last = options.wait.count() == 0;
+
+    // The nodes may store another number of permits because of a Resize() of this object. In that
+    // case, retry with the new number, even if Resize() is still waiting for a silent node.
+    const int stored_permits = GetFailure(permit.status())->max_holders;
+    const bool is_resizing_to_stored = stored_permits > 0 && stored_permits == resizing_to_;
+    const int current_permits = is_resizing_to_stored ? stored_permits : max_holders_.load();
+    if (current_permits == options.max_holders || is_last_attempt) return permit;
+    options.max_holders = current_permits;
+    const auto time_left = wait - (std::chrono::steady_clock::now() - start);
+    options.wait = std::max(std::chrono::ceil<std::chrono::milliseconds>(time_left), {});
+    is_last_attempt = options.wait.count() == 0;
   }
 }
 
 absl::Status Semaphore::Resize(int max_holders) {
-  // GetStats() fails in a callback of the client, and so keeps a callback from waiting for another
-  // Resize().
+  // GetStats() is called only because it fails inside a callback of the client. A callback must not
+  // block on the mutex below, which another thread's Resize() may hold.
   RETURN_IF_ERROR(client_.GetStats().status());
   const std::lock_guard guard(resizing_);
   resizing_to_ = max_holders;

@@ -14,65 +14,73 @@
 namespace holdfast::detail {
 namespace {
 
-// Finds servers that are named twice. With two votes, one server could make a quorum out of fewer
-// machines.
+// Detects a server that the options name twice. Such a server would have two votes, so a quorum
+// could consist of fewer machines than intended.
 class Known {
  public:
-  absl::Status Add(const Endpoint& endpoint, const std::string& place) {
+  // `option` is where the server is listed, such as "nodes" or "clusters[0]".
+  absl::Status Add(const Endpoint& endpoint, const std::string& option) {
     const std::string name = endpoint.name();
-    const auto same = [&](const auto& other) { return other.first == name; };
-    const auto found = std::find_if(servers_.begin(), servers_.end(), same);
+    const auto found = std::ranges::find(servers_, name, &Server::name);
     if (found == servers_.end()) {
-      servers_.emplace_back(name, place);
+      servers_.push_back({name, option});
       return absl::OkStatus();
     }
-    return core::InvalidArgument(
-        "node " + name + " is given " +
-        (found->second == place ? "twice in " : "in " + found->second + " and in ") + place);
+    const std::string where = found->option == option ? "twice in " + option
+                                                      : "in " + found->option + " and in " + option;
+    return core::InvalidArgument("node " + name + " is given " + where);
   }
 
  private:
-  std::vector<std::pair<std::string, std::string>> servers_;
+  struct Server {
+    std::string name;
+    std::string option;
+  };
+
+  std::vector<Server> servers_;
 };
 
-absl::StatusOr<Endpoint> ReadRoot(const std::string& url, const std::string& place) {
+absl::StatusOr<Endpoint> ReadRoot(const std::string& url, const std::string& option) {
   absl::StatusOr<Endpoint> root = ParseUrl(url);
   if (!root.ok()) {
-    return core::InvalidArgument(place + ": " + std::string(root.status().message()));
+    return core::InvalidArgument(option + ": " + std::string(root.status().message()));
   }
   if (root->database == 0 && root->unix_socket.empty()) return root;
-  return core::InvalidArgument(place + ": " + MaskUrl(url) +
+  return core::InvalidArgument(option + ": " + MaskUrl(url) +
                                ": a cluster's node has a host, and no database but 0");
 }
 
-absl::Status ReadClusters(const ClientOptions& options, Known& known, Voters& voters) {
+absl::Status ReadClusters(const ClientOptions& options, Known& duplicates, Voters& voters) {
   for (const std::vector<std::string>& urls : options.clusters) {
-    const std::string place = "clusters[" + std::to_string(voters.clusters.size()) + "]";
+    const std::string option = "clusters[" + std::to_string(voters.clusters.size()) + "]";
     std::vector<Endpoint>& roots = voters.clusters.emplace_back();
     for (const std::string& url : urls) {
-      ASSIGN_OR_RETURN(Endpoint root, ReadRoot(url, place));
-      RETURN_IF_ERROR(known.Add(root, place));
+      ASSIGN_OR_RETURN(Endpoint root, ReadRoot(url, option));
+      RETURN_IF_ERROR(duplicates.Add(root, option));
       roots.push_back(std::move(root));
     }
   }
   return absl::OkStatus();
 }
 
-// Two groups on different Sentinels may have the same name, such as the usual "mymaster".
+// Returns the name under which a Sentinel group appears as a node. Groups on different Sentinels
+// may have the same name, such as the usual "mymaster". The first Sentinel then distinguishes them.
 std::string NameOfGroup(const wire::SentinelSetup& group, const Voters& voters) {
   const std::string& name = group.data.host;
-  const auto same = [&](const wire::SentinelSetup& other) { return other.data.host == name; };
-  if (std::ranges::count_if(voters.sentinel_groups, same) == 1) return name;
+  const auto has_same_name = [&](const wire::SentinelSetup& other) {
+    return other.data.host == name;
+  };
+  if (std::ranges::count_if(voters.sentinel_groups, has_same_name) == 1) return name;
   return name + "@" + group.sentinels.front().name();
 }
 
 absl::Status ReadSentinelGroups(const ClientOptions& options, Voters& voters) {
-  std::set<std::pair<std::string, std::string>> watched;  // Names of groups and Sentinels.
+  std::set<std::pair<std::string, std::string>> group_sentinel_pairs;
   for (const SentinelGroup& group : options.sentinel_groups) {
     ASSIGN_OR_RETURN(wire::SentinelSetup setup, wire::SentinelSetup::Of(group, options.tls));
     for (const Endpoint& sentinel : setup.sentinels) {
-      if (watched.emplace(group.name, sentinel.name()).second) continue;
-      return core::InvalidArgument("Sentinel group " + group.name + " is given twice");
+      const bool is_new = group_sentinel_pairs.emplace(group.name, sentinel.name()).second;
+      if (!is_new) return core::InvalidArgument("Sentinel group " + group.name + " is given twice");
     }
     voters.sentinel_groups.push_back(std::move(setup));
   }
@@ -102,24 +110,25 @@ NodeInfo InfoOf(const Endpoint& endpoint, const ClientOptions& options) {
   return info;
 }
 
-absl::Status ReadNodeUrls(ClientOptions& options, Known& known, Voters& voters) {
-  std::vector<std::string> used;
+absl::Status ReadNodeUrls(ClientOptions& options, Known& duplicates, Voters& voters) {
+  std::vector<std::string> kept_urls;
   std::string left_out;
   for (const std::string& url : options.nodes) {
     ASSIGN_OR_RETURN(Endpoint node, ParseUrl(url));
-    RETURN_IF_ERROR(known.Add(node, "nodes"));
+    RETURN_IF_ERROR(duplicates.Add(node, "nodes"));
     if (options.node_filter && !options.node_filter(InfoOf(node, options))) {
       left_out += (left_out.empty() ? "" : ", ") + node.name();
       continue;
     }
-    used.push_back(url);
+    kept_urls.push_back(url);
     voters.nodes.push_back(std::move(node));
   }
-  // Otherwise a single cluster would vote by its seats instead of having one vote.
-  if (used.empty() && !left_out.empty()) {
+  // The filter must leave a node even if the options also name a cluster. As the only voter left,
+  // that cluster would vote by its seats, while other clients give it one vote.
+  if (kept_urls.empty() && !left_out.empty()) {
     return core::InvalidArgument("node_filter leaves out all nodes: " + left_out);
   }
-  options.nodes = std::move(used);
+  options.nodes = std::move(kept_urls);
   return absl::OkStatus();
 }
 
@@ -129,19 +138,24 @@ std::vector<std::string> NamesOf(const std::vector<Endpoint>& endpoints) {
   return names;
 }
 
+// Returns the text that identifies the set of voters. The nodes store it, and refuse clients that
+// have a different one.
 std::string MembershipOf(const ClientOptions& options, const Voters& voters) {
   if (!options.membership.empty()) return options.membership;
-  // Clients may name different nodes of the cluster, and its guards are used by nobody else.
+  // A single cluster needs no addresses in this text. Its clients may list different servers, and
+  // the text is stored only in that cluster.
   if (voters.is_one_cluster()) return "cluster";
   std::vector<std::string> names = NamesOf(voters.nodes);
   for (const auto& roots : voters.clusters) {
     names.push_back("cluster(" + core::MembershipOf(NamesOf(roots)) + ")");
   }
   for (const auto& group : voters.sentinel_groups) {
-    // Clients of a single group may name different Sentinels. Among several voters a name is not
-    // enough, because clients with different groups called "mymaster" could each have a quorum.
-    const bool alone = core::NamedVoters(options) == 1;
-    const std::string where = alone ? "" : "@" + core::MembershipOf(NamesOf(group.sentinels));
+    // If the group is the only voter, its clients may list different Sentinels. Among several
+    // voters the name alone is not enough, because clients with different groups called "mymaster"
+    // could each have a quorum.
+    const bool is_only_voter = core::NamedVoters(options) == 1;
+    const std::string where =
+        is_only_voter ? "" : "@" + core::MembershipOf(NamesOf(group.sentinels));
     names.push_back("sentinel(" + group.data.host + where + ")");
   }
   return core::MembershipOf(std::move(names));
@@ -157,11 +171,15 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
   return admission;
 }
 
+// Returns the options for the only group of a client in which each plain node, each cluster and
+// each Sentinel group has one vote.
 core::AdmissionOptions AdmissionOfAll(const ClientOptions& options, const Voters& voters) {
   core::AdmissionOptions admission = CommonAdmission(options);
   admission.nodes = NamesOf(voters.nodes);
+  // A cluster votes through one seat. If there is any cluster, `tags` needs an element for every
+  // voter, which is empty for the other kinds.
   if (!voters.clusters.empty()) admission.tags.resize(voters.nodes.size());
-  const std::string tag = core::SeatTags(1, 1).front().front();
+  const std::string tag = core::SeatTags(/*seats=*/1, /*groups=*/1).front().front();
   for (const auto& roots : voters.clusters) {
     admission.nodes.push_back(tag + "@" + roots.front().name());
     admission.tags.push_back(tag);
@@ -177,7 +195,7 @@ core::AdmissionOptions AdmissionOfAll(const ClientOptions& options, const Voters
   return admission;
 }
 
-// Returns the options for the seats of one group.
+// Returns the options for one group of a single cluster, whose seats have the hash tags `tags`.
 core::AdmissionOptions AdmissionOfSeats(const ClientOptions& options, const Voters& voters,
                                         std::vector<std::string> tags) {
   core::AdmissionOptions admission = CommonAdmission(options);
@@ -194,20 +212,21 @@ core::AdmissionOptions AdmissionOfSeats(const ClientOptions& options, const Vote
 }  // namespace
 
 bool Voters::use_tls() const {
-  const auto any = [](const std::vector<Endpoint>& all) {
-    return std::any_of(all.begin(), all.end(), [](const Endpoint& node) { return node.tls; });
+  const auto any_has_tls = [](const std::vector<Endpoint>& servers) {
+    return std::any_of(servers.begin(), servers.end(),
+                       [](const Endpoint& node) { return node.tls; });
   };
   const auto has_tls = [](const wire::SentinelSetup& group) { return group.data.tls; };
-  return any(nodes) || std::ranges::any_of(clusters, any) ||
+  return any_has_tls(nodes) || std::ranges::any_of(clusters, any_has_tls) ||
          std::ranges::any_of(sentinel_groups, has_tls);
 }
 
 absl::StatusOr<Voters> ReadVoters(ClientOptions& options) {
   Voters voters;
-  Known known;
-  absl::Status status = ReadNodeUrls(options, known, voters);
+  Known duplicates;
+  absl::Status status = ReadNodeUrls(options, duplicates, voters);
   if (status.ok()) status = core::CheckClient(options);
-  if (status.ok()) status = ReadClusters(options, known, voters);
+  if (status.ok()) status = ReadClusters(options, duplicates, voters);
   if (status.ok()) status = ReadSentinelGroups(options, voters);
   if (!status.ok()) return status;
   AddLogins(options, voters);
@@ -220,17 +239,19 @@ NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters) {
   for (std::vector<std::string>& tags : core::SeatTags(options.seats, options.groups)) {
     node_groups.groups.push_back(AdmissionOfSeats(options, voters, std::move(tags)));
   }
-  const bool in_first = options.seats == core::kWitnesses;
-  if (in_first && options.groups == 1) return node_groups;
+  // With three seats per group, the first group consists of exactly the witnesses. If it is the
+  // only group, its own check of the configuration is enough.
+  const bool is_first_group_witnesses = options.seats == core::kWitnesses;
+  if (is_first_group_witnesses && options.groups == 1) return node_groups;
   for (core::AdmissionOptions& group : node_groups.groups) {
     group.witnesses = core::Witnesses::kElsewhere;
   }
-  if (in_first) {
+  if (is_first_group_witnesses) {
     node_groups.groups.front().witnesses = core::Witnesses::kHere;
     return node_groups;
   }
   node_groups.witnesses =
-      AdmissionOfSeats(options, voters, core::SeatTags(core::kWitnesses, 1).front());
+      AdmissionOfSeats(options, voters, core::SeatTags(core::kWitnesses, /*groups=*/1).front());
   node_groups.witnesses->witnesses = core::Witnesses::kOnly;
   return node_groups;
 }

@@ -1,4 +1,8 @@
-// The voters of a client's locks, as its options name them.
+// Reads from a client's options which servers vote on its locks.
+//
+// A voter is a plain node, a Sentinel group, or a whole Redis Cluster. But if the options name only
+// one cluster, the voters are its seats: fixed hash slots, which may form several groups. Three
+// fixed slots, the witnesses, then store the configuration on which all clients must agree.
 #ifndef HOLDFAST_LOCK_VOTERS_H_
 #define HOLDFAST_LOCK_VOTERS_H_
 
@@ -17,29 +21,32 @@ namespace holdfast::detail {
 
 struct Voters {
   std::vector<Endpoint> nodes = {};
-  std::vector<std::vector<Endpoint>> clusters = {};  // The named nodes of each cluster.
+  std::vector<std::vector<Endpoint>> clusters = {};  // The servers listed for each cluster.
   std::vector<wire::SentinelSetup> sentinel_groups = {};
-  // For each node, cluster and Sentinel group, in this order. Null: the login never changes.
+  // The source of credentials for each node, cluster and Sentinel group, in this order. An element
+  // is null if that voter's credentials never change.
   std::vector<std::shared_ptr<wire::LoginSource>> logins = {};
 
-  // Whether the seats of a single cluster vote.
+  // Whether the options name only one cluster, so that its seats are the voters.
   bool is_one_cluster() const {
     return nodes.empty() && sentinel_groups.empty() && clusters.size() == 1;
   }
 
-  // Whether there are connections with TLS. All nodes of a cluster have it if one of the named has.
+  // Whether any connection uses TLS. All servers of a cluster use it if one of those listed does.
   bool use_tls() const;
 };
 
-// Checks the options, and removes the nodes that the filter leaves out.
+// Checks the options, and returns their voters. Also removes the nodes that `options.node_filter`
+// rejects from `options.nodes`.
 // Errors: kInvalidArgument names the invalid option.
 absl::StatusOr<Voters> ReadVoters(ClientOptions& options);
 
-// The voters of each group of locks, and the configuration that they must agree on. If no seats
-// vote, there is only one group.
+// The voters of each group of locks, and the configuration that they must agree on. There is only
+// one group, unless the voters are the seats of a cluster.
 struct NodeGroups {
   std::vector<core::AdmissionOptions> groups = {};
-  // The cluster's witnesses, if they must be asked and are in none of the groups.
+  // An extra group for the cluster's witnesses, which holds no locks. Set only if the witnesses
+  // must confirm the configuration, and are not one of `groups`.
   std::optional<core::AdmissionOptions> witnesses = {};
 };
 

@@ -1,4 +1,5 @@
-// The blocking forms of administration.
+// The administrative calls of BlockingClient. Most of them wait for the Client call of the same
+// name.
 #include "holdfast/blocking.h"
 
 #include "lock/admin/operation.h"
@@ -10,7 +11,7 @@ namespace holdfast {
 absl::StatusOr<LockPage> BlockingClient::ListLocks(const LockCursor& cursor) const {
   auto page = thread_->Await<absl::StatusOr<LockPage>>(
       [&](auto handler) { client_->ListLocks(cursor, std::move(handler)); });
-  thread_->Nudge();  // The client's thread reads the next page meanwhile.
+  thread_->Nudge();  // Lets the I/O thread read ahead while the caller handles this page.
   return page;
 }
 
@@ -79,27 +80,28 @@ absl::StatusOr<RestartCheck> BlockingClient::CheckRestart(
 
 void detail::AdminCalls::Purge(const BlockingClient& client, const std::string& key_prefix,
                                const std::vector<std::string>& names) {
-  constexpr std::size_t kMostKeys = 600;
+  constexpr std::size_t kMaxKeysPerQuery = 600;
   ClientState& state = client.client_->state();
   const auto operation = std::make_shared<admin::Operation>(state);
-  std::map<int, std::vector<std::string>> keys;  // By group.
-  const auto flush = [&](int group) {
-    const absl::Status sent = client.thread_->Await<absl::Status>([&](auto handler) {
-      operation->Send(group, {&core::kPurgeScript, std::exchange(keys[group], {})},
+  std::map<int, std::vector<std::string>> keys_by_group;
+  const auto delete_keys = [&](int group) {
+    const absl::Status status = client.thread_->Await<absl::Status>([&](auto handler) {
+      std::vector<std::string> keys = std::exchange(keys_by_group[group], {});
+      operation->Send(group, {&core::kPurgeScript, std::move(keys)},
                       [handler](auto&&) { handler(absl::OkStatus()); });
     });
-    sent.IgnoreError();
+    status.IgnoreError();
   };
   for (const std::string& name : names) {
     const int group = state.GroupOf(name);
     for (const std::string_view kind :
          {core::kCounterPrefix, core::kLimitPrefix, core::kQueuePrefix}) {
-      keys[group].push_back(std::string(kind).append(key_prefix).append(name));
+      keys_by_group[group].push_back(std::string(kind).append(key_prefix).append(name));
     }
-    if (keys[group].size() >= kMostKeys) flush(group);
+    if (keys_by_group[group].size() >= kMaxKeysPerQuery) delete_keys(group);
   }
-  for (const auto& [group, rest] : keys) {
-    if (!rest.empty()) flush(group);
+  for (const auto& [group, remaining_keys] : keys_by_group) {
+    if (!remaining_keys.empty()) delete_keys(group);
   }
 }
 

@@ -1,6 +1,14 @@
-// Client::PrepareBreak and Client::Break. A break removes only the keys that the plan has seen,
-// and none that an attempt can still use (rule 10).
+// Client::PrepareBreak and Client::Break, which remove a lock by force.
+//
+// PrepareBreak reads the lock's keys into a plan, and Break removes only what that plan has seen. A
+// key may also belong to an attempt: a client's request for the lock that has no quorum yet. Such a
+// key must stay while the attempt can still succeed. Otherwise its node could vote for a second
+// attempt, and both could get the lock (rule 10).
+//
+// A key of Holdfast is identified by its release token, which begins with the holder's random
+// nonce. A key of another program is identified by a digest of its value.
 #include <algorithm>
+#include <cstddef>
 #include <map>
 #include <set>
 #include <utility>
@@ -16,16 +24,18 @@
 
 namespace holdfast::detail {
 
-// The keys of a lock: for the value of each, the nodes that have it.
+// The keys that one reading of a lock has found.
 struct BreakTargets {
+  // Maps a release token or a digest to the nodes that have such a key.
   using Values = std::map<std::string, core::NodeSet>;
 
   std::string name;
   core::TimePoint read_at = {};
-  bool taken = false;                  // Holdfast or another program held the lock.
-  Values tokens = {};                  // Of Holdfast's grants.
-  Values digests = {};                 // Of the keys of other programs.
-  std::set<std::string> holders = {};  // Those of the tokens and digests that held the lock.
+  bool taken = false;   // Whether anybody held the lock, through Holdfast or another program.
+  Values tokens = {};   // The keys that Holdfast has written.
+  Values digests = {};  // The keys that other programs have written.
+  // Those tokens and digests that had a quorum, and so held the lock.
+  std::set<std::string> holders = {};
 };
 
 }  // namespace holdfast::detail
@@ -35,13 +45,30 @@ namespace {
 
 using Values = detail::BreakTargets::Values;
 
-// Keeps the values that one of their nodes also has in `plan`. The keys of `holders` are kept on
-// any node, because a repair may have put them there.
-void KeepPlanned(Values& values, const Values& plan, const std::set<std::string>& holders) {
-  std::erase_if(values, [&](const auto& value) {
-    if (holders.contains(value.first)) return false;
-    const auto planned = plan.find(value.first);
-    return planned == plan.end() || (planned->second & value.second).none();
+// The elements of the reply of break.lua that follow the lock's key (see KeyReply).
+struct BreakReply {
+  // The digest of the key's value. It is empty if there is no key, or it has readers or permits.
+  static constexpr std::size_t kDigest = 2;
+  // A string with one character for each attempt that the request has named. The character is
+  // kIsQueued if the attempt is in the node's queue, and may still be handed the lock.
+  static constexpr std::size_t kQueuedFlags = 3;
+  static constexpr char kIsQueued = '1';
+};
+
+// break.lua lists the readers or permits whose nonces sort after its first argument. Nonces are
+// hexadecimal, so the first of these values lists all, and the second none.
+constexpr char kBeforeAllNonces[] = "";
+constexpr char kAfterAllNonces[] = "g";
+
+// Removes the tokens or digests from `found` that the plan does not cover. It covers one if it has
+// seen it on at least one of the same nodes. It covers `holders` on any node, because a live holder
+// restores its key on the nodes that lack it.
+void KeepPlanned(Values& found, const Values& plan, const std::set<std::string>& holders) {
+  std::erase_if(found, [&](const auto& entry) {
+    const auto& [value, nodes] = entry;
+    if (holders.contains(value)) return false;
+    const auto planned = plan.find(value);
+    return planned == plan.end() || (planned->second & nodes).none();
   });
 }
 
@@ -49,14 +76,18 @@ bool IsTaken(const LockVerdict& lock) {
   return lock.state == LockVerdict::State::kHeld || lock.state == LockVerdict::State::kForeign;
 }
 
-// Beside a holder, the keys of attempts stay: they end with their attempts, or with a second break.
+// For a lock that is held, reduces `found.tokens` to the holders, and fills in `found.holders`. The
+// keys of attempts are left on the nodes: they go when their attempts end, or with a second break.
 void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& found) {
-  // An attempt at a permit may have a quorum of keys, but with different slots.
-  std::set<std::uint64_t> leases;
-  for (const LockVerdict::Lease& lease : lock.leases) leases.insert(lease.id);
-  std::erase_if(found.tokens, [&](const auto& token) {
-    const std::uint64_t id = GrantId(token.first.substr(0, core::kNonceDigits));
-    return token.second.count() < quorum || (lock.holders > 0 && !leases.contains(id));
+  // For a permit, a quorum of keys is not enough, because the nodes may have granted different
+  // slots. So a reader or permit counts as a holder only if the verdict lists it.
+  std::set<std::uint64_t> shared_holder_ids;
+  for (const LockVerdict::Lease& lease : lock.leases) shared_holder_ids.insert(lease.id);
+  const bool is_shared = lock.holders > 0;
+  std::erase_if(found.tokens, [&](const auto& entry) {
+    const auto& [token, nodes] = entry;
+    const std::uint64_t id = GrantId(token.substr(0, core::kNonceDigits));
+    return nodes.count() < quorum || (is_shared && !shared_holder_ids.contains(id));
   });
   if (lock.state == LockVerdict::State::kHeld) found.digests.clear();
   for (const Values* values : {&found.tokens, &found.digests}) {
@@ -66,22 +97,29 @@ void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& foun
   }
 }
 
-// Returns the time after which no node executes a request that was sent before. Most clients have
-// the default timeout, whatever this client has. No attempt outlasts its ttl.
+// Returns how long after it was sent a node may still execute a request to acquire a lock. That
+// depends on the sender's command timeout. Most clients have the default, so a shorter timeout of
+// this client does not count. No attempt outlasts its TTL, which is at most `max_ttl`.
 core::nanoseconds LongestAttempt(const ClientOptions& options) {
-  constexpr core::milliseconds kRoundTrip{500};  // A deadline may be late by this much (rule 4).
+  // By the node's clock, a request's deadline may be late by one round trip (rule 4).
+  constexpr core::milliseconds kRoundTrip{500};
   const auto timeout = std::max(options.command_timeout, ClientOptions().command_timeout);
   return std::min(timeout, options.max_ttl) + kRoundTrip;
 }
 
+// Carries out one call: Prepare() for PrepareBreak, or Remove() for Break.
 class Breaker final : public Operation {
  public:
   Breaker(detail::ClientState& client, const std::string& name)
       : Operation(client), group_(client.GroupOf(name)), found_{name} {}
 
   void Prepare(detail::AdminCalls::Done<BreakPlan> done) {
-    ReadAll("", [this, done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
-      if (!lock.ok()) return done(lock.status());
+    ReadAll(kBeforeAllNonces, [this,
+                               done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
+      if (!lock.ok()) {
+        done(lock.status());
+        return;
+      }
       found_.read_at = net::Now();
       found_.taken = IsTaken(*lock);
       if (found_.taken) KeepHolders(*lock, quorum_, found_);
@@ -100,33 +138,48 @@ class Breaker final : public Operation {
 
  private:
   using Verdict = absl::AnyInvocable<void(absl::StatusOr<LockVerdict>)>;
-  // A release ends with the quorum's answers, so a slower node may need further round trips.
+  // How often the keys are released and read again before the break fails. A release completes with
+  // the answers of a quorum, so a slower node may still show its key for a few round trips.
   static constexpr int kMostRounds = 8;
 
   core::Query QueryWith(std::vector<std::string> arguments) const {
     return {&core::kBreakScript, {prefix() + found_.name}, std::move(arguments)};
   }
 
-  // Removes the holders of the plan at once, and other keys when their attempts cannot win any
-  // more.
+  // Reads the lock again, and decides what to remove. The plan's holders are removed at once. Other
+  // keys are removed only after a wait, when their attempts cannot succeed any more.
   void Examine() {
-    const auto pause = plan_.read_at + LongestAttempt(client().options()) - net::Now();
-    ReadAll("", [this, pause](absl::StatusOr<LockVerdict> lock) {
-      if (!lock.ok()) return done_(lock.status());
-      KeepPlanned(found_.tokens, plan_.tokens, plan_.holders);
-      KeepPlanned(found_.digests, plan_.digests, {});
-      std::erase_if(found_.tokens, [&](const auto& each) { return waiting_.contains(each.first); });
-      const auto is_attempt = [&](const auto& each) { return !plan_.holders.contains(each.first); };
-      std::erase_if(found_.digests, [&](const auto& each) {
-        return is_attempt(each) && each.second.count() >= quorum_;
-      });
-      const bool won_since = !plan_.taken && IsTaken(*lock);
-      if (won_since || (found_.tokens.empty() && found_.digests.empty())) {
-        return done_(BreakResult{false, *std::move(lock), Missing()});
+    const auto remaining_wait = plan_.read_at + LongestAttempt(client().options()) - net::Now();
+    ReadAll(kBeforeAllNonces, [this, remaining_wait](absl::StatusOr<LockVerdict> lock) {
+      if (!lock.ok()) {
+        done_(lock.status());
+        return;
       }
-      if (pause.count() > 0 && (!plan_.taken || std::ranges::any_of(found_.digests, is_attempt))) {
-        return client().RunStepAfter(pause, group_,
-                                     [this, self = shared_from_this()](auto&, auto) { Examine(); });
+      KeepPlanned(found_.tokens, plan_.tokens, plan_.holders);
+      KeepPlanned(found_.digests, plan_.digests, /*holders=*/{});
+      // An attempt that waits in a queue can still succeed, so its keys stay.
+      std::erase_if(found_.tokens,
+                    [&](const auto& entry) { return waiting_.contains(entry.first); });
+      // An attempt of another program that has reached a quorum since the plan keeps its keys too.
+      const auto was_attempt = [&](const auto& entry) {
+        return !plan_.holders.contains(entry.first);
+      };
+      std::erase_if(found_.digests, [&](const auto& entry) {
+        return was_attempt(entry) && entry.second.count() >= quorum_;
+      });
+
+      const bool was_acquired_since_plan = !plan_.taken && IsTaken(*lock);
+      const bool has_nothing_to_remove = found_.tokens.empty() && found_.digests.empty();
+      if (was_acquired_since_plan || has_nothing_to_remove) {
+        done_(BreakResult{/*removed=*/false, *std::move(lock), Missing()});
+        return;
+      }
+      const bool would_remove_attempts =
+          !plan_.taken || std::ranges::any_of(found_.digests, was_attempt);
+      if (would_remove_attempts && remaining_wait.count() > 0) {
+        client().RunStepAfter(remaining_wait, group_,
+                              [this, self = shared_from_this()](auto&, auto) { Examine(); });
+        return;
       }
       attempts_.clear();
       plan_.tokens = found_.tokens;
@@ -134,48 +187,61 @@ class Breaker final : public Operation {
     });
   }
 
-  // Reads the lock into `keys_` and `found_`, with the holders behind the nonce `after`. Many
-  // holders take several pages.
-  void ReadAll(const std::string& after, Verdict done) {
-    std::vector<std::string> arguments = {after};
-    if (after.empty()) {
+  // Reads the lock into `keys_` and `found_`, and passes the verdict to `done`. Many readers or
+  // permits take several pages. The reading starts with those whose nonces sort after
+  // `after_nonce`.
+  void ReadAll(const std::string& after_nonce, Verdict done) {
+    std::vector<std::string> arguments = {after_nonce};
+    if (after_nonce == kBeforeAllNonces) {
+      // The request for the first page also asks which of the attempts still wait in a queue.
       waiting_.clear();
       for (const auto& token : attempts_) arguments.push_back(token.substr(0, core::kNonceDigits));
     }
     Send(group_, QueryWith(std::move(arguments)),
-         [this, after, done = std::move(done)](const core::QueryResult& result) mutable {
-           if (after.empty()) found_ = {found_.name};
-           const std::string next = AddPage(result, after.empty());
-           if (next > after) return ReadAll(next, std::move(done));
+         [this, after_nonce, done = std::move(done)](const core::QueryResult& result) mutable {
+           const bool is_first_page = after_nonce == kBeforeAllNonces;
+           if (is_first_page) found_ = {found_.name};
+           const std::string continue_after = AddPage(result, is_first_page);
+           if (continue_after > after_nonce) {
+             ReadAll(continue_after, std::move(done));
+             return;
+           }
            quorum_ = result.quorum;
            done(Finish());
          });
   }
 
-  // Returns the nonce behind which the next page begins, or "" after the last page.
-  std::string AddPage(const core::QueryResult& result, bool first) {
+  // Adds the nodes' replies to `keys_`, `found_.digests` and `waiting_`. Returns the nonce after
+  // which the next page begins, or "" if this was the last page.
+  std::string AddPage(const core::QueryResult& result, bool is_first_page) {
     const std::vector<LockKey> page = ReadKeys(result);
-    if (first) keys_ = page;
-    std::string next;
+    if (is_first_page) keys_ = page;
+    std::string continue_after;
     for (int node = 0; node < std::ssize(page); ++node) {
       const LockKey& key = page[node];
-      if (first && key.kind == LockKey::Kind::kForeign) {
-        found_.digests[std::string(result.nodes[node].reply[2].text())].set(node);
+      const Reply& reply = result.nodes[node].reply;
+      if (is_first_page && key.kind == LockKey::Kind::kForeign) {
+        found_.digests[std::string(reply[BreakReply::kDigest].text())].set(node);
       }
-      const std::string_view waiting = result.nodes[node].reply[3].text();
-      for (std::size_t i = 0; i < std::min(waiting.size(), attempts_.size()); ++i) {
-        if (waiting[i] == '1') waiting_.insert(attempts_[i]);
+      const std::string_view queued_flags = reply[BreakReply::kQueuedFlags].text();
+      for (std::size_t i = 0; i < std::min(queued_flags.size(), attempts_.size()); ++i) {
+        if (queued_flags[i] == BreakReply::kIsQueued) waiting_.insert(attempts_[i]);
       }
-      std::vector<KeyHolder>& known = keys_[node].holders;
+      // The next page starts at the same nonce on all nodes, so a node may list a holder twice.
+      std::vector<KeyHolder>& collected = keys_[node].holders;
       for (const KeyHolder& holder : key.holders) {
-        if (!known.empty() && holder.nonce > known.back().nonce) known.push_back(holder);
+        if (!collected.empty() && holder.nonce > collected.back().nonce) {
+          collected.push_back(holder);
+        }
       }
       if (!key.more || key.holders.empty()) continue;
-      if (next.empty() || key.holders.back().nonce < next) next = key.holders.back().nonce;
+      const std::string& last_nonce = key.holders.back().nonce;
+      if (continue_after.empty() || last_nonce < continue_after) continue_after = last_nonce;
     }
-    return next;
+    return continue_after;
   }
 
+  // Called after the last page. Fills in `found_.tokens`, and decides who holds the lock.
   absl::StatusOr<LockVerdict> Finish() {
     RETURN_IF_ERROR(CheckAnswers(found_.name));
     for (int node = 0; node < std::ssize(keys_); ++node) {
@@ -187,54 +253,67 @@ class Breaker final : public Operation {
       }
       key.count = static_cast<int>(key.holders.size());
       if (key.kind == LockKey::Kind::kExclusive) found_.tokens[key.holder.nonce].set(node);
-      // A release goes by the nonce alone. So the token of a reader also serves for a permit, on
-      // whose slot the nodes may differ.
-      for (const KeyHolder& each : key.holders) {
-        found_.tokens[each.nonce + core::TokenSuffix(0)].set(node);
+      // A node finds the holder to release by its nonce alone. So a permit gets a reader's token
+      // too, which is the same on all nodes even if they have granted different slots.
+      constexpr int kReaderSlot = 0;
+      for (const KeyHolder& holder : key.holders) {
+        found_.tokens[holder.nonce + core::TokenSuffix(kReaderSlot)].set(node);
       }
     }
     return DecideHolder(found_.name, keys_, quorum_);
   }
 
-  // Holdfast's locks are released rather than deleted, so that the next waiter gets the lock.
+  // Removes these keys, and then calls CheckRemoval(). Holdfast's own keys are released rather than
+  // deleted, so that the nodes hand the lock to the next waiter.
   void Release(const Values& tokens, const Values& digests) {
     ++rounds_;
-    pending_ = tokens.size() + 1;
+    pending_ = tokens.size() + 1;  // One release for each token, and one query for all digests.
     Post(group_, [this, tokens](core::Engine& engine, core::TimePoint now) {
       for (const auto& [token, nodes] : tokens) {
         const core::LeaseId lease = engine.Attach(std::span(&plan_.name, 1), token, now);
-        auto count = [this, self = shared_from_this()](absl::Status status) {
+        auto on_released = [this, self = shared_from_this()](absl::Status status) {
           if (!status.ok() && !IsLost(status)) error_ = std::move(status);
           CountRelease();
         };
-        engine.Release(lease, std::move(count), now);
+        engine.Release(lease, std::move(on_released), now);
       }
     });
-    std::vector<std::string> arguments = {"g"};  // No nonce follows, so no holder is listed.
+    std::vector<std::string> arguments = {kAfterAllNonces};
     for (const auto& [digest, nodes] : digests) arguments.push_back(digest);
     Send(group_, QueryWith(std::move(arguments)), [this](auto&&) { CountRelease(); });
   }
 
   void CountRelease() {
-    if (--pending_ == 0) CheckRemoval();
+    --pending_;
+    if (pending_ == 0) CheckRemoval();
   }
 
-  // Releases again while a node has a key, since a live holder repairs its lock. The key of another
-  // program is deleted only once, because its next holder may write the same value.
+  // Reads the lock again, and repeats the releases while any node has one of the planned keys,
+  // since a live holder restores missing keys. The key of another program is deleted only once,
+  // because its next holder may write the same value.
   void CheckRemoval() {
-    ReadAll("", [this](absl::StatusOr<LockVerdict> lock) {
-      if (!lock.ok()) return done_(lock.status());
-      Values& left = found_.tokens;
-      KeepPlanned(left, plan_.tokens, plan_.holders);
-      if (left.empty()) return done_(BreakResult{true, *std::move(lock), Missing()});
-      if (rounds_ == kMostRounds) return done_(error_.ok() ? KeysRemain(left) : error_);
-      Release(left, {});
+    ReadAll(kBeforeAllNonces, [this](absl::StatusOr<LockVerdict> lock) {
+      if (!lock.ok()) {
+        done_(lock.status());
+        return;
+      }
+      Values& remaining = found_.tokens;
+      KeepPlanned(remaining, plan_.tokens, plan_.holders);
+      if (remaining.empty()) {
+        done_(BreakResult{/*removed=*/true, *std::move(lock), Missing()});
+        return;
+      }
+      if (rounds_ == kMostRounds) {
+        done_(error_.ok() ? KeysRemain(remaining) : error_);
+        return;
+      }
+      Release(remaining, /*digests=*/{});
     });
   }
 
-  absl::Status KeysRemain(const Values& left) const {
+  absl::Status KeysRemain(const Values& remaining) const {
     std::set<std::string> names;
-    for (const auto& [token, nodes] : left) {
+    for (const auto& [token, nodes] : remaining) {
       for (const int node : nodes) names.insert(NameOf(group_, node));
     }
     return absl::UnavailableError(absl::StrCat(
@@ -244,15 +323,17 @@ class Breaker final : public Operation {
 
   const int group_;
   int quorum_ = 0;
-  detail::BreakTargets found_;
-  std::vector<LockKey> keys_;
+  detail::BreakTargets found_;  // The result of the latest reading.
+  std::vector<LockKey> keys_;   // Each node's key in the latest reading.
   detail::BreakTargets plan_;
-  std::vector<std::string> attempts_;  // The tokens of the plan, if none of them held the lock.
-  std::set<std::string> waiting_;      // Those of them that a node may still hand the lock to.
+  // The tokens in the plan, if nobody held the lock then. They belong to attempts.
+  std::vector<std::string> attempts_;
+  // Those of `attempts_` that wait in a node's queue, and so may still be handed the lock.
+  std::set<std::string> waiting_;
   detail::AdminCalls::Done<BreakResult> done_;
   std::size_t pending_ = 0;
   int rounds_ = 0;
-  absl::Status error_;  // Of the last release that failed.
+  absl::Status error_;  // The error of the last release that failed.
 };
 
 }  // namespace
@@ -263,15 +344,22 @@ namespace holdfast::detail {
 void AdminCalls::PrepareBreak(ClientState& client, const std::string& name, Done<BreakPlan> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   std::make_shared<admin::Breaker>(client, name)->Prepare(std::move(done));
 }
 
 void AdminCalls::Break(ClientState& client, const BreakPlan& plan, Done<BreakResult> done) {
   if (!plan.targets) {
-    return done(absl::InvalidArgumentError("Break needs a plan from PrepareBreak"));
+    done(absl::InvalidArgumentError("Break needs a plan from PrepareBreak"));
+    return;
   }
-  if (absl::Status status = client.CheckWritable(); !status.ok()) return done(std::move(status));
+  if (absl::Status status = client.CheckWritable(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
   std::make_shared<admin::Breaker>(client, plan.targets->name)
       ->Remove(*plan.targets, std::move(done));
 }

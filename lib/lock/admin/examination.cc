@@ -18,7 +18,7 @@ std::vector<std::string> NamesOfServers(const std::vector<Endpoint>& servers) {
   return names;
 }
 
-// Whether the error ends by itself when the server has started.
+// Whether the error may only mean that the server has not finished starting.
 bool MayBeStarting(const absl::Status& error) {
   if (const auto reply = GetRedisError(error)) return reply->code == "LOADING";
   return IsUnreachable(error) && detail::CauseOf(error) == NodeCause::kOther;
@@ -32,14 +32,14 @@ Examination::Examination(std::vector<Endpoint> servers, core::UnusedProof::Purpo
 absl::Status Examination::Start(const asio::any_io_executor& strand, const ClientOptions& settings,
                                 Done done) {
   for (const Endpoint& server : servers_) {
-    RedisOptions plain = {.server = server,
-                          .tls = settings.tls,
-                          .client_name = settings.client_name,
-                          .connect_timeout = settings.connect_timeout,
-                          .command_timeout = settings.command_timeout,
-                          .reconnect = NeverReconnect(),
-                          .credentials = settings.credentials};
-    ASSIGN_OR_RETURN(Redis connection, Redis::Create(strand, std::move(plain)));
+    RedisOptions options = {.server = server,
+                            .tls = settings.tls,
+                            .client_name = settings.client_name,
+                            .connect_timeout = settings.connect_timeout,
+                            .command_timeout = settings.command_timeout,
+                            .reconnect = NeverReconnect(),
+                            .credentials = settings.credentials};
+    ASSIGN_OR_RETURN(Redis connection, Redis::Create(strand, std::move(options)));
     connections_.push_back(std::move(connection));
   }
   done_ = std::move(done);
@@ -49,7 +49,8 @@ absl::Status Examination::Start(const asio::any_io_executor& strand, const Clien
 
 void Examination::Cancel() {
   done_ = nullptr;
-  for (const Redis& connection : std::exchange(connections_, {})) connection.Disconnect();
+  const std::vector<Redis> to_close = std::exchange(connections_, {});
+  for (const Redis& connection : to_close) connection.Disconnect();
 }
 
 void Examination::SendDueCommands() {
@@ -70,7 +71,10 @@ void Examination::OnReply(int server, const absl::StatusOr<Reply>& reply) {
   } else {
     OnError(server, reply.status());
   }
-  if (proof_.state() == core::UnusedProof::State::kUnderWay) return SendDueCommands();
+  if (proof_.state() == core::UnusedProof::State::kUnderWay) {
+    SendDueCommands();
+    return;
+  }
 
   const Done done = std::move(done_);
   Cancel();
@@ -80,7 +84,10 @@ void Examination::OnReply(int server, const absl::StatusOr<Reply>& reply) {
 void Examination::OnError(int server, const absl::Status& error) {
   const std::string name = servers_[server].name();
   const std::string why(absl::StripPrefix(detail::WithoutDelivery(error).message(), name + ": "));
-  if (!MayBeStarting(error)) return proof_.OnRefused(server, why);
+  if (!MayBeStarting(error)) {
+    proof_.OnRefused(server, why);
+    return;
+  }
   proof_.OnUnavailable(server, why);
   unavailable_.push_back({.node = name, .vote = Vote::kDown, .reason = why});
 }

@@ -1,4 +1,9 @@
-// Runs one attempt to prove that servers are unused (rule 14).
+// Runs one attempt to prove that servers have never been used for locks.
+//
+// A server without Holdfast's metadata may have lost locks, so it normally grants none for
+// `max_ttl` after a client first sees it. If it is proven unused, this quarantine counts from the
+// server's start instead (rule 14). core::UnusedProof chooses the commands and decides; this class
+// only carries the commands to the servers.
 #ifndef HOLDFAST_LOCK_ADMIN_EXAMINATION_H_
 #define HOLDFAST_LOCK_ADMIN_EXAMINATION_H_
 
@@ -18,21 +23,22 @@
 
 namespace holdfast::admin {
 
-// Uses plain connections, because those of a Client load the marker script. Must be created by
-// std::make_shared, and used only on its strand.
+// Uses plain Redis connections. A lock client would spoil the proof, because its handshake loads
+// the script that marks a server as used. The object must be created by std::make_shared, and used
+// only on its strand.
 class Examination : public std::enable_shared_from_this<Examination> {
  public:
   struct Result {
     core::UnusedProof::State state;
-    std::string obstacle;  // Empty if the servers are proven unused.
-    std::vector<NodeVote> unavailable;
+    std::string obstacle;               // Why the proof has failed. Empty if it has succeeded.
+    std::vector<NodeVote> unavailable;  // The servers that are unreachable or still loading.
   };
   using Done = std::function<void(const Result&)>;
 
   Examination(std::vector<Endpoint> servers, core::UnusedProof::Purpose purpose);
 
-  // Calls `done` on `strand`, unless this returns an error or Cancel() comes first. `settings` has
-  // the timeouts and logins.
+  // Calls `done` on `strand`, unless this function returns an error or Cancel() is called first.
+  // `settings` supplies the timeouts, the TLS options and the credentials.
   absl::Status Start(const asio::any_io_executor& strand, const ClientOptions& settings, Done done);
   void Cancel();
 
@@ -45,7 +51,7 @@ class Examination : public std::enable_shared_from_this<Examination> {
   core::UnusedProof proof_;
   std::vector<Redis> connections_;  // One for each server.
   std::vector<NodeVote> unavailable_;
-  Done done_;  // Empty after the end.
+  Done done_;  // Empty once the examination has ended or was cancelled.
 };
 
 }  // namespace holdfast::admin

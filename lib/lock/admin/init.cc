@@ -1,4 +1,11 @@
-// InitServers: proves that servers are unused (rule 14), and waits until they grant locks.
+// InitServers and Initializer: prepare new servers, and wait until they grant locks.
+//
+// A server without Holdfast's metadata may have lost locks, so it grants none for `max_ttl`. That
+// wait is its quarantine. The call has three stages:
+//  1. It tries to prove that the servers have never been used. Their quarantine then counts from
+//     their start, not from the first contact of a client (rule 14).
+//  2. It connects a client, and waits until that can acquire a test lock.
+//  3. It waits a moment longer if the servers are about to accept scheduled jobs too.
 #include "holdfast/init.h"
 
 #include <algorithm>
@@ -36,21 +43,24 @@ using std::chrono::milliseconds;
 // How often the servers are examined or probed again, and progress is reported.
 constexpr std::chrono::seconds kInitPoll{1};
 
-// Servers refuse a job that runs once per minute for half that period after they may have lost run
-// records. That ends just after a default quarantine, so the call waits a little longer for it.
+// For half a job's period after a server may have lost its records of runs, it refuses to run the
+// job. This is that time for a job that runs once per minute.
 constexpr std::chrono::seconds kHalfMinute{30};
+// With the default `max_ttl`, servers accept such a job shortly after they begin to grant locks.
+// The call waits for that too, if it takes no longer than this.
 constexpr std::chrono::seconds kLongestWaitForJobs{3};
 
-// Returns how long a job that runs once per minute is still refused.
+// Returns for how much longer the servers refuse a job that runs once per minute.
 milliseconds MinutelyJobRefusal(const JobRecord& job) {
   if (!job.forgotten_up_to) return milliseconds(0);
-  // The run gets its time from the caller's clock, which may be behind that of the servers.
-  const auto own_time = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
-  const JobRecord::Time now = std::min(job.read_at, own_time);
+  // A run's scheduled time comes from this host's clock, which may be behind the servers' clocks.
+  const auto host_time = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
+  const JobRecord::Time now = std::min(job.read_at, host_time);
   return *job.forgotten_up_to + kHalfMinute + milliseconds(1) - now;
 }
 
-// One call. Its handlers run on one strand, and keep it alive.
+// The state of one call of InitServers() or of an Initializer. Its handlers run on one strand, and
+// keep the object alive.
 class InitRun : public std::enable_shared_from_this<InitRun> {
  public:
   InitRun(const asio::any_io_executor& executor, ClientOptions settings, InitOptions options,
@@ -69,7 +79,10 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     asio::post(strand_, [self = shared_from_this()] {
       if (!self->done_) return;
       const absl::Status status = self->ReadSettings();
-      if (!status.ok()) return self->Finish(status);
+      if (!status.ok()) {
+        self->Finish(status);
+        return;
+      }
       self->Examine();
     });
   }
@@ -94,11 +107,15 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   std::function<void(absl::StatusOr<Result>)> Then(void (InitRun::*step)(Result&)) {
     return [self = shared_from_this(), step](absl::StatusOr<Result> result) {
       if (!self->done_) return;
-      if (!result.ok()) return self->Finish(result.status());
+      if (!result.ok()) {
+        self->Finish(result.status());
+        return;
+      }
       std::invoke(step, *self, *result);
     };
   }
 
+  // Runs `step` after `pause`, unless the call has ended by then.
   void After(asio::steady_timer& timer, milliseconds pause, void (InitRun::*step)()) {
     timer.expires_after(pause);
     timer.async_wait([self = shared_from_this(), step](asio::error_code) {
@@ -106,18 +123,20 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     });
   }
 
-  // --- The proof ---
+  // --- Stage 1: proving that the servers are unused ---
 
   absl::Status ReadSettings() {
-    ClientOptions& read = examination_settings_;
-    read = settings_;
-    RETURN_IF_ERROR(core::TakeUrlSettings(read));
-    ASSIGN_OR_RETURN(auto voters, detail::ReadVoters(read));
-    RETURN_IF_ERROR(core::CheckAcquire(TestLock(options_.wait), read.max_ttl));
-    if (read.read_only) {
+    ClientOptions& settings = examination_settings_;
+    settings = settings_;
+    RETURN_IF_ERROR(core::TakeUrlSettings(settings));
+    ASSIGN_OR_RETURN(auto voters, detail::ReadVoters(settings));
+    RETURN_IF_ERROR(core::CheckAcquire(TestLock(options_.wait), settings.max_ttl));
+    if (settings.read_only) {
       return absl::InvalidArgumentError("init changes the servers: remove the option `read_only`");
     }
-    if (read.clusters.empty() && read.sentinel_groups.empty() && !read.connector) {
+    const bool has_only_plain_servers =
+        settings.clusters.empty() && settings.sentinel_groups.empty() && !settings.connector;
+    if (has_only_plain_servers) {
       servers_ = std::move(voters.nodes);
     }
     return absl::OkStatus();
@@ -125,10 +144,11 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   void Examine() {
     if (servers_.empty()) {
-      return OnExamined({.state = Proof::State::kDoubted,
-                         .obstacle = "only servers outside clusters and Sentinel groups can prove "
-                                     "to be unused",
-                         .unavailable = {}});
+      OnExamined({.state = Proof::State::kDoubted,
+                  .obstacle = "only servers outside clusters and Sentinel groups can prove "
+                              "to be unused",
+                  .unavailable = {}});
+      return;
     }
     const auto purpose = options_.only_examines ? Proof::Purpose::kRecord : Proof::Purpose::kUse;
     examination_began_ = net::Now();
@@ -139,44 +159,59 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   }
 
   void OnExamined(const Examination::Result& result) {
-    if (options_.only_examines) return Finish(absl::OkStatus());
+    if (options_.only_examines) {
+      Finish(absl::OkStatus());
+      return;
+    }
     if (!waiting_since_) waiting_since_ = net::Now();
     progress_.unproven = result.obstacle;
     const bool may_succeed_later = result.state == Proof::State::kInterrupted;
-    if (!may_succeed_later || !IsWorthExaminingAgain(result.unavailable.size())) return Connect();
+    if (!may_succeed_later || !IsWorthExaminingAgain(result.unavailable.size())) {
+      Connect();
+      return;
+    }
 
     progress_.missing = result.unavailable;
     if (options_.on_progress) options_.on_progress(progress_);
     After(poll_timer_, kInitPoll, &InitRun::Examine);
   }
 
-  // Servers often start together with this call, and its client would spoil their proof.
-  bool IsWorthExaminingAgain(std::size_t unavailable) {
+  // Whether to repeat an examination that has failed because servers were unavailable. Servers
+  // often start at the same time as this call. Once its client has connected to them, they cannot
+  // be proven unused any more. Also sets `examines_until_`, the first time that a quorum is
+  // available.
+  bool IsWorthExaminingAgain(std::size_t unavailable_count) {
     const core::TimePoint now = net::Now();
-    const milliseconds left = TimeLeft();
-    const auto next_attempt = kInitPoll + (now - examination_began_);
-    if (settings_.new_installation || next_attempt > left) return false;
+    const milliseconds time_left = TimeLeft();
+    const auto time_per_attempt = kInitPoll + (now - examination_began_);
+    if (settings_.new_installation || time_per_attempt > time_left) return false;
 
-    const int count = static_cast<int>(servers_.size());
-    const int available = count - static_cast<int>(unavailable);
-    const bool has_quorum = available >= core::QuorumSize(count, settings_.tolerate_forgetful);
+    const int server_count = static_cast<int>(servers_.size());
+    const int available_count = server_count - static_cast<int>(unavailable_count);
+    const bool has_quorum =
+        available_count >= core::QuorumSize(server_count, settings_.tolerate_forgetful);
     const milliseconds quarantine = settings_.max_ttl;
-    // The missing server may stay down, so leave the others time for a whole quarantine.
-    if (has_quorum && left > quarantine && examines_until_ == core::kNever) {
-      examines_until_ = now + std::min(quarantine, (left - quarantine) / 2);
+    // The unavailable servers may stay down. So the examinations must end early enough for the
+    // others to complete a whole quarantine.
+    if (has_quorum && time_left > quarantine && examines_until_ == core::kNever) {
+      examines_until_ = now + std::min(quarantine, (time_left - quarantine) / 2);
     }
-    return now + next_attempt < examines_until_;
+    return now + time_per_attempt < examines_until_;
   }
 
-  // --- The wait for locks ---
+  // --- Stage 2: waiting until the servers grant locks ---
 
   void Connect() {
     client_ = Client::Create(strand_, settings_);
-    if (!client_.ok()) return Finish(client_.status());
+    if (!client_.ok()) {
+      Finish(client_.status());
+      return;
+    }
     ReadNodes();
   }
 
-  // Nodes() waits for all servers, so that a slow one is set up too.
+  // Nodes() waits for the connections to all servers, not only to a quorum. So a slow server gets
+  // its metadata from this call too.
   void ReadNodes() { client_->Nodes(Then(&InitRun::Probe)); }
 
   void Probe(Statuses& nodes) {
@@ -190,27 +225,32 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     After(poll_timer_, kInitPoll, &InitRun::ReadNodes);
   }
 
-  // Each group of seats needs a quorum.
+  // Reports which nodes do not grant locks yet, and how long it will take until a quorum does. On a
+  // cluster with several groups of nodes, that is the time until every group has a quorum. `votes`
+  // lists the nodes group by group.
   void Report(const std::vector<NodeVote>& votes) {
-    const int size = static_cast<int>(nodes_.size()) / settings_.groups;
-    milliseconds longest{0};
-    std::vector<milliseconds> waits;
+    const int group_size = static_cast<int>(nodes_.size()) / settings_.groups;
+    milliseconds longest_wait{0};
+    std::vector<milliseconds> group_waits;  // The time until each node of the current group votes.
     progress_.missing.clear();
     for (std::size_t i = 0; i < std::min(votes.size(), nodes_.size()); ++i) {
-      const bool grants = votes[i].vote == Vote::kGranted;
-      if (!grants) progress_.missing.push_back(votes[i]);
-      waits.push_back(grants ? milliseconds(0) : nodes_[i].votes_in.value_or(kWaitForever));
-      if (std::ssize(waits) < size) continue;
-      std::ranges::sort(waits);
-      longest = std::max(longest, waits[core::QuorumSize(size, settings_.tolerate_forgetful) - 1]);
-      waits.clear();
+      const bool grants_locks = votes[i].vote == Vote::kGranted;
+      if (!grants_locks) progress_.missing.push_back(votes[i]);
+      group_waits.push_back(grants_locks ? milliseconds(0)
+                                         : nodes_[i].votes_in.value_or(kWaitForever));
+      if (std::ssize(group_waits) < group_size) continue;
+      std::ranges::sort(group_waits);
+      const int quorum = core::QuorumSize(group_size, settings_.tolerate_forgetful);
+      longest_wait = std::max(longest_wait, group_waits[quorum - 1]);
+      group_waits.clear();
     }
-    progress_.ready_in = longest < kWaitForever ? std::optional(longest) : std::nullopt;
+    progress_.ready_in = longest_wait < kWaitForever ? std::optional(longest_wait) : std::nullopt;
     ExplainFirstWait(progress_.missing);
-    if (longest.count() > 0 && options_.on_progress) options_.on_progress(progress_);
+    if (longest_wait.count() > 0 && options_.on_progress) options_.on_progress(progress_);
   }
 
-  // The client's own explanation advises init.
+  // Rewrites the reason of each node that is in its first quarantine. The client's usual text
+  // recommends `holdfast init`, which makes no sense in a message of init itself.
   void ExplainFirstWait(std::vector<NodeVote>& votes) const {
     for (NodeVote& vote : votes) {
       if (vote.cause != NodeCause::kFirstWait) continue;
@@ -219,9 +259,11 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     }
   }
 
-  // Takes one in each group of seats. Acquire knows which waits can never succeed.
+  // Acquires one test lock in each group of nodes. The waiting is left to Acquire(), which fails
+  // early if it can never succeed.
   void AcquireTestLocks() {
     const detail::ClientState& state = detail::AdminCalls::StateOf(*client_);
+    // A lock's name determines its group, so names are drawn at random until each group has one.
     while (std::ssize(test_names_) < state.group_count()) {
       std::string name = absl::StrCat("holdfast-probe:", net::RandomNumber());
       if (state.GroupOf(name) == std::ssize(test_names_)) test_names_.push_back(std::move(name));
@@ -234,30 +276,46 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   void Release(Lock& lock) {
     lock.Release([self = shared_from_this()](const absl::Status& status) {
-      // A stalled process may outlast the test lock, which says nothing about the servers.
-      if (!status.ok() && !IsLost(status)) return self->Finish(status);
-      if (--self->untested_groups_ == 0) self->InspectJobs();
+      // The test lock may have expired because this process stalled. That is no fault of the
+      // servers.
+      if (!status.ok() && !IsLost(status)) {
+        self->Finish(status);
+        return;
+      }
+      --self->untested_groups_;
+      if (self->untested_groups_ == 0) self->InspectJobs();
     });
   }
 
-  // --- The wait for jobs, which never fails the call ---
+  // --- Stage 3: waiting until the servers accept jobs. This never fails the call. ---
 
+  // No job has the test lock's name, but the answer shows up to when the servers may have forgotten
+  // runs of any job.
   void InspectJobs() {
     if (!done_) return;
-    if (TimeLeft().count() == 0) return Succeed();
+    if (TimeLeft().count() == 0) {
+      Succeed();
+      return;
+    }
     client_->InspectJob(test_names_.front(),
                         std::bind_front(&InitRun::AwaitJobs, shared_from_this()));
   }
 
   void AwaitJobs(const absl::StatusOr<JobInspection>& inspection) {
     if (!done_) return;
-    if (!inspection.ok()) return Succeed();
+    if (!inspection.ok()) {
+      Succeed();
+      return;
+    }
     const milliseconds refusal = MinutelyJobRefusal(inspection->job);
-    if (refusal > kLongestWaitForJobs || refusal > TimeLeft()) return Succeed();
+    if (refusal > kLongestWaitForJobs || refusal > TimeLeft()) {
+      Succeed();
+      return;
+    }
     After(job_timer_, refusal, &InitRun::Succeed);
   }
 
-  // --- The end ---
+  // --- Completing the call ---
 
   void Succeed() { Finish(absl::OkStatus()); }
 
@@ -269,7 +327,11 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     if (client_.ok()) client_->Close();
 
     std::optional<Failure> failure = GetFailure(status);
-    if (!failure) return done_(status);
+    if (!failure) {
+      done_(status);
+      return;
+    }
+    // If the summary is a copy of the reason that ExplainFirstWait() rewrites, it is rewritten too.
     const bool is_first_wait = failure->summary == core::FirstWaitIn(failure->votes);
     ExplainFirstWait(failure->votes);
     if (is_first_wait) failure->summary = core::FirstWaitIn(failure->votes);
@@ -279,19 +341,24 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   const asio::any_io_executor strand_;
   const ClientOptions settings_;
   const InitOptions options_;
-  detail::Completion<absl::Status> done_;         // Empty after the end.
-  std::optional<core::TimePoint> waiting_since_;  // The end of the first examination.
+  detail::Completion<absl::Status> done_;  // Null once the call has ended.
+  // When the first examination ended. `options_.wait` counts from then.
+  std::optional<core::TimePoint> waiting_since_;
   InitProgress progress_;
 
-  ClientOptions examination_settings_;  // With the settings from the URLs.
-  std::vector<Endpoint> servers_;       // Empty if they cannot prove to be unused.
+  // A copy of `settings_`, completed by the parameters in the servers' URLs.
+  ClientOptions examination_settings_;
+  // The servers to examine. Empty with clusters, Sentinel groups or in-memory nodes, which cannot
+  // be proven unused.
+  std::vector<Endpoint> servers_;
   std::shared_ptr<Examination> examination_;
   core::TimePoint examination_began_;
   core::TimePoint examines_until_ = core::kNever;
 
   absl::StatusOr<Client> client_;
   Statuses nodes_;
-  std::vector<std::string> test_names_;  // One for each group of seats, once they are requested.
+  // The names of the test locks, one for each group of nodes. Empty until AcquireTestLocks().
+  std::vector<std::string> test_names_;
   int untested_groups_ = 0;
 
   asio::steady_timer poll_timer_{strand_};

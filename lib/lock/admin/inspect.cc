@@ -1,5 +1,7 @@
-// Client::Inspect: each node's view of one lock, and the verdict.
+// Client::Inspect: reports what each node stores for one lock, who holds the lock, and who waits.
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <tuple>
 
 #include "holdfast/detail/admin_calls.h"
@@ -13,19 +15,35 @@ namespace {
 
 constexpr char kMostListedWaiters[] = "20";
 
+// The elements of the reply of inspect.lua that follow the lock's key (see KeyReply).
+struct InspectReply {
+  static constexpr std::size_t kFencingCounter = 2;
+  static constexpr std::size_t kQueueLength = 3;
+  static constexpr std::size_t kMaxHolders = 4;   // The stored number of permits, or 0.
+  static constexpr std::size_t kFirstWaiter = 5;  // The waiters fill the rest of the reply.
+};
+
+// The elements of each waiter in that reply.
+struct WaiterReply {
+  static constexpr std::size_t kOwner = 0;
+  static constexpr std::size_t kWaitedMs = 1;  // -1 if it is unknown.
+  // The number of permits that the waiter expects: 0 for a reader, and -1 for an exclusive lock.
+  static constexpr std::size_t kMaxHolders = 2;
+};
+
 void DescribeKey(const LockKey& key, NodeView& view) {
   if (key.ttl != kNoExpiry) view.ttl = key.ttl;
   if (key.kind == LockKey::Kind::kForeign) {
-    const std::string& type = key.holder.owner;
+    const std::string& type = key.foreign_type;
     view.state = NodeView::State::kForeign;
-    view.reason = "a " + type + (type == "string" ? " of another program" : "");
+    view.reason = "a " + type + (type == kRedisStringType ? " of another program" : "");
     return;
   }
   view.state = NodeView::State::kHeld;
   view.holder = key.shared() ? core::HoldersText(key.count, key.max_holders) : key.holder.owner;
   view.holders = key.count;
-  for (const KeyHolder& each : key.holders) {
-    view.leases.push_back({each.owner, each.slot, each.ttl});
+  for (const KeyHolder& holder : key.holders) {
+    view.leases.push_back({holder.owner, holder.slot, holder.ttl});
   }
   std::sort(view.leases.begin(), view.leases.end(), [](const auto& a, const auto& b) {
     return std::tie(a.slot, a.owner) < std::tie(b.slot, b.owner);
@@ -44,29 +62,39 @@ NodeView ViewOf(const core::QueryAnswer& answer, const LockKey& key) {
     return view;
   }
   view.state = NodeView::State::kFree;
-  view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(answer.reply[2].integer(), 0));
-  view.queue_length = CountIn(answer.reply[3]);
+  const std::int64_t counter = answer.reply[InspectReply::kFencingCounter].integer();
+  view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(counter, 0));
+  view.queue_length = CountIn(answer.reply[InspectReply::kQueueLength]);
   view.max_holders = key.max_holders;
   if (key.exists()) DescribeKey(key, view);
   return view;
+}
+
+// Whether a node shows the holder that the verdict names, or the same number of readers or permits.
+bool AgreesWithVerdict(const NodeView& view, const LockVerdict& verdict) {
+  if (view.holders != verdict.holders) return false;
+  const bool is_shared = verdict.holders > 0;
+  if (is_shared) return view.max_holders == verdict.max_holders;
+  return view.holder == verdict.holder;
 }
 
 // Lists the waiters of the longest queue. On a tie, prefers a node that has the holder's key,
 // because other nodes may still list the holder as a waiter.
 void AddWaiters(const core::QueryResult& result, Inspection& inspection) {
   const auto longest = std::ranges::max_element(inspection.nodes, {}, [&](const NodeView& view) {
-    return std::pair(view.queue_length, view.holder == inspection.verdict.holder);
+    return std::pair(view.queue_length, AgreesWithVerdict(view, inspection.verdict));
   });
   if (longest == inspection.nodes.end()) return;
   inspection.verdict.queue_length = longest->queue_length;
   const Reply& reply = result.nodes[longest - inspection.nodes.begin()].reply;
-  for (std::size_t i = 5; i < reply.size(); ++i) {
+  for (std::size_t i = InspectReply::kFirstWaiter; i < reply.size(); ++i) {
     const Reply fields = reply[i];
     Inspection::Waiter& waiter = inspection.waiters.emplace_back();
-    waiter.owner = fields[0].text();
-    if (fields[1].integer() >= 0) waiter.waited.emplace(fields[1].integer());
-    waiter.shared = fields[2].integer() == 0;
-    waiter.max_holders = CountIn(fields[2]);
+    waiter.owner = fields[WaiterReply::kOwner].text();
+    const std::int64_t waited_ms = fields[WaiterReply::kWaitedMs].integer();
+    if (waited_ms >= 0) waiter.waited.emplace(waited_ms);
+    waiter.shared = fields[WaiterReply::kMaxHolders].integer() == 0;
+    waiter.max_holders = CountIn(fields[WaiterReply::kMaxHolders]);
   }
 }
 
@@ -74,7 +102,9 @@ Inspection InspectionOf(const std::string& name, const core::QueryResult& result
   Inspection inspection = {.quorum = result.quorum, .nodes = {}};
   std::vector<LockKey> keys = ReadKeys(result);
   for (std::size_t node = 0; node < keys.size(); ++node) {
-    if (!keys[node].exists()) keys[node].max_holders = CountIn(result.nodes[node].reply[4]);
+    if (!keys[node].exists()) {
+      keys[node].max_holders = CountIn(result.nodes[node].reply[InspectReply::kMaxHolders]);
+    }
     inspection.nodes.push_back(ViewOf(result.nodes[node], keys[node]));
   }
   inspection.verdict = DecideHolder(name, keys, result.quorum);
@@ -90,19 +120,22 @@ namespace holdfast::detail {
 void AdminCalls::Inspect(ClientState& client, const std::string& name, Done<Inspection> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   const std::string key = client.options().key_prefix + name;
-  const auto behind = [&key](std::string_view prefix) { return std::string(prefix) + key; };
-  core::Query query = {
-      &core::kInspectScript,
-      {key, behind(core::kCounterPrefix), behind(core::kQueuePrefix), behind(core::kLimitPrefix)},
-      {admin::kMostListedWaiters}};
-  auto judge = [name, done = std::move(done)](const core::QueryResult& result) mutable {
+  const auto key_with = [&key](std::string_view prefix) { return std::string(prefix) + key; };
+  core::Query query = {&core::kInspectScript,
+                       {key, key_with(core::kCounterPrefix), key_with(core::kQueuePrefix),
+                        key_with(core::kLimitPrefix)},
+                       {admin::kMostListedWaiters}};
+  auto on_result = [name, done = std::move(done)](const core::QueryResult& result) mutable {
     done(admin::InspectionOf(name, result));
   };
-  client.Run(client.GroupOf(name), [query = std::move(query), judge = std::move(judge)](
+  client.Run(client.GroupOf(name), [query = std::move(query), on_result = std::move(on_result)](
                                        core::Engine& engine, core::TimePoint now) mutable {
-    engine.Run(std::move(query), std::move(judge), now);
+    engine.Run(std::move(query), std::move(on_result), now);
   });
 }
 

@@ -10,14 +10,19 @@
 namespace holdfast::admin {
 namespace {
 
-// Returns the zone and the times.
+// A scheduler counts as alive until its heartbeats have been missing for this long (J14).
+constexpr core::milliseconds kMaxSchedulerSilence = 3 * core::kHeartbeatPause;
+
+// Splits the result of StoredTimes() into the time zone and the cron expression.
 std::pair<std::string, std::string> SplitStoredTimes(const std::string& times) {
   return absl::StrSplit(times, absl::MaxSplits(' ', 1));
 }
 
-// Adds the marks that a quorum has or may have. They are no facts, but most likely runs.
+// Adds the runs that are known only from run records, the nodes' votes for a run. A run is added if
+// a quorum has its record, or may have it on silent nodes. That is no proof, because a record can
+// still be withdrawn (J2), but most likely the run took place.
 void AddClaimedRuns(const core::JobNodes& nodes, core::JobState& state) {
-  const auto silent = std::ssize(nodes.all()) - nodes.Count(&core::JobNode::answered);
+  const auto silent_nodes = std::ssize(nodes.all()) - nodes.Count(&core::JobNode::answered);
   for (const core::JobNode& node : nodes.all()) {
     for (const core::RunEntry& run_record : node.entries.lines()) {
       if (!run_record.is_run_record() || state.runs().contains(run_record.scheduled_time)) continue;
@@ -25,10 +30,11 @@ void AddClaimedRuns(const core::JobNodes& nodes, core::JobState& state) {
         return std::ranges::count(other.entries.lines(), run_record.nonce, &core::RunEntry::nonce) >
                0;
       };
-      // A node that has barred the time never voted for it.
-      const core::JobTime end = state.OutcomeEnd(run_record.scheduled_time);
-      const bool may_have_run = end == core::JobTime() || nodes.Quorum(has_run_record);
-      if (may_have_run && nodes.Count(has_run_record) + silent >= nodes.quorum()) {
+      // If the time has another outcome already, it was closed by a cutoff, and a node with that
+      // cutoff never voted for the run. Then the silent nodes do not count in favor of the run.
+      const bool has_outcome = state.OutcomeEnd(run_record.scheduled_time) != core::JobTime();
+      const bool may_have_run = !has_outcome || nodes.Quorum(has_run_record);
+      if (may_have_run && nodes.Count(has_run_record) + silent_nodes >= nodes.quorum()) {
         state.Note(run_record.AsRun());
       }
     }
@@ -48,23 +54,28 @@ JobRecord::Schedule ScheduleOf(core::JobState state) {
   JobRecord::Schedule schedule = {std::move(times), std::move(zone),
                                   std::chrono::floor<std::chrono::seconds>(stored.delay),
                                   stored.since};
-  if (const core::NextJobTime after = ParseStoredTimes(stored.times)) {
-    const core::JobTime time = core::FirstOpenTime(state, after);
+  if (const core::NextJobTime next_time = ParseStoredTimes(stored.times)) {
+    const core::JobTime time = core::FirstOpenTime(state, next_time);
     if (time < core::kJobNever) schedule.due = time + stored.delay;
   }
-  if (state.responsible_scheduler() != nullptr)
+  if (state.responsible_scheduler() != nullptr) {
     schedule.origin = state.responsible_scheduler()->origin;
+  }
   return schedule;
 }
 
+// Fills in the job's schedule, and since when no scheduler has attended to it. A job that its
+// schedulers have dropped from their files is reported as retired instead (J17).
 void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats, JobRecord& job) {
   core::SchedulerAbsence absence = heartbeats.AbsenceOf(state).value_or(core::SchedulerAbsence());
   if ((absence.unattended || absence.dropped) && !job.runs.empty()) {
-    const JobRecord::Run& last = job.runs.front();
-    if (last.began < absence.since + 3 * core::kHeartbeatPause) {
-      absence.since = std::max(absence.since, last.began);
-    } else if (!core::IsClockReading(last.planned)) {
-      absence = {};  // J15: a scheduler without a heartbeat has the job.
+    const JobRecord::Run& last_run = job.runs.front();
+    if (last_run.began < absence.since + kMaxSchedulerSilence) {
+      absence.since = std::max(absence.since, last_run.began);
+    } else if (!core::IsClockReading(last_run.planned)) {
+      // The job has run for a scheduled time well after its scheduler went away. So another
+      // scheduler has the job, one that writes no heartbeats (J15).
+      absence = {};
     }
   }
   if (absence.dropped) {
@@ -72,27 +83,32 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
     return;
   }
   job.schedule = ScheduleOf(state);
-  // J15: after a restart of the nodes, the schedulers need time to show that they are alive.
-  const auto since_restart = job.read_at - job.forgotten_up_to.value_or(core::JobTime());
-  if (std::chrono::abs(since_restart) < 3 * core::kHeartbeatPause) return;
+  // After the nodes may have lost their data, the schedulers need time to write new heartbeats. No
+  // job is reported as unattended until then (J15).
+  const auto since_data_loss = job.read_at - job.forgotten_up_to.value_or(core::JobTime());
+  if (std::chrono::abs(since_data_loss) < kMaxSchedulerSilence) return;
   if (absence.unattended) job.schedule->unattended_since = absence.since;
 }
 
+// Fills in when the job last failed, and the last scheduled time whose outcome is unknown.
 void AddLastTroubles(const core::JobState& state, JobRecord& job) {
-  core::JobTime failure = state.trimmed_failure(), unknown = state.trimmed_unknown();
+  core::JobTime last_failure = state.trimmed_failure();
+  core::JobTime last_unknown = state.trimmed_unknown();
   for (const auto& [planned, started] : state.runs()) {
     const JobRecord::Run& run = started.run;
-    failure = std::max(failure, started.failed_at());
-    // A run that has just begun may be about to report that it needs no lock.
-    const bool may_be_running = run.overlaps || job.read_at < run.began + core::kJobClockSlack ||
-                                (job.running && planned == job.runs.front().planned);
-    if (!run.ended && !may_be_running) unknown = std::max(unknown, planned);
+    last_failure = std::max(last_failure, started.failed_at());
+    // A run that may overlap others does not hold the job's lock. A run that has just begun may be
+    // of that kind, and not have reported it yet.
+    const bool has_just_begun = job.read_at < run.began + core::kJobClockSlack;
+    const bool holds_lock = job.running && planned == job.runs.front().planned;
+    const bool may_be_running = run.overlaps || has_just_begun || holds_lock;
+    if (!run.ended && !may_be_running) last_unknown = std::max(last_unknown, planned);
   }
   for (const JobRecord::Gap& gap : job.gaps) {
-    if (gap.kind == JobRecord::Gap::Kind::kUnknown) unknown = std::max(unknown, gap.last);
+    if (gap.kind == JobRecord::Gap::Kind::kUnknown) last_unknown = std::max(last_unknown, gap.last);
   }
-  if (failure != core::JobTime()) job.last_failure = failure;
-  if (unknown != core::JobTime()) job.last_unknown = unknown;
+  if (last_failure != core::JobTime()) job.last_failure = last_failure;
+  if (last_unknown != core::JobTime()) job.last_unknown = last_unknown;
 }
 
 }  // namespace
@@ -100,7 +116,7 @@ void AddLastTroubles(const core::JobState& state, JobRecord& job) {
 JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
                       const core::Heartbeats& heartbeats) {
   const LockVerdict lock = DecideHolder(name, ReadKeys(result), result.quorum);
-  // A node that must not vote still shows what it has.
+  // This function only reports, so it also uses the data of nodes that may not vote.
   for (core::QueryAnswer& answer : result.nodes) answer.status.vote = Vote::kGranted;
   const core::JobNodes nodes(result);
   core::JobState state;

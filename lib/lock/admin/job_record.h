@@ -1,4 +1,5 @@
-// Turns the nodes' answers about a job into the public JobRecord.
+// Turns what the nodes store about a scheduled job into the public JobRecord, and converts a job's
+// schedule to and from its stored text.
 #ifndef HOLDFAST_LOCK_ADMIN_JOB_RECORD_H_
 #define HOLDFAST_LOCK_ADMIN_JOB_RECORD_H_
 
@@ -12,13 +13,16 @@
 
 namespace holdfast::admin {
 
-// `result` is that of core::ReadJobQuery().
+// Merges the nodes' copies of one job. `result` holds their answers to core::ReadJobQuery().
 JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
                       const core::Heartbeats& heartbeats);
 
-// Convert a schedule to and from core::JobSchedule::times. Parsing returns null if it fails.
+// Returns a schedule as the nodes store it (core::JobSchedule::times): "<zone> <cron expression>".
 std::string StoredTimes(const CronTimes& times);
+// Parses the result of StoredTimes(), and returns a function that gives the next scheduled time
+// after any time. Returns null if the text is invalid.
 core::NextJobTime ParseStoredTimes(const std::string& times);
+// Returns a function that gives the next scheduled time of `times` after any time.
 core::NextJobTime NextTimeOf(const CronTimes& times);
 
 }  // namespace holdfast::admin

@@ -14,12 +14,13 @@
 namespace holdfast::admin {
 namespace {
 
-// An operation on one or more jobs.
+// An operation that reads or changes the records of jobs.
 class JobOperation : public Operation {
  public:
   using Operation::Operation;
 
   std::string LockKeyOf(const std::string& name) const { return prefix() + name; }
+  // Returns a function that sends a query to the group of nodes that stores the job `name`.
   core::SendJobQuery SenderFor(const std::string& name) {
     return [self = shared_from_this(), group = client().GroupOf(name)](core::Query query,
                                                                        core::QueryDone done) {
@@ -28,23 +29,30 @@ class JobOperation : public Operation {
   }
 };
 
+// Reads the records of several jobs. With `syncs`, it first syncs each job: it merges the nodes'
+// copies of the record, and writes the result back to the nodes that differ.
 class JobReader final : public JobOperation {
  public:
   JobReader(detail::ClientState& client, bool syncs, detail::AdminCalls::Done<JobList> done)
       : JobOperation(client), syncs_(syncs), done_(std::move(done)) {}
 
+  // Scans the nodes for the names of all jobs, and then reads these jobs.
   void ReadAll() {
-    if (!can_scan()) return Read(names_);
+    if (!can_scan()) {
+      Read(names_);
+      return;
+    }
     ScanNext(std::string(core::kRunsPrefix) + prefix(), "*", [this](const NamePage& page) {
       names_.insert(page.names.begin(), page.names.end());
       ReadAll();
     });
   }
 
-  // Only for the strand.
+  // Reads the schedulers' heartbeats, which the first group of nodes stores, and then the jobs with
+  // these names. Must be called on the client's strand.
   void Read(const std::set<std::string>& names) {
     for (const std::string& name : names) jobs_.push_back({.name = name});
-    Send(0, core::HeartbeatQuery(prefix()), [this](const core::QueryResult& result) {
+    Send(/*group=*/0, core::HeartbeatQuery(prefix()), [this](const core::QueryResult& result) {
       heartbeats_ = core::Heartbeats(result);
       Advance();
     });
@@ -53,6 +61,7 @@ class JobReader final : public JobOperation {
  private:
   static constexpr std::size_t kMostReads = 32;
 
+  // Starts to read as many further jobs as the limit allows. Calls `done_` when all have been read.
   void Advance() {
     for (; asked_ < jobs_.size() && asked_ - answered_ < kMostReads; ++asked_) {
       JobRecord& job = jobs_[asked_];
@@ -66,7 +75,10 @@ class JobReader final : public JobOperation {
                     [this, &job, state = std::move(state)](auto&&) { ReadOne(job); });
     }
     if (answered_ < jobs_.size()) return;
-    if (absl::Status status = CheckAnswers("jobs"); !status.ok()) return done_(std::move(status));
+    if (absl::Status status = CheckAnswers("jobs"); !status.ok()) {
+      done_(std::move(status));
+      return;
+    }
     done_(JobList{std::move(jobs_), Missing(), heartbeats_.Schedulers()});
   }
 
@@ -84,10 +96,12 @@ class JobReader final : public JobOperation {
   std::set<std::string> names_;
   core::Heartbeats heartbeats_;
   std::vector<JobRecord> jobs_;
+  // How many of `jobs_` have been requested, and how many of these have been read.
   std::size_t asked_ = 0;
   std::size_t answered_ = 0;
 };
 
+// Returns the error for a change of a job that too few nodes have confirmed.
 absl::Status Unconfirmed(const std::string& name, const JobOperation& operation,
                          const core::JobNodes& nodes) {
   RETURN_IF_ERROR(operation.CheckAnswers(name));
@@ -109,12 +123,18 @@ namespace holdfast::detail {
 ClientState& AdminCalls::StateOf(const Client& client) { return client.state(); }
 
 void AdminCalls::ListJobs(ClientState& client, Done<JobList> done) {
-  if (absl::Status status = client.CheckOpen(); !status.ok()) return done(std::move(status));
+  if (absl::Status status = client.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
   std::make_shared<admin::JobReader>(client, /*syncs=*/false, std::move(done))->ReadAll();
 }
 
 void AdminCalls::SyncJobs(ClientState& client, Done<JobList> done) {
-  if (absl::Status status = client.CheckWritable(); !status.ok()) return done(std::move(status));
+  if (absl::Status status = client.CheckWritable(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
   std::make_shared<admin::JobReader>(client, /*syncs=*/true, std::move(done))->ReadAll();
 }
 
@@ -122,13 +142,19 @@ void AdminCalls::InspectJob(ClientState& client, const std::string& name,
                             Done<JobInspection> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.CheckOpen();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   const auto reader = std::make_shared<admin::JobReader>(
       client, /*syncs=*/false, [done = std::move(done)](absl::StatusOr<JobList> list) mutable {
-        if (!list.ok()) return done(list.status());
+        if (!list.ok()) {
+          done(list.status());
+          return;
+        }
         done(JobInspection{std::move(list->jobs.front()), std::move(list->missing)});
       });
-  reader->Post(0, [&job_reader = *reader, name](auto&&...) { job_reader.Read({name}); });
+  reader->Post(/*group=*/0, [&job_reader = *reader, name](auto&&...) { job_reader.Read({name}); });
 }
 
 void AdminCalls::SyncJob(const Client& client, const std::string& name,
@@ -136,7 +162,10 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
                          Completion<absl::Status> done) {
   absl::Status status = core::CheckName(name);
   if (status.ok()) status = client.state().CheckWritable();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   const auto operation = std::make_shared<admin::JobOperation>(client.state());
   const auto state = std::make_shared<core::JobState>();
   const auto sync = [operation, name, state](core::JobSyncDone next) {
@@ -146,8 +175,12 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
   core::JobSyncDone finish = [operation, name, state, done = std::move(done)](auto&&) mutable {
     done(operation->CheckAnswers(name));
   };
-  if (!ran) return sync(std::move(finish));
-  // J11: a copy that has not seen the last reset would lose the run in the merge.
+  if (!ran) {
+    sync(std::move(finish));
+    return;
+  }
+  // The run is added only after a first sync, and is written by a second one. A copy of the record
+  // that has not seen the job's last reset would lose the run in the merge (J11).
   sync([sync, state, run = core::StartedRun{*ran, token},
         finish = std::move(finish)](auto&&) mutable {
     state->Note(run);
@@ -162,13 +195,19 @@ void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChan
     status = absl::InvalidArgumentError("the name of who pauses or resumes a job must be one line");
   }
   if (status.ok()) status = client.CheckWritable();
-  if (!status.ok()) return done(std::move(status));
+  if (!status.ok()) {
+    done(std::move(status));
+    return;
+  }
   const auto operation = std::make_shared<admin::JobOperation>(client);
   core::ChangeJob(
       operation->SenderFor(name), operation->LockKeyOf(name), change,
       by.substr(0, core::kMaxOwnerBytes),
       [operation, name, done = std::move(done)](const core::JobChangeResult& result) mutable {
-        if (result.changed) return done(*result.changed);
+        if (result.changed) {
+          done(*result.changed);
+          return;
+        }
         done(admin::Unconfirmed(name, *operation, result.nodes));
       });
 }

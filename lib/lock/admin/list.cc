@@ -17,7 +17,8 @@
 namespace holdfast::admin {
 namespace {
 
-// Without a key prefix, the protocol's own keys look like locks.
+// Whether `key` is one of Holdfast's auxiliary keys, such as a fencing counter or a queue. With an
+// empty key prefix, a scan for locks finds these keys too.
 bool IsProtocolKey(std::string_view key) {
   return key == core::kGuardKey || key == core::kWaitsKey ||
          key.starts_with(core::kRevokedPrefix) || key.starts_with(core::kCounterPrefix) ||
@@ -27,42 +28,66 @@ bool IsProtocolKey(std::string_view key) {
          key.starts_with(core::kWantedPrefix);
 }
 
-// Works ahead of the caller, with one scan and two reads in flight on each node. So an extension of
-// a lock waits behind three short scripts at most.
+// The reply of list.lua has a pair of elements (KeyReply) for each lock that fitted into it, and
+// one last element with the lengths of these locks' queues.
+std::size_t LockCountIn(const Reply& reply) { return reply.size() / KeyReply::kSize; }
+Reply QueueLengthsIn(const Reply& reply) { return reply[reply.size() - 1]; }
+
+// Produces the pages of one listing. A scan finds a batch of names on one node, and a read then
+// fetches the keys of these names from all nodes.
+//
+// The Lister works ahead of its caller, but with at most one scan and two reads in flight on each
+// node. So a request to extend a lock never waits behind more than three of these short scripts.
 class Lister final : public Operation {
  public:
   Lister(detail::ClientState& client, std::string pattern,
          std::optional<std::chrono::milliseconds> limit)
       : Operation(client), pattern_(std::move(pattern)), limit_(limit) {}
 
+  // Passes the next page to `done` as soon as there is one.
   void Next(detail::AdminCalls::Done<LockPage> done) {
-    if (caller_) return done(absl::FailedPreconditionError("another call is using this cursor"));
+    if (caller_) {
+      done(absl::FailedPreconditionError("another call is using this cursor"));
+      return;
+    }
     caller_ = std::move(done);
     Advance();
   }
 
  private:
   static constexpr int kMostReads = 2;
+  // The work ahead of the caller pauses when `unread_` or `locks_` reaches its limit.
   static constexpr std::size_t kMostPagesAhead = 4;
   static constexpr std::size_t kMostLocksAhead = 1'000;
-  static constexpr std::size_t kMostRemembered = 900'000;  // Their table then has 9 MB.
+  // The limit for `seen_`, which then takes 9 MB.
+  static constexpr std::size_t kMostRemembered = 900'000;
 
+  // Names that a scan has found, and whose keys have yet to be read.
   struct Batch {
     NamePage page;
-    bool remembered = false;  // The names are in `seen_`, so no other scan reports them.
+    // Whether the names were added to `seen_`, so that the scans of other nodes skip them.
+    bool remembered = false;
   };
 
+  // Answers the waiting caller if that is possible, and starts further reads and scans.
   void Advance() {
-    const bool finished = !can_scan() && scanning_ == 0 && unread_.empty() && reads_ == 0;
-    const auto took = std::chrono::steady_clock::now() - start_;
-    if (!finished && limit_ && std::chrono::floor<std::chrono::milliseconds>(took) >= *limit_) {
+    const bool is_finished = !can_scan() && scanning_ == 0 && unread_.empty() && reads_ == 0;
+    const auto elapsed =
+        std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - start_);
+    if (!is_finished && limit_ && elapsed >= *limit_) {
       if (!caller_) return;
-      return std::exchange(caller_, nullptr)(absl::DeadlineExceededError(
-          "scanning the servers' keys takes more than " + core::FormatDuration(*limit_)));
+      auto done = std::exchange(caller_, nullptr);
+      done(absl::DeadlineExceededError("scanning the servers' keys takes more than " +
+                                       core::FormatDuration(*limit_)));
+      return;
     }
-    if (caller_ && (finished || !locks_.empty())) std::exchange(caller_, nullptr)(TakePage());
+    if (caller_ && (is_finished || !locks_.empty())) {
+      auto done = std::exchange(caller_, nullptr);
+      done(TakePage());
+    }
     while (reads_ < kMostReads && !unread_.empty() && locks_.size() < kMostLocksAhead) Read();
-    // Nothing else limits scans that find no new names, so they need a caller who waits.
+    // Scans that find no new names fill no buffer, so no limit would stop them. Therefore scans
+    // start only while a caller waits or a read is in flight.
     while ((caller_ || reads_ > 0) && can_scan() && unread_.size() < kMostPagesAhead) {
       ++scanning_;
       ScanNext(prefix(), pattern_, [this](NamePage page) {
@@ -79,15 +104,21 @@ class Lister final : public Operation {
     return LockPage{.done = true, .missing = Missing()};
   }
 
-  // Remembers the 64-bit hashes of the first names, so that these names are read only once.
+  // Queues the names of a page for reading, except those that another scan has found before. To
+  // recognize these, it keeps 64-bit hashes of the names, until `seen_` is full.
   void OnScanned(NamePage page) {
-    const bool remember = seen_.size() < kMostRemembered;
+    const bool has_room = seen_.size() < kMostRemembered;
     std::erase_if(page.names, [&](const std::string& name) {
       const std::size_t hash = absl::HashOf(page.group, name);
-      const bool seen = remember ? !seen_.insert(hash).second : seen_.contains(hash);
-      return seen || IsProtocolKey(prefix() + name);
+      bool is_duplicate = false;
+      if (has_room) {
+        is_duplicate = !seen_.insert(hash).second;
+      } else {
+        is_duplicate = seen_.contains(hash);
+      }
+      return is_duplicate || IsProtocolKey(prefix() + name);
     });
-    if (!page.names.empty()) unread_.push_back({std::move(page), remember});
+    if (!page.names.empty()) unread_.push_back({.page = std::move(page), .remembered = has_room});
   }
 
   void Read() {
@@ -96,8 +127,8 @@ class Lister final : public Operation {
     const int group = batch.page.group;
     core::Query query = {&core::kListScript};
     for (const std::string& name : batch.page.names) query.keys.push_back(prefix() + name);
-    const std::string queues = std::string(core::kQueuePrefix) + prefix();
-    for (const std::string& name : batch.page.names) query.keys.push_back(queues + name);
+    const std::string queue_prefix = std::string(core::kQueuePrefix) + prefix();
+    for (const std::string& name : batch.page.names) query.keys.push_back(queue_prefix + name);
     ++reads_;
     Send(group, std::move(query),
          [this, batch = std::move(batch)](const core::QueryResult& result) mutable {
@@ -109,36 +140,40 @@ class Lister final : public Operation {
 
   void OnRead(Batch batch, const core::QueryResult& result) {
     std::vector<std::string>& names = batch.page.names;
-    std::size_t read = names.size();  // A reply may have room for only the first names.
+    // A reply may have room for only the first locks. The other names are read again later.
+    std::size_t read_count = names.size();
     for (const core::QueryAnswer& answer : result.nodes) {
-      if (answer.reply.size() >= 2) read = std::min(read, answer.reply.size() / 2);
+      const std::size_t lock_count = LockCountIn(answer.reply);
+      if (lock_count > 0) read_count = std::min(read_count, lock_count);
     }
-    for (std::size_t i = 0; i < read && !result.nodes.empty(); ++i) {
+    for (std::size_t i = 0; i < read_count && !result.nodes.empty(); ++i) {
       const std::vector<LockKey> keys = ReadKeys(result, i);
-      // Of the scans that find a name which is not remembered, that of the first node counts.
-      const auto exists = [](const LockKey& key) { return key.exists(); };
-      const int earlier = batch.remembered ? 0 : batch.page.node;
-      if (std::any_of(keys.begin(), keys.begin() + earlier, exists)) continue;
+      if (!batch.remembered) {
+        // The scan of every node that has this key finds the name again. To list the lock only
+        // once, only the scan of the first such node counts.
+        const auto exists = [](const LockKey& key) { return key.exists(); };
+        if (std::any_of(keys.begin(), keys.begin() + batch.page.node, exists)) continue;
+      }
       LockVerdict lock = DecideHolder(std::move(names[i]), keys, result.quorum);
       for (const core::QueryAnswer& answer : result.nodes) {
-        const Reply lengths = answer.reply[answer.reply.size() - 1];
-        lock.queue_length = std::max(lock.queue_length, CountIn(lengths[i]));
+        const Reply queue_lengths = QueueLengthsIn(answer.reply);
+        lock.queue_length = std::max(lock.queue_length, CountIn(queue_lengths[i]));
       }
       if (!lock.claims.empty()) locks_.push_back(std::move(lock));
     }
-    names.erase(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(read));
+    names.erase(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(read_count));
     if (!names.empty()) unread_.push_front(std::move(batch));
   }
 
   const std::string pattern_;
   const std::optional<std::chrono::milliseconds> limit_;
   const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
-  detail::AdminCalls::Done<LockPage> caller_;
+  detail::AdminCalls::Done<LockPage> caller_;  // Null unless a call of Next() waits for a page.
   absl::flat_hash_set<std::size_t> seen_;
   int scanning_ = 0;
   std::deque<Batch> unread_;
   int reads_ = 0;
-  std::vector<LockVerdict> locks_;  // For the next page.
+  std::vector<LockVerdict> locks_;  // The locks that the next page will contain.
 };
 
 }  // namespace
@@ -146,26 +181,29 @@ class Lister final : public Operation {
 
 namespace holdfast::detail {
 
+// The state behind a LockCursor.
 struct LockListing {
   std::string pattern;
   std::optional<std::chrono::milliseconds> limit;
   std::weak_ptr<ClientState> client = {};
-  std::shared_ptr<admin::Lister> lister = {};  // Null before the first call.
+  std::shared_ptr<admin::Lister> lister = {};  // Created by the first call of ListLocks().
 };
 
 void AdminCalls::ListLocks(ClientState& client, const LockCursor& cursor, Done<LockPage> done) {
-  if (absl::Status status = client.CheckOpen(); !status.ok()) return done(std::move(status));
+  if (absl::Status status = client.CheckOpen(); !status.ok()) {
+    done(std::move(status));
+    return;
+  }
   LockListing& listing = *cursor.listing_;
   if (listing.lister == nullptr) {
     listing.client = client.weak_from_this();
     listing.lister = std::make_shared<admin::Lister>(client, listing.pattern, listing.limit);
   } else if (listing.client.lock().get() != &client) {
-    return done(
-        absl::InvalidArgumentError("this cursor belongs to another client: make a new one"));
+    done(absl::InvalidArgumentError("this cursor belongs to another client: make a new one"));
+    return;
   }
-  listing.lister->Post(0, [&lister = *listing.lister, done = std::move(done)](auto&&...) mutable {
-    lister.Next(std::move(done));
-  });
+  listing.lister->Post(/*group=*/0, [&lister = *listing.lister, done = std::move(done)](
+                                        auto&&...) mutable { lister.Next(std::move(done)); });
 }
 
 }  // namespace holdfast::detail

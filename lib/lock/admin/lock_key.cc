@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "base/text.h"
@@ -11,10 +12,19 @@ namespace holdfast::admin {
 namespace {
 
 constexpr std::int64_t kPttlWithoutKey = -2;
-// The key of another program may have an expiry that does not fit into nanoseconds.
+// Longer TTLs are reported as this one. The key of another program may have a TTL that would
+// overflow when it is converted to nanoseconds.
 constexpr std::chrono::milliseconds kLongestKeyTtl = std::chrono::hours(24 * 365 * 100);
 
-// Removes "<number>:" from the start of `text`.
+// For readers and permits, the value in a script's reply is an array with these elements.
+struct SharedValue {
+  static constexpr std::size_t kHolderCount = 0;
+  static constexpr std::size_t kMaxHolders = 1;  // The number of permits, or 0 for readers.
+  static constexpr std::size_t kHasMore = 2;     // 1 if further holders did not fit into the reply.
+  static constexpr std::size_t kFirstHolder = 3;  // The holders fill the rest of the array.
+};
+
+// Parses "<number>:" at the start of `text`, and removes it. Returns false if it is not there.
 template <class Number>
 bool TakeField(std::string_view& text, Number& number) {
   const std::size_t colon = text.find(':');
@@ -25,17 +35,22 @@ bool TakeField(std::string_view& text, Number& number) {
   return true;
 }
 
-// Parses <nonce>:<c>:<owner>, or for a `shared` lock <nonce>:<c>:<pttl>:<slot>:<owner>.
-bool ParseHolder(std::string_view text, bool shared, KeyHolder& holder) {
+// Parses "<nonce>:<counter>:<owner>", or for a reader or a permit
+// "<nonce>:<counter>:<pttl>:<slot>:<owner>". Returns false if the text has another form.
+bool ParseHolder(std::string_view text, bool is_shared, KeyHolder& holder) {
   const std::string_view nonce = text.substr(0, text.find(':'));
   if (nonce.size() != core::kNonceDigits || nonce.size() == text.size()) return false;
   if (!std::all_of(nonce.begin(), nonce.end(), absl::ascii_isxdigit)) return false;
   text.remove_prefix(nonce.size() + 1);
   std::int64_t pttl = 0;
   if (!TakeField(text, holder.counter)) return false;
-  if (shared && !(TakeField(text, pttl) && TakeField(text, holder.slot))) return false;
+  if (is_shared) {
+    if (!TakeField(text, pttl)) return false;
+    if (!TakeField(text, holder.slot)) return false;
+  }
+  // A slot that is only reserved is stored as a negative number.
   holder.is_claim = holder.slot < 0;
-  holder.slot = holder.is_claim ? -std::max(holder.slot, -kMaxPermits) : holder.slot;
+  if (holder.is_claim) holder.slot = -std::max(holder.slot, -kMaxPermits);
   holder.nonce = nonce;
   holder.owner = text.substr(0, core::kMaxOwnerBytes);
   holder.ttl = std::min(std::chrono::milliseconds(pttl), kLongestKeyTtl);
@@ -43,13 +58,17 @@ bool ParseHolder(std::string_view text, bool shared, KeyHolder& holder) {
 }
 
 void ParseShared(const Reply& value, LockKey& key) {
-  key.count = CountIn(value[0]);
-  key.max_holders = CountIn(value[1]);
-  key.more = value[2].integer() == 1;
+  key.count = CountIn(value[SharedValue::kHolderCount]);
+  key.max_holders = CountIn(value[SharedValue::kMaxHolders]);
+  key.more = value[SharedValue::kHasMore].integer() == 1;
   key.kind = key.max_holders == 0 ? LockKey::Kind::kReaders : LockKey::Kind::kPermits;
-  if (key.count == 0) key.kind = LockKey::Kind::kNone;  // The next acquisition deletes the key.
-  for (std::size_t i = 3; i < value.size(); ++i) {
-    if (!ParseHolder(value[i].text(), true, key.holders.emplace_back())) key.holders.pop_back();
+  // A key whose holders have all expired counts as missing. The next acquisition deletes it.
+  if (key.count == 0) key.kind = LockKey::Kind::kNone;
+  for (std::size_t i = SharedValue::kFirstHolder; i < value.size(); ++i) {
+    KeyHolder holder;
+    if (ParseHolder(value[i].text(), /*is_shared=*/true, holder)) {
+      key.holders.push_back(std::move(holder));
+    }
   }
 }
 
@@ -59,11 +78,12 @@ LockKey ParseKey(const Reply& value, std::int64_t pttl) {
   key.ttl = pttl < 0 ? kNoExpiry : std::min(std::chrono::milliseconds(pttl), kLongestKeyTtl);
   if (value.is_array()) {
     ParseShared(value, key);
-  } else if (value.is_string() && ParseHolder(value.text(), false, key.holder)) {
+  } else if (value.is_string() && ParseHolder(value.text(), /*is_shared=*/false, key.holder)) {
     key.kind = LockKey::Kind::kExclusive;
   } else {
     key.kind = LockKey::Kind::kForeign;
-    key.holder.owner = value.is_string() ? "string" : value.text();
+    // For a key that is not a string, the script returns its type in place of its value.
+    key.foreign_type = value.is_string() ? kRedisStringType : value.text();
   }
   return key;
 }
@@ -71,21 +91,23 @@ LockKey ParseKey(const Reply& value, std::int64_t pttl) {
 }  // namespace
 
 int CountIn(const Reply& number) {
-  return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, 1'000'000'000));
+  constexpr std::int64_t kMaxCount = 1'000'000'000;
+  return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, kMaxCount));
 }
 
 std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index) {
   std::vector<LockKey> keys(result.nodes.size());
-  const int nodes = static_cast<int>(keys.size());
+  const int node_count = static_cast<int>(keys.size());
+  const std::size_t offset = index * KeyReply::kSize;
   const auto server_of = [&](int node) -> auto& { return result.nodes[node].status.server; };
-  for (int node = 0; node < nodes; ++node) {
+  for (int node = 0; node < node_count; ++node) {
     const core::QueryAnswer& answer = result.nodes[node];
-    const Reply pttl = answer.reply[2 * index + 1];
+    const Reply pttl = answer.reply[offset + KeyReply::kPttl];
     LockKey& key = keys[node];
-    if (pttl.is_integer()) key = ParseKey(answer.reply[2 * index], pttl.integer());
+    if (pttl.is_integer()) key = ParseKey(answer.reply[offset + KeyReply::kValue], pttl.integer());
     if (key.kind == LockKey::Kind::kNone && !answer.status.ready) key.kind = LockKey::Kind::kUnsure;
     key.node = node;
-    key.server = NodesOfServer(node, nodes, server_of);
+    key.server = NodesOfServer(node, node_count, server_of);
   }
   return keys;
 }

@@ -1,4 +1,8 @@
-// One node's key of a lock, as scripts/parts/read_key.lua reports it.
+// What one node stores in the key of a lock, parsed from the replies of the scripts that read locks
+// (inspect.lua, list.lua, break.lua and job.lua).
+//
+// A lock has either one exclusive holder, or readers, or holders of a semaphore's permits. A grant
+// is one node's vote for one holder, and is identified by the holder's random nonce.
 #ifndef HOLDFAST_LOCK_ADMIN_LOCK_KEY_H_
 #define HOLDFAST_LOCK_ADMIN_LOCK_KEY_H_
 
@@ -6,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lock/core/nodes/quorum.h"
@@ -13,58 +18,77 @@
 
 namespace holdfast::admin {
 
+// The value of LockKey::ttl for a key that never expires.
 inline constexpr std::chrono::milliseconds kNoExpiry = std::chrono::milliseconds::max();
 
-// The grant to an exclusive holder, a reader or a permit.
+// The name that the Redis command TYPE gives to strings.
+inline constexpr std::string_view kRedisStringType = "string";
+
+// A script's reply has a pair of elements for each lock's key: its value, and its PTTL.
+struct KeyReply {
+  static constexpr std::size_t kValue = 0;
+  static constexpr std::size_t kPttl = 1;
+  static constexpr std::size_t kSize = 2;
+};
+
+// One node's grant to an exclusive holder, a reader, or the holder of a permit.
 struct KeyHolder {
-  std::string nonce = {};  // A secret, because it releases the lock.
+  std::string nonce = {};  // Must stay secret, because anybody who knows it can release the lock.
   std::string owner = {};
-  std::uint64_t counter = 0;  // The fencing counter of the grant; 0 without fencing.
-  int slot = 0;
-  std::chrono::milliseconds ttl{0};
-  bool is_claim = false;  // The node only reserves the slot, and confirms no extension (S5).
+  std::uint64_t counter = 0;         // The fencing counter of the grant; 0 without fencing.
+  int slot = 0;                      // The number of a permit, from 1. It is 0 for other holders.
+  std::chrono::milliseconds ttl{0};  // Only for readers and permits.
+  // Whether the node has only reserved the permit's slot for this holder. Such a reservation keeps
+  // other holders out, but is no vote (S5).
+  bool is_claim = false;
 };
 
 struct LockKey {
   enum class Kind {
     kSilent,  // The node did not answer, or was not asked.
     kUnsure,  // There is no key, but the node does not vote and may have lost one.
-    kNone,
+    kNone,    // There is no key.
+    // In the remaining cases the key exists. exists() relies on this order.
     kExclusive,
     kReaders,
     kPermits,
-    kForeign,
+    kForeign,  // The key was written by another program.
   };
   bool exists() const { return kind >= Kind::kExclusive; }
   bool shared() const { return kind == Kind::kReaders || kind == Kind::kPermits; }
 
   Kind kind = Kind::kSilent;
   std::chrono::milliseconds ttl{0};
-  KeyHolder holder = {};  // kExclusive. For kForeign, `owner` is the Redis type.
-  int max_holders = 0;
-  // For readers and permits: those that have not expired.
-  int count = 0;
-  std::vector<KeyHolder> holders = {};  // By nonce. The list may be incomplete.
-  bool more = false;                    // The node can list further holders.
+  KeyHolder holder = {};          // Only for kExclusive.
+  std::string foreign_type = {};  // Only for kForeign: the key's Redis type, such as "hash".
+  int max_holders = 0;            // The semaphore's number of permits, or 0.
+  int count = 0;                  // The number of readers or permits that have not expired.
+  // The readers or permits, sorted by nonce. The list may be incomplete.
+  std::vector<KeyHolder> holders = {};
+  bool more = false;  // Whether the node has further holders that did not fit into its reply.
   int node = 0;
-  core::NodeSet server = {};  // The nodes that stop together with this node, including itself.
+  // The nodes that run on the same server as `node`, and so fail together. Includes `node`.
+  core::NodeSet server = {};
 };
 
-// Returns each node's key from the `index`-th pair of value and PTTL in the replies.
+// Returns each node's key of one lock. If the script has read several locks, `index` selects one.
 std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index = 0);
 
-// Returns the nodes whose server is that of `node`. One master of a cluster may own several seats.
-// `server_of(i)` returns NodeStatus::server.
+// Returns the nodes that run on the same server as `node`, including itself. In a cluster, the
+// nodes are hash slots, and one master may own several. `server_of(i)` must return the
+// NodeStatus::server of node i, which is empty if it is unknown.
 template <class ServerOf>
-core::NodeSet NodesOfServer(int node, int nodes, const ServerOf& server_of) {
-  core::NodeSet same = core::NodeSet().set(node);
-  for (int other = 0; other < nodes && !server_of(node).empty(); ++other) {
-    if (server_of(other) == server_of(node)) same.set(other);
+core::NodeSet NodesOfServer(int node, int node_count, const ServerOf& server_of) {
+  core::NodeSet on_same_server = core::NodeSet().set(node);
+  if (server_of(node).empty()) return on_same_server;
+  for (int other = 0; other < node_count; ++other) {
+    if (server_of(other) == server_of(node)) on_same_server.set(other);
   }
-  return same;
+  return on_same_server;
 }
 
-// Returns an integer of a reply, limited to a range that is safe to add.
+// Returns an integer reply as a count. The value is clamped, so that it is never negative, and the
+// sum of two counts fits into an int.
 int CountIn(const Reply& number);
 
 }  // namespace holdfast::admin

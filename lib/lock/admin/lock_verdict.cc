@@ -1,6 +1,7 @@
 #include "lock/admin/lock_verdict.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <map>
 #include <tuple>
 
@@ -11,15 +12,22 @@
 namespace holdfast::admin {
 namespace {
 
-// The keys of one LockVerdict::Claim.
-using SameKeys = absl::InlinedVector<const LockKey*, 5>;
+// Lists for up to this many nodes need no allocation.
+constexpr std::size_t kUsualMaxNodes = 5;
+
+// Keys of one lock on several nodes. A claim is such a list in which all keys are of the same kind
+// and, if they are exclusive, have the same holder. A claim needs a quorum to hold the lock.
+using SameKeys = absl::InlinedVector<const LockKey*, kUsualMaxNodes>;
 
 // All nodes of a lock, and how many of them a holder needs.
 struct NodeGroups {
+  // Whether `nodes` still contains a quorum after any one server has stopped.
   bool SurvivesAnyServer(core::NodeSet nodes) const {
     return std::all_of(keys.begin(), keys.end(),
                        [&](const LockKey& key) { return (nodes - key.server).count() >= quorum; });
   }
+  // Whether a holder that has keys only on `nodes` could lose its lock when one server stops,
+  // although it would be safe with keys on all nodes.
   bool LacksSpare(core::NodeSet nodes) const {
     return !SurvivesAnyServer(nodes) &&
            SurvivesAnyServer(core::NodeSet::First(static_cast<int>(keys.size())));
@@ -29,11 +37,11 @@ struct NodeGroups {
   int quorum;
 };
 
-// Returns the nodes of those keys that have at least so many readers or permits.
-core::NodeSet NodesWith(const SameKeys& claim, int holders = 0) {
+// Returns the nodes of those keys in `claim` that have at least `min_holders` readers or permits.
+core::NodeSet NodesWith(const SameKeys& claim, int min_holders = 0) {
   core::NodeSet nodes;
   for (const LockKey* key : claim) {
-    if (key->count >= holders) nodes.set(key->node);
+    if (key->count >= min_holders) nodes.set(key->node);
   }
   return nodes;
 }
@@ -42,10 +50,14 @@ absl::InlinedVector<SameKeys, 1> GroupByClaim(std::span<const LockKey> keys) {
   absl::InlinedVector<SameKeys, 1> claims;
   for (const LockKey& key : keys) {
     if (!key.exists()) continue;
-    const auto same = std::find_if(claims.begin(), claims.end(), [&](const SameKeys& claim) {
+    const auto matching = std::find_if(claims.begin(), claims.end(), [&](const SameKeys& claim) {
       return claim[0]->kind == key.kind && claim[0]->holder.nonce == key.holder.nonce;
     });
-    (same == claims.end() ? claims.emplace_back() : *same).push_back(&key);
+    if (matching == claims.end()) {
+      claims.push_back({&key});
+    } else {
+      matching->push_back(&key);
+    }
   }
   return claims;
 }
@@ -55,19 +67,25 @@ LockVerdict::Claim PublicClaim(const SameKeys& claim) {
   const LockKey& key = *claim[0];
   LockVerdict::Claim result{.owner = key.holder.owner, .nodes = static_cast<int>(claim.size())};
   if (key.kind == LockKey::Kind::kExclusive) result.id = GrantId(key.holder.nonce);
-  if (key.kind == LockKey::Kind::kForeign) result.kind = Kind::kForeign;
+  if (key.kind == LockKey::Kind::kForeign) {
+    result.kind = Kind::kForeign;
+    result.owner = key.foreign_type;
+  }
   if (key.shared()) result.kind = key.max_holders == 0 ? Kind::kReaders : Kind::kPermits;
   return result;
 }
 
-// Returns the item with the `rank`-th largest `member`. Reorders `items`.
+// Returns the item with the `rank`-th largest `member`, where rank 1 is the largest. `items` holds
+// pointers, and is reordered.
 template <class Items, class Member>
 auto Largest(Items& items, int rank, Member member) {
   std::sort(items.begin(), items.end(), [&](auto* a, auto* b) { return a->*member > b->*member; });
   return items[static_cast<std::size_t>(rank - 1)];
 }
 
-// A counter is the time of the grant in microseconds, unless an earlier counter was larger.
+// Derives `lock.since` from a grant's fencing counter, keeping the earliest time. The counter is
+// the Unix time of the grant in microseconds, unless an earlier counter was larger. So a counter
+// that is no plausible time is ignored.
 void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
   using std::chrono::microseconds;
   constexpr auto kEarliest = std::chrono::sys_days(std::chrono::year(2020) / 1 / 1);
@@ -78,40 +96,42 @@ void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
   lock.since = std::min(lock.since.value_or(time), time);
 }
 
-void DecideExclusive(const SameKeys& claim, const NodeGroups& all, LockVerdict& lock) {
-  absl::InlinedVector<std::uint64_t, 5> counters;
+void DecideExclusive(const SameKeys& claim, const NodeGroups& voters, LockVerdict& lock) {
+  absl::InlinedVector<std::uint64_t, kUsualMaxNodes> counters;
   for (const LockKey* key : claim) counters.push_back(key->holder.counter);
   std::sort(counters.begin(), counters.end());
   lock.state = LockVerdict::State::kHeld;
   lock.holder = claim[0]->holder.owner;
-  lock.without_spare = all.LacksSpare(NodesWith(claim));
-  // The fence is the largest counter of the quorum that granted the lock. If the counters differ,
-  // the fence is only known if every possible quorum includes the largest counter.
-  if (counters[static_cast<std::size_t>(all.quorum - 1)] == counters.back()) {
+  lock.without_spare = voters.LacksSpare(NodesWith(claim));
+  // The holder's fencing token is the largest counter in the quorum that granted the lock, but it
+  // is unknown which quorum that was. So the token is certain only if every possible quorum
+  // includes the largest counter.
+  if (counters[static_cast<std::size_t>(voters.quorum - 1)] == counters.back()) {
     lock.fence = counters.back();
   }
   RecordGrantTime(counters.front(), lock);
 }
 
-// Adds the readers or permits that a quorum of these keys lists. Each has a quorum of its own.
-void AddLeases(const SameKeys& claim, const NodeGroups& all, LockVerdict& lock) {
-  using Identity = std::tuple<int, std::string_view, std::string_view>;
+// Adds each reader or permit that a quorum of the keys lists to `lock.leases`. Different holders
+// may have different quorums.
+void AddLeases(const SameKeys& claim, const NodeGroups& voters, LockVerdict& lock) {
+  using Identity = std::tuple<int, std::string_view, std::string_view>;  // Slot, owner and nonce.
   struct Grant {
-    std::vector<const KeyHolder*> same;
-    core::NodeSet nodes;
+    std::vector<const KeyHolder*> copies;  // One from each node that lists the holder.
+    core::NodeSet voting_nodes;            // Leaves out the nodes that have only reserved the slot.
   };
   std::map<Identity, Grant> grants;
   for (const LockKey* key : claim) {
     for (const KeyHolder& holder : key->holders) {
       Grant& grant = grants[Identity(holder.slot, holder.owner, holder.nonce)];
-      grant.same.push_back(&holder);
-      if (!holder.is_claim) grant.nodes.set(key->node);
+      grant.copies.push_back(&holder);
+      if (!holder.is_claim) grant.voting_nodes.set(key->node);
     }
   }
   for (auto& [identity, grant] : grants) {
-    if (std::ssize(grant.same) < all.quorum) continue;
-    const KeyHolder& holder = *Largest(grant.same, all.quorum, &KeyHolder::ttl);
-    const bool without_spare = all.LacksSpare(grant.nodes);
+    if (std::ssize(grant.copies) < voters.quorum) continue;
+    const KeyHolder& holder = *Largest(grant.copies, voters.quorum, &KeyHolder::ttl);
+    const bool without_spare = voters.LacksSpare(grant.voting_nodes);
     lock.leases.push_back(
         {holder.owner, holder.slot, holder.ttl, GrantId(holder.nonce), without_spare});
     lock.without_spare = lock.without_spare || without_spare;
@@ -119,52 +139,66 @@ void AddLeases(const SameKeys& claim, const NodeGroups& all, LockVerdict& lock) 
   }
 }
 
-// Returns the most common number of permits, and how many keys have it. A node may have missed a
-// resize.
-std::pair<int, int> CommonLimit(const SameKeys& keys) {
-  std::map<int, int> counts;
-  std::pair<int, int> best;
+struct PermitLimit {
+  int max_holders = 0;
+  int key_count = 0;  // How many keys have this number of permits.
+};
+
+// Returns the number of permits that most keys have. The keys can differ, because a node may have
+// missed a resize.
+PermitLimit CommonLimit(const SameKeys& keys) {
+  std::map<int, int> key_count_by_limit;
+  PermitLimit most_common;
   for (const LockKey* key : keys) {
-    const int count = ++counts[key->max_holders];
-    if (count > best.second) best = {key->max_holders, count};
+    int& key_count = key_count_by_limit[key->max_holders];
+    ++key_count;
+    if (key_count > most_common.key_count) most_common = {key->max_holders, key_count};
   }
-  return best;
+  return most_common;
 }
 
-// Leaves the state unknown if no single reader or permit has a quorum.
-void DecideShared(SameKeys claim, const NodeGroups& all, LockVerdict& lock) {
-  const auto complete = [](const LockKey* key) { return std::ssize(key->holders) >= key->count; };
-  if (std::all_of(claim.begin(), claim.end(), complete)) {
-    AddLeases(claim, all, lock);
+// Decides about a lock for which a quorum has readers, or permits. Leaves the state unknown if no
+// single reader or permit has a quorum.
+void DecideShared(SameKeys claim, const NodeGroups& voters, LockVerdict& lock) {
+  const auto lists_all_holders = [](const LockKey* key) {
+    return std::ssize(key->holders) >= key->count;
+  };
+  if (std::all_of(claim.begin(), claim.end(), lists_all_holders)) {
+    AddLeases(claim, voters, lock);
     lock.holders = static_cast<int>(lock.leases.size());
   } else {
-    const LockKey* const middle = Largest(claim, all.quorum, &LockKey::count);
-    AddLeases({middle}, {{}, 1}, lock);
-    lock.holders = middle->count;
-    lock.without_spare = all.LacksSpare(NodesWith(claim, lock.holders));
+    // Incomplete lists cannot be compared holder by holder. So one key stands for all: the one with
+    // the largest number of holders that a quorum reaches.
+    const LockKey* const representative = Largest(claim, voters.quorum, &LockKey::count);
+    AddLeases({representative}, {.keys = {}, .quorum = 1}, lock);
+    lock.holders = representative->count;
+    lock.without_spare = voters.LacksSpare(NodesWith(claim, lock.holders));
   }
   if (lock.holders == 0) return;
   lock.state = LockVerdict::State::kHeld;
-  lock.max_holders = CommonLimit(claim).first;
+  lock.max_holders = CommonLimit(claim).max_holders;
   lock.holder = core::HoldersText(lock.holders, lock.max_holders);
 }
 
-// Judges a lock that nobody is known to hold.
+// Decides about a lock that has no known holder. It is free, or split among several attempts, or
+// its state stays unknown because too many nodes are silent.
 void DecideUnheld(std::span<const LockKey> keys, int quorum, LockVerdict& lock) {
-  SameKeys all;
-  for (const LockKey& key : keys) all.push_back(&key);
-  lock.remaining = Largest(all, 1, &LockKey::ttl)->ttl;
+  SameKeys all_keys;
+  for (const LockKey& key : keys) all_keys.push_back(&key);
+  lock.remaining = Largest(all_keys, /*rank=*/1, &LockKey::ttl)->ttl;
   if (lock.free_nodes >= quorum) {
     lock.state = LockVerdict::State::kFree;
-    const auto [limit, count] = CommonLimit(all);
-    if (count >= quorum) lock.max_holders = limit;
+    const PermitLimit limit = CommonLimit(all_keys);
+    if (limit.key_count >= quorum) lock.max_holders = limit.max_holders;
     return;
   }
-  int most = 0;
-  for (const LockVerdict::Claim& claim : lock.claims) most = std::max(most, claim.nodes);
-  const bool may_be_held = lock.silent_nodes > 0 && most + lock.silent_nodes >= quorum;
-  const bool enough_answers = lock.nodes - lock.silent_nodes >= quorum;
-  if (enough_answers && !may_be_held) lock.state = LockVerdict::State::kSplit;
+  int largest_claim = 0;
+  for (const LockVerdict::Claim& claim : lock.claims) {
+    largest_claim = std::max(largest_claim, claim.nodes);
+  }
+  const bool may_be_held = lock.silent_nodes > 0 && largest_claim + lock.silent_nodes >= quorum;
+  const bool has_enough_answers = lock.nodes - lock.silent_nodes >= quorum;
+  if (has_enough_answers && !may_be_held) lock.state = LockVerdict::State::kSplit;
 }
 
 }  // namespace
@@ -175,7 +209,11 @@ LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int qu
   LockVerdict lock{.name = std::move(name), .nodes = static_cast<int>(keys.size())};
   if (keys.empty()) return lock;
   for (const LockKey& key : keys) {
-    if (!key.exists()) ++(key.kind == LockKey::Kind::kNone ? lock.free_nodes : lock.silent_nodes);
+    if (key.kind == LockKey::Kind::kNone) {
+      ++lock.free_nodes;
+    } else if (!key.exists()) {
+      ++lock.silent_nodes;
+    }
   }
   for (SameKeys& claim : GroupByClaim(keys)) {
     lock.claims.push_back(PublicClaim(claim));

@@ -1,4 +1,5 @@
-// The only code that decides who holds a lock from the keys on the nodes.
+// Decides who holds a lock, from the keys that the nodes have for it. All administrative calls use
+// this one implementation.
 #ifndef HOLDFAST_LOCK_ADMIN_LOCK_VERDICT_H_
 #define HOLDFAST_LOCK_ADMIN_LOCK_VERDICT_H_
 
@@ -11,11 +12,11 @@
 
 namespace holdfast::admin {
 
-// `keys` has one entry for each node.
+// Returns the state of the lock `name`, and its holders. `keys` has one element for each node.
 LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int quorum);
 
-// Returns the public id of a grant. The id is a hash of the nonce, and cannot release
-// the lock.
+// Returns the ID by which a LockVerdict identifies a holder. It is a hash of the holder's nonce,
+// because the nonce itself would allow anybody to release the lock.
 std::uint64_t GrantId(const std::string& nonce);
 
 }  // namespace holdfast::admin

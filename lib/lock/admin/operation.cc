@@ -1,6 +1,7 @@
 #include "lock/admin/operation.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -9,6 +10,16 @@
 #include "lock/core/scripts/scripts.h"
 
 namespace holdfast::admin {
+namespace {
+
+// The elements of the reply of scan.lua.
+struct ScanReply {
+  static constexpr std::size_t kCursor = 0;
+  static constexpr std::size_t kKeys = 1;
+  static constexpr std::size_t kNameOffset = 2;  // The number of bytes before the name in each key.
+};
+
+}  // namespace
 
 void Operation::Send(int group, core::Query query, core::QueryDone done) {
   auto record = [self = shared_from_this(), group,
@@ -23,9 +34,11 @@ void Operation::Send(int group, core::Query query, core::QueryDone done) {
   });
 }
 
-void Operation::Record(int index, const core::QueryResult& result) {
-  Group& group = groups_[index];
-  // After an exception the result has no nodes, and all nodes count as failed.
+// Records which nodes have failed the query, and which have answered but may not vote.
+void Operation::Record(int group_index, const core::QueryResult& result) {
+  Group& group = groups_[group_index];
+  // A result without nodes means that an exception has closed the client. All nodes count as
+  // failed.
   if (result.nodes.empty()) group.failed = core::NodeSet::First(core::kMaxNodes);
   group.quorum = std::max({group.quorum, result.quorum, 1});
   group.votes.resize(std::max(group.votes.size(), result.nodes.size()));
@@ -36,7 +49,9 @@ void Operation::Record(int index, const core::QueryResult& result) {
     NodeVote& vote = group.votes[node];
     vote = {status.node, answer.vote, status.ready ? answer.reason : status.reason};
     vote.cause = status.ready ? answer.cause : status.cause;
-    if (answer.vote != Vote::kGranted && answer.vote != Vote::kPending) {
+    // kGranted means that the script has run, and kPending that the node was not asked.
+    const bool has_failed = answer.vote != Vote::kGranted && answer.vote != Vote::kPending;
+    if (has_failed) {
       group.failed.set(node);
     } else if (status.ready || status.vote == Vote::kRefused || !answer.connected) {
       vote.vote = status.vote;
@@ -58,47 +73,54 @@ std::vector<NodeVote> Operation::Missing() const {
 
 absl::Status Operation::CheckAnswers(std::string_view subject) const {
   for (const auto& [index, group] : groups_) {
-    const int nodes = static_cast<int>(group.votes.size());
-    const int answered = (core::NodeSet::First(nodes) - group.failed).count();
-    if (answered >= group.quorum) continue;
+    const int node_count = static_cast<int>(group.votes.size());
+    const int answered_count = (core::NodeSet::First(node_count) - group.failed).count();
+    if (answered_count >= group.quorum) continue;
     RETURN_IF_ERROR(client_.CheckOpen());
-    const auto denied = std::count_if(group.votes.begin(), group.votes.end(),
-                                      [](const auto& vote) { return vote.vote == Vote::kDenied; });
-    const bool for_rights = denied > 0 && nodes - denied < group.quorum;
+    const auto denied_count =
+        std::count_if(group.votes.begin(), group.votes.end(),
+                      [](const auto& vote) { return vote.vote == Vote::kDenied; });
+    const bool lacks_permissions = denied_count > 0 && node_count - denied_count < group.quorum;
     const Failure failure = {
-        .kind = for_rights ? Failure::Kind::kOther : Failure::Kind::kNoQuorum,
-        .summary = nodes == 1 ? "the server cannot be read"
-                              : absl::StrCat("only ", answered, " of ", nodes,
-                                             " nodes answered, and ", group.quorum, " are needed"),
+        .kind = lacks_permissions ? Failure::Kind::kOther : Failure::Kind::kNoQuorum,
+        .summary = node_count == 1
+                       ? "the server cannot be read"
+                       : absl::StrCat("only ", answered_count, " of ", node_count,
+                                      " nodes answered, and ", group.quorum, " are needed"),
         .votes = Missing()};
     return core::MakeFailure(subject, failure);
   }
   return absl::OkStatus();
 }
 
-void Operation::ScanNext(const std::string& start, const std::string& pattern,
+void Operation::ScanNext(const std::string& key_start, const std::string& pattern,
                          absl::AnyInvocable<void(NamePage)> done) {
   const Scan scan = std::move(scans_.front());
   scans_.pop_front();
   auto on_page = [this, page = NamePage{scan.group, scan.node},
                   done = std::move(done)](const core::QueryResult& result) mutable {
     const Reply reply = result.nodes.empty() ? Reply() : result.nodes[page.node].reply;
-    const auto skipped = static_cast<std::size_t>(reply[2].integer());
-    for (const Reply& key : reply[1]) {
-      if (key.text().size() >= skipped) page.names.emplace_back(key.text().substr(skipped));
+    const auto name_offset = static_cast<std::size_t>(reply[ScanReply::kNameOffset].integer());
+    for (const Reply& key : reply[ScanReply::kKeys]) {
+      if (key.text().size() >= name_offset) page.names.emplace_back(key.text().substr(name_offset));
     }
-    if (reply[0].is_string() && reply[0].text() != "0") {
-      scans_.push_back({page.group, page.node, std::string(reply[0].text())});
+    const Reply cursor = reply[ScanReply::kCursor];
+    const bool has_more_pages = cursor.is_string() && cursor.text() != kInitialCursor;
+    if (has_more_pages) {
+      scans_.push_back({page.group, page.node, std::string(cursor.text())});
     } else if (page.node == 0) {
+      // The group's first node is done. Its other nodes follow, and the next group's first node.
       for (int node = 1; node < std::ssize(result.nodes); ++node) {
-        scans_.push_back({page.group, node, "0"});
+        scans_.push_back({page.group, node, kInitialCursor});
       }
-      if (page.group + 1 < client_.group_count()) scans_.push_back({page.group + 1, 0, "0"});
+      if (page.group + 1 < client_.group_count()) {
+        scans_.push_back({.group = page.group + 1, .node = 0, .cursor = kInitialCursor});
+      }
     }
     done(std::move(page));
   };
   Send(scan.group,
-       {&core::kScanScript, {start}, {scan.cursor, pattern}, core::NodeSet().set(scan.node)},
+       {&core::kScanScript, {key_start}, {scan.cursor, pattern}, core::NodeSet().set(scan.node)},
        std::move(on_page));
 }
 

@@ -1,5 +1,9 @@
-// The base of administrative operations, which consist of several queries. An operation runs on the
-// client's strand, and its pending queries keep it alive.
+// The base class of administrative operations, such as listing or breaking locks.
+//
+// An operation consists of several queries. A query (core::Query) is one script that runs on the
+// nodes of one group. A client has only group 0, except on a Redis Cluster, where the locks may be
+// divided among several groups of nodes. An operation runs on the client's strand, and its pending
+// queries keep it alive.
 #ifndef HOLDFAST_LOCK_ADMIN_OPERATION_H_
 #define HOLDFAST_LOCK_ADMIN_OPERATION_H_
 
@@ -22,7 +26,7 @@ class Operation : public std::enable_shared_from_this<Operation> {
   explicit Operation(detail::ClientState& client) : client_(client) {}
   virtual ~Operation() = default;
 
-  // Any thread. Runs `call(engine, now)` on the strand, later, with the engine of the group.
+  // Thread-safe. Queues `call(engine, now)` for the strand, with the engine of `group`.
   template <class Call>
   void Post(int group, Call call) {
     client_.RunStep(group,
@@ -30,32 +34,34 @@ class Operation : public std::enable_shared_from_this<Operation> {
                         core::Engine& engine, core::TimePoint now) mutable { call(engine, now); });
   }
 
-  // Any thread. Runs the query on the group. A node that has failed once is not asked again, so
-  // that a hung node costs only one timeout.
+  // Thread-safe. Runs the query on the nodes of `group`. A node that has failed an earlier query of
+  // this operation is not asked again, so that a hung node costs only one timeout.
   void Send(int group, core::Query query, core::QueryDone done);
 
   // Returns the nodes that have failed or do not vote, in all groups that were asked.
   std::vector<NodeVote> Missing() const;
-  // Returns an error about `subject` if fewer than a quorum of some group have answered.
+  // Returns an error if, in some group, fewer nodes than a quorum have answered all queries. The
+  // message begins with `subject`.
   absl::Status CheckAnswers(std::string_view subject) const;
 
  protected:
-  // The names on one page of a node's keys.
+  // The names that one SCAN has found on one node, without their key prefix.
   struct NamePage {
     int group = 0;
     int node = 0;
     std::vector<std::string> names = {};
   };
 
-  // Reads a further page of the keys that consist of `start` and a name that matches `pattern`.
-  // Every node is scanned, so a name comes several times. The first node of a group has nearly all
-  // names, and comes first. The other nodes can then be scanned at the same time.
-  void ScanNext(const std::string& start, const std::string& pattern,
+  // Reads the next page of the keys that consist of `key_start` and a name that matches `pattern`.
+  // Every node is scanned, so the same name is reported several times. The first node of a group is
+  // scanned first, and usually has nearly all names. The other nodes can then be scanned in
+  // parallel.
+  void ScanNext(const std::string& key_start, const std::string& pattern,
                 absl::AnyInvocable<void(NamePage)> done);
   // Whether ScanNext() may be called: some node has further pages, and is not being asked for one.
   bool can_scan() const { return !scans_.empty(); }
 
-  // The node must have been part of a query.
+  // Returns a node's name, for messages. A query of this operation must have run on its group.
   const std::string& NameOf(int group, int node) const {
     return groups_.at(group).votes[node].node;
   }
@@ -63,23 +69,30 @@ class Operation : public std::enable_shared_from_this<Operation> {
   const std::string& prefix() const { return client_.options().key_prefix; }
 
  private:
+  // The SCAN cursor that starts a scan. The server returns it again with the last page.
+  static constexpr char kInitialCursor[] = "0";
+
+  // What the queries so far have shown about the nodes of one group.
   struct Group {
     int quorum = 0;
     core::NodeSet failed;
-    std::vector<NodeVote> votes;  // kGranted for the nodes that answer and vote.
+    // One element for each node. The vote is kGranted if the node answers and may vote.
+    std::vector<NodeVote> votes;
   };
 
+  // The position of an unfinished scan of one node.
   struct Scan {
     int group;
     int node;
     std::string cursor;
   };
 
-  void Record(int group, const core::QueryResult& result);
+  void Record(int group_index, const core::QueryResult& result);
 
   detail::ClientState& client_;
   std::map<int, Group> groups_;
-  std::deque<Scan> scans_ = {{0, 0, "0"}};
+  // The scans whose next page can be requested.
+  std::deque<Scan> scans_ = {{.group = 0, .node = 0, .cursor = kInitialCursor}};
 };
 
 }  // namespace holdfast::admin

@@ -1,4 +1,11 @@
-// Client::CheckRestart: whether all locks survive the stop of any one server.
+// Client::CheckRestart: checks whether all locks would survive the stop of any one server.
+//
+// The check has three steps:
+//  1. It probes the nodes with a test lock. A quorum must remain without any one server.
+//  2. It lists all locks, and looks for holders at risk: those that have so few keys that one
+//     server's stop could take their quorum. It repeats the listing for a while, because such
+//     holders soon release their locks, or add keys on further nodes.
+//  3. It probes the nodes again, to make sure that none has stopped in the meantime.
 #include <algorithm>
 #include <asio/steady_timer.hpp>
 #include <chrono>
@@ -26,7 +33,8 @@ using HolderIds = absl::InlinedVector<std::uint64_t, 1>;
 // Stands for holders whose ids are not known, such as readers that were only counted.
 constexpr std::uint64_t kAnyHolder = 0;
 
-// Returns the holders of the lock that have no node to spare, or may have none.
+// Returns the IDs of the lock's holders that could lose their quorum when one server stops. A lock
+// whose state is unknown counts as having such a holder.
 HolderIds HoldersAtRisk(const LockVerdict& lock) {
   HolderIds holders;
   if (!lock.without_spare && lock.state != LockVerdict::State::kUnknown) return holders;
@@ -35,13 +43,15 @@ HolderIds HoldersAtRisk(const LockVerdict& lock) {
   }
   if (!holders.empty()) return holders;
   if (lock.state != LockVerdict::State::kHeld || lock.holders > 0) return {kAnyHolder};
+  // An exclusive lock is held by the claim with the most nodes.
   const auto largest =
       std::max_element(lock.claims.begin(), lock.claims.end(),
                        [](const auto& a, const auto& b) { return a.nodes < b.nodes; });
   return {largest->id};
 }
 
-// Its steps run one after the other, and each keeps the object alive.
+// Carries out one check. Its asynchronous steps run one after the other, and each keeps the object
+// alive.
 class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
  public:
   RestartChecker(Client client, const detail::ClientState& state,
@@ -66,7 +76,11 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   template <class Result>
   std::function<void(absl::StatusOr<Result>)> Then(void (RestartChecker::*step)(Result)) {
     return [self = shared_from_this(), step](absl::StatusOr<Result> result) {
-      result.ok() ? (*self.*step)(*std::move(result)) : self->done_(result.status());
+      if (result.ok()) {
+        std::invoke(step, *self, *std::move(result));
+      } else {
+        self->done_(result.status());
+      }
     };
   }
 
@@ -77,7 +91,8 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     done_(std::move(check_));
   }
 
-  // The client's own view of a node may be older than a restart, so each node has to grant a lock.
+  // Asks each node to grant a test lock. The status that the client has for a node is not enough,
+  // because it may date from before a restart of that node.
   void Probe(Statuses /*settled*/) { client_.Probe(Then(&RestartChecker::OnVotes)); }
 
   void OnVotes(std::vector<NodeVote> votes) {
@@ -91,17 +106,25 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       nodes[i].ready = votes_[i].vote == Vote::kGranted;
       if (!nodes[i].ready) check_.missing.push_back(votes_[i]);
     }
-    if (!before_.empty()) return CompareNodes(nodes);
-    if (!Survives(nodes, true)) {
-      return Finish(State::kNever, nodes.size() == 1
-                                       ? "there is only one server"
-                                       : "there is no quorum without one of the servers");
+    const bool is_second_probe = !before_.empty();
+    if (is_second_probe) {
+      CompareNodes(nodes);
+      return;
+    }
+    if (!Survives(nodes, /*assume_all_vote=*/true)) {
+      Finish(State::kNever, nodes.size() == 1 ? "there is only one server"
+                                              : "there is no quorum without one of the servers");
+      return;
     }
     if (MostVote(Vote::kDenied)) check_.error = absl::PermissionDeniedError(kRefusal);
     if (MostVote(Vote::kRefused)) check_.error = absl::FailedPreconditionError(kRefusal);
-    if (!check_.error.ok()) return Finish(State::kUnknown, kRefusal);
-    if (!Survives(nodes, false)) {
-      return Finish(State::kNodes, "stopping another server would leave no quorum");
+    if (!check_.error.ok()) {
+      Finish(State::kUnknown, kRefusal);
+      return;
+    }
+    if (!Survives(nodes, /*assume_all_vote=*/false)) {
+      Finish(State::kNodes, "stopping another server would leave no quorum");
+      return;
     }
     before_ = std::move(nodes);
     List();
@@ -111,27 +134,32 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     return 2 * std::ranges::count(votes_, vote, &NodeVote::vote) > std::ssize(votes_);
   }
 
-  // A server that has stopped since the first probe has taken along keys that were counted.
-  void CompareNodes(const Statuses& after) {
-    const auto stayed = [](const NodeStatus& was, const NodeStatus& is) {
-      return !was.ready || (is.ready && is.server == was.server);
+  // Ends the check after the second probe. If a server has stopped since the first one, keys that
+  // the listing has counted may be gone.
+  void CompareNodes(const Statuses& nodes_now) {
+    const auto has_stayed_up = [](const NodeStatus& before, const NodeStatus& after) {
+      return !before.ready || (after.ready && after.server == before.server);
     };
-    if (std::ranges::equal(before_, after, stayed)) return Finish(State::kSafe, "");
+    if (std::ranges::equal(before_, nodes_now, has_stayed_up)) {
+      Finish(State::kSafe, "");
+      return;
+    }
     Finish(State::kNodes, "a node was lost or moved during the check");
   }
 
-  // Returns whether each group has a quorum without any one server.
-  bool Survives(const std::vector<NodeStatus>& nodes, bool if_all_voted) const {
-    const int size = static_cast<int>(nodes.size()) / groups_;
-    const int quorum = core::QuorumSize(size, settings_.tolerate_forgetful);
-    for (int first = 0; first < std::ssize(nodes); first += size) {
+  // Whether every group of nodes keeps a quorum when any one server stops. `nodes` lists the nodes
+  // group by group. Only those that are ready count, unless `assume_all_vote` is set.
+  bool Survives(const std::vector<NodeStatus>& nodes, bool assume_all_vote) const {
+    const int group_size = static_cast<int>(nodes.size()) / groups_;
+    const int quorum = core::QuorumSize(group_size, settings_.tolerate_forgetful);
+    for (int first = 0; first < std::ssize(nodes); first += group_size) {
       const auto server_of = [&](int node) -> auto& { return nodes[first + node].server; };
       core::NodeSet voters;
-      for (int node = 0; node < size; ++node) {
-        if (if_all_voted || nodes[first + node].ready) voters.set(node);
+      for (int node = 0; node < group_size; ++node) {
+        if (assume_all_vote || nodes[first + node].ready) voters.set(node);
       }
-      for (int node = 0; node < size; ++node) {
-        if ((voters - NodesOfServer(node, size, server_of)).count() < quorum) return false;
+      for (int node = 0; node < group_size; ++node) {
+        if ((voters - NodesOfServer(node, group_size, server_of)).count() < quorum) return false;
       }
     }
     return true;
@@ -150,41 +178,53 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
         cursor, [this, self = shared_from_this(), cursor](absl::StatusOr<LockPage> page) {
           check_.error = page.status();
           if (!page.ok()) {
-            return Finish(State::kUnknown,
-                          absl::StrCat("the locks cannot be listed: ", check_.error.message()));
+            Finish(State::kUnknown,
+                   absl::StrCat("the locks cannot be listed: ", check_.error.message()));
+            return;
           }
           for (LockVerdict& lock : page->locks) Consider(std::move(lock));
-          page->done ? OnListed() : ReadPage(cursor);
+          if (page->done) {
+            OnListed();
+          } else {
+            ReadPage(cursor);
+          }
         });
   }
 
-  // On busy servers some new holder always has a bare quorum. So only the holders of the first
-  // listing count, until they are gone or repaired.
+  // Counts the lock if it has a holder that has been at risk since the first listing. Newer holders
+  // are ignored, because on busy servers there is always one that has only just got its quorum.
   void Consider(LockVerdict lock) {
     HolderIds holders = HoldersAtRisk(lock);
-    const std::size_t name = absl::HashOf(lock.name);
-    const auto earlier = earlier_.find(name);
+    const std::size_t name_hash = absl::HashOf(lock.name);
+    const auto previous = earlier_.find(name_hash);
+    const bool is_first_listing = !end_.has_value();
     const auto is_new = [&](std::uint64_t id) {
-      if (earlier == earlier_.end()) return end_.has_value();
+      if (previous == earlier_.end()) return !is_first_listing;
       const auto is_same = [id](std::uint64_t old) { return old == id || old == kAnyHolder; };
-      return id != kAnyHolder && std::ranges::none_of(earlier->second, is_same);
+      return id != kAnyHolder && std::ranges::none_of(previous->second, is_same);
     };
     holders.erase(std::remove_if(holders.begin(), holders.end(), is_new), holders.end());
     if (holders.empty()) return;
-    at_risk_[name] = std::move(holders);
-    if (++check_.locks_without_spare <= kMostNamed) check_.locks.push_back(std::move(lock));
+    at_risk_[name_hash] = std::move(holders);
+    ++check_.locks_without_spare;
+    if (check_.locks_without_spare <= kMostNamed) check_.locks.push_back(std::move(lock));
   }
 
   void OnListed() {
     const std::size_t count = check_.locks_without_spare;
-    if (count == 0) return Start();
+    if (count == 0) {
+      Start();  // Probes the nodes for the second time.
+      return;
+    }
     const Clock::time_point now = Clock::now();
     if (!end_) end_ = now + std::min(options_.patience, settings_.max_ttl / 2);
     if (now >= *end_) {
-      return Finish(State::kLocks, absl::StrCat(count, count == 1 ? " lock has" : " locks have",
-                                                " no node to spare"));
+      Finish(State::kLocks,
+             absl::StrCat(count, count == 1 ? " lock has" : " locks have", " no node to spare"));
+      return;
     }
-    // The servers spend at most half of the time on listings.
+    // The pause is at least as long as the listing took, so that the servers spend at most half of
+    // their time on listings.
     const auto pause = std::max<Clock::duration>(now - listed_at_, kShortestPause);
     timer_.expires_at(std::min(now + pause, *end_));
     timer_.async_wait([self = shared_from_this()](asio::error_code) { self->List(); });
@@ -198,10 +238,13 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   asio::steady_timer timer_{client_.get_executor()};
   RestartCheck check_;
   std::vector<NodeVote> votes_;
-  Statuses before_;  // Empty until the first probe has ended.
+  Statuses before_;  // The nodes as the first probe found them. Empty until it has ended.
   Clock::time_point listed_at_;
-  std::optional<Clock::time_point> end_;  // Of the patience; set after the first listing.
-  absl::flat_hash_map<std::size_t, HolderIds> earlier_;  // By the hash of the lock's name.
+  // When to stop waiting for the holders at risk. Set after the first listing.
+  std::optional<Clock::time_point> end_;
+  // The holders at risk in the previous listing and in the current one, by the hash of the lock's
+  // name.
+  absl::flat_hash_map<std::size_t, HolderIds> earlier_;
   absl::flat_hash_map<std::size_t, HolderIds> at_risk_;
 };
 

@@ -131,7 +131,7 @@ std::uint64_t Client::NextCallId() const { return handle_->state().NextCallId();
 void Client::Cancel(const std::weak_ptr<detail::ClientHandle>& client, std::uint64_t call_id) {
   const auto handle = client.lock();
   if (handle == nullptr) return;
-  handle->state().RunOnAll(
+  handle->state().RunInAllGroups(
       [call_id](core::Engine& engine, core::TimePoint now) { engine.Cancel(call_id, now); });
 }
 

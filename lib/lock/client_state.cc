@@ -21,16 +21,16 @@ namespace {
 
 // How long a client that shuts down waits for its releases, if the keys that remain are too few to
 // keep other clients from taking the lock.
-constexpr core::milliseconds kKeysTime{200};
+constexpr core::milliseconds kMaxWaitForLeftoverKeys{200};
 // How long a client that shuts down waits for its releases, if a lock might otherwise stay taken
 // for the rest of its TTL.
-constexpr core::milliseconds kLocksTime{1'000};
+constexpr core::milliseconds kMaxWaitForLeftoverLocks{1'000};
 // How often a client that shuts down checks whether its releases have ended.
-constexpr core::milliseconds kDrainStep{1};
+constexpr core::milliseconds kShutdownPollInterval{1};
 
 // How long a client that shuts down waits for the reply to the last repetition of a release
 // (rule 4).
-constexpr core::milliseconds kLastReplyTime{200};
+constexpr core::milliseconds kMaxWaitForLastReply{200};
 
 // TCP keep-alive detects a vanished node on an idle connection. The command timeout does that only
 // while commands are sent.
@@ -48,33 +48,36 @@ class GroupAnswers : public std::enable_shared_from_this<GroupAnswers<Answer>> {
   using Done = absl::AnyInvocable<void(Answers)>;
 
   GroupAnswers(int groups, Done done)
-      : parts_(static_cast<std::size_t>(groups)), missing_(groups), done_(std::move(done)) {}
+      : answers_by_group_(static_cast<std::size_t>(groups)),
+        missing_group_count_(groups),
+        done_(std::move(done)) {}
 
-  Done For(int group) {
+  Done CallbackFor(int group) {
     return [self = this->shared_from_this(), group](Answers answers) {
-      self->Take(group, std::move(answers));
+      self->Add(group, std::move(answers));
     };
   }
 
-  void Take(int group, Answers answers) {
-    parts_[static_cast<std::size_t>(group)] = std::move(answers);
-    --missing_;
-    if (missing_ > 0) return;
+  void Add(int group, Answers answers) {
+    answers_by_group_[static_cast<std::size_t>(group)] = std::move(answers);
+    --missing_group_count_;
+    if (missing_group_count_ > 0) return;
     Answers all;
-    for (Answers& part : parts_) std::move(part.begin(), part.end(), std::back_inserter(all));
+    for (Answers& part : answers_by_group_)
+      std::move(part.begin(), part.end(), std::back_inserter(all));
     done_(std::move(all));
   }
 
  private:
-  std::vector<Answers> parts_;
-  int missing_;
+  std::vector<Answers> answers_by_group_;
+  int missing_group_count_;
   Done done_;
 };
 
 // Returns when a lock's queue pauses, so that clients that poll get a chance. Without a key prefix,
 // the locks may be shared with other Redlock libraries. Their polling leaves no trace and cannot be
 // detected, so kAuto then means kAlways (Q2).
-PauseForPollers PauseOf(const ClientOptions& options) {
+PauseForPollers EffectivePauseForPollers(const ClientOptions& options) {
   const bool is_auto = options.pause_for_pollers == PauseForPollers::kAuto;
   return is_auto && options.key_prefix.empty() ? PauseForPollers::kAlways
                                                : options.pause_for_pollers;
@@ -93,7 +96,7 @@ core::EngineOptions MakeEngineOptions(const ClientOptions& options,
   engine.connect_timeout = options.connect_timeout;
   engine.command_timeout = options.command_timeout;
   engine.fencing = options.fencing;
-  engine.pause_for_pollers = PauseOf(options);
+  engine.pause_for_pollers = EffectivePauseForPollers(options);
   engine.observer = observer;
   engine.labels = std::move(labels);
   return engine;
@@ -145,11 +148,11 @@ ClientState::ClientState(const asio::any_io_executor& executor, ClientOptions op
       strand_(net::MakeStrand(executor)),
       options_(std::move(options)),
       fork_generation_(net::ForkGeneration()),
-      polls_(std::make_shared<net::PollSet>(strand_, options_.busy_poll)),
+      poll_set_(std::make_shared<net::PollSet>(strand_, options_.busy_poll)),
       redis_(std::move(redis)),
-      timer_(strand_),
-      drain_timer_(strand_) {
-  MakeGroups(voters, MakeConnectionOptions(options_, std::move(tls), polls_));
+      engine_timer_(strand_),
+      shutdown_timer_(strand_) {
+  MakeGroups(voters, MakeConnectionOptions(options_, std::move(tls), poll_set_));
 }
 
 void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& connection) {
@@ -165,9 +168,9 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
     const bool has_witnesses = core::AreHere(admission.witnesses);
     auto routes = RoutesOf(voters, admission.tags, connection);
     auto group = std::make_unique<LockGroup>(
-        *this, *polls_, MakeEngineOptions(options_, std::move(admission), observer, labels),
+        *this, *poll_set_, MakeEngineOptions(options_, std::move(admission), observer, labels),
         std::move(routes), connection, strand_);
-    if (has_witnesses) witnesses_ = group.get();
+    if (has_witnesses) witness_group_ = group.get();
     return group;
   };
   NodeGroups node_groups = NodeGroupsOf(options_, voters);
@@ -182,7 +185,7 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
   }
   if (node_groups.witnesses) {
     // This group gets no observer, because it has no votes on locks to report.
-    no_locks_ = make_group(*std::move(node_groups.witnesses), /*observer=*/nullptr);
+    witness_only_group_ = make_group(*std::move(node_groups.witnesses), /*observer=*/nullptr);
   }
 }
 
@@ -213,39 +216,39 @@ std::vector<wire::Route> ClientState::RoutesOf(const Voters& voters,
 ClientState::~ClientState() = default;
 
 absl::Status ClientState::Start() {
-  ASSIGN_OR_RETURN(watch_, net::LossWatch::Get());
-  absl::Status status = timer_.Open(weak_from_this(), [this] {
-    EnterAll([](core::Engine& engine, core::TimePoint now) { engine.OnTimer(now); });
+  ASSIGN_OR_RETURN(loss_watch_, net::LossWatch::Get());
+  absl::Status status = engine_timer_.Open(weak_from_this(), [this] {
+    EnterAllGroups([](core::Engine& engine, core::TimePoint now) { engine.OnTimer(now); });
   });
   if (!status.ok()) return status;
   net::DispatchOn(strand_, [self = shared_from_this()] {
     const auto start = [&](LockGroup& group) {
       group.Start();
-      self->timer_.EnsureBy(group.engine().wake_by());
+      self->engine_timer_.EnsureBy(group.engine().wake_by());
     };
-    if (self->no_locks_) start(*self->no_locks_);
+    if (self->witness_only_group_) start(*self->witness_only_group_);
     for (const auto& group : self->groups_) start(*group);
   });
   return status;
 }
 
 void ClientState::Close() {
-  close_called_ = true;
-  polls_->Call([self = shared_from_this()] {
+  was_close_called_ = true;
+  poll_set_->Call([self = shared_from_this()] {
     self->phase_ = std::max(self->phase_, Phase::kClosing);
-    self->EnterAll(
+    self->EnterAllGroups(
         [](core::Engine& engine, core::TimePoint now) { engine.CancelAcquisitions(now); });
   });
 }
 
 void ClientState::Reconnect() {
-  polls_->Call([self = shared_from_this()] {
+  poll_set_->Call([self = shared_from_this()] {
     for (const auto& group : self->groups_) group->Reconnect();
   });
 }
 
 void ClientState::CancelAll() {
-  EnterAll([](core::Engine& engine, core::TimePoint now) { engine.CancelAll(now); });
+  EnterAllGroups([](core::Engine& engine, core::TimePoint now) { engine.CancelAll(now); });
 }
 
 bool ClientState::IsInUse() const {
@@ -254,23 +257,23 @@ bool ClientState::IsInUse() const {
 }
 
 void ClientState::Shutdown() {
-  polls_->Call([self = shared_from_this()] {
+  poll_set_->Call([self = shared_from_this()] {
     if (self->phase_ >= Phase::kShuttingDown) return;
     self->phase_ = Phase::kShuttingDown;
     // The rest of the shutdown is queued as a separate call, so that it runs even if an observer
     // throws in CancelAll() below.
-    self->polls_->Call([self] {
+    self->poll_set_->Call([self] {
       const core::TimePoint now = net::Now();
-      if (self->Leftover() != core::Leftover::kNothing) {
-        for (const auto& group : self->groups_) group->Hurry(now + kLocksTime);
+      if (self->WorstLeftover() != core::Leftover::kNothing) {
+        for (const auto& group : self->groups_) group->Hurry(now + kMaxWaitForLeftoverLocks);
       }
-      self->Drain(now);
+      self->CloseAfterReleases(now);
     });
     self->CancelAll();
   });
 }
 
-core::Leftover ClientState::Leftover() const {
+core::Leftover ClientState::WorstLeftover() const {
   core::Leftover worst = core::Leftover::kNothing;
   for (const auto& group : groups_) worst = std::max(worst, group->engine().leftover());
   return worst;
@@ -279,35 +282,36 @@ core::Leftover ClientState::Leftover() const {
 bool ClientState::IsLastReleasePending(core::TimePoint now) const {
   if (skips_last_release_) return false;
   return std::ranges::any_of(groups_, [now](const auto& group) {
-    return now < group->engine().last_release_due() + kLastReplyTime;
+    return now < group->engine().last_release_due() + kMaxWaitForLastReply;
   });
 }
 
 // Polls until the pending releases have ended or their time is up, and then closes the connections.
-void ClientState::Drain(core::TimePoint shutdown_began_at) {
+void ClientState::CloseAfterReleases(core::TimePoint shutdown_began_at) {
   const core::TimePoint now = net::Now();
-  const core::Leftover leftover = Leftover();
-  const core::milliseconds max_wait = leftover == core::Leftover::kLocks ? kLocksTime : kKeysTime;
+  const core::Leftover leftover = WorstLeftover();
+  const core::milliseconds max_wait =
+      leftover == core::Leftover::kLocks ? kMaxWaitForLeftoverLocks : kMaxWaitForLeftoverKeys;
   const bool awaits_leftover =
       leftover != core::Leftover::kNothing && now < shutdown_began_at + max_wait;
   if (!awaits_leftover && !IsLastReleasePending(now)) {
     CloseAll();
     return;
   }
-  drain_timer_.expires_after(kDrainStep);
-  drain_timer_.async_wait([self = shared_from_this(), shutdown_began_at](asio::error_code) {
-    self->Drain(shutdown_began_at);
+  shutdown_timer_.expires_after(kShutdownPollInterval);
+  shutdown_timer_.async_wait([self = shared_from_this(), shutdown_began_at](asio::error_code) {
+    self->CloseAfterReleases(shutdown_began_at);
   });
 }
 
 void ClientState::CloseAll() {
   phase_ = Phase::kClosed;
-  if (close_called_ && redis_ != nullptr) redis_->state().Disconnect();
+  if (was_close_called_ && redis_ != nullptr) redis_->state().Disconnect();
   // While a Client or Lock exists, other threads may still read `redis_`.
   if (handle_.expired()) redis_ = nullptr;
-  timer_.Close();
+  engine_timer_.Close();
   for (const auto& cluster : clusters_) cluster->Stop();
-  if (no_locks_) no_locks_->Close();
+  if (witness_only_group_) witness_only_group_->Close();
   for (const auto& group : groups_) group->Close();
 }
 
@@ -317,7 +321,7 @@ absl::Status ClientState::CheckProcess() const {
 
 absl::Status ClientState::CheckOpen() const {
   absl::Status status = CheckProcess();
-  if (status.ok() && close_called_) status = absl::CancelledError("the client was closed");
+  if (status.ok() && was_close_called_) status = absl::CancelledError("the client was closed");
   return status;
 }
 
@@ -354,7 +358,7 @@ void ClientState::WhenSettled(StatusesDone done) {
   const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
   for (int group = 0; group < group_count(); ++group) {
     Run(group, [collected, group](core::Engine& engine, core::TimePoint now) {
-      engine.WhenSettled(collected->For(group), now);
+      engine.WhenSettled(collected->CallbackFor(group), now);
     });
   }
 }
@@ -365,26 +369,26 @@ void ClientState::Reconfigure(StatusesDone done) {
   const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
   auto reconfigure_others = [self = shared_from_this(), collected] {
     for (int group = 0; group < self->group_count(); ++group) {
-      if (self->groups_[group].get() == self->witnesses_) continue;
-      self->polls_->Call([self, collected, group] {
+      if (self->groups_[group].get() == self->witness_group_) continue;
+      self->poll_set_->Call([self, collected, group] {
         self->groups_[group]->Enter([&](core::Engine& engine, core::TimePoint now) {
-          engine.Reconfigure(collected->For(group), now);
+          engine.Reconfigure(collected->CallbackFor(group), now);
         });
       });
     }
   };
-  if (witnesses_ == nullptr) {
+  if (witness_group_ == nullptr) {
     reconfigure_others();
     return;
   }
-  polls_->Call([this, collected, reconfigure_others = std::move(reconfigure_others)]() mutable {
+  poll_set_->Call([this, collected, reconfigure_others = std::move(reconfigure_others)]() mutable {
     auto on_witnesses_done = [this, collected, reconfigure_others = std::move(reconfigure_others)](
                                  std::vector<NodeStatus> statuses) {
       // Witnesses that also vote on locks are the seats of group 0.
-      if (witnesses_ != no_locks_.get()) collected->Take(0, std::move(statuses));
+      if (witness_group_ != witness_only_group_.get()) collected->Add(0, std::move(statuses));
       reconfigure_others();
     };
-    witnesses_->Enter([&](core::Engine& engine, core::TimePoint now) {
+    witness_group_->Enter([&](core::Engine& engine, core::TimePoint now) {
       engine.Reconfigure(std::move(on_witnesses_done), now);
     });
   });
@@ -394,13 +398,13 @@ void ClientState::Probe(core::VotesDone done) {
   const auto collected = std::make_shared<GroupAnswers<NodeVote>>(group_count(), std::move(done));
   for (int group = 0; group < group_count(); ++group) {
     Run(group, [collected, group](core::Engine& engine, core::TimePoint now) {
-      engine.Probe(collected->For(group), now);
+      engine.Probe(collected->CallbackFor(group), now);
     });
   }
 }
 
 void ClientState::GetStats(absl::AnyInvocable<void(Stats)> done) {
-  polls_->Call([this, done = std::move(done)]() mutable {
+  poll_set_->Call([this, done = std::move(done)]() mutable {
     core::StatsSum sum;
     for (const auto& group : groups_) group->engine().AddTo(sum, net::Now());
     done(sum.Total());
@@ -408,29 +412,29 @@ void ClientState::GetStats(absl::AnyInvocable<void(Stats)> done) {
 }
 
 void ClientState::AfterCall(LockGroup& group) {
-  if (&group == witnesses_) ShareWitnesses();
-  if (phase_ != Phase::kClosed) timer_.EnsureBy(group.engine().wake_by());
+  if (&group == witness_group_) BroadcastWitnessState();
+  if (phase_ != Phase::kClosed) engine_timer_.EnsureBy(group.engine().wake_by());
   if (phase_ == Phase::kClosing && !IsInUse()) Shutdown();
-  if (!group.TakeAskRequest()) return;
-  polls_->ScheduleAsk(std::shared_ptr<net::PollSet::Asker>(shared_from_this(), &group));
+  if (!group.ClaimSendScheduling()) return;
+  poll_set_->ScheduleAsk(std::shared_ptr<net::PollSet::Asker>(shared_from_this(), &group));
 }
 
 void ClientState::OnException() {
-  if (no_locks_) no_locks_->Abandon();
+  if (witness_only_group_) witness_only_group_->Abandon();
   for (const auto& group : groups_) group->Abandon();
   // Abandon() has replaced the engines, and the new ones do not know that the client is closing.
   if (phase_ != Phase::kOpen) CancelAll();
 }
 
 // Passes any change in what the cluster's witnesses report on to the engines of the other groups.
-void ClientState::ShareWitnesses() {
-  const core::WitnessState& state = witnesses_->engine().witnesses();
-  if (state == shared_witnesses_) return;
-  shared_witnesses_ = state;
+void ClientState::BroadcastWitnessState() {
+  const core::WitnessState& state = witness_group_->engine().witnesses();
+  if (state == last_witness_state_) return;
+  last_witness_state_ = state;
   for (const auto& group : groups_) {
-    if (group.get() == witnesses_) continue;
+    if (group.get() == witness_group_) continue;
     group->Enter([this](core::Engine& engine, core::TimePoint now) {
-      engine.SetWitnesses(shared_witnesses_, now);
+      engine.SetWitnesses(last_witness_state_, now);
     });
   }
 }

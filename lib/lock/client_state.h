@@ -67,7 +67,8 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // returns.
   template <class Call>
   void Run(int group, Call call) {
-    polls_->Call([this, group, call = std::move(call)]() mutable { groups_[group]->Enter(call); });
+    poll_set_->Call(
+        [this, group, call = std::move(call)]() mutable { groups_[group]->Enter(call); });
   }
   // Like Run(), for one step of a longer operation. A client that is closing does not shut down
   // while such a step is pending.
@@ -93,7 +94,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   }
   // Thread-safe. Queues `call` for the strand without allocating memory. To reach an engine, the
   // call must use LockGroup::Enter() itself.
-  void Run(net::CallQueue::Call& call) noexcept { polls_->Push(call); }
+  void Run(net::CallQueue::Call& call) noexcept { poll_set_->Push(call); }
   LockGroup& group(int group) const { return *groups_[group]; }
 
   // Sets the handle that Clients and Locks share. Must be called before any operation.
@@ -103,8 +104,8 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
 
   // Thread-safe. Runs `call(engine, now)` on the strand, once with the engine of each group.
   template <class Call>
-  void RunOnAll(Call call) {
-    polls_->Call([this, call = std::move(call)] { EnterAll(call); });
+  void RunInAllGroups(Call call) {
+    poll_set_->Call([this, call = std::move(call)] { EnterAllGroups(call); });
   }
 
   // Thread-safe. These call the engine's function of the same name in every group, and pass the
@@ -121,7 +122,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
 
   // Makes the next call of an engine read the clock, instead of using the time that the event loop
   // has cached.
-  void LookAtTheClock() { polls_->LookAtTheClock(); }
+  void LookAtTheClock() { poll_set_->LookAtTheClock(); }
 
   // Thread-safe. Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();
@@ -155,7 +156,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // These accessors and NextCallId() are thread-safe.
   const asio::any_io_executor& executor() const { return executor_; }
   const ClientOptions& options() const { return options_; }
-  net::LossWatch& watch() const { return *watch_; }  // Valid after Start().
+  net::LossWatch& loss_watch() const { return *loss_watch_; }  // Valid after Start().
   // The client for ordinary Redis commands, or null. Call this only while holding a ClientHandle.
   const std::shared_ptr<RedisHandle>& redis() const { return redis_; }
   std::uint64_t NextCallId() { return next_call_id_.fetch_add(1); }
@@ -172,17 +173,17 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   void CancelAll();
   bool IsInUse() const;
   template <class Call>
-  void EnterAll(const Call& call) {
-    if (no_locks_) no_locks_->Enter(call);
+  void EnterAllGroups(const Call& call) {
+    if (witness_only_group_) witness_only_group_->Enter(call);
     for (const auto& group : groups_) group->Enter(call);
   }
 
   void MakeGroups(const Voters& voters, const ConnectionOptions& connection);
   std::vector<wire::Route> RoutesOf(const Voters& voters, const std::vector<std::string>& tags,
                                     const ConnectionOptions& connection) const;
-  void ShareWitnesses();
-  core::Leftover Leftover() const;
-  void Drain(core::TimePoint shutdown_began_at);
+  void BroadcastWitnessState();
+  core::Leftover WorstLeftover() const;
+  void CloseAfterReleases(core::TimePoint shutdown_began_at);
   void CloseAll();
 
   const asio::any_io_executor executor_;
@@ -191,22 +192,22 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   const int fork_generation_;
   std::atomic<std::uint64_t> next_call_id_ = 1;
   std::weak_ptr<ClientHandle> handle_;
-  const std::shared_ptr<net::PollSet> polls_;
+  const std::shared_ptr<net::PollSet> poll_set_;
   std::vector<std::shared_ptr<ClusterSeats>> clusters_;
   std::vector<std::unique_ptr<LockGroup>> groups_;
   // A group that holds no locks, and only checks the configuration on the cluster's witnesses. Null
   // if the witnesses need no check, or are the seats of one of `groups_`.
-  std::unique_ptr<LockGroup> no_locks_;
+  std::unique_ptr<LockGroup> witness_only_group_;
   // The group that is connected to the witnesses. Null if no other group depends on them.
-  LockGroup* witnesses_ = nullptr;
+  LockGroup* witness_group_ = nullptr;
   // The state of the witnesses that was last passed on to the other groups.
-  core::WitnessState shared_witnesses_;
+  core::WitnessState last_witness_state_;
   std::shared_ptr<RedisHandle> redis_;
-  net::BootTimer timer_;  // Calls OnTimer() of all engines.
-  net::LossWatch* watch_ = nullptr;
-  asio::steady_timer drain_timer_;
+  net::BootTimer engine_timer_;  // Calls OnTimer() of all engines.
+  net::LossWatch* loss_watch_ = nullptr;
+  asio::steady_timer shutdown_timer_;
   std::atomic<int> pending_steps_ = 0;
-  std::atomic<bool> close_called_ = false;
+  std::atomic<bool> was_close_called_ = false;
   bool skips_last_release_ = false;
   Phase phase_ = Phase::kOpen;
 };

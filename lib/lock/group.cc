@@ -29,7 +29,7 @@ LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions opti
                      std::vector<wire::Route> routes, const ConnectionOptions& connection,
                      const asio::any_io_executor& strand)
     : owner_(owner),
-      polls_(polls),
+      poll_set_(polls),
       options_(std::move(options)),
       strand_(strand),
       connection_options_(connection),
@@ -38,7 +38,7 @@ LockGroup::LockGroup(Owner& owner, net::PollSet& polls, core::EngineOptions opti
   for (int node = 0; node < engine_->node_count(); ++node) {
     ConnectionOptions node_options = connection;
     node_options.link.logins = routes_[node].logins;
-    connections_.push_back(MakeConnection(strand, node, routes_[node].locator, TagOf(node),
+    connections_.push_back(MakeConnection(strand, node, routes_[node].locator, HashTagOf(node),
                                           std::move(node_options), *this));
   }
 }
@@ -60,20 +60,20 @@ void LockGroup::Close() {
   for (const auto& connection : connections_) {
     connection->Close({Vote::kDown, "the client was closed"});
   }
-  closed_ = true;
+  is_closed_ = true;
   Enter([](core::Engine& engine, core::TimePoint now) { engine.Stop(now); });
 }
 
 // Replaces the engine with a new one, whose only task is to fail later calls. All its nodes count
 // as refusing the client, so that these calls do not wait for a quorum.
 void LockGroup::Abandon() {
-  if (abandoned_) return;
-  abandoned_ = true;
+  if (is_abandoned_) return;
+  is_abandoned_ = true;
   if (notifications_ != nullptr) notifications_->Close();
   engine_->Abandon();
   engine_.emplace(options_, *this, randomness_, wall_clock_, net::Now());
-  awaits_one_ = false;
-  asks_ = false;
+  wakes_for_one_node_ = false;
+  is_send_scheduled_ = false;
   for (const auto& connection : connections_) {
     connection->Close({Vote::kRefused, "the client was closed by an exception"});
   }
@@ -81,16 +81,16 @@ void LockGroup::Abandon() {
 
 void LockGroup::Ask() {
   Enter([](core::Engine& engine, core::TimePoint now) { engine.SendPending(now); });
-  ChooseAwaited();
-  asks_ = false;
+  ChooseNodeToWakeFor();
+  is_send_scheduled_ = false;
 }
 
 // If the pending requests will be decided by the replies of one particular node, lets only that
 // node's socket wake up the event loop. Waking up for the other nodes would be wasted time.
-void LockGroup::ChooseAwaited() {
+void LockGroup::ChooseNodeToWakeFor() {
   const std::optional<int> deciding_node = engine_->DecidingNode();
-  if (!deciding_node && !awaits_one_) return;
-  awaits_one_ = deciding_node.has_value();
+  if (!deciding_node && !wakes_for_one_node_) return;
+  wakes_for_one_node_ = deciding_node.has_value();
   for (int node = 0; node < engine_->node_count(); ++node) {
     connections_[node]->SetAwaited(!deciding_node || node == *deciding_node);
   }
@@ -118,7 +118,7 @@ void LockGroup::Listen(int node, const std::string& channel) {
                                                      connection_options_.link,
                                                      connection_options_.policy.client_name);
   }
-  const std::string tag = TagOf(node);
+  const std::string tag = HashTagOf(node);
   notifications_->Listen(node, {.locator = routes_[node].locator,
                                 .channel = tag + channel,
                                 .sharded = !tag.empty(),
@@ -159,7 +159,7 @@ void LockGroup::OnDown(int node, core::NodeProblem problem) {
 // reply that comes too late must not count, and the process may have been suspended since the time
 // was cached.
 void LockGroup::OnReply(int node, core::Tag tag, core::ReplyView reply) {
-  if (engine_->IsExtension(tag)) polls_.LookAtTheClock();
+  if (engine_->IsExtension(tag)) poll_set_.LookAtTheClock();
   Enter([&](core::Engine& engine, core::TimePoint now) {
     engine.OnNodeReply(node, tag, reply, now);
   });
@@ -190,7 +190,7 @@ void LockGroup::OnAnswers(int node, core::Pipeline::Answers& answers) {
 }
 
 void LockGroup::OnNoReply(int node, core::Tag tag) {
-  if (abandoned_) return;  // The command came from the engine that Abandon() has replaced.
+  if (is_abandoned_) return;  // The command came from the engine that Abandon() has replaced.
   Enter([&](core::Engine& engine, core::TimePoint now) { engine.OnNodeNoReply(node, tag, now); });
 }
 

@@ -71,19 +71,19 @@ class LockGroup final : public core::Transport,
   void Enter(Call&& call) {
     const std::uint64_t callbacks_before = engine_->callbacks();
     // The user's observer may have run for long, so the time that the loop has cached may be old.
-    if (options_.observer != nullptr) polls_.LookAtTheClock();
+    if (options_.observer != nullptr) poll_set_.LookAtTheClock();
     try {
-      call(*engine_, polls_.now());
+      call(*engine_, poll_set_.now());
       // Requests are normally sent at the end of the event loop's iteration. A closed client may be
       // destroyed before then, so its requests are processed, and fail, right here.
-      if (closed_) engine_->SendPending(polls_.now());
+      if (is_closed_) engine_->SendPending(poll_set_.now());
     } catch (...) {
       owner_.OnException();
       throw;
     }
     // The handlers of completed operations may make further requests, which can share one write.
     const bool has_completed_operations = engine_->callbacks() != callbacks_before;
-    if (has_completed_operations) polls_.AwaitHandlers();
+    if (has_completed_operations) poll_set_.AwaitHandlers();
     owner_.AfterCall(*this);
   }
 
@@ -101,10 +101,10 @@ class LockGroup final : public core::Transport,
 
   // Returns true if the caller must schedule a call of Ask(), which sends the engine's pending
   // requests. It then returns false until that call has run.
-  bool TakeAskRequest() {
-    const bool has_work = engine_->has_pending() || awaits_one_;
-    if (!has_work || asks_) return false;
-    asks_ = true;
+  bool ClaimSendScheduling() {
+    const bool has_work = engine_->has_pending() || wakes_for_one_node_;
+    if (!has_work || is_send_scheduled_) return false;
+    is_send_scheduled_ = true;
     return true;
   }
 
@@ -134,14 +134,14 @@ class LockGroup final : public core::Transport,
   // Called at the end of the event loop's iteration. Sends the engine's pending requests together.
   void Ask() override;
 
-  void ChooseAwaited();
+  void ChooseNodeToWakeFor();
   // Returns the node's hash tag if it is a seat of a cluster, and otherwise an empty string.
-  std::string TagOf(int node) const {
+  std::string HashTagOf(int node) const {
     return options_.admission.tags.empty() ? "" : options_.admission.tags[node];
   }
 
   Owner& owner_;
-  net::PollSet& polls_;
+  net::PollSet& poll_set_;
   const core::EngineOptions options_;
   const asio::any_io_executor strand_;
   const ConnectionOptions connection_options_;
@@ -152,11 +152,12 @@ class LockGroup final : public core::Transport,
   std::vector<wire::Route> routes_;
   std::vector<std::shared_ptr<core::NodeConnection>> connections_;
   std::shared_ptr<Notifications> notifications_;  // Null until a caller waits in a queue.
-  bool closed_ = false;
-  bool abandoned_ = false;
-  bool asks_ = false;  // Whether a call of Ask() is scheduled.
-  // Whether the event loop wakes up for the replies of only one node. ChooseAwaited() sets this.
-  bool awaits_one_ = false;
+  bool is_closed_ = false;
+  bool is_abandoned_ = false;
+  bool is_send_scheduled_ = false;  // Whether a call of Ask() is scheduled.
+  // Whether the event loop wakes up for the replies of only one node. ChooseNodeToWakeFor() sets
+  // this.
+  bool wakes_for_one_node_ = false;
 };
 
 }  // namespace holdfast::detail

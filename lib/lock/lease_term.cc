@@ -15,7 +15,7 @@ constexpr core::TimePoint kOver = core::kLongAgo + core::nanoseconds(1);
 LeaseTerm::~LeaseTerm() {
   const Listeners* const listeners = listeners_.load();
   if (listeners == nullptr) return;
-  watch_.Remove(listeners->ticket);
+  loss_watch_.Remove(listeners->ticket);
   delete listeners;
 }
 
@@ -26,7 +26,7 @@ std::stop_token LeaseTerm::Listen(std::weak_ptr<net::LossWatch::Target> self) {
   Listeners* listeners = listeners_.load();
   if (listeners == nullptr) {
     auto created = std::make_unique<Listeners>();
-    created->ticket = watch_.Add(std::move(self), core::kNever);
+    created->ticket = loss_watch_.Add(std::move(self), core::kNever);
     // No other thread has the token yet, so stopping it here runs no callbacks.
     if (IsOver()) created->stop.request_stop();
     const bool was_published = listeners_.compare_exchange_strong(listeners, created.get());
@@ -35,10 +35,10 @@ std::stop_token LeaseTerm::Listen(std::weak_ptr<net::LossWatch::Target> self) {
       // Other threads may have the token by now, and their callbacks must not run on this thread.
       // So if the lock has just ended, the watch thread stops the token.
       const core::TimePoint watched_at = watched_at_.load();
-      watch_.Move(listeners->ticket, IsOver() ? net::Now() : watched_at);
+      loss_watch_.Move(listeners->ticket, IsOver() ? net::Now() : watched_at);
     } else {
       // Another thread was first, and `listeners` points to its object.
-      watch_.Remove(created->ticket);
+      loss_watch_.Remove(created->ticket);
     }
   }
   return listeners->stop.get_token();
@@ -64,7 +64,8 @@ std::chrono::nanoseconds LeaseTerm::left() {
   if (!has_ended_here) return left();  // Another thread has just extended or ended the lock.
   // A listener may have been added meanwhile. The watch thread notifies it, because its callbacks
   // must not run inside this call.
-  if (const Listeners* const listeners = listeners_.load()) watch_.Move(listeners->ticket, now);
+  if (const Listeners* const listeners = listeners_.load())
+    loss_watch_.Move(listeners->ticket, now);
   return std::chrono::nanoseconds(0);
 }
 
@@ -86,7 +87,7 @@ bool LeaseTerm::Hold(core::TimePoint valid_until, core::TimePoint lost_at) {
     if (previous == kOver) return false;
   } while (!valid_until_.compare_exchange_weak(previous, valid_until));
   if (const Listeners* const listeners = listeners_.load()) {
-    watch_.Move(listeners->ticket, watched_at_.load());
+    loss_watch_.Move(listeners->ticket, watched_at_.load());
   }
   return true;
 }
@@ -108,7 +109,7 @@ void LeaseTerm::OnDeadline() noexcept {
   }
   const core::TimePoint watched_at = watched_at_.load();
   if (net::Now() < watched_at) {
-    watch_.Move(listeners_.load()->ticket, watched_at);
+    loss_watch_.Move(listeners_.load()->ticket, watched_at);
     return;
   }
   // The exchange fails if another thread has just extended or ended the lock.

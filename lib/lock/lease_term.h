@@ -21,7 +21,7 @@ namespace holdfast::detail {
 // detects its loss instead.
 class LeaseTerm final : public net::LossWatch::Target {
  public:
-  explicit LeaseTerm(net::LossWatch& watch) : watch_(watch) {}
+  explicit LeaseTerm(net::LossWatch& watch) : loss_watch_(watch) {}
   ~LeaseTerm();
   LeaseTerm(const LeaseTerm&) = delete;
   LeaseTerm& operator=(const LeaseTerm&) = delete;
@@ -72,7 +72,7 @@ class LeaseTerm final : public net::LossWatch::Target {
   // Returns false if there are no listeners, or if they were notified before.
   bool Tell();
 
-  net::LossWatch& watch_;
+  net::LossWatch& loss_watch_;
   // From this time on, any thread may declare the lock lost, without waiting for the strand.
   Instant watched_at_ = core::kNever;
   Instant valid_until_ = core::kLongAgo;

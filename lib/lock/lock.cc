@@ -22,7 +22,7 @@ LockState::LockState(ClientState& client, int group, Names&& names,
                      ? nullptr
                      : std::make_unique<const std::string>(core::Joined(names_.list()))),
       fences_(names_.list().size()),
-      term_(client.watch()),
+      term_(client.loss_watch()),
       done_(std::move(done)) {}
 
 std::stop_token LockState::LossOf(const std::shared_ptr<LockState>& lock) {

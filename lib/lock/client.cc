@@ -71,7 +71,7 @@ absl::StatusOr<Lock> Client::Attach(Names names, std::string_view token) const {
       std::make_shared<detail::LockState>(handle_->state(), group, std::move(names), nullptr);
   lock->SetToken(token, *core::ShareOfToken(token));
   lock->RunInEngine([client = handle_, lock](core::Engine& engine, core::TimePoint now) {
-    detail::LockState::Open(lock, engine, engine.Attach(lock->names(), lock->token(), now));
+    detail::LockState::BindToLease(lock, engine, engine.Attach(lock->names(), lock->token(), now));
   });
   Lock attached({handle_, std::move(lock)});
   status = handle_->state().CheckOpen();

@@ -8,7 +8,7 @@ namespace holdfast::detail {
 namespace {
 
 // The special value of `valid_until_` for a lock that has ended for good.
-constexpr core::TimePoint kOver = core::kLongAgo + core::nanoseconds(1);
+constexpr core::TimePoint kEnded = core::kLongAgo + core::nanoseconds(1);
 
 }  // namespace
 
@@ -28,14 +28,14 @@ std::stop_token LeaseTerm::Listen(std::weak_ptr<net::LossWatch::Target> self) {
     auto created = std::make_unique<Listeners>();
     created->ticket = loss_watch_.Add(std::move(self), core::kNever);
     // No other thread has the token yet, so stopping it here runs no callbacks.
-    if (IsOver()) created->stop.request_stop();
+    if (HasEnded()) created->stop.request_stop();
     const bool was_published = listeners_.compare_exchange_strong(listeners, created.get());
     if (was_published) {
       listeners = created.release();
       // Other threads may have the token by now, and their callbacks must not run on this thread.
       // So if the lock has just ended, the watch thread stops the token.
-      const core::TimePoint watched_at = watched_at_.load();
-      loss_watch_.Move(listeners->ticket, IsOver() ? net::Now() : watched_at);
+      const core::TimePoint overdue_at = overdue_at_.load();
+      loss_watch_.Move(listeners->ticket, HasEnded() ? net::Now() : overdue_at);
     } else {
       // Another thread was first, and `listeners` points to its object.
       loss_watch_.Remove(created->ticket);
@@ -44,23 +44,23 @@ std::stop_token LeaseTerm::Listen(std::weak_ptr<net::LossWatch::Target> self) {
   return listeners->stop.get_token();
 }
 
-bool LeaseTerm::IsOver() const { return given_up() || valid_until_.load() == kOver; }
+bool LeaseTerm::HasEnded() const { return is_given_up() || valid_until_.load() == kEnded; }
 
-bool LeaseTerm::Tell() {
+bool LeaseTerm::NotifyListeners() {
   Listeners* const listeners = listeners_.load();
   if (listeners == nullptr) return false;
   return listeners->stop.request_stop();
 }
 
 std::chrono::nanoseconds LeaseTerm::left() {
-  if (given_up()) return std::chrono::nanoseconds(0);
+  if (is_given_up()) return std::chrono::nanoseconds(0);
   core::TimePoint valid_until = valid_until_.load();
   const core::TimePoint now = net::Now();
   if (valid_until <= now) return std::chrono::nanoseconds(0);
-  if (now < watched_at_.load() || listeners_.load() != nullptr) return valid_until - now;
+  if (now < overdue_at_.load() || listeners_.load() != nullptr) return valid_until - now;
 
   // The loss is overdue, and a lock without listeners is not watched. So this call ends the lock.
-  const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kOver);
+  const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kEnded);
   if (!has_ended_here) return left();  // Another thread has just extended or ended the lock.
   // A listener may have been added meanwhile. The watch thread notifies it, because its callbacks
   // must not run inside this call.
@@ -70,51 +70,51 @@ std::chrono::nanoseconds LeaseTerm::left() {
 }
 
 void LeaseTerm::Start(core::TimePoint valid_until, core::TimePoint lost_at) {
-  watched_at_.store(WatchedAt(valid_until, lost_at), std::memory_order_relaxed);
+  overdue_at_.store(OverdueAt(valid_until, lost_at), std::memory_order_relaxed);
   valid_until_.store(valid_until, std::memory_order_relaxed);
 }
 
 bool LeaseTerm::Hold(core::TimePoint valid_until, core::TimePoint lost_at) {
   // After the process was suspended, this call may come before the watch thread has reported an
   // overdue loss. The lock must not be extended then.
-  const core::TimePoint watched_at = watched_at_.load();
-  if (watched_at != core::kNever && net::Now() >= watched_at) return false;
-  // `watched_at_` is stored first. Otherwise a thread that sees the new `valid_until_` could
-  // declare the lock lost because of the old `watched_at_`.
-  watched_at_.store(WatchedAt(valid_until, lost_at));
+  const core::TimePoint overdue_at = overdue_at_.load();
+  if (overdue_at != core::kNever && net::Now() >= overdue_at) return false;
+  // `overdue_at_` is stored first. Otherwise a thread that sees the new `valid_until_` could
+  // declare the lock lost because of the old `overdue_at_`.
+  overdue_at_.store(OverdueAt(valid_until, lost_at));
   core::TimePoint previous = valid_until_.load();
   do {
-    if (previous == kOver) return false;
+    if (previous == kEnded) return false;
   } while (!valid_until_.compare_exchange_weak(previous, valid_until));
   if (const Listeners* const listeners = listeners_.load()) {
-    loss_watch_.Move(listeners->ticket, watched_at_.load());
+    loss_watch_.Move(listeners->ticket, overdue_at_.load());
   }
   return true;
 }
 
 // Leaves the watch thread's deadline set, so that thread may wake up once with nothing to do.
 bool LeaseTerm::End() {
-  // A lock that was given up needs no kOver, because later listeners check given_up() too.
-  if (given_up()) return Tell();
-  const core::TimePoint previous = valid_until_.exchange(kOver);
-  if (previous == kOver) return false;
-  return Tell();
+  // A lock that was given up needs no kEnded, because later listeners check is_given_up() too.
+  if (is_given_up()) return NotifyListeners();
+  const core::TimePoint previous = valid_until_.exchange(kEnded);
+  if (previous == kEnded) return false;
+  return NotifyListeners();
 }
 
 void LeaseTerm::OnDeadline() noexcept {
   core::TimePoint valid_until = valid_until_.load();
-  if (IsOver()) {
-    Tell();
+  if (HasEnded()) {
+    NotifyListeners();
     return;
   }
-  const core::TimePoint watched_at = watched_at_.load();
-  if (net::Now() < watched_at) {
-    loss_watch_.Move(listeners_.load()->ticket, watched_at);
+  const core::TimePoint overdue_at = overdue_at_.load();
+  if (net::Now() < overdue_at) {
+    loss_watch_.Move(listeners_.load()->ticket, overdue_at);
     return;
   }
   // The exchange fails if another thread has just extended or ended the lock.
-  const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kOver);
-  if (has_ended_here) Tell();
+  const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kEnded);
+  if (has_ended_here) NotifyListeners();
 }
 
 }  // namespace holdfast::detail

@@ -28,8 +28,8 @@ class LeaseTerm final : public net::LossWatch::Target {
 
   // Thread-safe. Records that the holder releases or detaches the lock. Returns true only for the
   // first caller, which must make sure that End() is called.
-  bool GiveUp() { return !given_up_.exchange(true); }
-  bool given_up() const { return given_up_.load(); }
+  bool GiveUp() { return !is_given_up_.exchange(true); }
+  bool is_given_up() const { return is_given_up_.load(); }
 
   // Thread-safe. Returns the remaining validity. It is 0 before the first Start() or Hold(), and
   // after the lock is lost or given up.
@@ -55,8 +55,8 @@ class LeaseTerm final : public net::LossWatch::Target {
   bool End();
 
  private:
-  using Instant = std::atomic<core::TimePoint>;
-  static_assert(Instant::is_always_lock_free);
+  using AtomicTime = std::atomic<core::TimePoint>;
+  static_assert(AtomicTime::is_always_lock_free);
 
   struct Listeners {
     std::stop_source stop;
@@ -64,22 +64,22 @@ class LeaseTerm final : public net::LossWatch::Target {
   };
 
   // Returns when the watch thread reports the loss: a quarter of the way into the safety margin.
-  static core::TimePoint WatchedAt(core::TimePoint valid_until, core::TimePoint lost_at) {
+  static core::TimePoint OverdueAt(core::TimePoint valid_until, core::TimePoint lost_at) {
     return lost_at + (valid_until - lost_at) / 4;
   }
-  bool IsOver() const;
+  bool HasEnded() const;
   void OnDeadline() noexcept override;
   // Returns false if there are no listeners, or if they were notified before.
-  bool Tell();
+  bool NotifyListeners();
 
   net::LossWatch& loss_watch_;
   // From this time on, any thread may declare the lock lost, without waiting for the strand.
-  Instant watched_at_ = core::kNever;
-  Instant valid_until_ = core::kLongAgo;
+  AtomicTime overdue_at_ = core::kNever;
+  AtomicTime valid_until_ = core::kLongAgo;
   // Created by the first Listen(). The pointer is atomic rather than guarded by a mutex, because a
   // mutex might stay locked forever in a forked child.
   std::atomic<Listeners*> listeners_ = nullptr;
-  std::atomic<bool> given_up_ = false;
+  std::atomic<bool> is_given_up_ = false;
 };
 
 }  // namespace holdfast::detail

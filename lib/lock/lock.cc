@@ -18,14 +18,14 @@ LockState::LockState(ClientState& client, int group, Names&& names,
     : client_(client),
       group_(group),
       names_(std::move(names)),
-      all_names_(names_.list().size() == 1
-                     ? nullptr
-                     : std::make_unique<const std::string>(core::Joined(names_.list()))),
+      joined_names_(names_.list().size() == 1
+                        ? nullptr
+                        : std::make_unique<const std::string>(core::Joined(names_.list()))),
       fences_(names_.list().size()),
       term_(client.loss_watch()),
-      done_(std::move(done)) {}
+      on_acquired_(std::move(done)) {}
 
-std::stop_token LockState::LossOf(const std::shared_ptr<LockState>& lock) {
+std::stop_token LockState::LossTokenOf(const std::shared_ptr<LockState>& lock) {
   return lock->term_.Listen(std::shared_ptr<LeaseTerm>(lock, &lock->term_));
 }
 
@@ -35,7 +35,7 @@ void LockState::SetToken(std::string_view nonce, const core::Share& share) {
       token_.size() - core::kNonceDigits - 1;  // Keeps the null byte.
   core::TokenSuffix(share.slot).copy(token_.data() + nonce_size, max_suffix_size);
   slot_ = share.slot;
-  shares_.store(share.shares, std::memory_order_relaxed);
+  is_reader_or_permit_.store(share.shares, std::memory_order_relaxed);
 }
 
 absl::Status LockState::BecomeReader() {
@@ -43,16 +43,16 @@ absl::Status LockState::BecomeReader() {
     return absl::FailedPreconditionError(core::Printable(name()) + ": " + why);
   };
   if (slot_ != 0) return refuse("a permit cannot be downgraded: only an exclusive lock can");
-  if (of_job_) return refuse("the lock of a job cannot be downgraded");
-  if (!confirmed_) return refuse("extend an attached lock before you downgrade it");
-  shares_ = true;
+  if (is_job_lock_) return refuse("the lock of a job cannot be downgraded");
+  if (!is_confirmed_) return refuse("extend an attached lock before you downgrade it");
+  is_reader_or_permit_ = true;
   return absl::OkStatus();
 }
 
-void LockState::Open(const std::shared_ptr<LockState>& lock, core::Engine& engine,
-                     core::LeaseId id) {
+void LockState::BindToLease(const std::shared_ptr<LockState>& lock, core::Engine& engine,
+                            core::LeaseId id) {
   lock->id_ = id;
-  lock->may_repeat_ = lock->of_job_ && engine.may_repeat(id);
+  lock->may_repeat_ = lock->is_job_lock_ && engine.may_repeat(id);
   engine.Observe(id, lock.get());
   const ClientOptions& options = lock->client_.options();
   if (options.connector) {
@@ -63,34 +63,34 @@ void LockState::Open(const std::shared_ptr<LockState>& lock, core::Engine& engin
 void LockState::Acquire(std::shared_ptr<LockState> lock, std::uint64_t call_id,
                         const AcquireOptions& options) noexcept {
   LockState& state = *lock;
-  state.of_job_ = options.firing.has_value();
-  state.call_ = ToAcquire{std::move(lock), call_id, options};
+  state.is_job_lock_ = options.firing.has_value();
+  state.queued_call_ = AcquireCall{std::move(lock), call_id, options};
   state.client_.Run(state);
 }
 
 void LockState::Release(Lock::Parts lock, Completion<absl::Status>&& done) noexcept {
   LockState& state = *lock.state;
-  state.call_ = ToRelease{std::move(lock), std::move(done)};
+  state.queued_call_ = ReleaseCall{std::move(lock), std::move(done)};
   state.client_.Run(state);
 }
 
 void LockState::Detach(Lock::Parts lock) noexcept {
   LockState& state = *lock.state;
-  state.call_ = ToDetach{std::move(lock)};
+  state.queued_call_ = DetachCall{std::move(lock)};
   state.client_.Run(state);
 }
 
 void LockState::Run() {
-  if (auto* const acquire = std::get_if<ToAcquire>(&call_)) {
+  if (auto* const acquire = std::get_if<AcquireCall>(&queued_call_)) {
     Run(*acquire);
-  } else if (auto* const release = std::get_if<ToRelease>(&call_)) {
+  } else if (auto* const release = std::get_if<ReleaseCall>(&queued_call_)) {
     Run(*release);
   } else {
-    Run(std::get<ToDetach>(call_));
+    Run(std::get<DetachCall>(queued_call_));
   }
 }
 
-void LockState::Run(ToAcquire& call) {
+void LockState::Run(AcquireCall& call) {
   auto done = [self = std::move(call.lock)](core::Engine& engine,
                                             const absl::StatusOr<core::LeaseId>& id) mutable {
     LockState& lock = *self;
@@ -101,17 +101,17 @@ void LockState::Run(ToAcquire& call) {
   });
 }
 
-void LockState::Run(ToRelease& call) {
+void LockState::Run(ReleaseCall& call) {
   const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
-    if (not_run_) engine.WithdrawRun(id_);
+    if (was_job_not_run_) engine.WithdrawRun(id_);
     if (outcome_ != nullptr) engine.SetHowEnded(id_, std::move(*outcome_));
     engine.Release(id_, std::move(call.done), now);
     OnLost();
   });
 }
 
-void LockState::Run(ToDetach& call) {
+void LockState::Run(DetachCall& call) {
   const Lock::Parts keep_alive = std::move(call.lock);
   client_.group(group_).Enter([&](core::Engine& engine, core::TimePoint now) {
     engine.Forget(id_, now);
@@ -119,15 +119,17 @@ void LockState::Run(ToDetach& call) {
   });
 }
 
-// The queued call may hold the last reference to this object. So it is moved out of `call_` before
-// it is destroyed.
-void LockState::Drop() noexcept { const auto dropped = std::exchange(call_, std::monostate()); }
+// The queued call may hold the last reference to this object. So it is moved out of `queued_call_`
+// before it is destroyed.
+void LockState::Drop() noexcept {
+  const auto dropped = std::exchange(queued_call_, std::monostate());
+}
 
 // `self` owns this object. On success, it is moved into the Lock that the caller receives.
 void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engine,
                            const absl::StatusOr<core::LeaseId>& id) {
   if (!id.ok()) {
-    auto done = std::exchange(done_, nullptr);
+    auto done = std::exchange(on_acquired_, nullptr);
     done(id.status());
     return;
   }
@@ -136,21 +138,21 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
     // The last Client was destroyed during the acquisition, so the lock is given back unused.
     engine.WithdrawRun(*id);
     engine.Release(*id, nullptr, net::Now());
-    auto done = std::exchange(done_, nullptr);
+    auto done = std::exchange(on_acquired_, nullptr);
     done(absl::CancelledError("the client was closed"));
     return;
   }
   SetToken(engine.token(*id), engine.share(*id));
   const std::span<const std::int64_t> fences = engine.fences(*id);
   fences_.assign(fences.begin(), fences.end());
-  Open(self, engine, *id);
-  auto done = std::exchange(done_, nullptr);
+  BindToLease(self, engine, *id);
+  auto done = std::exchange(on_acquired_, nullptr);
   done(Lock({std::move(client), std::move(self)}));
 }
 
 bool LockState::OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
-  confirmed_.store(true, std::memory_order_relaxed);
-  const bool is_visible_to_holder = !done_;
+  is_confirmed_.store(true, std::memory_order_relaxed);
+  const bool is_visible_to_holder = !on_acquired_;
   if (is_visible_to_holder) return term_.Hold(valid_until, lost_at);
   term_.Start(valid_until, lost_at);
   return true;
@@ -185,8 +187,8 @@ Lock& Lock::operator=(Lock&& other) noexcept {
 void Lock::ReleaseInBackground(const Parts& lock) noexcept {
   if (lock.state == nullptr || lock.state->ended()) return;
   if (!lock.state->client().CheckProcess().ok()) return;
-  const bool is_first_to_end = lock.state->End();
-  if (!is_first_to_end) return;
+  const bool is_first_to_give_up = lock.state->GiveUp();
+  if (!is_first_to_give_up) return;
   detail::LockState::Release(lock, std::move(lock.state->on_released()));
 }
 
@@ -207,7 +209,8 @@ std::chrono::nanoseconds Lock::valid_for() const {
 }
 
 std::stop_token Lock::lost() const {
-  if (parts_.state->client().CheckProcess().ok()) return detail::LockState::LossOf(parts_.state);
+  if (parts_.state->client().CheckProcess().ok())
+    return detail::LockState::LossTokenOf(parts_.state);
   std::stop_source already_lost;
   already_lost.request_stop();
   return already_lost.get_token();
@@ -224,8 +227,8 @@ void Lock::NotRun() noexcept { parts_.state->NotRun(); }
 void Lock::SetOutcome(std::string_view how) { parts_.state->SetOutcome(core::OutcomeText(how)); }
 
 std::string Lock::Detach() {
-  const bool is_first_to_end = parts_.state->End();
-  if (is_first_to_end) detail::LockState::Detach(parts_);
+  const bool is_first_to_give_up = parts_.state->GiveUp();
+  if (is_first_to_give_up) detail::LockState::Detach(parts_);
   return std::string(token());
 }
 
@@ -277,8 +280,8 @@ void Lock::StartRelease(Parts lock, detail::Completion<absl::Status> done) {
     done(std::move(status));
     return;
   }
-  const bool is_first_to_end = state.End();
-  if (!is_first_to_end) {
+  const bool is_first_to_give_up = state.GiveUp();
+  if (!is_first_to_give_up) {
     done(LostFailure(state.name(), "it was released or detached before"));
     return;
   }
@@ -293,7 +296,7 @@ void Lock::StartWaitLost(const Parts& lock, const std::stop_token& cancelled,
     done(LostFailure(lock.state->name(), "it belongs to the parent of this process"));
     return;
   }
-  const std::stop_token lost = detail::LockState::LossOf(lock.state);
+  const std::stop_token lost = detail::LockState::LossTokenOf(lock.state);
   auto on_end = [state = lock.state, lost, done = std::move(done)]() mutable {
     if (state->ended()) {
       done(LostFailure(state->name(), "it was released or detached"));

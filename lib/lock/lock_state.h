@@ -49,21 +49,22 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
     client_.Run(group_, std::move(call));
   }
   const std::string& name() const {
-    return all_names_ == nullptr ? names_.list().front() : *all_names_;
+    return joined_names_ == nullptr ? names_.list().front() : *joined_names_;
   }
   std::span<const std::string> names() const { return names_.list(); }
   std::string_view token() const {
-    return shares_ ? token_.data() : std::string_view(token_.data(), core::kNonceDigits);
+    return is_reader_or_permit_ ? token_.data()
+                                : std::string_view(token_.data(), core::kNonceDigits);
   }
   int slot() const { return slot_; }
   bool may_repeat() const { return may_repeat_; }
-  bool shared() const { return shares_ && slot_ == 0; }
+  bool shared() const { return is_reader_or_permit_ && slot_ == 0; }
   // Records that this exclusive lock becomes a read lock, or returns why it cannot be downgraded.
   absl::Status BecomeReader();
   std::span<const std::uint64_t> fences() const { return fences_; }
   std::chrono::nanoseconds valid_for() { return term_.left(); }
   // Returns a token that is stopped when the lock is lost, released or detached.
-  static std::stop_token LossOf(const std::shared_ptr<LockState>& lock);
+  static std::stop_token LossTokenOf(const std::shared_ptr<LockState>& lock);
 
   // Starts to acquire the lock. The result goes to the `done` that the constructor was given. The
   // call does not keep the client alive: it is cancelled when the client shuts down.
@@ -72,8 +73,8 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
 
   // Records that the holder gives up the lock. Returns true only for the first caller, which must
   // then call Release() or Detach().
-  bool End() { return term_.GiveUp(); }
-  bool ended() const { return term_.given_up(); }
+  bool GiveUp() { return term_.GiveUp(); }
+  bool ended() const { return term_.is_given_up(); }
   // Queues the release on the strand. `done` may be null.
   static void Release(Lock::Parts lock, Completion<absl::Status>&& done) noexcept;
   static void Detach(Lock::Parts lock) noexcept;
@@ -82,7 +83,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   Completion<absl::Status>& on_released() { return on_released_; }
 
   // Records that the job under this lock did not start, so that another client may run it.
-  void NotRun() { not_run_ = true; }
+  void NotRun() { was_job_not_run_ = true; }
   // Records how the job under this lock ended. The release stores that on the nodes.
   void SetOutcome(std::string how) { outcome_ = std::make_unique<std::string>(std::move(how)); }
 
@@ -93,30 +94,32 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   core::LeaseId id() const { return id_; }
   // Ties `lock` to the engine's lease `id`. The engine then reports each change of the lease's
   // validity to OnValidity() and OnLost().
-  static void Open(const std::shared_ptr<LockState>& lock, core::Engine& engine, core::LeaseId id);
+  static void BindToLease(const std::shared_ptr<LockState>& lock, core::Engine& engine,
+                          core::LeaseId id);
   bool OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) override;
   void OnLost() override;
 
  private:
   // The arguments of the calls that are queued for the strand. The LockState itself is the element
-  // of that queue, and keeps the arguments in `call_`. This saves an allocation for each call.
-  struct ToAcquire {
+  // of that queue, and keeps the arguments in `queued_call_`. This saves an allocation for each
+  // call.
+  struct AcquireCall {
     std::shared_ptr<LockState> lock;
     std::uint64_t call_id;
     AcquireOptions options;  // The engine refers to these until the acquisition has ended.
   };
-  struct ToRelease {
+  struct ReleaseCall {
     Lock::Parts lock;
     Completion<absl::Status> done;
   };
-  struct ToDetach {
+  struct DetachCall {
     Lock::Parts lock;
   };
 
   void Run() override;
-  void Run(ToAcquire& call);
-  void Run(ToRelease& call);
-  void Run(ToDetach& call);
+  void Run(AcquireCall& call);
+  void Run(ReleaseCall& call);
+  void Run(DetachCall& call);
   void Drop() noexcept override;
   void OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engine,
                   const absl::StatusOr<core::LeaseId>& id);
@@ -126,23 +129,24 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   core::LeaseId id_;
   const Names names_;
   // All names in one string, for messages. Null if the lock has only one name.
-  const std::unique_ptr<const std::string> all_names_;
+  const std::unique_ptr<const std::string> joined_names_;
   // The release token: the nonce, followed by "-<slot>" and a null byte. For an exclusive lock,
   // token() leaves out the suffix until the lock is downgraded.
   std::array<char, core::kNonceDigits + sizeof("-1000")> token_ = {};
-  std::atomic<bool> shares_ = false;  // Whether this is a read lock or a semaphore's permit.
+  std::atomic<bool> is_reader_or_permit_ =
+      false;  // Whether this is a read lock or a semaphore's permit.
   // Whether a quorum has confirmed the lock. False for an attached lock until its first extension.
-  std::atomic<bool> confirmed_ = false;
-  bool of_job_ = false;
+  std::atomic<bool> is_confirmed_ = false;
+  bool is_job_lock_ = false;
   int slot_ = 0;
   bool may_repeat_ = false;
   absl::InlinedVector<std::uint64_t, 1> fences_;
-  std::atomic<bool> not_run_ = false;
+  std::atomic<bool> was_job_not_run_ = false;
   std::unique_ptr<std::string> outcome_;  // Null unless SetOutcome() was called.
   LeaseTerm term_;
-  Completion<absl::StatusOr<Lock>> done_;  // Null once the acquisition has ended.
+  Completion<absl::StatusOr<Lock>> on_acquired_;  // Null once the acquisition has ended.
   Completion<absl::Status> on_released_;
-  std::variant<std::monostate, ToAcquire, ToRelease, ToDetach> call_;
+  std::variant<std::monostate, AcquireCall, ReleaseCall, DetachCall> queued_call_;
 };
 
 }  // namespace holdfast::detail

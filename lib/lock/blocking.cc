@@ -30,10 +30,10 @@ std::atomic<int>& PendingReleases() {
   return count.Get([] { return std::atomic<int>(0); });
 }
 
-std::atomic<bool> process_exits = false;
+std::atomic<bool> is_process_exiting = false;
 
 void AwaitPendingReleases() {
-  process_exits = true;
+  is_process_exiting = true;
   const core::TimePoint deadline = net::Now() + kMaxWaitAtExit;
   while (PendingReleases() > 0 && net::Now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -44,7 +44,7 @@ void AwaitPendingReleases() {
 
 absl::Status detail::Finish(BlockingLock& lock, bool in_background) noexcept try {
   // A lost lock needs no background release, because its Release() returns at once (rule 7).
-  if (!in_background || process_exits || lock.valid_for().count() == 0) return lock.Release();
+  if (!in_background || is_process_exiting || lock.valid_for().count() == 0) return lock.Release();
   lock.TrackRelease();
   return absl::OkStatus();
 } catch (const std::exception&) {

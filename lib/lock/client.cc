@@ -48,7 +48,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
 absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOptions options) {
   RETURN_IF_ERROR(core::TakeUrlSettings(options));
   ASSIGN_OR_RETURN(const auto voters, detail::ReadVoters(options));
-  ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(voters.use_tls(), options.tls));
+  ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(voters.uses_tls(), options.tls));
   ASSIGN_OR_RETURN(auto redis, MakeRedis(executor, options, voters));
   auto state = std::make_shared<detail::ClientState>(executor, std::move(options), voters,
                                                      std::move(tls), std::move(redis));

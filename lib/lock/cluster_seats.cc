@@ -9,7 +9,7 @@
 namespace holdfast::detail {
 namespace {
 
-cluster::TopologyReader::Options ReadingOptions(const ClusterSeats::Options& options) {
+cluster::TopologyReader::Options TopologyReaderOptions(const ClusterSeats::Options& options) {
   constexpr core::milliseconds kPause{50};
   wire::SessionOptions session;
   session.link = options.link;
@@ -31,14 +31,14 @@ class ClusterSeats::SeatLocator final : public core::Locator,
   void Locate(core::TimePoint deadline, Located done) override {
     auto on_read = [weak = weak_from_this(),
                     done = std::move(done)](const absl::Status& status) mutable {
-      if (const auto self = weak.lock()) done(self->Master(status));
+      if (const auto self = weak.lock()) done(self->MasterOfSlot(status));
     };
-    seats_->reader_->Read({.lost = last_, .deadline = deadline, .done = std::move(on_read)});
+    seats_->reader_->Read({.lost = last_master_, .deadline = deadline, .done = std::move(on_read)});
   }
 
  private:
   // Returns the master that owns the seat's slot, once the topology has been read.
-  absl::StatusOr<Endpoint> Master(const absl::Status& read_status) {
+  absl::StatusOr<Endpoint> MasterOfSlot(const absl::Status& read_status) {
     // The code is changed because a Subscriber stops retrying after kPermissionDenied. The client
     // would then miss this seat's notifications that a lock was handed over.
     if (absl::IsPermissionDenied(read_status)) {
@@ -51,13 +51,13 @@ class ClusterSeats::SeatLocator final : public core::Locator,
     const int owner = topology.OwnerOf(slot_);
     if (owner == core::Topology::kNobody) return absl::UnavailableError("nobody owns its slot");
     const core::NodeAddress& address = topology.nodes()[static_cast<std::size_t>(owner)].address;
-    if (!seats_->MayUse(owner)) {
+    if (!seats_->PassesFilter(owner)) {
       const auto zone = seats_->zones_.find(address.name());
       const std::string where = zone == seats_->zones_.end() ? "" : " (zone " + zone->second + ")";
       return absl::FailedPreconditionError("its master " + address.name() + where +
                                            " is left out by the node filter");
     }
-    last_ = address;
+    last_master_ = address;
     return seats_->endpoints_->Reach(address);
   }
 
@@ -65,14 +65,14 @@ class ClusterSeats::SeatLocator final : public core::Locator,
   const std::uint16_t slot_;
   // The master that Locate() last returned. The next lookup asks it last, because it may have been
   // replaced and have an outdated view of the cluster.
-  core::NodeAddress last_;
+  core::NodeAddress last_master_;
 };
 
 ClusterSeats::ClusterSeats(const asio::any_io_executor& executor, const Options& options)
     : filter_(options.filter),
       zones_(options.zones),
       endpoints_(std::make_shared<cluster::ClusterEndpoints>(options.roots)),
-      reader_(std::make_shared<cluster::TopologyReader>(executor, ReadingOptions(options),
+      reader_(std::make_shared<cluster::TopologyReader>(executor, TopologyReaderOptions(options),
                                                         endpoints_)) {}
 
 std::shared_ptr<core::Locator> ClusterSeats::LocatorFor(const std::string& tag) {
@@ -81,7 +81,7 @@ std::shared_ptr<core::Locator> ClusterSeats::LocatorFor(const std::string& tag) 
 
 void ClusterSeats::Stop() { reader_->Stop(absl::CancelledError("the client was closed")); }
 
-bool ClusterSeats::MayUse(int master) const {
+bool ClusterSeats::PassesFilter(int master) const {
   if (!filter_) return true;
   const core::Topology& topology = reader_->topology();
   const core::TopologyNode& node = topology.nodes()[static_cast<std::size_t>(master)];

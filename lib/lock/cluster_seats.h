@@ -47,7 +47,7 @@ class ClusterSeats final : public std::enable_shared_from_this<ClusterSeats> {
  private:
   class SeatLocator;
 
-  bool MayUse(int master) const;
+  bool PassesFilter(int master) const;
 
   const NodeFilter filter_;
   const std::map<std::string, std::string> zones_;

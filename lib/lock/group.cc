@@ -121,7 +121,7 @@ void LockGroup::Listen(int node, const std::string& channel) {
   const std::string tag = HashTagOf(node);
   notifications_->Listen(node, {.locator = routes_[node].locator,
                                 .channel = tag + channel,
-                                .sharded = !tag.empty(),
+                                .is_sharded = !tag.empty(),
                                 .address = connections_[node]->address(),
                                 .logins = routes_[node].logins});
 }

@@ -33,10 +33,13 @@ class Candidate {
   class LeaderTerm {
    public:
     LeaderTerm(Candidate& candidate, Held held, const std::stop_token& stop)
-        : candidate_(candidate), held_(std::move(held)), stop_(stop), over_({stop, held_.lost()}) {
+        : candidate_(candidate),
+          held_(std::move(held)),
+          stop_(stop),
+          stop_or_loss_({stop, held_.lost()}) {
       const std::lock_guard lock(candidate_.mutex_);
       candidate_.held_ = &held_;
-      ++candidate_.terms_;
+      ++candidate_.term_count_;
     }
     ~LeaderTerm() {
       const std::lock_guard lock(candidate_.mutex_);
@@ -47,28 +50,30 @@ class Candidate {
     // Call this right after the user's function has returned. Returns true if the lock was lost and
     // no stop was requested, so that the candidate waits for the lock again. Otherwise the election
     // ends with the function's result.
-    bool RunsAgain() const { return held_.valid_for().count() == 0 && !stop_.stop_requested(); }
+    bool ShouldCampaignAgain() const {
+      return held_.valid_for().count() == 0 && !stop_.stop_requested();
+    }
 
    private:
     Candidate& candidate_;
     const Held held_;
     const std::stop_token stop_;
-    const net::AnyStop over_;  // Stopped by a stop request, or by the loss of the lock.
-    const Term term_{held_.fence(), over_.token()};
+    const net::AnyStop stop_or_loss_;  // Stopped by a stop request, or by the loss of the lock.
+    const Term term_{held_.fence(), stop_or_loss_.token()};
   };
 
   Candidate(std::string name, const LeaderOptions& options)
       : name_(std::move(name)),
-        acquire_{.ttl = options.ttl,
-                 .wait = kWaitForever,
-                 .retry_delay = options.retry_delay,
-                 // The lock's queue never pauses for polling clients, so that the next candidate
-                 // takes over at once.
-                 .gives_way = false,
-                 .auto_extend = true} {}
+        acquire_options_{.ttl = options.ttl,
+                         .wait = kWaitForever,
+                         .retry_delay = options.retry_delay,
+                         // The lock's queue never pauses for polling clients, so that the next
+                         // candidate takes over at once.
+                         .gives_way = false,
+                         .auto_extend = true} {}
 
   const std::string& name() const { return name_; }
-  const AcquireOptions& acquire() const { return acquire_; }
+  const AcquireOptions& acquire_options() const { return acquire_options_; }
 
   // Fails if an election of this candidate is running already. It runs while the ticket exists.
   absl::StatusOr<SoleRun::Ticket> BeginRun() { return run_.Begin("the leader"); }
@@ -76,22 +81,22 @@ class Candidate {
 
   std::uint64_t term() const {
     const std::lock_guard lock(mutex_);
-    return Leads() ? held_->fence() : 0;
+    return IsLeading() ? held_->fence() : 0;
   }
   LeaderStats GetStats() const {
     const std::lock_guard lock(mutex_);
-    return {.name = name_, .leading = Leads(), .terms = terms_};
+    return {.name = name_, .leading = IsLeading(), .terms = term_count_};
   }
 
  private:
-  bool Leads() const { return held_ != nullptr && held_->valid_for().count() > 0; }
+  bool IsLeading() const { return held_ != nullptr && held_->valid_for().count() > 0; }
 
   const std::string name_;
-  const AcquireOptions acquire_;
+  const AcquireOptions acquire_options_;
   SoleRun run_;
   mutable std::mutex mutex_;    // Guards the members below.
   const Held* held_ = nullptr;  // The lock of the current term, or null between terms.
-  std::uint64_t terms_ = 0;
+  std::uint64_t term_count_ = 0;
 };
 
 }  // namespace holdfast::detail
@@ -101,15 +106,17 @@ namespace {
 
 // Acquires the lock and runs `function`, again after each loss of the lock. Returns when a stop is
 // requested, the lock cannot be acquired, or `function` returns while the lock is still valid.
-absl::Status StandUntil(const BlockingClient& client, detail::Candidate& candidate,
-                        const detail::StatusCall<Term>& function, const std::stop_token& stop) {
+absl::Status CampaignUntilStopped(const BlockingClient& client, detail::Candidate& candidate,
+                                  const detail::StatusCall<Term>& function,
+                                  const std::stop_token& stop) {
   while (!stop.stop_requested()) {
-    absl::StatusOr<BlockingLock> lock = client.Acquire(candidate.name(), candidate.acquire(), stop);
+    absl::StatusOr<BlockingLock> lock =
+        client.Acquire(candidate.name(), candidate.acquire_options(), stop);
     if (!lock.ok()) return stop.stop_requested() ? absl::OkStatus() : lock.status();
     std::optional<detail::Candidate::LeaderTerm> leader_term(std::in_place, candidate, Held(*lock),
                                                              stop);
     absl::Status result = function(leader_term->term());
-    const bool should_campaign_again = leader_term->RunsAgain();
+    const bool should_campaign_again = leader_term->ShouldCampaignAgain();
     leader_term.reset();
     lock->Release().IgnoreError();
     if (!should_campaign_again || stop.stop_requested()) return result;
@@ -130,7 +137,7 @@ absl::Status Leader::RunElection(const detail::StatusCall<Term>& function,
                                  const std::stop_token& stop) {
   const auto ticket = candidate_->BeginRun();
   if (!ticket.ok()) return ticket.status();
-  return StandUntil(client_, *candidate_, function, stop);
+  return CampaignUntilStopped(client_, *candidate_, function, stop);
 }
 
 absl::Status Leader::StandInBackground(detail::StatusCall<Term> function) {
@@ -146,7 +153,7 @@ absl::Status Leader::StandInBackground(detail::StatusCall<Term> function) {
       "holdfast-leader",
       [this, ticket = *std::move(ticket),
        call = detail::StatusCall<Term>(std::move(with_callers_mask))](const std::stop_token& stop) {
-        return StandUntil(client_, *candidate_, call, stop);
+        return CampaignUntilStopped(client_, *candidate_, call, stop);
       });
 }
 
@@ -186,7 +193,7 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
       return;
     }
     parts_.client.Acquire(
-        parts_.candidate->name(), parts_.candidate->acquire(),
+        parts_.candidate->name(), parts_.candidate->acquire_options(),
         asio::bind_cancellation_slot(signal_->slot(), net::WeakHandler(strand_, weak_from_this(),
                                                                        &ElectionLoop::OnAcquired)));
   }
@@ -206,7 +213,8 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   void OnReturned(const detail::CallEnd& end) {
     const bool was_interrupted = detail::WasInterrupted(end, leader_term_->term().stop());
     result_ = was_interrupted ? absl::OkStatus() : detail::StatusOfCall(end, "the function");
-    again_ = leader_term_->RunsAgain() && (was_interrupted || end.error == nullptr);
+    should_campaign_again_ =
+        leader_term_->ShouldCampaignAgain() && (was_interrupted || end.error == nullptr);
     leader_term_.reset();
     lock_->Release(net::WeakHandler(strand_, weak_from_this(), &ElectionLoop::OnReleased));
   }
@@ -214,7 +222,7 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   // The result of the release is ignored, because a lock that could not be released expires anyway.
   void OnReleased(const absl::Status&) {
     lock_.reset();
-    if (again_ && !stop_.requested()) {
+    if (should_campaign_again_ && !stop_.requested()) {
       RunElection();
     } else {
       End(result_);
@@ -234,7 +242,7 @@ class CoLeader::ElectionLoop : public std::enable_shared_from_this<ElectionLoop>
   std::optional<Lock> lock_;
   std::optional<detail::Candidate::LeaderTerm> leader_term_;
   absl::Status result_;
-  bool again_ = false;
+  bool should_campaign_again_ = false;
   std::stop_source ended_;  // Stopped by End(), which completes the call of Run().
 };
 

@@ -22,9 +22,11 @@ namespace {
 
 // Whether lock() should try again after this error. IsNoQuorum is not among these errors, because a
 // wait without a time limit returns it only if waiting cannot help.
-bool MayPass(const absl::Status& status) { return IsHeldByOther(status) || IsUndecided(status); }
+bool IsWorthRetrying(const absl::Status& status) {
+  return IsHeldByOther(status) || IsUndecided(status);
+}
 
-absl::Status MisusedSharedMutex(const Names& names, const char* how) {
+absl::Status SharedMutexMisuseError(const Names& names, const char* how) {
   return absl::FailedPreconditionError(core::Printable(core::Joined(names.list())) + ": " + how);
 }
 
@@ -62,10 +64,10 @@ namespace {
 
 // try_lock() waits a random time for another thread of this process. The upper limit of that time
 // lies between these two values.
-constexpr milliseconds kShortest{1};
-constexpr milliseconds kLongest{100};
+constexpr milliseconds kMinTryLockWait{1};
+constexpr milliseconds kMaxTryLockWait{100};
 
-absl::Status HeldByAThread(const Names& names) {
+absl::Status HeldByOtherThreadError(const Names& names) {
   return core::MakeFailure(
       core::Joined(names.list()),
       {.kind = Failure::Kind::kHeld, .summary = "another thread of this process has the Mutex"});
@@ -81,7 +83,7 @@ Mutex::Mutex(BlockingClient client, Names names, MutexOptions options)
 
 void Mutex::lock() {
   absl::Status status = LockWithin(kWaitForever);
-  while (MayPass(status)) status = LockWithin(kWaitForever);
+  while (IsWorthRetrying(status)) status = LockWithin(kWaitForever);
   if (!status.ok()) throw LockError(std::move(status));
 }
 
@@ -112,7 +114,7 @@ absl::Status Mutex::Queue(std::unique_lock<detail::LocalMutex>& turn, nanosecond
   // GetStats() is called only because it fails inside a callback of the client, and in a forked
   // child. Waiting there could last forever, since the Mutex might never be unlocked.
   RETURN_IF_ERROR(client_.GetStats().status());
-  if (!turn.try_lock_for(wait)) return HeldByAThread(names_);
+  if (!turn.try_lock_for(wait)) return HeldByOtherThreadError(names_);
   return absl::OkStatus();
 }
 
@@ -124,7 +126,7 @@ nanoseconds Mutex::Moment() const {
   constexpr int kReleasesToWaitFor = 4;
   const std::lock_guard guard(guard_);
   const nanoseconds max_wait =
-      std::clamp<nanoseconds>(kReleasesToWaitFor * release_took_, kShortest, kLongest);
+      std::clamp<nanoseconds>(kReleasesToWaitFor * release_took_, kMinTryLockWait, kMaxTryLockWait);
   return steady_clock::now().time_since_epoch() % max_wait;
 }
 
@@ -201,7 +203,7 @@ void SharedMutex::unlock() noexcept {
 
 void SharedMutex::lock_shared() {
   absl::Status status = ReadWithin(kWaitForever);
-  while (MayPass(status)) status = ReadWithin(kWaitForever);
+  while (IsWorthRetrying(status)) status = ReadWithin(kWaitForever);
   if (!status.ok()) throw LockError(std::move(status));
 }
 
@@ -224,7 +226,7 @@ void SharedMutex::unlock_shared() noexcept {
   const auto reader = readers_.extract(std::this_thread::get_id());
   guard.unlock();
   if (!reader) {
-    Note(MisusedSharedMutex(writer_.names_, "only a reading thread can call unlock_shared"))
+    Note(SharedMutexMisuseError(writer_.names_, "only a reading thread can call unlock_shared"))
         .IgnoreError();
     return;
   }
@@ -234,7 +236,7 @@ void SharedMutex::unlock_shared() noexcept {
 
 void SharedMutex::unlock_and_lock_shared() {
   if (writing_ != std::this_thread::get_id()) {
-    Note(MisusedSharedMutex(writer_.names_, "only the writing thread can become a reader"))
+    Note(SharedMutexMisuseError(writer_.names_, "only the writing thread can become a reader"))
         .IgnoreError();
     return;
   }
@@ -274,7 +276,7 @@ const BlockingLock* SharedMutex::Reader() const {
 
 absl::Status SharedMutex::CheckNotHeld() {
   if (Reader() == nullptr && writing_ != std::this_thread::get_id()) return absl::OkStatus();
-  return Note(MisusedSharedMutex(
+  return Note(SharedMutexMisuseError(
       writer_.names_, "this thread holds it already, and might wait for itself: unlock it first"));
 }
 

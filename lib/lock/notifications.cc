@@ -9,12 +9,12 @@
 namespace holdfast::detail {
 namespace {
 
-constexpr core::milliseconds kPing{10'000};
+constexpr core::milliseconds kSubscriptionPingInterval{10'000};
 
 // A server with `appendfsync always` sends a notification only after it has written the grant to
 // disk, except when its output had to wait for the client to read. A crash may then lose the grant.
 // The client assumes that this has happened if it reads so many bytes in one iteration of its loop.
-constexpr std::size_t kCrowd = 8 * 1024;
+constexpr std::size_t kBacklogBytes = 8 * 1024;
 
 }  // namespace
 
@@ -23,14 +23,14 @@ Notifications::Notifications(const asio::any_io_executor& executor, Owner& owner
     : executor_(executor),
       owner_(&owner),
       options_{.link = link, .reconnect = ReconnectWithBackoff()},
-      ears_(static_cast<std::size_t>(node_count)) {
+      subscriptions_(static_cast<std::size_t>(node_count)) {
   options_.login.client_name = client_name;
-  options_.ping_interval = kPing;
+  options_.ping_interval = kSubscriptionPingInterval;
 }
 
 void Notifications::Listen(int node, Source source) {
   if (owner_ == nullptr) return;
-  Ear& subscription = ears_[static_cast<std::size_t>(node)];
+  NodeSubscription& subscription = subscriptions_[static_cast<std::size_t>(node)];
   if (subscription.channel == source.channel) return;
   subscription.channel = source.channel;
   const bool replaces_connection = subscription.subscriber != nullptr;
@@ -41,35 +41,35 @@ void Notifications::Listen(int node, Source source) {
   }
   asio::post(executor_,
              [self = shared_from_this(), node, replaces_connection, source = std::move(source)] {
-               if (replaces_connection) self->Tell(node, false);
+               if (replaces_connection) self->ReportListening(node, false);
                if (self->owner_ != nullptr) self->Subscribe(node, source);
              });
 }
 
 void Notifications::Subscribe(int node, const Source& source) {
-  Ear& subscription = ears_[static_cast<std::size_t>(node)];
+  NodeSubscription& subscription = subscriptions_[static_cast<std::size_t>(node)];
   if (subscription.channel != source.channel) return;  // A later Listen() has changed the channel.
   const std::weak_ptr<Notifications> weak = weak_from_this();
   const SubscriptionHandler handler(
       [weak, node](const Message& message) {
-        if (const auto self = weak.lock()) self->Hear(node, message.payload);
+        if (const auto self = weak.lock()) self->OnMessage(node, message.payload);
       },
       [weak, node] {
         // The subscription was interrupted and is back. The node may have skipped this client in
         // its queues meanwhile, so the owner must learn of the interruption.
         const auto self = weak.lock();
         if (!self) return;
-        self->Tell(node, false);
-        self->Tell(node, true);
+        self->ReportListening(node, false);
+        self->ReportListening(node, true);
       },
       [weak, node](const absl::Status& /*why*/) {
-        if (const auto self = weak.lock()) self->OnEnd(node);
+        if (const auto self = weak.lock()) self->OnRefused(node);
       });
   wire::SessionOptions options = options_;
   options.link.addresses.only = source.address;
   options.link.logins = source.logins;
   subscription.subscriber = std::make_shared<wire::Subscriber>(executor_, std::move(options),
-                                                               source.locator, source.sharded);
+                                                               source.locator, source.is_sharded);
   subscription.listener = std::make_shared<wire::Listener>(handler);
   subscription.subscriber->Subscribe(
       subscription.listener, source.channel, core::kNever,
@@ -77,43 +77,44 @@ void Notifications::Subscribe(int node, const Source& source) {
         const auto self = weak.lock();
         if (!self || listener->closed) return;
         if (status.ok()) {
-          self->Tell(node, true);
+          self->ReportListening(node, true);
         } else {
-          self->OnEnd(node);
+          self->OnRefused(node);
         }
       });
 }
 
 // Called when the server has refused the subscription. Callers then poll for their locks instead of
 // queuing, and the engine calls Listen() again later.
-void Notifications::OnEnd(int node) {
+void Notifications::OnRefused(int node) {
   if (owner_ == nullptr) return;
-  ears_[static_cast<std::size_t>(node)].channel.clear();
-  Tell(node, false);
+  subscriptions_[static_cast<std::size_t>(node)].channel.clear();
+  ReportListening(node, false);
 }
 
-void Notifications::Hear(int node, std::string_view text) {
+void Notifications::OnMessage(int node, std::string_view text) {
   if (owner_ == nullptr) return;
-  Ear& subscription = ears_[static_cast<std::size_t>(node)];
-  if (subscription.heard == 0) {
-    asio::post(executor_, [self = shared_from_this(), node] { self->EndTurn(node); });
+  NodeSubscription& subscription = subscriptions_[static_cast<std::size_t>(node)];
+  if (subscription.bytes_this_iteration == 0) {
+    asio::post(executor_, [self = shared_from_this(), node] { self->OnIterationEnd(node); });
   }
-  subscription.heard += text.size();
-  const bool is_persisted = subscription.heard < kCrowd && !subscription.crowded;
+  subscription.bytes_this_iteration += text.size();
+  const bool is_persisted =
+      subscription.bytes_this_iteration < kBacklogBytes && !subscription.had_backlog;
   owner_->OnNotification(node, text, is_persisted);
 }
 
-void Notifications::EndTurn(int node) {
+void Notifications::OnIterationEnd(int node) {
   if (owner_ == nullptr) return;
-  Ear& subscription = ears_[static_cast<std::size_t>(node)];
-  subscription.crowded = subscription.heard >= kCrowd;
-  subscription.heard = 0;
+  NodeSubscription& subscription = subscriptions_[static_cast<std::size_t>(node)];
+  subscription.had_backlog = subscription.bytes_this_iteration >= kBacklogBytes;
+  subscription.bytes_this_iteration = 0;
 }
 
 void Notifications::Close() {
   owner_ = nullptr;
-  const std::vector<Ear> to_close = std::exchange(ears_, {});
-  for (const Ear& subscription : to_close) {
+  const std::vector<NodeSubscription> to_close = std::exchange(subscriptions_, {});
+  for (const NodeSubscription& subscription : to_close) {
     if (subscription.subscriber == nullptr) continue;
     subscription.subscriber->End(absl::CancelledError("the client was closed"));
   }

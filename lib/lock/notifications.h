@@ -41,7 +41,7 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
   struct Source {
     std::shared_ptr<core::Locator> locator;
     std::string channel;
-    bool sharded = false;  // Whether to use sharded Pub/Sub, as a Redis Cluster requires.
+    bool is_sharded = false;  // Whether to use sharded Pub/Sub, as a Redis Cluster requires.
     // The IP address to which the node's lock requests go, or empty. The subscription must use the
     // same one, because a host name may lead to several servers.
     std::string address = {};
@@ -55,29 +55,29 @@ class Notifications final : public std::enable_shared_from_this<Notifications> {
   void Close();
 
  private:
-  struct Ear {
+  struct NodeSubscription {
     std::string channel;  // Empty if the server has refused the subscription.
     std::shared_ptr<wire::Subscriber> subscriber;
     std::shared_ptr<wire::Listener> listener;
     // The size of the messages that have arrived in this iteration of the event loop.
-    std::size_t heard = 0;
+    std::size_t bytes_this_iteration = 0;
     // Whether the last iteration with messages brought so many that the server may have had to
     // buffer its output.
-    bool crowded = false;
+    bool had_backlog = false;
   };
 
   void Subscribe(int node, const Source& source);
-  void OnEnd(int node);
-  void Hear(int node, std::string_view text);
-  void EndTurn(int node);
-  void Tell(int node, bool listening) const {
+  void OnRefused(int node);
+  void OnMessage(int node, std::string_view text);
+  void OnIterationEnd(int node);
+  void ReportListening(int node, bool listening) const {
     if (owner_ != nullptr) owner_->OnListening(node, listening);
   }
 
   const asio::any_io_executor executor_;
   Owner* owner_;  // Null after Close().
   wire::SessionOptions options_;
-  std::vector<Ear> ears_;  // One for each node.
+  std::vector<NodeSubscription> subscriptions_;  // One for each node.
 };
 
 }  // namespace holdfast::detail

@@ -16,7 +16,7 @@ namespace {
 
 // Detects a server that the options name twice. Such a server would have two votes, so a quorum
 // could consist of fewer machines than intended.
-class Known {
+class DuplicateDetector {
  public:
   // `option` is where the server is listed, such as "nodes" or "clusters[0]".
   absl::Status Add(const Endpoint& endpoint, const std::string& option) {
@@ -40,7 +40,7 @@ class Known {
   std::vector<Server> servers_;
 };
 
-absl::StatusOr<Endpoint> ReadRoot(const std::string& url, const std::string& option) {
+absl::StatusOr<Endpoint> ParseClusterUrl(const std::string& url, const std::string& option) {
   absl::StatusOr<Endpoint> root = ParseUrl(url);
   if (!root.ok()) {
     return core::InvalidArgument(option + ": " + std::string(root.status().message()));
@@ -50,12 +50,13 @@ absl::StatusOr<Endpoint> ReadRoot(const std::string& url, const std::string& opt
                                ": a cluster's node has a host, and no database but 0");
 }
 
-absl::Status ReadClusters(const ClientOptions& options, Known& duplicates, Voters& voters) {
+absl::Status ReadClusters(const ClientOptions& options, DuplicateDetector& duplicates,
+                          Voters& voters) {
   for (const std::vector<std::string>& urls : options.clusters) {
     const std::string option = "clusters[" + std::to_string(voters.clusters.size()) + "]";
     std::vector<Endpoint>& roots = voters.clusters.emplace_back();
     for (const std::string& url : urls) {
-      ASSIGN_OR_RETURN(Endpoint root, ReadRoot(url, option));
+      ASSIGN_OR_RETURN(Endpoint root, ParseClusterUrl(url, option));
       RETURN_IF_ERROR(duplicates.Add(root, option));
       roots.push_back(std::move(root));
     }
@@ -110,7 +111,7 @@ NodeInfo InfoOf(const Endpoint& endpoint, const ClientOptions& options) {
   return info;
 }
 
-absl::Status ReadNodeUrls(ClientOptions& options, Known& duplicates, Voters& voters) {
+absl::Status ReadNodeUrls(ClientOptions& options, DuplicateDetector& duplicates, Voters& voters) {
   std::vector<std::string> kept_urls;
   std::string left_out;
   for (const std::string& url : options.nodes) {
@@ -173,7 +174,7 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
 
 // Returns the options for the only group of a client in which each plain node, each cluster and
 // each Sentinel group has one vote.
-core::AdmissionOptions AdmissionOfAll(const ClientOptions& options, const Voters& voters) {
+core::AdmissionOptions AdmissionOfWholeVoters(const ClientOptions& options, const Voters& voters) {
   core::AdmissionOptions admission = CommonAdmission(options);
   admission.nodes = NamesOf(voters.nodes);
   // A cluster votes through one seat. If there is any cluster, `tags` needs an element for every
@@ -211,7 +212,7 @@ core::AdmissionOptions AdmissionOfSeats(const ClientOptions& options, const Vote
 
 }  // namespace
 
-bool Voters::use_tls() const {
+bool Voters::uses_tls() const {
   const auto any_has_tls = [](const std::vector<Endpoint>& servers) {
     return std::any_of(servers.begin(), servers.end(),
                        [](const Endpoint& node) { return node.tls; });
@@ -223,7 +224,7 @@ bool Voters::use_tls() const {
 
 absl::StatusOr<Voters> ReadVoters(ClientOptions& options) {
   Voters voters;
-  Known duplicates;
+  DuplicateDetector duplicates;
   absl::Status status = ReadNodeUrls(options, duplicates, voters);
   if (status.ok()) status = core::CheckClient(options);
   if (status.ok()) status = ReadClusters(options, duplicates, voters);
@@ -234,7 +235,7 @@ absl::StatusOr<Voters> ReadVoters(ClientOptions& options) {
 }
 
 NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters) {
-  if (!voters.is_one_cluster()) return {.groups = {AdmissionOfAll(options, voters)}};
+  if (!voters.is_one_cluster()) return {.groups = {AdmissionOfWholeVoters(options, voters)}};
   NodeGroups node_groups;
   for (std::vector<std::string>& tags : core::SeatTags(options.seats, options.groups)) {
     node_groups.groups.push_back(AdmissionOfSeats(options, voters, std::move(tags)));

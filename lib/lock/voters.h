@@ -33,7 +33,7 @@ struct Voters {
   }
 
   // Whether any connection uses TLS. All servers of a cluster use it if one of those listed does.
-  bool use_tls() const;
+  bool uses_tls() const;
 };
 
 // Checks the options, and returns their voters. Also removes the nodes that `options.node_filter`

@@ -27,13 +27,13 @@ namespace holdfast::detail {
 // The keys that one reading of a lock has found.
 struct BreakTargets {
   // Maps a release token or a digest to the nodes that have such a key.
-  using Values = std::map<std::string, core::NodeSet>;
+  using NodesByValue = std::map<std::string, core::NodeSet>;
 
   std::string name;
   core::TimePoint read_at = {};
-  bool taken = false;   // Whether anybody held the lock, through Holdfast or another program.
-  Values tokens = {};   // The keys that Holdfast has written.
-  Values digests = {};  // The keys that other programs have written.
+  bool was_held = false;      // Whether anybody held the lock, through Holdfast or another program.
+  NodesByValue tokens = {};   // The keys that Holdfast has written.
+  NodesByValue digests = {};  // The keys that other programs have written.
   // Those tokens and digests that had a quorum, and so held the lock.
   std::set<std::string> holders = {};
 };
@@ -43,7 +43,7 @@ struct BreakTargets {
 namespace holdfast::admin {
 namespace {
 
-using Values = detail::BreakTargets::Values;
+using NodesByValue = detail::BreakTargets::NodesByValue;
 
 // The elements of the reply of break.lua that follow the lock's key (see KeyReply).
 struct BreakReply {
@@ -63,7 +63,8 @@ constexpr char kAfterAllNonces[] = "g";
 // Removes the tokens or digests from `found` that the plan does not cover. It covers one if it has
 // seen it on at least one of the same nodes. It covers `holders` on any node, because a live holder
 // restores its key on the nodes that lack it.
-void KeepPlanned(Values& found, const Values& plan, const std::set<std::string>& holders) {
+void KeepPlanned(NodesByValue& found, const NodesByValue& plan,
+                 const std::set<std::string>& holders) {
   std::erase_if(found, [&](const auto& entry) {
     const auto& [value, nodes] = entry;
     if (holders.contains(value)) return false;
@@ -72,7 +73,7 @@ void KeepPlanned(Values& found, const Values& plan, const std::set<std::string>&
   });
 }
 
-bool IsTaken(const LockVerdict& lock) {
+bool IsHeldByAnybody(const LockVerdict& lock) {
   return lock.state == LockVerdict::State::kHeld || lock.state == LockVerdict::State::kForeign;
 }
 
@@ -90,7 +91,7 @@ void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& foun
     return nodes.count() < quorum || (is_shared && !shared_holder_ids.contains(id));
   });
   if (lock.state == LockVerdict::State::kHeld) found.digests.clear();
-  for (const Values* values : {&found.tokens, &found.digests}) {
+  for (const NodesByValue* values : {&found.tokens, &found.digests}) {
     for (const auto& [value, nodes] : *values) {
       if (nodes.count() >= quorum) found.holders.insert(value);
     }
@@ -102,9 +103,9 @@ void KeepHolders(const LockVerdict& lock, int quorum, detail::BreakTargets& foun
 // this client does not count. No attempt outlasts its TTL, which is at most `max_ttl`.
 core::nanoseconds LongestAttempt(const ClientOptions& options) {
   // By the node's clock, a request's deadline may be late by one round trip (rule 4).
-  constexpr core::milliseconds kRoundTrip{500};
+  constexpr core::milliseconds kMaxRoundTrip{500};
   const auto timeout = std::max(options.command_timeout, ClientOptions().command_timeout);
-  return std::min(timeout, options.max_ttl) + kRoundTrip;
+  return std::min(timeout, options.max_ttl) + kMaxRoundTrip;
 }
 
 // Carries out one call: Prepare() for PrepareBreak, or Remove() for Break.
@@ -114,43 +115,44 @@ class Breaker final : public Operation {
       : Operation(client), group_(client.GroupOf(name)), found_{name} {}
 
   void Prepare(detail::AdminCalls::Done<BreakPlan> done) {
-    ReadAll(kBeforeAllNonces, [this,
-                               done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
-      if (!lock.ok()) {
-        done(lock.status());
-        return;
-      }
-      found_.read_at = net::Now();
-      found_.taken = IsTaken(*lock);
-      if (found_.taken) KeepHolders(*lock, quorum_, found_);
-      done(BreakPlan{*std::move(lock), Missing(), std::make_shared<detail::BreakTargets>(found_)});
-    });
+    ReadLock(kBeforeAllNonces,
+             [this, done = std::move(done)](absl::StatusOr<LockVerdict> lock) mutable {
+               if (!lock.ok()) {
+                 done(lock.status());
+                 return;
+               }
+               found_.read_at = net::Now();
+               found_.was_held = IsHeldByAnybody(*lock);
+               if (found_.was_held) KeepHolders(*lock, quorum_, found_);
+               done(BreakPlan{*std::move(lock), MissingNodes(),
+                              std::make_shared<detail::BreakTargets>(found_)});
+             });
   }
 
   void Remove(const detail::BreakTargets& plan, detail::AdminCalls::Done<BreakResult> done) {
     plan_ = plan;
     done_ = std::move(done);
-    if (!plan_.taken) {
+    if (!plan_.was_held) {
       for (const auto& [token, nodes] : plan_.tokens) attempts_.push_back(token);
     }
-    Examine();
+    DecideWhatToRemove();
   }
 
  private:
-  using Verdict = absl::AnyInvocable<void(absl::StatusOr<LockVerdict>)>;
+  using VerdictCallback = absl::AnyInvocable<void(absl::StatusOr<LockVerdict>)>;
   // How often the keys are released and read again before the break fails. A release completes with
   // the answers of a quorum, so a slower node may still show its key for a few round trips.
-  static constexpr int kMostRounds = 8;
+  static constexpr int kMaxRemovalRounds = 8;
 
   core::Query QueryWith(std::vector<std::string> arguments) const {
-    return {&core::kBreakScript, {prefix() + found_.name}, std::move(arguments)};
+    return {&core::kBreakScript, {key_prefix() + found_.name}, std::move(arguments)};
   }
 
   // Reads the lock again, and decides what to remove. The plan's holders are removed at once. Other
   // keys are removed only after a wait, when their attempts cannot succeed any more.
-  void Examine() {
+  void DecideWhatToRemove() {
     const auto remaining_wait = plan_.read_at + LongestAttempt(client().options()) - net::Now();
-    ReadAll(kBeforeAllNonces, [this, remaining_wait](absl::StatusOr<LockVerdict> lock) {
+    ReadLock(kBeforeAllNonces, [this, remaining_wait](absl::StatusOr<LockVerdict> lock) {
       if (!lock.ok()) {
         done_(lock.status());
         return;
@@ -159,7 +161,7 @@ class Breaker final : public Operation {
       KeepPlanned(found_.digests, plan_.digests, /*holders=*/{});
       // An attempt that waits in a queue can still succeed, so its keys stay.
       std::erase_if(found_.tokens,
-                    [&](const auto& entry) { return waiting_.contains(entry.first); });
+                    [&](const auto& entry) { return queued_attempts_.contains(entry.first); });
       // An attempt of another program that has reached a quorum since the plan keeps its keys too.
       const auto was_attempt = [&](const auto& entry) {
         return !plan_.holders.contains(entry.first);
@@ -168,17 +170,18 @@ class Breaker final : public Operation {
         return was_attempt(entry) && entry.second.count() >= quorum_;
       });
 
-      const bool was_acquired_since_plan = !plan_.taken && IsTaken(*lock);
+      const bool was_acquired_since_plan = !plan_.was_held && IsHeldByAnybody(*lock);
       const bool has_nothing_to_remove = found_.tokens.empty() && found_.digests.empty();
       if (was_acquired_since_plan || has_nothing_to_remove) {
-        done_(BreakResult{/*removed=*/false, *std::move(lock), Missing()});
+        done_(BreakResult{/*removed=*/false, *std::move(lock), MissingNodes()});
         return;
       }
       const bool would_remove_attempts =
-          !plan_.taken || std::ranges::any_of(found_.digests, was_attempt);
+          !plan_.was_held || std::ranges::any_of(found_.digests, was_attempt);
       if (would_remove_attempts && remaining_wait.count() > 0) {
-        client().RunStepAfter(remaining_wait, group_,
-                              [this, self = shared_from_this()](auto&, auto) { Examine(); });
+        client().RunStepAfter(
+            remaining_wait, group_,
+            [this, self = shared_from_this()](auto&, auto) { DecideWhatToRemove(); });
         return;
       }
       attempts_.clear();
@@ -190,11 +193,11 @@ class Breaker final : public Operation {
   // Reads the lock into `keys_` and `found_`, and passes the verdict to `done`. Many readers or
   // permits take several pages. The reading starts with those whose nonces sort after
   // `after_nonce`.
-  void ReadAll(const std::string& after_nonce, Verdict done) {
+  void ReadLock(const std::string& after_nonce, VerdictCallback done) {
     std::vector<std::string> arguments = {after_nonce};
     if (after_nonce == kBeforeAllNonces) {
       // The request for the first page also asks which of the attempts still wait in a queue.
-      waiting_.clear();
+      queued_attempts_.clear();
       for (const auto& token : attempts_) arguments.push_back(token.substr(0, core::kNonceDigits));
     }
     Send(group_, QueryWith(std::move(arguments)),
@@ -203,16 +206,16 @@ class Breaker final : public Operation {
            if (is_first_page) found_ = {found_.name};
            const std::string continue_after = AddPage(result, is_first_page);
            if (continue_after > after_nonce) {
-             ReadAll(continue_after, std::move(done));
+             ReadLock(continue_after, std::move(done));
              return;
            }
            quorum_ = result.quorum;
-           done(Finish());
+           done(FinishReading());
          });
   }
 
-  // Adds the nodes' replies to `keys_`, `found_.digests` and `waiting_`. Returns the nonce after
-  // which the next page begins, or "" if this was the last page.
+  // Adds the nodes' replies to `keys_`, `found_.digests` and `queued_attempts_`. Returns the nonce
+  // after which the next page begins, or "" if this was the last page.
   std::string AddPage(const core::QueryResult& result, bool is_first_page) {
     const std::vector<LockKey> page = ReadKeys(result);
     if (is_first_page) keys_ = page;
@@ -225,7 +228,7 @@ class Breaker final : public Operation {
       }
       const std::string_view queued_flags = reply[BreakReply::kQueuedFlags].text();
       for (std::size_t i = 0; i < std::min(queued_flags.size(), attempts_.size()); ++i) {
-        if (queued_flags[i] == BreakReply::kIsQueued) waiting_.insert(attempts_[i]);
+        if (queued_flags[i] == BreakReply::kIsQueued) queued_attempts_.insert(attempts_[i]);
       }
       // The next page starts at the same nonce on all nodes, so a node may list a holder twice.
       std::vector<KeyHolder>& collected = keys_[node].holders;
@@ -234,7 +237,7 @@ class Breaker final : public Operation {
           collected.push_back(holder);
         }
       }
-      if (!key.more || key.holders.empty()) continue;
+      if (!key.has_more_holders || key.holders.empty()) continue;
       const std::string& last_nonce = key.holders.back().nonce;
       if (continue_after.empty() || last_nonce < continue_after) continue_after = last_nonce;
     }
@@ -242,16 +245,16 @@ class Breaker final : public Operation {
   }
 
   // Called after the last page. Fills in `found_.tokens`, and decides who holds the lock.
-  absl::StatusOr<LockVerdict> Finish() {
-    RETURN_IF_ERROR(CheckAnswers(found_.name));
+  absl::StatusOr<LockVerdict> FinishReading() {
+    RETURN_IF_ERROR(CheckQuorumAnswered(found_.name));
     for (int node = 0; node < std::ssize(keys_); ++node) {
       LockKey& key = keys_[node];
-      if (key.count > 0 && key.holders.empty()) {
+      if (key.holder_count > 0 && key.holders.empty()) {
         return absl::PermissionDeniedError(
             found_.name +
             ": to remove readers or permits, the user needs the permissions +hdel and +hgetall");
       }
-      key.count = static_cast<int>(key.holders.size());
+      key.holder_count = static_cast<int>(key.holders.size());
       if (key.kind == LockKey::Kind::kExclusive) found_.tokens[key.holder.nonce].set(node);
       // A node finds the holder to release by its nonce alone. So a permit gets a reader's token
       // too, which is the same on all nodes even if they have granted different slots.
@@ -265,56 +268,57 @@ class Breaker final : public Operation {
 
   // Removes these keys, and then calls CheckRemoval(). Holdfast's own keys are released rather than
   // deleted, so that the nodes hand the lock to the next waiter.
-  void Release(const Values& tokens, const Values& digests) {
-    ++rounds_;
-    pending_ = tokens.size() + 1;  // One release for each token, and one query for all digests.
+  void Release(const NodesByValue& tokens, const NodesByValue& digests) {
+    ++removal_rounds_;
+    pending_removals_ =
+        tokens.size() + 1;  // One release for each token, and one query for all digests.
     Post(group_, [this, tokens](core::Engine& engine, core::TimePoint now) {
       for (const auto& [token, nodes] : tokens) {
         const core::LeaseId lease = engine.Attach(std::span(&plan_.name, 1), token, now);
         auto on_released = [this, self = shared_from_this()](absl::Status status) {
           if (!status.ok() && !IsLost(status)) error_ = std::move(status);
-          CountRelease();
+          OnRemovalAnswered();
         };
         engine.Release(lease, std::move(on_released), now);
       }
     });
     std::vector<std::string> arguments = {kAfterAllNonces};
     for (const auto& [digest, nodes] : digests) arguments.push_back(digest);
-    Send(group_, QueryWith(std::move(arguments)), [this](auto&&) { CountRelease(); });
+    Send(group_, QueryWith(std::move(arguments)), [this](auto&&) { OnRemovalAnswered(); });
   }
 
-  void CountRelease() {
-    --pending_;
-    if (pending_ == 0) CheckRemoval();
+  void OnRemovalAnswered() {
+    --pending_removals_;
+    if (pending_removals_ == 0) CheckRemoval();
   }
 
   // Reads the lock again, and repeats the releases while any node has one of the planned keys,
   // since a live holder restores missing keys. The key of another program is deleted only once,
   // because its next holder may write the same value.
   void CheckRemoval() {
-    ReadAll(kBeforeAllNonces, [this](absl::StatusOr<LockVerdict> lock) {
+    ReadLock(kBeforeAllNonces, [this](absl::StatusOr<LockVerdict> lock) {
       if (!lock.ok()) {
         done_(lock.status());
         return;
       }
-      Values& remaining = found_.tokens;
+      NodesByValue& remaining = found_.tokens;
       KeepPlanned(remaining, plan_.tokens, plan_.holders);
       if (remaining.empty()) {
-        done_(BreakResult{/*removed=*/true, *std::move(lock), Missing()});
+        done_(BreakResult{/*removed=*/true, *std::move(lock), MissingNodes()});
         return;
       }
-      if (rounds_ == kMostRounds) {
-        done_(error_.ok() ? KeysRemain(remaining) : error_);
+      if (removal_rounds_ == kMaxRemovalRounds) {
+        done_(error_.ok() ? KeysRemainError(remaining) : error_);
         return;
       }
       Release(remaining, /*digests=*/{});
     });
   }
 
-  absl::Status KeysRemain(const Values& remaining) const {
+  absl::Status KeysRemainError(const NodesByValue& remaining) const {
     std::set<std::string> names;
     for (const auto& [token, nodes] : remaining) {
-      for (const int node : nodes) names.insert(NameOf(group_, node));
+      for (const int node : nodes) names.insert(NodeName(group_, node));
     }
     return absl::UnavailableError(absl::StrCat(
         "keys of the lock remain on ", absl::StrJoin(names, ", "),
@@ -329,10 +333,10 @@ class Breaker final : public Operation {
   // The tokens in the plan, if nobody held the lock then. They belong to attempts.
   std::vector<std::string> attempts_;
   // Those of `attempts_` that wait in a node's queue, and so may still be handed the lock.
-  std::set<std::string> waiting_;
+  std::set<std::string> queued_attempts_;
   detail::AdminCalls::Done<BreakResult> done_;
-  std::size_t pending_ = 0;
-  int rounds_ = 0;
+  std::size_t pending_removals_ = 0;
+  int removal_rounds_ = 0;
   absl::Status error_;  // The error of the last release that failed.
 };
 

@@ -41,11 +41,11 @@ namespace {
 using std::chrono::milliseconds;
 
 // How often the servers are examined or probed again, and progress is reported.
-constexpr std::chrono::seconds kInitPoll{1};
+constexpr std::chrono::seconds kInitPollInterval{1};
 
 // For half a job's period after a server may have lost its records of runs, it refuses to run the
 // job. This is that time for a job that runs once per minute.
-constexpr std::chrono::seconds kHalfMinute{30};
+constexpr std::chrono::seconds kHalfOfMinutelyPeriod{30};
 // With the default `max_ttl`, servers accept such a job shortly after they begin to grant locks.
 // The call waits for that too, if it takes no longer than this.
 constexpr std::chrono::seconds kLongestWaitForJobs{3};
@@ -56,7 +56,7 @@ milliseconds MinutelyJobRefusal(const JobRecord& job) {
   // A run's scheduled time comes from this host's clock, which may be behind the servers' clocks.
   const auto host_time = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
   const JobRecord::Time now = std::min(job.read_at, host_time);
-  return *job.forgotten_up_to + kHalfMinute + milliseconds(1) - now;
+  return *job.forgotten_up_to + kHalfOfMinutelyPeriod + milliseconds(1) - now;
 }
 
 // The state of one call of InitServers() or of an Initializer. Its handlers run on one strand, and
@@ -91,7 +91,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   using Statuses = std::vector<NodeStatus>;
   using Proof = core::UnusedProof;
 
-  AcquireOptions TestLock(milliseconds wait) const {
+  AcquireOptions TestLockOptions(milliseconds wait) const {
     return {.ttl = std::min(AcquireOptions().ttl, settings_.max_ttl), .wait = wait, .fair = false};
   }
 
@@ -116,7 +116,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   }
 
   // Runs `step` after `pause`, unless the call has ended by then.
-  void After(asio::steady_timer& timer, milliseconds pause, void (InitRun::*step)()) {
+  void RunAfter(asio::steady_timer& timer, milliseconds pause, void (InitRun::*step)()) {
     timer.expires_after(pause);
     timer.async_wait([self = shared_from_this(), step](asio::error_code) {
       if (self->done_) std::invoke(step, *self);
@@ -130,7 +130,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     settings = settings_;
     RETURN_IF_ERROR(core::TakeUrlSettings(settings));
     ASSIGN_OR_RETURN(auto voters, detail::ReadVoters(settings));
-    RETURN_IF_ERROR(core::CheckAcquire(TestLock(options_.wait), settings.max_ttl));
+    RETURN_IF_ERROR(core::CheckAcquire(TestLockOptions(options_.wait), settings.max_ttl));
     if (settings.read_only) {
       return absl::InvalidArgumentError("init changes the servers: remove the option `read_only`");
     }
@@ -151,7 +151,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       return;
     }
     const auto purpose = options_.only_examines ? Proof::Purpose::kRecord : Proof::Purpose::kUse;
-    examination_began_ = net::Now();
+    examination_began_at_ = net::Now();
     examination_ = std::make_shared<Examination>(servers_, purpose);
     const absl::Status started = examination_->Start(
         strand_, examination_settings_, std::bind_front(&InitRun::OnExamined, shared_from_this()));
@@ -173,17 +173,17 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
     progress_.missing = result.unavailable;
     if (options_.on_progress) options_.on_progress(progress_);
-    After(poll_timer_, kInitPoll, &InitRun::Examine);
+    RunAfter(poll_timer_, kInitPollInterval, &InitRun::Examine);
   }
 
   // Whether to repeat an examination that has failed because servers were unavailable. Servers
   // often start at the same time as this call. Once its client has connected to them, they cannot
-  // be proven unused any more. Also sets `examines_until_`, the first time that a quorum is
+  // be proven unused any more. Also sets `stop_examining_at_`, the first time that a quorum is
   // available.
   bool IsWorthExaminingAgain(std::size_t unavailable_count) {
     const core::TimePoint now = net::Now();
     const milliseconds time_left = TimeLeft();
-    const auto time_per_attempt = kInitPoll + (now - examination_began_);
+    const auto time_per_attempt = kInitPollInterval + (now - examination_began_at_);
     if (settings_.new_installation || time_per_attempt > time_left) return false;
 
     const int server_count = static_cast<int>(servers_.size());
@@ -193,10 +193,10 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
     const milliseconds quarantine = settings_.max_ttl;
     // The unavailable servers may stay down. So the examinations must end early enough for the
     // others to complete a whole quarantine.
-    if (has_quorum && time_left > quarantine && examines_until_ == core::kNever) {
-      examines_until_ = now + std::min(quarantine, (time_left - quarantine) / 2);
+    if (has_quorum && time_left > quarantine && stop_examining_at_ == core::kNever) {
+      stop_examining_at_ = now + std::min(quarantine, (time_left - quarantine) / 2);
     }
-    return now + time_per_attempt < examines_until_;
+    return now + time_per_attempt < stop_examining_at_;
   }
 
   // --- Stage 2: waiting until the servers grant locks ---
@@ -220,15 +220,15 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   }
 
   void OnProbed(std::vector<NodeVote>& votes) {
-    Report(votes);
+    ReportProgress(votes);
     if (test_names_.empty()) AcquireTestLocks();
-    After(poll_timer_, kInitPoll, &InitRun::ReadNodes);
+    RunAfter(poll_timer_, kInitPollInterval, &InitRun::ReadNodes);
   }
 
   // Reports which nodes do not grant locks yet, and how long it will take until a quorum does. On a
   // cluster with several groups of nodes, that is the time until every group has a quorum. `votes`
   // lists the nodes group by group.
-  void Report(const std::vector<NodeVote>& votes) {
+  void ReportProgress(const std::vector<NodeVote>& votes) {
     const int group_size = static_cast<int>(nodes_.size()) / settings_.groups;
     milliseconds longest_wait{0};
     std::vector<milliseconds> group_waits;  // The time until each node of the current group votes.
@@ -268,9 +268,9 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       std::string name = absl::StrCat("holdfast-probe:", net::RandomNumber());
       if (state.GroupOf(name) == std::ssize(test_names_)) test_names_.push_back(std::move(name));
     }
-    untested_groups_ = state.group_count();
+    untested_group_count_ = state.group_count();
     for (const std::string& name : test_names_) {
-      client_->Acquire(name, TestLock(TimeLeft()), Then(&InitRun::Release));
+      client_->Acquire(name, TestLockOptions(TimeLeft()), Then(&InitRun::Release));
     }
   }
 
@@ -282,8 +282,8 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
         self->Finish(status);
         return;
       }
-      --self->untested_groups_;
-      if (self->untested_groups_ == 0) self->InspectJobs();
+      --self->untested_group_count_;
+      if (self->untested_group_count_ == 0) self->InspectJobs();
     });
   }
 
@@ -312,7 +312,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       Succeed();
       return;
     }
-    After(job_timer_, refusal, &InitRun::Succeed);
+    RunAfter(job_timer_, refusal, &InitRun::Succeed);
   }
 
   // --- Completing the call ---
@@ -352,14 +352,14 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   // be proven unused.
   std::vector<Endpoint> servers_;
   std::shared_ptr<Examination> examination_;
-  core::TimePoint examination_began_;
-  core::TimePoint examines_until_ = core::kNever;
+  core::TimePoint examination_began_at_;
+  core::TimePoint stop_examining_at_ = core::kNever;
 
   absl::StatusOr<Client> client_;
   Statuses nodes_;
   // The names of the test locks, one for each group of nodes. Empty until AcquireTestLocks().
   std::vector<std::string> test_names_;
-  int untested_groups_ = 0;
+  int untested_group_count_ = 0;
 
   asio::steady_timer poll_timer_{strand_};
   asio::steady_timer job_timer_{strand_};

@@ -13,7 +13,7 @@
 namespace holdfast::admin {
 namespace {
 
-constexpr char kMostListedWaiters[] = "20";
+constexpr char kMaxListedWaiters[] = "20";
 
 // The elements of the reply of inspect.lua that follow the lock's key (see KeyReply).
 struct InspectReply {
@@ -40,8 +40,9 @@ void DescribeKey(const LockKey& key, NodeView& view) {
     return;
   }
   view.state = NodeView::State::kHeld;
-  view.holder = key.shared() ? core::HoldersText(key.count, key.max_holders) : key.holder.owner;
-  view.holders = key.count;
+  view.holder =
+      key.is_shared() ? core::HoldersText(key.holder_count, key.max_holders) : key.holder.owner;
+  view.holders = key.holder_count;
   for (const KeyHolder& holder : key.holders) {
     view.leases.push_back({holder.owner, holder.slot, holder.ttl});
   }
@@ -64,7 +65,7 @@ NodeView ViewOf(const core::QueryAnswer& answer, const LockKey& key) {
   view.state = NodeView::State::kFree;
   const std::int64_t counter = answer.reply[InspectReply::kFencingCounter].integer();
   view.counter = static_cast<std::uint64_t>(std::max<std::int64_t>(counter, 0));
-  view.queue_length = CountIn(answer.reply[InspectReply::kQueueLength]);
+  view.queue_length = ToCount(answer.reply[InspectReply::kQueueLength]);
   view.max_holders = key.max_holders;
   if (key.exists()) DescribeKey(key, view);
   return view;
@@ -94,7 +95,7 @@ void AddWaiters(const core::QueryResult& result, Inspection& inspection) {
     const std::int64_t waited_ms = fields[WaiterReply::kWaitedMs].integer();
     if (waited_ms >= 0) waiter.waited.emplace(waited_ms);
     waiter.shared = fields[WaiterReply::kMaxHolders].integer() == 0;
-    waiter.max_holders = CountIn(fields[WaiterReply::kMaxHolders]);
+    waiter.max_holders = ToCount(fields[WaiterReply::kMaxHolders]);
   }
 }
 
@@ -103,7 +104,7 @@ Inspection InspectionOf(const std::string& name, const core::QueryResult& result
   std::vector<LockKey> keys = ReadKeys(result);
   for (std::size_t node = 0; node < keys.size(); ++node) {
     if (!keys[node].exists()) {
-      keys[node].max_holders = CountIn(result.nodes[node].reply[InspectReply::kMaxHolders]);
+      keys[node].max_holders = ToCount(result.nodes[node].reply[InspectReply::kMaxHolders]);
     }
     inspection.nodes.push_back(ViewOf(result.nodes[node], keys[node]));
   }
@@ -129,7 +130,7 @@ void AdminCalls::Inspect(ClientState& client, const std::string& name, Done<Insp
   core::Query query = {&core::kInspectScript,
                        {key, key_with(core::kCounterPrefix), key_with(core::kQueuePrefix),
                         key_with(core::kLimitPrefix)},
-                       {admin::kMostListedWaiters}};
+                       {admin::kMaxListedWaiters}};
   auto on_result = [name, done = std::move(done)](const core::QueryResult& result) mutable {
     done(admin::InspectionOf(name, result));
   };

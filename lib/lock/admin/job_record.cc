@@ -21,7 +21,7 @@ std::pair<std::string, std::string> SplitStoredTimes(const std::string& times) {
 // Adds the runs that are known only from run records, the nodes' votes for a run. A run is added if
 // a quorum has its record, or may have it on silent nodes. That is no proof, because a record can
 // still be withdrawn (J2), but most likely the run took place.
-void AddClaimedRuns(const core::JobNodes& nodes, core::JobState& state) {
+void AddRunsFromRunRecords(const core::JobNodes& nodes, core::JobState& state) {
   const auto silent_nodes = std::ssize(nodes.all()) - nodes.Count(&core::JobNode::answered);
   for (const core::JobNode& node : nodes.all()) {
     for (const core::RunEntry& run_record : node.entries.lines()) {
@@ -91,7 +91,7 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
 }
 
 // Fills in when the job last failed, and the last scheduled time whose outcome is unknown.
-void AddLastTroubles(const core::JobState& state, JobRecord& job) {
+void AddLastFailureAndUnknown(const core::JobState& state, JobRecord& job) {
   core::JobTime last_failure = state.trimmed_failure();
   core::JobTime last_unknown = state.trimmed_unknown();
   for (const auto& [planned, started] : state.runs()) {
@@ -126,7 +126,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   if (const core::JobTime time = nodes.ForgottenUpTo(); time != core::JobTime()) {
     job.forgotten_up_to = time;
   }
-  AddClaimedRuns(nodes, state);
+  AddRunsFromRunRecords(nodes, state);
   for (auto run = state.runs().rbegin(); run != state.runs().rend(); ++run) {
     if (job.runs.empty()) job.running = MayHold(lock, run->second.nonce, result.quorum);
     job.runs.push_back(run->second.run);
@@ -139,7 +139,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
     job.paused_by = state.pause().by;
   }
   if (state.last_success() != core::JobTime()) job.last_success = state.last_success();
-  AddLastTroubles(state, job);
+  AddLastFailureAndUnknown(state, job);
   job.conflict = heartbeats.ConflictOf(name);
   if (!state.schedule().times.empty()) {
     AddSchedule(state, heartbeats, job);

@@ -19,7 +19,7 @@ class JobOperation : public Operation {
  public:
   using Operation::Operation;
 
-  std::string LockKeyOf(const std::string& name) const { return prefix() + name; }
+  std::string LockKeyOf(const std::string& name) const { return key_prefix() + name; }
   // Returns a function that sends a query to the group of nodes that stores the job `name`.
   core::SendJobQuery SenderFor(const std::string& name) {
     return [self = shared_from_this(), group = client().GroupOf(name)](core::Query query,
@@ -34,7 +34,7 @@ class JobOperation : public Operation {
 class JobReader final : public JobOperation {
  public:
   JobReader(detail::ClientState& client, bool syncs, detail::AdminCalls::Done<JobList> done)
-      : JobOperation(client), syncs_(syncs), done_(std::move(done)) {}
+      : JobOperation(client), syncs_first_(syncs), done_(std::move(done)) {}
 
   // Scans the nodes for the names of all jobs, and then reads these jobs.
   void ReadAll() {
@@ -42,7 +42,7 @@ class JobReader final : public JobOperation {
       Read(names_);
       return;
     }
-    ScanNext(std::string(core::kRunsPrefix) + prefix(), "*", [this](const NamePage& page) {
+    ScanNext(std::string(core::kRunsPrefix) + key_prefix(), "*", [this](const NamePage& page) {
       names_.insert(page.names.begin(), page.names.end());
       ReadAll();
     });
@@ -52,20 +52,21 @@ class JobReader final : public JobOperation {
   // these names. Must be called on the client's strand.
   void Read(const std::set<std::string>& names) {
     for (const std::string& name : names) jobs_.push_back({.name = name});
-    Send(/*group=*/0, core::HeartbeatQuery(prefix()), [this](const core::QueryResult& result) {
+    Send(/*group=*/0, core::HeartbeatQuery(key_prefix()), [this](const core::QueryResult& result) {
       heartbeats_ = core::Heartbeats(result);
       Advance();
     });
   }
 
  private:
-  static constexpr std::size_t kMostReads = 32;
+  static constexpr std::size_t kMaxReadsInFlight = 32;
 
   // Starts to read as many further jobs as the limit allows. Calls `done_` when all have been read.
   void Advance() {
-    for (; asked_ < jobs_.size() && asked_ - answered_ < kMostReads; ++asked_) {
-      JobRecord& job = jobs_[asked_];
-      if (!syncs_) {
+    for (; requested_count_ < jobs_.size() && requested_count_ - read_count_ < kMaxReadsInFlight;
+         ++requested_count_) {
+      JobRecord& job = jobs_[requested_count_];
+      if (!syncs_first_) {
         ReadOne(job);
         continue;
       }
@@ -74,37 +75,37 @@ class JobReader final : public JobOperation {
       core::SyncJob(SenderFor(job.name), LockKeyOf(job.name), merged, std::nullopt,
                     [this, &job, state = std::move(state)](auto&&) { ReadOne(job); });
     }
-    if (answered_ < jobs_.size()) return;
-    if (absl::Status status = CheckAnswers("jobs"); !status.ok()) {
+    if (read_count_ < jobs_.size()) return;
+    if (absl::Status status = CheckQuorumAnswered("jobs"); !status.ok()) {
       done_(std::move(status));
       return;
     }
-    done_(JobList{std::move(jobs_), Missing(), heartbeats_.Schedulers()});
+    done_(JobList{std::move(jobs_), MissingNodes(), heartbeats_.Schedulers()});
   }
 
   void ReadOne(JobRecord& job) {
     Send(client().GroupOf(job.name), core::ReadJobQuery(LockKeyOf(job.name)),
          [this, &job](core::QueryResult result) {
            job = ToJobRecord(job.name, std::move(result), heartbeats_);
-           ++answered_;
+           ++read_count_;
            Advance();
          });
   }
 
-  const bool syncs_;
+  const bool syncs_first_;
   detail::AdminCalls::Done<JobList> done_;
   std::set<std::string> names_;
   core::Heartbeats heartbeats_;
   std::vector<JobRecord> jobs_;
   // How many of `jobs_` have been requested, and how many of these have been read.
-  std::size_t asked_ = 0;
-  std::size_t answered_ = 0;
+  std::size_t requested_count_ = 0;
+  std::size_t read_count_ = 0;
 };
 
 // Returns the error for a change of a job that too few nodes have confirmed.
-absl::Status Unconfirmed(const std::string& name, const JobOperation& operation,
-                         const core::JobNodes& nodes) {
-  RETURN_IF_ERROR(operation.CheckAnswers(name));
+absl::Status UnconfirmedChangeError(const std::string& name, const JobOperation& operation,
+                                    const core::JobNodes& nodes) {
+  RETURN_IF_ERROR(operation.CheckQuorumAnswered(name));
   return core::MakeFailure(
       name,
       {.kind = Failure::Kind::kNoQuorum,
@@ -112,7 +113,7 @@ absl::Status Unconfirmed(const std::string& name, const JobOperation& operation,
                       ? "the server has not confirmed the change: try again"
                       : absl::StrCat("fewer than ", nodes.quorum(), " of ", nodes.all().size(),
                                      " nodes have confirmed the change: try again"),
-       .votes = operation.Missing()});
+       .votes = operation.MissingNodes()});
 }
 
 }  // namespace
@@ -173,7 +174,7 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
                   std::move(next));
   };
   core::JobSyncDone finish = [operation, name, state, done = std::move(done)](auto&&) mutable {
-    done(operation->CheckAnswers(name));
+    done(operation->CheckQuorumAnswered(name));
   };
   if (!ran) {
     sync(std::move(finish));
@@ -208,7 +209,7 @@ void AdminCalls::ChangeJob(ClientState& client, const std::string& name, JobChan
           done(*result.changed);
           return;
         }
-        done(admin::Unconfirmed(name, *operation, result.nodes));
+        done(admin::UnconfirmedChangeError(name, *operation, result.nodes));
       });
 }
 

@@ -42,56 +42,60 @@ class Lister final : public Operation {
  public:
   Lister(detail::ClientState& client, std::string pattern,
          std::optional<std::chrono::milliseconds> limit)
-      : Operation(client), pattern_(std::move(pattern)), limit_(limit) {}
+      : Operation(client), pattern_(std::move(pattern)), time_limit_(limit) {}
 
   // Passes the next page to `done` as soon as there is one.
   void Next(detail::AdminCalls::Done<LockPage> done) {
-    if (caller_) {
+    if (waiting_caller_) {
       done(absl::FailedPreconditionError("another call is using this cursor"));
       return;
     }
-    caller_ = std::move(done);
+    waiting_caller_ = std::move(done);
     Advance();
   }
 
  private:
-  static constexpr int kMostReads = 2;
-  // The work ahead of the caller pauses when `unread_` or `locks_` reaches its limit.
-  static constexpr std::size_t kMostPagesAhead = 4;
-  static constexpr std::size_t kMostLocksAhead = 1'000;
-  // The limit for `seen_`, which then takes 9 MB.
-  static constexpr std::size_t kMostRemembered = 900'000;
+  static constexpr int kMaxReadsInFlight = 2;
+  // The work ahead of the caller pauses when `unread_batches_` or `locks_` reaches its limit.
+  static constexpr std::size_t kMaxUnreadBatches = 4;
+  static constexpr std::size_t kMaxBufferedLocks = 1'000;
+  // The limit for `name_hashes_`, which then takes 9 MB.
+  static constexpr std::size_t kMaxNameHashes = 900'000;
 
   // Names that a scan has found, and whose keys have yet to be read.
   struct Batch {
     NamePage page;
-    // Whether the names were added to `seen_`, so that the scans of other nodes skip them.
-    bool remembered = false;
+    // Whether the names were added to `name_hashes_`, so that the scans of other nodes skip them.
+    bool is_deduplicated = false;
   };
 
   // Answers the waiting caller if that is possible, and starts further reads and scans.
   void Advance() {
-    const bool is_finished = !can_scan() && scanning_ == 0 && unread_.empty() && reads_ == 0;
-    const auto elapsed =
-        std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - start_);
-    if (!is_finished && limit_ && elapsed >= *limit_) {
-      if (!caller_) return;
-      auto done = std::exchange(caller_, nullptr);
+    const bool is_finished =
+        !can_scan() && scans_in_flight_ == 0 && unread_batches_.empty() && reads_in_flight_ == 0;
+    const auto elapsed = std::chrono::floor<std::chrono::milliseconds>(
+        std::chrono::steady_clock::now() - started_at_);
+    if (!is_finished && time_limit_ && elapsed >= *time_limit_) {
+      if (!waiting_caller_) return;
+      auto done = std::exchange(waiting_caller_, nullptr);
       done(absl::DeadlineExceededError("scanning the servers' keys takes more than " +
-                                       core::FormatDuration(*limit_)));
+                                       core::FormatDuration(*time_limit_)));
       return;
     }
-    if (caller_ && (is_finished || !locks_.empty())) {
-      auto done = std::exchange(caller_, nullptr);
+    if (waiting_caller_ && (is_finished || !locks_.empty())) {
+      auto done = std::exchange(waiting_caller_, nullptr);
       done(TakePage());
     }
-    while (reads_ < kMostReads && !unread_.empty() && locks_.size() < kMostLocksAhead) Read();
+    while (reads_in_flight_ < kMaxReadsInFlight && !unread_batches_.empty() &&
+           locks_.size() < kMaxBufferedLocks)
+      ReadNextBatch();
     // Scans that find no new names fill no buffer, so no limit would stop them. Therefore scans
     // start only while a caller waits or a read is in flight.
-    while ((caller_ || reads_ > 0) && can_scan() && unread_.size() < kMostPagesAhead) {
-      ++scanning_;
-      ScanNext(prefix(), pattern_, [this](NamePage page) {
-        --scanning_;
+    while ((waiting_caller_ || reads_in_flight_ > 0) && can_scan() &&
+           unread_batches_.size() < kMaxUnreadBatches) {
+      ++scans_in_flight_;
+      ScanNext(key_prefix(), pattern_, [this](NamePage page) {
+        --scans_in_flight_;
         OnScanned(std::move(page));
         Advance();
       });
@@ -100,39 +104,40 @@ class Lister final : public Operation {
 
   absl::StatusOr<LockPage> TakePage() {
     if (!locks_.empty()) return LockPage{.locks = std::exchange(locks_, {})};
-    RETURN_IF_ERROR(CheckAnswers(pattern_));
-    return LockPage{.done = true, .missing = Missing()};
+    RETURN_IF_ERROR(CheckQuorumAnswered(pattern_));
+    return LockPage{.done = true, .missing = MissingNodes()};
   }
 
   // Queues the names of a page for reading, except those that another scan has found before. To
-  // recognize these, it keeps 64-bit hashes of the names, until `seen_` is full.
+  // recognize these, it keeps 64-bit hashes of the names, until `name_hashes_` is full.
   void OnScanned(NamePage page) {
-    const bool has_room = seen_.size() < kMostRemembered;
+    const bool has_room = name_hashes_.size() < kMaxNameHashes;
     std::erase_if(page.names, [&](const std::string& name) {
       const std::size_t hash = absl::HashOf(page.group, name);
       bool is_duplicate = false;
       if (has_room) {
-        is_duplicate = !seen_.insert(hash).second;
+        is_duplicate = !name_hashes_.insert(hash).second;
       } else {
-        is_duplicate = seen_.contains(hash);
+        is_duplicate = name_hashes_.contains(hash);
       }
-      return is_duplicate || IsProtocolKey(prefix() + name);
+      return is_duplicate || IsProtocolKey(key_prefix() + name);
     });
-    if (!page.names.empty()) unread_.push_back({.page = std::move(page), .remembered = has_room});
+    if (!page.names.empty())
+      unread_batches_.push_back({.page = std::move(page), .is_deduplicated = has_room});
   }
 
-  void Read() {
-    Batch batch = std::move(unread_.front());
-    unread_.pop_front();
+  void ReadNextBatch() {
+    Batch batch = std::move(unread_batches_.front());
+    unread_batches_.pop_front();
     const int group = batch.page.group;
     core::Query query = {&core::kListScript};
-    for (const std::string& name : batch.page.names) query.keys.push_back(prefix() + name);
-    const std::string queue_prefix = std::string(core::kQueuePrefix) + prefix();
+    for (const std::string& name : batch.page.names) query.keys.push_back(key_prefix() + name);
+    const std::string queue_prefix = std::string(core::kQueuePrefix) + key_prefix();
     for (const std::string& name : batch.page.names) query.keys.push_back(queue_prefix + name);
-    ++reads_;
+    ++reads_in_flight_;
     Send(group, std::move(query),
          [this, batch = std::move(batch)](const core::QueryResult& result) mutable {
-           --reads_;
+           --reads_in_flight_;
            OnRead(std::move(batch), result);
            Advance();
          });
@@ -148,7 +153,7 @@ class Lister final : public Operation {
     }
     for (std::size_t i = 0; i < read_count && !result.nodes.empty(); ++i) {
       const std::vector<LockKey> keys = ReadKeys(result, i);
-      if (!batch.remembered) {
+      if (!batch.is_deduplicated) {
         // The scan of every node that has this key finds the name again. To list the lock only
         // once, only the scan of the first such node counts.
         const auto exists = [](const LockKey& key) { return key.exists(); };
@@ -157,22 +162,23 @@ class Lister final : public Operation {
       LockVerdict lock = DecideHolder(std::move(names[i]), keys, result.quorum);
       for (const core::QueryAnswer& answer : result.nodes) {
         const Reply queue_lengths = QueueLengthsIn(answer.reply);
-        lock.queue_length = std::max(lock.queue_length, CountIn(queue_lengths[i]));
+        lock.queue_length = std::max(lock.queue_length, ToCount(queue_lengths[i]));
       }
       if (!lock.claims.empty()) locks_.push_back(std::move(lock));
     }
     names.erase(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(read_count));
-    if (!names.empty()) unread_.push_front(std::move(batch));
+    if (!names.empty()) unread_batches_.push_front(std::move(batch));
   }
 
   const std::string pattern_;
-  const std::optional<std::chrono::milliseconds> limit_;
-  const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
-  detail::AdminCalls::Done<LockPage> caller_;  // Null unless a call of Next() waits for a page.
-  absl::flat_hash_set<std::size_t> seen_;
-  int scanning_ = 0;
-  std::deque<Batch> unread_;
-  int reads_ = 0;
+  const std::optional<std::chrono::milliseconds> time_limit_;
+  const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
+  detail::AdminCalls::Done<LockPage>
+      waiting_caller_;  // Null unless a call of Next() waits for a page.
+  absl::flat_hash_set<std::size_t> name_hashes_;
+  int scans_in_flight_ = 0;
+  std::deque<Batch> unread_batches_;
+  int reads_in_flight_ = 0;
   std::vector<LockVerdict> locks_;  // The locks that the next page will contain.
 };
 

@@ -26,7 +26,7 @@ struct SharedValue {
 
 // Parses "<number>:" at the start of `text`, and removes it. Returns false if it is not there.
 template <class Number>
-bool TakeField(std::string_view& text, Number& number) {
+bool ConsumeNumber(std::string_view& text, Number& number) {
   const std::size_t colon = text.find(':');
   const auto parsed = core::ParseNumber<Number>(text.substr(0, colon));
   if (colon == text.npos || !parsed) return false;
@@ -43,14 +43,14 @@ bool ParseHolder(std::string_view text, bool is_shared, KeyHolder& holder) {
   if (!std::all_of(nonce.begin(), nonce.end(), absl::ascii_isxdigit)) return false;
   text.remove_prefix(nonce.size() + 1);
   std::int64_t pttl = 0;
-  if (!TakeField(text, holder.counter)) return false;
+  if (!ConsumeNumber(text, holder.counter)) return false;
   if (is_shared) {
-    if (!TakeField(text, pttl)) return false;
-    if (!TakeField(text, holder.slot)) return false;
+    if (!ConsumeNumber(text, pttl)) return false;
+    if (!ConsumeNumber(text, holder.slot)) return false;
   }
   // A slot that is only reserved is stored as a negative number.
-  holder.is_claim = holder.slot < 0;
-  if (holder.is_claim) holder.slot = -std::max(holder.slot, -kMaxPermits);
+  holder.is_reservation = holder.slot < 0;
+  if (holder.is_reservation) holder.slot = -std::max(holder.slot, -kMaxPermits);
   holder.nonce = nonce;
   holder.owner = text.substr(0, core::kMaxOwnerBytes);
   holder.ttl = std::min(std::chrono::milliseconds(pttl), kLongestKeyTtl);
@@ -58,12 +58,12 @@ bool ParseHolder(std::string_view text, bool is_shared, KeyHolder& holder) {
 }
 
 void ParseShared(const Reply& value, LockKey& key) {
-  key.count = CountIn(value[SharedValue::kHolderCount]);
-  key.max_holders = CountIn(value[SharedValue::kMaxHolders]);
-  key.more = value[SharedValue::kHasMore].integer() == 1;
+  key.holder_count = ToCount(value[SharedValue::kHolderCount]);
+  key.max_holders = ToCount(value[SharedValue::kMaxHolders]);
+  key.has_more_holders = value[SharedValue::kHasMore].integer() == 1;
   key.kind = key.max_holders == 0 ? LockKey::Kind::kReaders : LockKey::Kind::kPermits;
   // A key whose holders have all expired counts as missing. The next acquisition deletes it.
-  if (key.count == 0) key.kind = LockKey::Kind::kNone;
+  if (key.holder_count == 0) key.kind = LockKey::Kind::kNone;
   for (std::size_t i = SharedValue::kFirstHolder; i < value.size(); ++i) {
     KeyHolder holder;
     if (ParseHolder(value[i].text(), /*is_shared=*/true, holder)) {
@@ -90,7 +90,7 @@ LockKey ParseKey(const Reply& value, std::int64_t pttl) {
 
 }  // namespace
 
-int CountIn(const Reply& number) {
+int ToCount(const Reply& number) {
   constexpr std::int64_t kMaxCount = 1'000'000'000;
   return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, kMaxCount));
 }
@@ -105,9 +105,10 @@ std::vector<LockKey> ReadKeys(const core::QueryResult& result, std::size_t index
     const Reply pttl = answer.reply[offset + KeyReply::kPttl];
     LockKey& key = keys[node];
     if (pttl.is_integer()) key = ParseKey(answer.reply[offset + KeyReply::kValue], pttl.integer());
-    if (key.kind == LockKey::Kind::kNone && !answer.status.ready) key.kind = LockKey::Kind::kUnsure;
+    if (key.kind == LockKey::Kind::kNone && !answer.status.ready)
+      key.kind = LockKey::Kind::kMayHaveLostKey;
     key.node = node;
-    key.server = NodesOfServer(node, node_count, server_of);
+    key.nodes_on_server = NodesOfServer(node, node_count, server_of);
   }
   return keys;
 }

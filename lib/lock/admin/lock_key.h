@@ -40,14 +40,14 @@ struct KeyHolder {
   std::chrono::milliseconds ttl{0};  // Only for readers and permits.
   // Whether the node has only reserved the permit's slot for this holder. Such a reservation keeps
   // other holders out, but is no vote (S5).
-  bool is_claim = false;
+  bool is_reservation = false;
 };
 
 struct LockKey {
   enum class Kind {
-    kSilent,  // The node did not answer, or was not asked.
-    kUnsure,  // There is no key, but the node does not vote and may have lost one.
-    kNone,    // There is no key.
+    kSilent,          // The node did not answer, or was not asked.
+    kMayHaveLostKey,  // There is no key, but the node does not vote and may have lost one.
+    kNone,            // There is no key.
     // In the remaining cases the key exists. exists() relies on this order.
     kExclusive,
     kReaders,
@@ -55,20 +55,21 @@ struct LockKey {
     kForeign,  // The key was written by another program.
   };
   bool exists() const { return kind >= Kind::kExclusive; }
-  bool shared() const { return kind == Kind::kReaders || kind == Kind::kPermits; }
+  bool is_shared() const { return kind == Kind::kReaders || kind == Kind::kPermits; }
 
   Kind kind = Kind::kSilent;
   std::chrono::milliseconds ttl{0};
   KeyHolder holder = {};          // Only for kExclusive.
   std::string foreign_type = {};  // Only for kForeign: the key's Redis type, such as "hash".
   int max_holders = 0;            // The semaphore's number of permits, or 0.
-  int count = 0;                  // The number of readers or permits that have not expired.
+  int holder_count = 0;           // The number of readers or permits that have not expired.
   // The readers or permits, sorted by nonce. The list may be incomplete.
   std::vector<KeyHolder> holders = {};
-  bool more = false;  // Whether the node has further holders that did not fit into its reply.
+  bool has_more_holders =
+      false;  // Whether the node has further holders that did not fit into its reply.
   int node = 0;
   // The nodes that run on the same server as `node`, and so fail together. Includes `node`.
-  core::NodeSet server = {};
+  core::NodeSet nodes_on_server = {};
 };
 
 // Returns each node's key of one lock. If the script has read several locks, `index` selects one.
@@ -89,7 +90,7 @@ core::NodeSet NodesOfServer(int node, int node_count, const ServerOf& server_of)
 
 // Returns an integer reply as a count. The value is clamped, so that it is never negative, and the
 // sum of two counts fits into an int.
-int CountIn(const Reply& number);
+int ToCount(const Reply& number);
 
 }  // namespace holdfast::admin
 

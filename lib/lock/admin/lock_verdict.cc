@@ -17,18 +17,19 @@ constexpr std::size_t kUsualMaxNodes = 5;
 
 // Keys of one lock on several nodes. A claim is such a list in which all keys are of the same kind
 // and, if they are exclusive, have the same holder. A claim needs a quorum to hold the lock.
-using SameKeys = absl::InlinedVector<const LockKey*, kUsualMaxNodes>;
+using KeyList = absl::InlinedVector<const LockKey*, kUsualMaxNodes>;
 
 // All nodes of a lock, and how many of them a holder needs.
-struct NodeGroups {
+struct LockVoters {
   // Whether `nodes` still contains a quorum after any one server has stopped.
   bool SurvivesAnyServer(core::NodeSet nodes) const {
-    return std::all_of(keys.begin(), keys.end(),
-                       [&](const LockKey& key) { return (nodes - key.server).count() >= quorum; });
+    return std::all_of(keys.begin(), keys.end(), [&](const LockKey& key) {
+      return (nodes - key.nodes_on_server).count() >= quorum;
+    });
   }
   // Whether a holder that has keys only on `nodes` could lose its lock when one server stops,
   // although it would be safe with keys on all nodes.
-  bool LacksSpare(core::NodeSet nodes) const {
+  bool LacksSpareNode(core::NodeSet nodes) const {
     return !SurvivesAnyServer(nodes) &&
            SurvivesAnyServer(core::NodeSet::First(static_cast<int>(keys.size())));
   }
@@ -38,19 +39,19 @@ struct NodeGroups {
 };
 
 // Returns the nodes of those keys in `claim` that have at least `min_holders` readers or permits.
-core::NodeSet NodesWith(const SameKeys& claim, int min_holders = 0) {
+core::NodeSet NodesWith(const KeyList& claim, int min_holders = 0) {
   core::NodeSet nodes;
   for (const LockKey* key : claim) {
-    if (key->count >= min_holders) nodes.set(key->node);
+    if (key->holder_count >= min_holders) nodes.set(key->node);
   }
   return nodes;
 }
 
-absl::InlinedVector<SameKeys, 1> GroupByClaim(std::span<const LockKey> keys) {
-  absl::InlinedVector<SameKeys, 1> claims;
+absl::InlinedVector<KeyList, 1> GroupByClaim(std::span<const LockKey> keys) {
+  absl::InlinedVector<KeyList, 1> claims;
   for (const LockKey& key : keys) {
     if (!key.exists()) continue;
-    const auto matching = std::find_if(claims.begin(), claims.end(), [&](const SameKeys& claim) {
+    const auto matching = std::find_if(claims.begin(), claims.end(), [&](const KeyList& claim) {
       return claim[0]->kind == key.kind && claim[0]->holder.nonce == key.holder.nonce;
     });
     if (matching == claims.end()) {
@@ -62,7 +63,7 @@ absl::InlinedVector<SameKeys, 1> GroupByClaim(std::span<const LockKey> keys) {
   return claims;
 }
 
-LockVerdict::Claim PublicClaim(const SameKeys& claim) {
+LockVerdict::Claim PublicClaim(const KeyList& claim) {
   using Kind = LockVerdict::Claim::Kind;
   const LockKey& key = *claim[0];
   LockVerdict::Claim result{.owner = key.holder.owner, .nodes = static_cast<int>(claim.size())};
@@ -71,14 +72,14 @@ LockVerdict::Claim PublicClaim(const SameKeys& claim) {
     result.kind = Kind::kForeign;
     result.owner = key.foreign_type;
   }
-  if (key.shared()) result.kind = key.max_holders == 0 ? Kind::kReaders : Kind::kPermits;
+  if (key.is_shared()) result.kind = key.max_holders == 0 ? Kind::kReaders : Kind::kPermits;
   return result;
 }
 
 // Returns the item with the `rank`-th largest `member`, where rank 1 is the largest. `items` holds
 // pointers, and is reordered.
 template <class Items, class Member>
-auto Largest(Items& items, int rank, Member member) {
+auto NthLargest(Items& items, int rank, Member member) {
   std::sort(items.begin(), items.end(), [&](auto* a, auto* b) { return a->*member > b->*member; });
   return items[static_cast<std::size_t>(rank - 1)];
 }
@@ -96,13 +97,13 @@ void RecordGrantTime(std::uint64_t counter, LockVerdict& lock) {
   lock.since = std::min(lock.since.value_or(time), time);
 }
 
-void DecideExclusive(const SameKeys& claim, const NodeGroups& voters, LockVerdict& lock) {
+void DecideExclusive(const KeyList& claim, const LockVoters& voters, LockVerdict& lock) {
   absl::InlinedVector<std::uint64_t, kUsualMaxNodes> counters;
   for (const LockKey* key : claim) counters.push_back(key->holder.counter);
   std::sort(counters.begin(), counters.end());
   lock.state = LockVerdict::State::kHeld;
   lock.holder = claim[0]->holder.owner;
-  lock.without_spare = voters.LacksSpare(NodesWith(claim));
+  lock.without_spare = voters.LacksSpareNode(NodesWith(claim));
   // The holder's fencing token is the largest counter in the quorum that granted the lock, but it
   // is unknown which quorum that was. So the token is certain only if every possible quorum
   // includes the largest counter.
@@ -114,7 +115,7 @@ void DecideExclusive(const SameKeys& claim, const NodeGroups& voters, LockVerdic
 
 // Adds each reader or permit that a quorum of the keys lists to `lock.leases`. Different holders
 // may have different quorums.
-void AddLeases(const SameKeys& claim, const NodeGroups& voters, LockVerdict& lock) {
+void AddSharedHolders(const KeyList& claim, const LockVoters& voters, LockVerdict& lock) {
   using Identity = std::tuple<int, std::string_view, std::string_view>;  // Slot, owner and nonce.
   struct Grant {
     std::vector<const KeyHolder*> copies;  // One from each node that lists the holder.
@@ -125,13 +126,13 @@ void AddLeases(const SameKeys& claim, const NodeGroups& voters, LockVerdict& loc
     for (const KeyHolder& holder : key->holders) {
       Grant& grant = grants[Identity(holder.slot, holder.owner, holder.nonce)];
       grant.copies.push_back(&holder);
-      if (!holder.is_claim) grant.voting_nodes.set(key->node);
+      if (!holder.is_reservation) grant.voting_nodes.set(key->node);
     }
   }
   for (auto& [identity, grant] : grants) {
     if (std::ssize(grant.copies) < voters.quorum) continue;
-    const KeyHolder& holder = *Largest(grant.copies, voters.quorum, &KeyHolder::ttl);
-    const bool without_spare = voters.LacksSpare(grant.voting_nodes);
+    const KeyHolder& holder = *NthLargest(grant.copies, voters.quorum, &KeyHolder::ttl);
+    const bool without_spare = voters.LacksSpareNode(grant.voting_nodes);
     lock.leases.push_back(
         {holder.owner, holder.slot, holder.ttl, GrantId(holder.nonce), without_spare});
     lock.without_spare = lock.without_spare || without_spare;
@@ -146,7 +147,7 @@ struct PermitLimit {
 
 // Returns the number of permits that most keys have. The keys can differ, because a node may have
 // missed a resize.
-PermitLimit CommonLimit(const SameKeys& keys) {
+PermitLimit MostCommonLimit(const KeyList& keys) {
   std::map<int, int> key_count_by_limit;
   PermitLimit most_common;
   for (const LockKey* key : keys) {
@@ -159,36 +160,36 @@ PermitLimit CommonLimit(const SameKeys& keys) {
 
 // Decides about a lock for which a quorum has readers, or permits. Leaves the state unknown if no
 // single reader or permit has a quorum.
-void DecideShared(SameKeys claim, const NodeGroups& voters, LockVerdict& lock) {
+void DecideShared(KeyList claim, const LockVoters& voters, LockVerdict& lock) {
   const auto lists_all_holders = [](const LockKey* key) {
-    return std::ssize(key->holders) >= key->count;
+    return std::ssize(key->holders) >= key->holder_count;
   };
   if (std::all_of(claim.begin(), claim.end(), lists_all_holders)) {
-    AddLeases(claim, voters, lock);
+    AddSharedHolders(claim, voters, lock);
     lock.holders = static_cast<int>(lock.leases.size());
   } else {
     // Incomplete lists cannot be compared holder by holder. So one key stands for all: the one with
     // the largest number of holders that a quorum reaches.
-    const LockKey* const representative = Largest(claim, voters.quorum, &LockKey::count);
-    AddLeases({representative}, {.keys = {}, .quorum = 1}, lock);
-    lock.holders = representative->count;
-    lock.without_spare = voters.LacksSpare(NodesWith(claim, lock.holders));
+    const LockKey* const representative = NthLargest(claim, voters.quorum, &LockKey::holder_count);
+    AddSharedHolders({representative}, {.keys = {}, .quorum = 1}, lock);
+    lock.holders = representative->holder_count;
+    lock.without_spare = voters.LacksSpareNode(NodesWith(claim, lock.holders));
   }
   if (lock.holders == 0) return;
   lock.state = LockVerdict::State::kHeld;
-  lock.max_holders = CommonLimit(claim).max_holders;
+  lock.max_holders = MostCommonLimit(claim).max_holders;
   lock.holder = core::HoldersText(lock.holders, lock.max_holders);
 }
 
 // Decides about a lock that has no known holder. It is free, or split among several attempts, or
 // its state stays unknown because too many nodes are silent.
 void DecideUnheld(std::span<const LockKey> keys, int quorum, LockVerdict& lock) {
-  SameKeys all_keys;
+  KeyList all_keys;
   for (const LockKey& key : keys) all_keys.push_back(&key);
-  lock.remaining = Largest(all_keys, /*rank=*/1, &LockKey::ttl)->ttl;
+  lock.remaining = NthLargest(all_keys, /*rank=*/1, &LockKey::ttl)->ttl;
   if (lock.free_nodes >= quorum) {
     lock.state = LockVerdict::State::kFree;
-    const PermitLimit limit = CommonLimit(all_keys);
+    const PermitLimit limit = MostCommonLimit(all_keys);
     if (limit.key_count >= quorum) lock.max_holders = limit.max_holders;
     return;
   }
@@ -215,13 +216,13 @@ LockVerdict DecideHolder(std::string name, std::span<const LockKey> keys, int qu
       ++lock.silent_nodes;
     }
   }
-  for (SameKeys& claim : GroupByClaim(keys)) {
+  for (KeyList& claim : GroupByClaim(keys)) {
     lock.claims.push_back(PublicClaim(claim));
     if (std::ssize(claim) < quorum) continue;
     if (claim[0]->kind == LockKey::Kind::kExclusive) DecideExclusive(claim, {keys, quorum}, lock);
     if (claim[0]->kind == LockKey::Kind::kForeign) lock.state = LockVerdict::State::kForeign;
-    if (claim[0]->shared()) DecideShared(claim, {keys, quorum}, lock);
-    lock.remaining = Largest(claim, quorum, &LockKey::ttl)->ttl;
+    if (claim[0]->is_shared()) DecideShared(claim, {keys, quorum}, lock);
+    lock.remaining = NthLargest(claim, quorum, &LockKey::ttl)->ttl;
   }
   if (lock.state == LockVerdict::State::kUnknown) DecideUnheld(keys, quorum, lock);
   if (lock.remaining == kNoExpiry) lock.remaining.reset();

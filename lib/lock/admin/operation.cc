@@ -24,26 +24,26 @@ struct ScanReply {
 void Operation::Send(int group, core::Query query, core::QueryDone done) {
   auto record = [self = shared_from_this(), group,
                  done = std::move(done)](core::QueryResult result) mutable {
-    self->Record(group, result);
+    self->RecordAnswers(group, result);
     done(std::move(result));
   };
   Post(group, [this, group, query = std::move(query), record = std::move(record)](
                   core::Engine& engine, core::TimePoint now) mutable {
-    query.nodes = query.nodes - groups_[group].failed;
+    query.nodes = query.nodes - groups_[group].failed_nodes;
     engine.Run(std::move(query), std::move(record), now);
   });
 }
 
 // Records which nodes have failed the query, and which have answered but may not vote.
-void Operation::Record(int group_index, const core::QueryResult& result) {
-  Group& group = groups_[group_index];
+void Operation::RecordAnswers(int group_index, const core::QueryResult& result) {
+  GroupStatus& group = groups_[group_index];
   // A result without nodes means that an exception has closed the client. All nodes count as
   // failed.
-  if (result.nodes.empty()) group.failed = core::NodeSet::First(core::kMaxNodes);
+  if (result.nodes.empty()) group.failed_nodes = core::NodeSet::First(core::kMaxNodes);
   group.quorum = std::max({group.quorum, result.quorum, 1});
   group.votes.resize(std::max(group.votes.size(), result.nodes.size()));
   for (int node = 0; node < std::ssize(result.nodes); ++node) {
-    if (group.failed.test(node)) continue;
+    if (group.failed_nodes.test(node)) continue;
     const core::QueryAnswer& answer = result.nodes[node];
     const NodeStatus& status = answer.status;
     NodeVote& vote = group.votes[node];
@@ -52,7 +52,7 @@ void Operation::Record(int group_index, const core::QueryResult& result) {
     // kGranted means that the script has run, and kPending that the node was not asked.
     const bool has_failed = answer.vote != Vote::kGranted && answer.vote != Vote::kPending;
     if (has_failed) {
-      group.failed.set(node);
+      group.failed_nodes.set(node);
     } else if (status.ready || status.vote == Vote::kRefused || !answer.connected) {
       vote.vote = status.vote;
     } else {
@@ -61,7 +61,7 @@ void Operation::Record(int group_index, const core::QueryResult& result) {
   }
 }
 
-std::vector<NodeVote> Operation::Missing() const {
+std::vector<NodeVote> Operation::MissingNodes() const {
   std::vector<NodeVote> missing;
   for (const auto& [index, group] : groups_) {
     for (const NodeVote& vote : group.votes) {
@@ -71,10 +71,10 @@ std::vector<NodeVote> Operation::Missing() const {
   return missing;
 }
 
-absl::Status Operation::CheckAnswers(std::string_view subject) const {
+absl::Status Operation::CheckQuorumAnswered(std::string_view subject) const {
   for (const auto& [index, group] : groups_) {
     const int node_count = static_cast<int>(group.votes.size());
-    const int answered_count = (core::NodeSet::First(node_count) - group.failed).count();
+    const int answered_count = (core::NodeSet::First(node_count) - group.failed_nodes).count();
     if (answered_count >= group.quorum) continue;
     RETURN_IF_ERROR(client_.CheckOpen());
     const auto denied_count =
@@ -87,7 +87,7 @@ absl::Status Operation::CheckAnswers(std::string_view subject) const {
                        ? "the server cannot be read"
                        : absl::StrCat("only ", answered_count, " of ", node_count,
                                       " nodes answered, and ", group.quorum, " are needed"),
-        .votes = Missing()};
+        .votes = MissingNodes()};
     return core::MakeFailure(subject, failure);
   }
   return absl::OkStatus();

@@ -39,10 +39,10 @@ class Operation : public std::enable_shared_from_this<Operation> {
   void Send(int group, core::Query query, core::QueryDone done);
 
   // Returns the nodes that have failed or do not vote, in all groups that were asked.
-  std::vector<NodeVote> Missing() const;
+  std::vector<NodeVote> MissingNodes() const;
   // Returns an error if, in some group, fewer nodes than a quorum have answered all queries. The
   // message begins with `subject`.
-  absl::Status CheckAnswers(std::string_view subject) const;
+  absl::Status CheckQuorumAnswered(std::string_view subject) const;
 
  protected:
   // The names that one SCAN has found on one node, without their key prefix.
@@ -62,20 +62,20 @@ class Operation : public std::enable_shared_from_this<Operation> {
   bool can_scan() const { return !scans_.empty(); }
 
   // Returns a node's name, for messages. A query of this operation must have run on its group.
-  const std::string& NameOf(int group, int node) const {
+  const std::string& NodeName(int group, int node) const {
     return groups_.at(group).votes[node].node;
   }
   detail::ClientState& client() const { return client_; }
-  const std::string& prefix() const { return client_.options().key_prefix; }
+  const std::string& key_prefix() const { return client_.options().key_prefix; }
 
  private:
   // The SCAN cursor that starts a scan. The server returns it again with the last page.
   static constexpr char kInitialCursor[] = "0";
 
   // What the queries so far have shown about the nodes of one group.
-  struct Group {
+  struct GroupStatus {
     int quorum = 0;
-    core::NodeSet failed;
+    core::NodeSet failed_nodes;
     // One element for each node. The vote is kGranted if the node answers and may vote.
     std::vector<NodeVote> votes;
   };
@@ -87,10 +87,10 @@ class Operation : public std::enable_shared_from_this<Operation> {
     std::string cursor;
   };
 
-  void Record(int group_index, const core::QueryResult& result);
+  void RecordAnswers(int group_index, const core::QueryResult& result);
 
   detail::ClientState& client_;
-  std::map<int, Group> groups_;
+  std::map<int, GroupStatus> groups_;
   // The scans whose next page can be requested.
   std::deque<Scan> scans_ = {{.group = 0, .node = 0, .cursor = kInitialCursor}};
 };

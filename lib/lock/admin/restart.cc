@@ -58,7 +58,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
                  const RestartCheckOptions& options, detail::AdminCalls::Done<RestartCheck> done)
       : client_(std::move(client)),
         settings_(state.options()),
-        groups_(state.group_count()),
+        group_count_(state.group_count()),
         options_(options),
         done_(std::move(done)) {}
 
@@ -68,9 +68,9 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   using State = RestartCheck::State;
   using Clock = std::chrono::steady_clock;
   using Statuses = std::vector<NodeStatus>;
-  static constexpr std::size_t kMostNamed = 5;
+  static constexpr std::size_t kMaxReportedLocks = 5;
   static constexpr std::chrono::milliseconds kShortestPause{100};
-  static constexpr char kRefusal[] = "most nodes refuse this client";
+  static constexpr char kRefusalMessage[] = "most nodes refuse this client";
 
   // Returns a handler that passes a result on to `step`, or ends the check with its error.
   template <class Result>
@@ -106,31 +106,32 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       nodes[i].ready = votes_[i].vote == Vote::kGranted;
       if (!nodes[i].ready) check_.missing.push_back(votes_[i]);
     }
-    const bool is_second_probe = !before_.empty();
+    const bool is_second_probe = !nodes_at_first_probe_.empty();
     if (is_second_probe) {
       CompareNodes(nodes);
       return;
     }
-    if (!Survives(nodes, /*assume_all_vote=*/true)) {
+    if (!KeepsQuorumWithoutAnyServer(nodes, /*assume_all_vote=*/true)) {
       Finish(State::kNever, nodes.size() == 1 ? "there is only one server"
                                               : "there is no quorum without one of the servers");
       return;
     }
-    if (MostVote(Vote::kDenied)) check_.error = absl::PermissionDeniedError(kRefusal);
-    if (MostVote(Vote::kRefused)) check_.error = absl::FailedPreconditionError(kRefusal);
+    if (IsMajorityVote(Vote::kDenied)) check_.error = absl::PermissionDeniedError(kRefusalMessage);
+    if (IsMajorityVote(Vote::kRefused))
+      check_.error = absl::FailedPreconditionError(kRefusalMessage);
     if (!check_.error.ok()) {
-      Finish(State::kUnknown, kRefusal);
+      Finish(State::kUnknown, kRefusalMessage);
       return;
     }
-    if (!Survives(nodes, /*assume_all_vote=*/false)) {
+    if (!KeepsQuorumWithoutAnyServer(nodes, /*assume_all_vote=*/false)) {
       Finish(State::kNodes, "stopping another server would leave no quorum");
       return;
     }
-    before_ = std::move(nodes);
-    List();
+    nodes_at_first_probe_ = std::move(nodes);
+    StartListing();
   }
 
-  bool MostVote(Vote vote) const {
+  bool IsMajorityVote(Vote vote) const {
     return 2 * std::ranges::count(votes_, vote, &NodeVote::vote) > std::ssize(votes_);
   }
 
@@ -140,7 +141,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     const auto has_stayed_up = [](const NodeStatus& before, const NodeStatus& after) {
       return !before.ready || (after.ready && after.server == before.server);
     };
-    if (std::ranges::equal(before_, nodes_now, has_stayed_up)) {
+    if (std::ranges::equal(nodes_at_first_probe_, nodes_now, has_stayed_up)) {
       Finish(State::kSafe, "");
       return;
     }
@@ -149,8 +150,9 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
 
   // Whether every group of nodes keeps a quorum when any one server stops. `nodes` lists the nodes
   // group by group. Only those that are ready count, unless `assume_all_vote` is set.
-  bool Survives(const std::vector<NodeStatus>& nodes, bool assume_all_vote) const {
-    const int group_size = static_cast<int>(nodes.size()) / groups_;
+  bool KeepsQuorumWithoutAnyServer(const std::vector<NodeStatus>& nodes,
+                                   bool assume_all_vote) const {
+    const int group_size = static_cast<int>(nodes.size()) / group_count_;
     const int quorum = core::QuorumSize(group_size, settings_.tolerate_forgetful);
     for (int first = 0; first < std::ssize(nodes); first += group_size) {
       const auto server_of = [&](int node) -> auto& { return nodes[first + node].server; };
@@ -165,9 +167,9 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     return true;
   }
 
-  void List() {
-    listed_at_ = Clock::now();
-    earlier_ = std::exchange(at_risk_, {});
+  void StartListing() {
+    listing_began_at_ = Clock::now();
+    previously_at_risk_ = std::exchange(at_risk_, {});
     check_.locks_without_spare = 0;
     check_.locks.clear();
     ReadPage(LockCursor("*", options_.scan_limit));
@@ -182,7 +184,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
                    absl::StrCat("the locks cannot be listed: ", check_.error.message()));
             return;
           }
-          for (LockVerdict& lock : page->locks) Consider(std::move(lock));
+          for (LockVerdict& lock : page->locks) CountIfAtRisk(std::move(lock));
           if (page->done) {
             OnListed();
           } else {
@@ -193,13 +195,13 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
 
   // Counts the lock if it has a holder that has been at risk since the first listing. Newer holders
   // are ignored, because on busy servers there is always one that has only just got its quorum.
-  void Consider(LockVerdict lock) {
+  void CountIfAtRisk(LockVerdict lock) {
     HolderIds holders = HoldersAtRisk(lock);
     const std::size_t name_hash = absl::HashOf(lock.name);
-    const auto previous = earlier_.find(name_hash);
-    const bool is_first_listing = !end_.has_value();
+    const auto previous = previously_at_risk_.find(name_hash);
+    const bool is_first_listing = !give_up_at_.has_value();
     const auto is_new = [&](std::uint64_t id) {
-      if (previous == earlier_.end()) return !is_first_listing;
+      if (previous == previously_at_risk_.end()) return !is_first_listing;
       const auto is_same = [id](std::uint64_t old) { return old == id || old == kAnyHolder; };
       return id != kAnyHolder && std::ranges::none_of(previous->second, is_same);
     };
@@ -207,7 +209,7 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
     if (holders.empty()) return;
     at_risk_[name_hash] = std::move(holders);
     ++check_.locks_without_spare;
-    if (check_.locks_without_spare <= kMostNamed) check_.locks.push_back(std::move(lock));
+    if (check_.locks_without_spare <= kMaxReportedLocks) check_.locks.push_back(std::move(lock));
   }
 
   void OnListed() {
@@ -217,34 +219,35 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
       return;
     }
     const Clock::time_point now = Clock::now();
-    if (!end_) end_ = now + std::min(options_.patience, settings_.max_ttl / 2);
-    if (now >= *end_) {
+    if (!give_up_at_) give_up_at_ = now + std::min(options_.patience, settings_.max_ttl / 2);
+    if (now >= *give_up_at_) {
       Finish(State::kLocks,
              absl::StrCat(count, count == 1 ? " lock has" : " locks have", " no node to spare"));
       return;
     }
     // The pause is at least as long as the listing took, so that the servers spend at most half of
     // their time on listings.
-    const auto pause = std::max<Clock::duration>(now - listed_at_, kShortestPause);
-    timer_.expires_at(std::min(now + pause, *end_));
-    timer_.async_wait([self = shared_from_this()](asio::error_code) { self->List(); });
+    const auto pause = std::max<Clock::duration>(now - listing_began_at_, kShortestPause);
+    timer_.expires_at(std::min(now + pause, *give_up_at_));
+    timer_.async_wait([self = shared_from_this()](asio::error_code) { self->StartListing(); });
   }
 
   const Client client_;
   const ClientOptions& settings_;
-  const int groups_;
+  const int group_count_;
   const RestartCheckOptions options_;
   detail::AdminCalls::Done<RestartCheck> done_;
   asio::steady_timer timer_{client_.get_executor()};
   RestartCheck check_;
   std::vector<NodeVote> votes_;
-  Statuses before_;  // The nodes as the first probe found them. Empty until it has ended.
-  Clock::time_point listed_at_;
+  Statuses
+      nodes_at_first_probe_;  // The nodes as the first probe found them. Empty until it has ended.
+  Clock::time_point listing_began_at_;
   // When to stop waiting for the holders at risk. Set after the first listing.
-  std::optional<Clock::time_point> end_;
+  std::optional<Clock::time_point> give_up_at_;
   // The holders at risk in the previous listing and in the current one, by the hash of the lock's
   // name.
-  absl::flat_hash_map<std::size_t, HolderIds> earlier_;
+  absl::flat_hash_map<std::size_t, HolderIds> previously_at_risk_;
   absl::flat_hash_map<std::size_t, HolderIds> at_risk_;
 };
 

@@ -147,16 +147,15 @@ class LockGroup final : public core::Transport,
   const ConnectionOptions connection_options_;
   net::SystemRandomness randomness_;
   net::SystemWallClock wall_clock_;
-  std::optional<core::Engine>
-      engine_;  // Never empty. It is optional so that Abandon() can replace it.
+  // Never empty. It is optional so that Abandon() can replace it.
+  std::optional<core::Engine> engine_;
   std::vector<wire::Route> routes_;
   std::vector<std::shared_ptr<core::NodeConnection>> connections_;
   std::shared_ptr<Notifications> notifications_;  // Null until a caller waits in a queue.
   bool is_closed_ = false;
   bool is_abandoned_ = false;
   bool is_send_scheduled_ = false;  // Whether a call of Ask() is scheduled.
-  // Whether the event loop wakes up for the replies of only one node. ChooseNodeToWakeFor() sets
-  // this.
+  // Whether the event loop wakes up for the replies of only one node.
   bool wakes_for_one_node_ = false;
 };
 

@@ -31,8 +31,8 @@ std::stop_token LockState::LossTokenOf(const std::shared_ptr<LockState>& lock) {
 
 void LockState::SetToken(std::string_view nonce, const core::Share& share) {
   const std::size_t nonce_size = nonce.copy(token_.data(), core::kNonceDigits);
-  const std::size_t max_suffix_size =
-      token_.size() - core::kNonceDigits - 1;  // Keeps the null byte.
+  // The last byte of `token_` stays null, so that token() finds the end of the suffix.
+  const std::size_t max_suffix_size = token_.size() - core::kNonceDigits - 1;
   core::TokenSuffix(share.slot).copy(token_.data() + nonce_size, max_suffix_size);
   slot_ = share.slot;
   is_reader_or_permit_.store(share.shares, std::memory_order_relaxed);

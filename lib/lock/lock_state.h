@@ -133,8 +133,8 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // The release token: the nonce, followed by "-<slot>" and a null byte. For an exclusive lock,
   // token() leaves out the suffix until the lock is downgraded.
   std::array<char, core::kNonceDigits + sizeof("-1000")> token_ = {};
-  std::atomic<bool> is_reader_or_permit_ =
-      false;  // Whether this is a read lock or a semaphore's permit.
+  // Whether this is a read lock or a semaphore's permit.
+  std::atomic<bool> is_reader_or_permit_ = false;
   // Whether a quorum has confirmed the lock. False for an attached lock until its first extension.
   std::atomic<bool> is_confirmed_ = false;
   bool is_job_lock_ = false;

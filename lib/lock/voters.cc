@@ -125,7 +125,7 @@ absl::Status ReadNodeUrls(ClientOptions& options, DuplicateDetector& duplicates,
     voters.nodes.push_back(std::move(node));
   }
   // The filter must leave a node even if the options also name a cluster. As the only voter left,
-  // that cluster would vote by its seats, while other clients give it one vote.
+  // that cluster would vote by its seats instead of having one vote.
   if (kept_urls.empty() && !left_out.empty()) {
     return core::InvalidArgument("node_filter leaves out all nodes: " + left_out);
   }

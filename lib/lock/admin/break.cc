@@ -270,8 +270,8 @@ class Breaker final : public Operation {
   // deleted, so that the nodes hand the lock to the next waiter.
   void Release(const NodesByValue& tokens, const NodesByValue& digests) {
     ++removal_rounds_;
-    pending_removals_ =
-        tokens.size() + 1;  // One release for each token, and one query for all digests.
+    // One release for each token, and one query for all digests.
+    pending_removals_ = tokens.size() + 1;
     Post(group_, [this, tokens](core::Engine& engine, core::TimePoint now) {
       for (const auto& [token, nodes] : tokens) {
         const core::LeaseId lease = engine.Attach(std::span(&plan_.name, 1), token, now);

@@ -178,8 +178,8 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   // Whether to repeat an examination that has failed because servers were unavailable. Servers
   // often start at the same time as this call. Once its client has connected to them, they cannot
-  // be proven unused any more. Also sets `stop_examining_at_`, the first time that a quorum is
-  // available.
+  // be proven unused any more. When a quorum is first available, this also sets
+  // `stop_examining_at_`.
   bool IsWorthExaminingAgain(std::size_t unavailable_count) {
     const core::TimePoint now = net::Now();
     const milliseconds time_left = TimeLeft();

@@ -173,8 +173,8 @@ class Lister final : public Operation {
   const std::string pattern_;
   const std::optional<std::chrono::milliseconds> time_limit_;
   const std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
-  detail::AdminCalls::Done<LockPage>
-      waiting_caller_;  // Null unless a call of Next() waits for a page.
+  // Null unless a call of Next() waits for a page.
+  detail::AdminCalls::Done<LockPage> waiting_caller_;
   absl::flat_hash_set<std::size_t> name_hashes_;
   int scans_in_flight_ = 0;
   std::deque<Batch> unread_batches_;

@@ -65,8 +65,8 @@ struct LockKey {
   int holder_count = 0;           // The number of readers or permits that have not expired.
   // The readers or permits, sorted by nonce. The list may be incomplete.
   std::vector<KeyHolder> holders = {};
-  bool has_more_holders =
-      false;  // Whether the node has further holders that did not fit into its reply.
+  // Whether the node has further holders that did not fit into its reply.
+  bool has_more_holders = false;
   int node = 0;
   // The nodes that run on the same server as `node`, and so fail together. Includes `node`.
   core::NodeSet nodes_on_server = {};

@@ -240,8 +240,8 @@ class RestartChecker : public std::enable_shared_from_this<RestartChecker> {
   asio::steady_timer timer_{client_.get_executor()};
   RestartCheck check_;
   std::vector<NodeVote> votes_;
-  Statuses
-      nodes_at_first_probe_;  // The nodes as the first probe found them. Empty until it has ended.
+  // The nodes as the first probe found them. Empty until it has ended.
+  Statuses nodes_at_first_probe_;
   Clock::time_point listing_began_at_;
   // When to stop waiting for the holders at risk. Set after the first listing.
   std::optional<Clock::time_point> give_up_at_;

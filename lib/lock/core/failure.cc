@@ -12,7 +12,8 @@ namespace {
 
 constexpr char kPayloadUrl[] = "holdfast/failure";
 
-// The payload: numbers and byte strings, each as a length in decimal, a colon, and the bytes.
+// A Failure is stored in a Status as a sequence of fields. Each is a length in decimal, a colon,
+// and that many bytes. Numbers are written in decimal, with -1 for a missing time.
 class Writer {
  public:
   void Add(std::string_view bytes) {
@@ -26,6 +27,7 @@ class Writer {
   std::string out_;
 };
 
+// Reads what Writer has written. After invalid input, ok() is false and all fields read as empty.
 class Reader {
  public:
   explicit Reader(std::string_view in) : in_(in) {}
@@ -33,7 +35,12 @@ class Reader {
   std::string Bytes() {
     const std::size_t colon = in_.find(':');
     const auto size = core::ParseNumber<std::size_t>(in_.substr(0, colon));
-    if (colon == std::string_view::npos || !size || *size > in_.size() - colon - 1) return Bad();
+    const bool is_complete =
+        colon != std::string_view::npos && size && *size <= in_.size() - colon - 1;
+    if (!is_complete) {
+      Bad();
+      return "";
+    }
     std::string bytes(in_.substr(colon + 1, *size));
     in_.remove_prefix(colon + 1 + *size);
     return bytes;
@@ -55,10 +62,9 @@ class Reader {
   bool done() const { return in_.empty(); }
 
  private:
-  std::string Bad() {
+  void Bad() {
     ok_ = false;
     in_ = {};
-    return "";
   }
 
   std::string_view in_;
@@ -141,9 +147,12 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
   return absl::StatusCode::kPermissionDenied;
 }
 
+// Returns " (<node> <vote>: <reason>; …)", or "" if there is no vote to show.
 std::string VotesText(const Failure& failure) {
-  const std::string wait = core::FirstWaitIn(failure.votes);
-  std::string text = wait.empty() || wait == failure.summary ? "" : " (" + wait;
+  // The reason that all new servers share is shown once, and not at all if it is the summary.
+  const std::string first_wait = core::FirstWaitIn(failure.votes);
+  std::string text;
+  if (!first_wait.empty() && first_wait != failure.summary) text = " (" + first_wait;
   for (const NodeVote& vote : failure.votes) {
     if (vote.vote == Vote::kPending || vote.cause == NodeCause::kFirstWait) continue;
     text += (text.empty() ? " (" : "; ") + vote.node + " " + VoteName(vote.vote);

@@ -1,4 +1,5 @@
-// Makes the errors that holdfast/errors.h describes.
+// Creates the absl::Status errors of locks. Each carries a Failure (holdfast/errors.h) as its
+// payload.
 #ifndef HOLDFAST_LOCK_CORE_FAILURE_H_
 #define HOLDFAST_LOCK_CORE_FAILURE_H_
 
@@ -11,17 +12,17 @@
 
 namespace holdfast::core {
 
-// Returns the caller's place in the queue, to be put behind the summary: ", number 3 of 5 in the
-// queue". Empty without one.
+// Returns the caller's position in the queue, to be appended to the summary: ", number 3 of 5 in
+// the queue". Empty if the caller was not queued.
 std::string QueueText(const Failure& failure);
 
-// The code follows from the kind; for kOther it is kPermissionDenied. The message is
-// "<name>: <summary><place> (<node> <vote>: <reason>; …)" without the votes still pending, and with
-// nothing unprintable in it.
+// Returns an error whose code follows from the kind of `failure`; for kOther it is
+// kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; …)". It
+// omits pending votes, and has no unprintable characters.
 absl::Status MakeFailure(std::string_view name, const Failure& failure);
 
-// Returns the reason that the votes share during the servers' first wait, or else an empty text.
-// Messages show it only once.
+// Servers that Holdfast has never used begin in quarantine, and all give the same reason, which
+// messages show only once. Returns that reason if one of `votes` has it, or else "".
 std::string FirstWaitIn(const std::vector<NodeVote>& votes);
 
 }  // namespace holdfast::core

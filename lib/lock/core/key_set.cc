@@ -19,21 +19,22 @@ void KeySet::Assign(std::span<const std::string> names, std::string_view prefix,
   names_ = names.size();
   tagged_ = !tags.empty();
   name_start_ = prefix.size() + (tagged_ ? tags.front().size() : 0);
-  const std::string_view none;
-  for (std::size_t node = 0; node < (tagged_ ? tags.size() : 1); ++node) {
-    const std::string_view tag = tagged_ ? tags[node] : none;
+  const std::size_t variants = tagged_ ? tags.size() : 1;
+  for (std::size_t node = 0; node < variants; ++node) {
+    const std::string_view tag = tagged_ ? std::string_view(tags[node]) : std::string_view();
     for (const std::string& name : names) Append(tag, prefix, name);
   }
 }
 
 void KeySet::Append(std::string_view tag, std::string_view prefix, std::string_view name) {
-  const auto place = [](std::size_t start, std::size_t size) {
+  const auto range = [](std::size_t start, std::size_t size) {
     return Place{static_cast<std::uint32_t>(start), static_cast<std::uint32_t>(size)};
   };
   const std::size_t size = tag.size() + prefix.size() + name.size();
-  const std::size_t lock = text_.Add(tag, prefix, name);
-  const std::size_t counter = text_.Add(tag, kCounterPrefix, prefix, name);
-  pairs_.push_back({place(lock, size), place(counter, size + kCounterPrefix.size())});
+  const std::size_t lock_start = text_.Add(tag, prefix, name);
+  const std::size_t counter_start = text_.Add(tag, kCounterPrefix, prefix, name);
+  pairs_.push_back({.lock = range(lock_start, size),
+                    .counter = range(counter_start, size + kCounterPrefix.size())});
 }
 
 std::string KeySet::Text() const {

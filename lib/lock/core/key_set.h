@@ -1,4 +1,4 @@
-// The keys of a lock on the nodes.
+// The names of the Redis keys that belong to a lock (docs/internals/locks.md, Keys and scripts).
 #ifndef HOLDFAST_LOCK_CORE_KEY_SET_H_
 #define HOLDFAST_LOCK_CORE_KEY_SET_H_
 
@@ -14,36 +14,44 @@
 
 namespace holdfast::core {
 
-// The key of a lock's fencing counter is this, and then the key of the lock.
+// The key of a lock's fencing counter is this prefix, followed by the key of the lock.
 inline constexpr std::string_view kCounterPrefix = "holdfast:fence:";
 
+// The prefixes of a job's run records, which show which scheduled times have run, and of its job
+// record, which has its schedule and history (docs/internals/jobs.md).
 inline constexpr std::string_view kRunsPrefix = "holdfast:fired:";
 inline constexpr std::string_view kJobPrefix = "holdfast:job:";
 
-// How long a node remembers the runs of a job. Much earlier, instants are too old to run.
+// How long a node keeps the run records of a job. It refuses a scheduled time as too old long
+// before.
 inline constexpr milliseconds kRunsRetention = std::chrono::hours(24 * 400);
 
-// The keys of queues, which the scripts make (docs/internals/locks.md, Queues).
+// The keys that the scripts create for queues (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
-inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";
-inline constexpr std::string_view kPausePrefix = "holdfast:way:";
-inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";
-inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";  // Tombstones (R9).
+inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";  // A client is alive.
+inline constexpr std::string_view kPausePrefix = "holdfast:way:";  // Pauses for polling clients.
+inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";  // Somebody queued recently.
 
-// The scripts make these keys, too (docs/internals/locks.md, Several holders).
+// A release by token leaves this key, the tombstone, so that the holder cannot repair the lock
+// (R9).
+inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";
+
+// The keys that the scripts create for a semaphore's number of permits, and for a waiting writer's
+// block on new readers (docs/internals/locks.md, Several holders).
 inline constexpr std::string_view kLimitPrefix = "holdfast:limit:";
 inline constexpr std::string_view kWantedPrefix = "holdfast:wanted:";
 
-// Return the key with the runs of a job, and that of a queue. `counter` is the key of the lock's
-// fencing counter.
+// These derive the key of a job's run records, and that of a lock's queue, from `counter`, the key
+// of the lock's fencing counter.
 std::string RunsKeyOf(std::string_view counter);
 std::string QueueKeyOf(std::string_view counter);
 
-// A KeySet keeps its memory from one Assign() to the next.
+// The keys of the lock and of the fencing counter for each name of a lease, already encoded as
+// arguments of a Redis command. A KeySet keeps its memory from one Assign() to the next.
 class KeySet {
  public:
-  // `tags` has for each node the hash tag at the start of its keys, or an empty text. If `tags`
-  // itself is empty, the keys are the same on all nodes.
+  // `tags` has the hash tag with which each node's keys begin, or "" for a node without one. If
+  // `tags` itself is empty, the keys are the same on all nodes.
   void Assign(std::span<const std::string> names, std::string_view prefix,
               std::span<const std::string> tags = {});
 
@@ -54,8 +62,8 @@ class KeySet {
   std::string_view counter(int node, std::size_t i) const { return View(PairOf(node, i).counter); }
   std::string_view name(std::size_t i) const { return lock(0, i).substr(name_start_); }
 
-  // All keys of a node as they are written in a command: for each name the key of the lock, then
-  // the key of the counter.
+  // Returns all keys of a node in RESP encoding: for each name the key of the lock, then the key of
+  // the counter.
   std::string_view Written(int node) const {
     const std::size_t first = tagged_ ? static_cast<std::size_t>(node) * names_ : 0;
     const std::uint32_t start = first == 0 ? 0 : EndOf(pairs_[first - 1]);
@@ -66,6 +74,7 @@ class KeySet {
   std::string Text() const;
 
  private:
+  // A substring of `text_`.
   struct Place {
     std::uint32_t start = 0;
     std::uint32_t size = 0;

@@ -53,11 +53,11 @@ absl::Status CheckSharing(const AcquireOptions& options) {
 }
 
 absl::Status CheckSeats(const ClientOptions& options) {
-  absl::Status status = CheckNumber("seats", options.seats, 1, kMaxSeats);
-  if (status.ok()) status = CheckNumber("groups", options.groups, 1, kMaxSeatGroups);
-  if (!status.ok() || IsOneCluster(options)) return status;
+  RETURN_IF_ERROR(CheckNumber("seats", options.seats, 1, kMaxSeats));
+  RETURN_IF_ERROR(CheckNumber("groups", options.groups, 1, kMaxSeatGroups));
+  if (IsOneCluster(options)) return absl::OkStatus();
   const ClientOptions defaults;
-  if (options.seats == defaults.seats && options.groups == defaults.groups) return status;
+  if (options.seats == defaults.seats && options.groups == defaults.groups) return absl::OkStatus();
   return InvalidArgument(
       std::string(options.seats == defaults.seats ? "groups" : "seats") +
       " can only be set for one cluster without nodes: else each node and each cluster has one "
@@ -102,14 +102,13 @@ absl::Status CheckVoters(const ClientOptions& options) {
     return InvalidArgument(Voters(options, count) + "; at most " + std::to_string(kMaxNodes) +
                            " are allowed");
   }
-  const int n = static_cast<int>(count);
   const int forgetful = options.tolerate_forgetful;
-  if (forgetful < 0 || forgetful >= n) {
+  if (forgetful < 0 || forgetful >= static_cast<int>(count)) {
     constexpr SettingName kName = {"tolerate_forgetful", "tolerateForgetful", "tolerateForgetful"};
     return InvalidArgument(kName.In(options.setting_style) + " of " + std::to_string(forgetful) +
                            " is not possible with " + Voters(options, count));
   }
-  return status;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -152,10 +151,9 @@ absl::Status CheckNames(std::span<const std::string> names) {
 absl::Status CheckToken(std::string_view token) {
   const auto is_hex = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); };
   const std::string_view nonce = token.substr(0, kNonceDigits);
-  if (nonce.size() == kNonceDigits && std::all_of(nonce.begin(), nonce.end(), is_hex) &&
-      ShareOfToken(token)) {
-    return absl::OkStatus();
-  }
+  const bool has_nonce =
+      nonce.size() == kNonceDigits && std::all_of(nonce.begin(), nonce.end(), is_hex);
+  if (has_nonce && ShareOfToken(token)) return absl::OkStatus();
   // The token is not shown, because it is a secret.
   return InvalidArgument(
       "the token is not made of 32 lower-case hexadecimal digits (followed by a hyphen and a "
@@ -185,22 +183,21 @@ absl::Status CheckMaxHold(const AcquireOptions& options) {
 }
 
 absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, SettingStyle style) {
-  absl::Status status = CheckTtl(options.ttl, max_ttl, style);
-  if (status.ok()) status = CheckRange("wait", options.wait, milliseconds(0), kWaitForever);
-  if (status.ok()) {
-    status = CheckRange("retry_delay", options.retry_delay, milliseconds(1), std::chrono::hours(1));
+  const milliseconds hour = std::chrono::hours(1);
+  RETURN_IF_ERROR(CheckTtl(options.ttl, max_ttl, style));
+  RETURN_IF_ERROR(CheckRange("wait", options.wait, milliseconds(0), kWaitForever));
+  RETURN_IF_ERROR(CheckRange("retry_delay", options.retry_delay, milliseconds(1), hour));
+  RETURN_IF_ERROR(CheckRange("retry_jitter", options.retry_jitter, milliseconds(0), hour));
+  if (options.max_attempts < 0) {
+    return InvalidArgument("max_attempts of " + std::to_string(options.max_attempts) +
+                           " is negative");
   }
-  if (status.ok()) {
-    status =
-        CheckRange("retry_jitter", options.retry_jitter, milliseconds(0), std::chrono::hours(1));
+  if (options.shared || options.max_holders != 0) {
+    RETURN_IF_ERROR(CheckSharing(options));
   }
-  if (status.ok() && options.max_attempts < 0) {
-    status =
-        InvalidArgument("max_attempts of " + std::to_string(options.max_attempts) + " is negative");
+  if (options.firing) {
+    RETURN_IF_ERROR(CheckFiring(*options.firing));
   }
-  if (status.ok() && (options.shared || options.max_holders != 0)) status = CheckSharing(options);
-  if (status.ok() && options.firing) status = CheckFiring(*options.firing);
-  if (!status.ok()) return status;
   return CheckMaxHold(options);
 }
 
@@ -212,24 +209,18 @@ absl::Status TakeUrlSettings(ClientOptions& options) {
 
 absl::Status CheckClient(const ClientOptions& options) {
   const milliseconds hour = std::chrono::hours(1);
-  absl::Status status = CheckVoters(options);
-  if (status.ok()) status = CheckText("owner", options.owner, kMaxOwnerBytes);
-  if (status.ok()) status = CheckText("label", options.label, kMaxLabelBytes);
-  if (status.ok()) status = CheckClientName(options.client_name);
-  if (status.ok()) status = CheckWarningNames(options.acknowledged_warnings);
-  if (status.ok()) {
-    status = CheckText("membership", options.membership, kMaxMembershipBytes);
-  }
-  if (status.ok()) status = CheckRange("max_ttl", options.max_ttl, kMinTtl, 24 * hour);
-  if (status.ok()) {
-    status = CheckRange("connect_timeout", options.connect_timeout, milliseconds(1), hour);
-  }
-  if (status.ok()) {
-    status = CheckRange("command_timeout", options.command_timeout, milliseconds(1), hour);
-  }
-  if (!status.ok()) return status;
-  // Written so that NaN is refused.
-  if (!(options.drift_factor >= 0 && options.drift_factor <= 0.5)) {
+  RETURN_IF_ERROR(CheckVoters(options));
+  RETURN_IF_ERROR(CheckText("owner", options.owner, kMaxOwnerBytes));
+  RETURN_IF_ERROR(CheckText("label", options.label, kMaxLabelBytes));
+  RETURN_IF_ERROR(CheckClientName(options.client_name));
+  RETURN_IF_ERROR(CheckWarningNames(options.acknowledged_warnings));
+  RETURN_IF_ERROR(CheckText("membership", options.membership, kMaxMembershipBytes));
+  RETURN_IF_ERROR(CheckRange("max_ttl", options.max_ttl, kMinTtl, 24 * hour));
+  RETURN_IF_ERROR(CheckRange("connect_timeout", options.connect_timeout, milliseconds(1), hour));
+  RETURN_IF_ERROR(CheckRange("command_timeout", options.command_timeout, milliseconds(1), hour));
+  // Both comparisons are false for NaN, so it is refused, too.
+  const bool is_drift_valid = options.drift_factor >= 0 && options.drift_factor <= 0.5;
+  if (!is_drift_valid) {
     return InvalidArgument("drift_factor of " + std::to_string(options.drift_factor) +
                            " is not within 0 to 0.5");
   }

@@ -1,4 +1,5 @@
-// Limits of the options of locks. Each check returns an error that names the invalid option.
+// Validates the names and options of locks and clients. Each check returns an error that names what
+// is invalid.
 #ifndef HOLDFAST_LOCK_CORE_LIMITS_H_
 #define HOLDFAST_LOCK_CORE_LIMITS_H_
 
@@ -23,7 +24,8 @@ inline constexpr std::size_t kMaxOutcomeBytes = 64;
 inline constexpr std::size_t kNonceDigits = 32;
 inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 
-// Returns what nodes can store of a text that says how a job ended.
+// Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons
+// and control characters.
 std::string OutcomeText(std::string_view how);
 
 absl::Status CheckName(std::string_view name);
@@ -38,12 +40,13 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
 // Checks all options except the URLs, which are checked when they are parsed.
 absl::Status CheckClient(const ClientOptions& options);
 
-// Returns the number of nodes, clusters and Sentinel groups.
+// Returns the number of servers, clusters and Sentinel groups that `options` lists.
 std::size_t NamedVoters(const ClientOptions& options);
-// Whether the seats of a single cluster vote.
+// Whether `options` lists only one cluster. Several of its hash slots, the seats, then vote as
+// nodes.
 bool IsOneCluster(const ClientOptions& options);
 
-// Replaces options by the settings in the queries of their URLs (redis/core/limits.h).
+// Overwrites options with the settings in the query strings of their URLs (redis/core/limits.h).
 absl::Status TakeUrlSettings(ClientOptions& options);
 
 }  // namespace holdfast::core

@@ -17,8 +17,8 @@ namespace holdfast::core {
 // The script must keep its reply within ReplyLimits, because a longer reply ends the connection.
 struct Query {
   const Script* script = nullptr;
-  // At least one key, including the key prefix. The engine puts the node's hash tag in front: the
-  // tag of a seat, kOneSlotTag, or nothing.
+  // At least one key, including the key prefix. If the node needs a hash tag, as in a cluster, the
+  // engine puts it in front of each key.
   std::vector<std::string> keys = {};
   // The engine adds the node's hash tag as the last argument.
   std::vector<std::string> arguments = {};
@@ -35,7 +35,7 @@ struct QueryAnswer {
   // The state of the node when the query ended, also if the node was not chosen.
   NodeStatus status = {};
   bool connected = false;
-  NodeCause cause = NodeCause::kOther;  // `reason` as a value.
+  NodeCause cause = NodeCause::kOther;  // What `reason` says, for code that must act on it.
 };
 
 struct QueryResult {

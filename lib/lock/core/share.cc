@@ -13,7 +13,7 @@
 namespace holdfast::core {
 namespace {
 
-// This limit must match the number of slots that parts/holders.lua lists.
+// This limit must match the number of free slots that share_acquire.lua lists in a grant.
 constexpr std::size_t kMostListedSlots = 16;
 
 }  // namespace
@@ -34,31 +34,34 @@ std::optional<Grant> ReadGrantText(std::string_view text, int limit) {
 }
 
 int AgreedSlot(std::span<const Slots> grants, int quorum) {
-  for (const Slots& one : grants) {
-    if (one.empty()) continue;
-    const auto same = [&](const Slots& other) { return !other.empty() && other[0] == one[0]; };
-    if (std::count_if(grants.begin(), grants.end(), same) >= quorum) return one[0];
+  for (const Slots& grant : grants) {
+    if (grant.empty()) continue;
+    const int slot = grant.front();
+    const auto has_same_slot = [&](const Slots& other) {
+      return !other.empty() && other.front() == slot;
+    };
+    if (std::count_if(grants.begin(), grants.end(), has_same_slot) >= quorum) return slot;
   }
   return 0;
 }
 
 int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice) {
   Slots best;
-  std::ptrdiff_t most = 0;
-  for (const Slots& one : grants) {
-    for (const int slot : one) {
-      const auto nodes = std::count_if(grants.begin(), grants.end(), [&](const Slots& other) {
+  std::ptrdiff_t most_nodes = 0;
+  for (const Slots& grant : grants) {
+    for (const int slot : grant) {
+      const auto node_count = std::count_if(grants.begin(), grants.end(), [&](const Slots& other) {
         return std::find(other.begin(), other.end(), slot) != other.end();
       });
-      if (nodes > most) best.clear();
-      most = std::max(most, nodes);
-      if (nodes == most) best.push_back(slot);
+      if (node_count > most_nodes) best.clear();
+      most_nodes = std::max(most_nodes, node_count);
+      if (node_count == most_nodes) best.push_back(slot);
     }
   }
   return best.empty() ? 0 : best[choice % best.size()];
 }
 
-// Each exclusive lock asks for slot 0, in case of a downgrade. So that one is not formatted.
+// Slot 0 avoids StrCat for speed: every exclusive lock needs its suffix, in case it is downgraded.
 std::string TokenSuffix(int slot) { return slot == 0 ? "-0" : absl::StrCat("-", slot); }
 
 std::optional<Share> ShareOfToken(std::string_view token) {

@@ -1,5 +1,6 @@
-// Leases that hold their lock together with others: readers and permits (docs/internals/locks.md,
-// Several holders).
+// What distinguishes a read lock or a semaphore's permit from an exclusive lock
+// (docs/internals/locks.md, Several holders). Each permit has a slot, a number from 1 to the
+// semaphore's limit. It has nothing to do with the hash slots of a cluster.
 #ifndef HOLDFAST_LOCK_CORE_SHARE_H_
 #define HOLDFAST_LOCK_CORE_SHARE_H_
 
@@ -16,22 +17,23 @@ namespace holdfast::core {
 
 // The part of a lease that readers and permits have. An exclusive lease keeps the defaults.
 struct Share {
-  bool shares = false;         // The lease is a reader or a permit.
-  bool downgraded = false;     // The lease was acquired as an exclusive lock.
-  bool pinned = false;         // The attempt accepts no slot but `preferred_slot`.
-  int limit = 0;               // The number of permits. 0 for a reader, and for an attached permit.
+  bool shares = false;      // The lease is a reader or a permit.
+  bool downgraded = false;  // The lease was acquired as an exclusive lock.
+  bool pinned = false;      // The attempt accepts no slot but `preferred_slot`.
+  int limit = 0;  // The number of permits. 0 for a reader, and if only the release token is known.
   int preferred_slot = 0;      // The slot at which nodes begin to search for a free one.
   int slot = 0;                // The slot that a quorum has granted; 0 before, and for a reader.
-  TimePoint asked = kLongAgo;  // When that quorum was asked.
+  TimePoint asked = kLongAgo;  // When the request that this quorum granted was sent.
 
-  // The preferred slot as the scripts read it.
+  // The preferred slot as the scripts expect it: negative if no other slot is acceptable.
   int slot_argument() const { return pinned ? -preferred_slot : preferred_slot; }
 };
 
 // The slot that a node has granted, followed by further slots that were free there.
 using Slots = absl::InlinedVector<int, 4>;
 
-// A grant as scripts write it: the counter, and for a reader or a permit ",<slot>" for each slot.
+// A node's grant. The scripts write it as the fencing counter, followed for a reader or a permit by
+// ",<slot>" for each slot.
 struct Grant {
   std::int64_t counter = 0;
   Slots slots;
@@ -48,10 +50,10 @@ int AgreedSlot(std::span<const Slots> grants, int quorum);
 // selects among equally good slots; 0 selects the first one of the first node.
 int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice);
 
-// The token of a reader or a permit is its nonce, followed by this text. A reader has slot 0.
+// Returns what follows the nonce in the release token of a reader or a permit. A reader has slot 0.
 std::string TokenSuffix(int slot);
 
-// Returns what a token says of its lease, or nullopt if the text after the nonce is malformed.
+// Returns the Share that a release token describes, or nullopt if its suffix is malformed.
 std::optional<Share> ShareOfToken(std::string_view token);
 
 // Returns "3 readers" or "4 of 5 permits".

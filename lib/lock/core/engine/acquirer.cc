@@ -10,8 +10,8 @@
 namespace holdfast::core {
 namespace {
 
-// A replica may be the old master after a fail-over, whose address will soon lead to the new one.
-// After this time, a replica counts as a mistake in the configuration.
+// How long a call waits for a node that is a replica. It may be the old master after a failover,
+// whose address will soon lead to the new one. After this time, it counts as misconfigured.
 constexpr std::chrono::seconds kFailOver{30};
 
 // How long before the end of a wait its last attempt starts.
@@ -21,8 +21,8 @@ Failure Cancellation(const char* summary = "the client was closed") {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
 
-// Rule 3: the fence is the largest counter among the nodes that granted the lock. Returns whether
-// these nodes agree on it, for each name.
+// Sets the fencing token of each name to the largest counter among the nodes that granted the lock.
+// Returns whether all these nodes have returned the same counters (rule 3).
 bool SetFences(const Round& round) {
   absl::InlinedVector<std::int64_t, 1>& fences = round.lease().fences;
   bool agreed = true;
@@ -36,16 +36,18 @@ bool SetFences(const Round& round) {
   return agreed;
 }
 
-// An attempt that is ended before its answers have come says nothing about the lock or the nodes.
+// Whether an attempt failed for want of answers. If it was ended early, such a failure says nothing
+// about the lock or the nodes.
 bool LacksAnswers(Failure::Kind kind) {
   return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
 }
 
+// Saves the failure and the votes of an attempt in its call, for the error that the caller may get.
 void KeepResult(Acquisition& call, Round& round, const Next& failure) {
   call.failed_as = failure.kind;
   call.summary = failure.summary;
   std::swap(call.votes, round.votes);
-  round.votes.Reset(call.votes.nodes(), call.votes.quorum());  // Late answers still vote.
+  round.votes.Reset(call.votes.nodes(), call.votes.quorum());  // Late answers still cast votes.
 }
 
 }  // namespace
@@ -81,7 +83,11 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.slot = {};
   call.job.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
-  closed_ ? Abort(call, Cancellation(), now) : StartAttempt(call, now);
+  if (closed_) {
+    Abort(call, Cancellation(), now);
+  } else {
+    StartAttempt(call, now);
+  }
 }
 
 void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
@@ -92,25 +98,30 @@ void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
   if (round != nullptr) round->acquisition = &call;
 }
 
-// Rule 5: each attempt has a new nonce. The release of the previous attempt was sent when that
-// attempt failed, so it comes first in the stream of each node.
+// Each attempt has a new nonce. If the previous attempt failed, its release was sent then, so each
+// node executes that before this request (rule 5).
 void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
-  const bool queues = queue_.NextAttemptQueues(call, now);
-  if (!queues) throttle_.Dismiss(call);
-  if (queues && !throttle_.Admit(call, now)) return;
+  const bool will_queue = queue_.NextAttemptQueues(call, now);
+  if (!will_queue) {
+    throttle_.Dismiss(call);
+  } else if (!throttle_.Admit(call, now)) {
+    return;  // Throttle has set the call's timer.
+  }
   ++call.attempts;
   ++context_.counters.attempts;
-  // Rule 11: this attempt may wait, and send its nonce on a new connection.
+  // The attempt may have to wait, and send its nonce on a new connection. Buffered random bytes
+  // must not outlast a connection, because copies of a memory snapshot share them (rule 11).
   if (!nodes_.gate().open() || nodes_.reconnecting().any()) context_.randomness.Discard();
-  Lease& lease =
-      leases_.New(queues ? call.names.subspan(call.waiting.name, 1) : call.names, options.ttl);
-  Round& round =
-      rounds_.New(queues ? RequestKind::kWait : RequestKind::kAcquire, lease, call.deadline);
+  // A call waits in the queue of one name at a time.
+  const auto names = will_queue ? call.names.subspan(call.waiting.name, 1) : call.names;
+  const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
+  Lease& lease = leases_.New(names, options.ttl);
+  Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
-  SetStage(call, queues ? Stage::kQueued : Stage::kAsking, &round);
+  SetStage(call, will_queue ? Stage::kQueued : Stage::kAsking, &round);
   if (Shares(options)) permits_.PrepareAttempt(call);
-  if (queues) queue_.Enqueue(call, now);
+  if (will_queue) queue_.Enqueue(call, now);
   if (Shares(options)) lease.queue.ticket = queue_.TicketOf(call, now);
   if (options.firing) jobs_.StartCheck(call, now);
   rounds_.Start(round, now);
@@ -127,8 +138,9 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   if (round.acquisition && round.acquisition->names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
-  if (round.acquisition && round.acquisition->stage == Stage::kAsking) {
-    round.lease().on_nodes.overtook |= rounds_.HasOvertaken(*round.acquisition, node);
+  const bool is_asking = round.acquisition && round.acquisition->stage == Stage::kAsking;
+  if (is_asking && rounds_.HasOvertaken(*round.acquisition, node)) {
+    round.lease().on_nodes.overtook = true;
   }
   nodes_.ObserveCounter(busy.counter);
   nodes_.OnHeard(node, round.sent());
@@ -142,8 +154,11 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   const bool is_check = round.kind() == RequestKind::kCheckRun;
   Assert(&round == &*(is_check ? call.job.round : call.round), "a call knows its active rounds");
   const Next next = is_check ? jobs_.DecideCheck(call) : DecideStage(call, now);
-  if (next.step == Next::Step::kRefuseJob) return Abort(call, jobs_.RefusalOf(round), now);
-  Act(call, next, now);
+  if (next.step == Next::Step::kRefuseJob) {
+    Abort(call, jobs_.RefusalOf(round), now);
+  } else {
+    Act(call, next, now);
+  }
 }
 
 Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
@@ -156,8 +171,10 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   }
   if (call.stage == Stage::kFinalising) return DecideFinalise(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
-  const bool overtook = round.lease().on_nodes.overtook;
-  if (overtook && now < call.deadline) return {.step = Next::Step::kRepeat, .at = now};
+  // This client's own release may have been all that was missing, so try again at once (rule 16).
+  if (round.lease().on_nodes.overtook && now < call.deadline) {
+    return {.step = Next::Step::kRepeat, .at = now};
+  }
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
   if (verdict == Verdict::kLost) return Next::Fail(KindOf(round.votes));
@@ -165,41 +182,58 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   return {Next::Step::kProceed};
 }
 
+// The fencing token is final only if every node that was asked has stored it (rule 3).
 Next Acquirer::DecideFinalise(const Round& round) {
-  const int final = round.votes.count(Vote::kGranted);
-  if (context_.node_count() - round.votes.count(Vote::kPending) > final) {
+  const int confirmed = round.votes.count(Vote::kGranted);
+  const int answered = context_.node_count() - round.votes.count(Vote::kPending);
+  if (answered > confirmed) {
     ++context_.counters.finalise_failed;
     return Next::Fail(Failure::Kind::kUndecided, "its fence could not be made final");
   }
-  if (final < context_.node_count() - round.skipped.count()) return {};
+  const int asked = context_.node_count() - round.skipped.count();
+  if (confirmed < asked) return {};
   ++context_.counters.finalised;
   return {Next::Step::kProceed};
 }
 
 void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   Acquisition& call = pool_[number];
-  if (call.stage == Stage::kBetweenAttempts) return StartAttempt(call, now);
-  if (call.stage == Stage::kRequeuing) return Requeue(call, now);
-  Assert(call.stage == Stage::kQueued, "only a paused or queued call has a timer");
-  Act(call, queue_.OnTimer(call, now), now);
+  if (call.stage == Stage::kBetweenAttempts) {
+    StartAttempt(call, now);
+  } else if (call.stage == Stage::kRequeuing) {
+    Requeue(call, now);
+  } else {
+    Assert(call.stage == Stage::kQueued, "only a paused or queued call has a timer");
+    const Next next = queue_.OnTimer(call, now);
+    Act(call, next, now);
+  }
 }
 
 void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
   switch (next.step) {
     case Next::Step::kWait:
-    case Next::Step::kRefuseJob:  // See Decide().
-      return;
+    case Next::Step::kRefuseJob:  // Decide() handles this, because it needs the refusing round.
+      break;
     case Next::Step::kProceed:
-      return Proceed(call, now);
+      Proceed(call, now);
+      break;
     case Next::Step::kRequeue:
-      return Requeue(call, now);
+      Requeue(call, now);
+      break;
     case Next::Step::kTakeAll:
       Undo(call, now);
-      return StartAttempt(call, now);
+      StartAttempt(call, now);
+      break;
     case Next::Step::kRepeat:
-      return Repeat(call, next.at, now);
+      Repeat(call, next.at, now);
+      break;
     case Next::Step::kFail:
-      return EarnsRepeat(call, next, now) ? Repeat(call, now, now) : FailAttempt(call, next, now);
+      if (EarnsRepeat(call, next, now)) {
+        Repeat(call, now, now);
+      } else {
+        FailAttempt(call, next, now);
+      }
+      break;
   }
 }
 
@@ -209,17 +243,27 @@ void Acquirer::Proceed(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.stage == Stage::kAsking || call.stage == Stage::kQueued) {
     permits_.KeepAgreedSlot(round, now);
-    const bool agreed = !context_.options.fencing || SetFences(round);
-    if (!agreed) return Advance(call, Stage::kFinalising, NewFinalise(round), now);
-    if (context_.options.fencing) ++context_.counters.final_in_one_round_trip;
+    if (context_.options.fencing) {
+      const bool counters_agree = SetFences(round);
+      if (!counters_agree) {
+        Advance(call, Stage::kFinalising, NewFinalise(round), now);
+        return;
+      }
+      ++context_.counters.final_in_one_round_trip;
+    }
   }
-  if (call.stage == Stage::kRecordingRun || !call.options->firing) return Win(call, now);
-  Advance(call, Stage::kRecordingRun, jobs_.NewRecordRound(call, DeadlineAfter(round)), now);
+  const bool must_record_run = call.stage != Stage::kRecordingRun && call.options->firing;
+  if (must_record_run) {
+    Round& record = jobs_.NewRecordRound(call, DeadlineAfter(round));
+    Advance(call, Stage::kRecordingRun, record, now);
+  } else {
+    Win(call, now);
+  }
 }
 
-// Rule 3: the nodes of the quorum whose counters are below the fence raise them to it, if they
-// still have this very grant. With any other quorum, or with a second try, two holders could get
-// one fence.
+// Returns a round for the granting nodes whose counters are below the fencing token. Each raises
+// its counter if it still has this very grant. If other nodes could complete the quorum, or the
+// round were repeated, two holders could get the same token (rule 3).
 Round& Acquirer::NewFinalise(const Round& grants) {
   Lease& lease = grants.lease();
   Round& round = rounds_.New(RequestKind::kFinalise, lease, DeadlineAfter(grants));
@@ -232,6 +276,7 @@ Round& Acquirer::NewFinalise(const Round& grants) {
   return round;
 }
 
+// Returns the deadline of the round that follows `last` in the same attempt.
 TimePoint Acquirer::DeadlineAfter(const Round& last) const {
   return std::min(last.deadline, leases_.LostAt(last.lease()));
 }
@@ -244,10 +289,11 @@ void Acquirer::Advance(Acquisition& call, Stage stage, Round& round, TimePoint n
 
 void Acquirer::Win(Acquisition& call, TimePoint now) {
   Lease& lease = call.round->lease();
-  // Rule 1: the validity is checked as the last step before success, because a grant may be late.
+  // Grants may arrive late, so the validity is checked as the last step before success (rule 1).
   if (now >= leases_.LostAt(lease)) {
     const char* const why = "its validity ran out while it was acquired";
-    return FailAttempt(call, Next::Fail(Failure::Kind::kUndecided, why), now);
+    FailAttempt(call, Next::Fail(Failure::Kind::kUndecided, why), now);
+    return;
   }
   const AcquireOptions& options = *call.options;
   const LeaseId id = leases_.Open(lease);
@@ -262,15 +308,19 @@ void Acquirer::Win(Acquisition& call, TimePoint now) {
   Finish(call, id);
 }
 
-// The new request replaces the old attempt on each node, and gets its grant if it is its turn. The
-// release of the old attempt follows, for the nodes that do not execute the new request.
+// On each node, the new request replaces the queue entry of the old attempt, and gets the lock if
+// it is the call's turn. The release of the old attempt follows, for nodes that do not execute the
+// new request.
 void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   Round& old = *call.round;
-  if (!throttle_.Admit(call, now)) return SetStage(call, Stage::kRequeuing, &old);
+  if (!throttle_.Admit(call, now)) {
+    SetStage(call, Stage::kRequeuing, &old);
+    return;
+  }
   rounds_.CastUnanswered(old, now);
   const Failure::Kind kind = KindOf(old.votes);
   if (!LacksAnswers(kind) || call.attempts == 1) KeepResult(call, old, Next::Fail(kind));
-  // The timer would cut short an attempt that cannot queue.
+  // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);
   releases_.Undo(old, now);
@@ -279,8 +329,9 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
 void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
   pool_.ForEach([&](AcquisitionNumber number, Acquisition& call) {
-    const bool waits = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
-    if (!waits || call.throttle_state == ThrottleState::kPutOff || !queue_.MayQueue(call)) return;
+    const bool is_waiting = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
+    if (!is_waiting || call.throttle_state == ThrottleState::kPutOff) return;
+    if (!queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
     context_.SetTimer(Timer::kAcquisition, number, now);
   });
@@ -292,7 +343,9 @@ void Acquirer::Undo(Acquisition& call, TimePoint now) {
   SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
-// Rule 13: once for each node, because idle connections are found broken one after another.
+// Grants the call an extra attempt if this one failed because a connection broke, and returns
+// whether it did. Each node can cause one, because idle connections are found broken one after
+// another (rule 13).
 bool Acquirer::EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.unanswered & nodes_.reconnecting();
@@ -301,48 +354,58 @@ bool Acquirer::EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now
   return true;
 }
 
-// Replaces the attempt by one that starts at `at`. Only one of them counts towards max_attempts.
-void Acquirer::Repeat(Acquisition& call, TimePoint at, TimePoint now) {
+// Replaces the attempt by one that starts at `start_at`. The two count as one towards max_attempts.
+void Acquirer::Repeat(Acquisition& call, TimePoint start_at, TimePoint now) {
   Undo(call, now);
   --call.attempts;
-  context_.SetTimer(Timer::kAcquisition, call.number, at);
+  context_.SetTimer(Timer::kAcquisition, call.number, start_at);
 }
 
+// Releases the failed attempt, and either schedules the next one or fails the call.
 void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now) {
   Round& round = *call.round;
-  const bool waited = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  // The subscriptions came while this attempt was under way, so WakeWaiters() has skipped it.
-  const bool missed_queue = call.stage == Stage::kAsking && call.waiting.name >= 0 &&
-                            queue_.IsListening() && queue_.MayQueue(call);
-  // Q1: a caller that has had its turn for one of several names needs the pause, too.
-  const bool polls = queue_.Polls(call, now) || call.waiting.last_name >= 0;
-  round.lease().queue.polls = polls && failure.kind == Failure::Kind::kHeld;
+  const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
+  // If the subscriptions became ready during this attempt, WakeWaiters() has skipped the call.
+  const bool can_queue_now = call.stage == Stage::kAsking && call.waiting.name >= 0 &&
+                             queue_.IsListening() && queue_.MayQueue(call);
+  // A call for several names that has reached the front for one also sets the polling flag, because
+  // a pause for pollers frees all names together (Q1).
+  const bool needs_pause = queue_.Polls(call, now) || call.waiting.last_name >= 0;
+  round.lease().queue.polls = needs_pause && failure.kind == Failure::Kind::kHeld;
   Undo(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) WaitForQuarantine(call, now);
+
   // If the end of the wait cut this attempt short, the result of the previous attempt says more.
-  const bool cut_short = now >= call.deadline;
-  if (!cut_short || waited || failure.final || call.attempts == 1) KeepResult(call, round, failure);
-  if (cut_short || failure.final || !ScheduleRetry(call, now)) {
-    return Refuse(call, call.failed_as, LastFailureOf(call, failure.final), now);
+  const bool is_time_over = now >= call.deadline;
+  const bool is_informative = !is_time_over || has_waited_in_queue || failure.final;
+  if (is_informative || call.attempts == 1) KeepResult(call, round, failure);
+
+  const bool may_retry = !is_time_over && !failure.final;
+  if (!may_retry || !ScheduleRetry(call, now)) {
+    Refuse(call, call.failed_as, LastFailureOf(call, failure.final), now);
+    return;
   }
-  if (missed_queue) context_.SetTimer(Timer::kAcquisition, call.number, now);
+  if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
   if (report_.observed()) report_.AttemptFailed(call.names, LastFailureOf(call));
 }
 
-absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool is_forgotten) const {
+absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
   const std::vector<std::string>& nodes = context_.options.admission.nodes;
   if (call.summary == nullptr) return MakeFailure(Joined(call.names), FailureOf(call.votes, nodes));
   Failure failure = {
       .kind = call.failed_as, .summary = call.summary, .votes = WithReasons(call.votes, nodes)};
-  if (is_forgotten) failure.refused_up_to = call.votes.refused_up_to;
+  if (has_forgotten_runs) failure.refused_up_to = call.votes.refused_up_to;
   return MakeFailure(Joined(call.names), failure);
 }
 
-// J13: the call itself may have started the quarantine, which is longer than most waits.
+// Moves the deadline of a job's call, so that its wait counts from the end of the nodes'
+// quarantine. The call itself may have started that quarantine, which is longer than most waits
+// (J13).
 void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
   const AcquireOptions& options = *call.options;
   if (!options.firing || !options.firing->waits_for_quarantine) return;
-  // After a further loss, the nodes refuse the run anyway.
+  // A quarantine after the original wait means another data loss, so the nodes refuse the run
+  // anyway.
   if (options.firing->unknown == Unknown::kSkip && now > call.started + options.wait) return;
   for (const int node : context_.all_nodes()) {
     if (const auto left = nodes_.admission().VotesIn(node, now)) {
@@ -351,6 +414,7 @@ void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
   }
 }
 
+// Whether further attempts must fail too, until somebody changes a setting.
 bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   if (call.votes.RefusesLimit()) return true;
   if (call.failed_as == Failure::Kind::kOther) return true;  // Permission denied.
@@ -358,32 +422,34 @@ bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   const NodeTable::Patience patience = {
       .for_fail_over = now < call.started + kFailOver,
       .for_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
-  return (call.failed_as == Failure::Kind::kMisconfigured ||
-          call.failed_as == Failure::Kind::kNoQuorum) &&
-         call.votes.Blocks(nodes_.CountRefusing(patience));
+  const bool lacks_nodes =
+      call.failed_as == Failure::Kind::kMisconfigured || call.failed_as == Failure::Kind::kNoQuorum;
+  return lacks_nodes && call.votes.Blocks(nodes_.CountRefusing(patience));
 }
 
-// Returns false if there must be no further attempt.
+// Sets the timer for the call's next attempt. Returns false if there must be no further attempt.
 bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
-  const bool enough = options.max_attempts > 0 && call.attempts >= options.max_attempts;
-  if (options.wait.count() == 0 || enough || IsHopeless(call, now)) return false;
+  const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;
+  if (options.wait.count() == 0 || is_out_of_attempts || IsHopeless(call, now)) return false;
   const nanoseconds jitter = std::min(options.retry_jitter, options.retry_delay);
-  const nanoseconds pause =
+  const nanoseconds delay =
       options.retry_delay - jitter + context_.RandomTime(2 * jitter + nanoseconds(1));
-  // If the wait would end during the pause, there is a last attempt shortly before the end, which
+  // If the wait would end during the delay, there is a last attempt shortly before the end, which
   // leaves some time for the answers.
   const TimePoint last_chance = call.deadline - kLastChance;
   if (now >= last_chance) return false;
-  const TimePoint next = std::min(now + pause, last_chance);
+  const TimePoint retry_at = std::min(now + delay, last_chance);
+
   const bool may_queue = queue_.MayQueue(call);
-  const bool contended =
+  const bool is_contended =
       call.failed_as == Failure::Kind::kHeld || call.failed_as == Failure::Kind::kUndecided;
-  if (contended && may_queue) nodes_.Subscribe(now);
-  // A client subscribes after its first attempt, and then it will queue.
-  permits_.BarReaders(call, may_queue && (call.attempts == 1 || queue_.IsListening()), next, now);
-  const bool at_once = queue_.ChooseNameToWaitFor(call);
-  context_.SetTimer(Timer::kAcquisition, call.number, at_once ? now : next);
+  if (is_contended && may_queue) nodes_.Subscribe(now);
+  // After a first attempt, the client may only just have subscribed, so the call expects to queue.
+  const bool will_queue = may_queue && (call.attempts == 1 || queue_.IsListening());
+  permits_.BarReaders(call, will_queue, retry_at, now);
+  const bool queues_at_once = queue_.ChooseNameToWaitFor(call);
+  context_.SetTimer(Timer::kAcquisition, call.number, queues_at_once ? now : retry_at);
   return true;
 }
 
@@ -422,7 +488,8 @@ void Acquirer::Finish(Acquisition& call, absl::StatusOr<LeaseId> result) {
 
 void Acquirer::Abandon(const absl::Status& status) {
   pool_.ForEach([&](AcquisitionNumber, Acquisition& call) {
-    if (AcquireDone done = std::exchange(call.done, nullptr)) done(engine_, status);
+    AcquireDone done = std::exchange(call.done, nullptr);
+    if (done) done(engine_, status);
   });
 }
 

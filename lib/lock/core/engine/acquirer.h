@@ -1,12 +1,13 @@
 // Acquirer: makes attempts at a lock until one succeeds or the time is over
-// (docs/internals/locks.md, rules 1 to 5). The parts below return a Next, and Act() carries it out.
-// Owns: the pool of acquisitions, the Progress of each, and the fences of leases.
-// Calls: all parts below it but Queries.
+// (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of Progress::Stage.
+// Each stage decides on the nodes' votes and returns a Next, which Act() carries out.
+// Owns: the pool of acquisitions, the Progress of each, and the fencing tokens of leases.
+// Calls: all other parts of the engine except Queries and Repairs.
 // Invariants:
 //   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
-//   two.
+//     stage and the round.
 //   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
-//   - `done` is called once, as the last step.
+//   - A call's `done` is called once, as the last step.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 
@@ -28,21 +29,24 @@ class Acquirer {
            Leases& leases, Extensions& extensions, Releases& releases, RunRecords& jobs,
            Permits& permits, WaitQueue& queue);
 
-  // See the functions of Engine.
+  // These implement the functions of the same names in engine.h.
   void Acquire(std::uint64_t call_id, std::span<const std::string> names,
                const AcquireOptions& options, AcquireDone done, TimePoint now);
   void Cancel(std::uint64_t call_id, TimePoint now);
   void CancelAll(TimePoint now);
   void Abandon(const absl::Status& status);
 
+  // Records that a node has refused an attempt because the lock is held.
   void Count(Round& round, int node, const answer::Busy& busy, TimePoint now);
+  // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
   void OnTimer(AcquisitionNumber number, TimePoint now);
-  // Replaces the attempt of a queued call by a new one with the same ticket.
+  // Replaces the attempt of a queued call by a new one that keeps its position in the queue.
   void Requeue(Acquisition& call, TimePoint now);
-  // Lets callers that poll queue, and callers that queue request their places again.
+  // Makes each waiting call that may queue start an attempt now. A call that polled then joins the
+  // queue, and a queued call requests its entries again.
   void WakeWaiters(TimePoint now);
-  // Sets the gauges of waiting calls.
+  // Sets the members of `stats` that describe waiting calls.
   void CountWaiting(Stats& stats) const;
 
  private:
@@ -62,7 +66,8 @@ class Acquirer {
   bool EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const;
   void Repeat(Acquisition& call, TimePoint at, TimePoint now);
   void FailAttempt(Acquisition& call, const Next& failure, TimePoint now);
-  absl::Status LastFailureOf(const Acquisition& call, bool is_forgotten = false) const;
+  // `has_forgotten_runs`: the attempt failed because nodes may have lost the job's run records.
+  absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
   void WaitForQuarantine(Acquisition& call, TimePoint now) const;
   bool IsHopeless(const Acquisition& call, TimePoint now) const;
   bool ScheduleRetry(Acquisition& call, TimePoint now);

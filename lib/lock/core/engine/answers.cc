@@ -18,102 +18,156 @@ constexpr milliseconds kLongestRemaining = std::chrono::hours(24 * 365 * 100);
 // The year 5138, in Unix milliseconds. Later times of a node are invalid.
 constexpr std::int64_t kMaxUnixMs = 100'000'000'000'000;
 
-// The integer replies of the release script.
+// The integer replies of release.lua. If others wait, it keeps the keys for a handover.
 constexpr std::int64_t kDeleted = -1;
-constexpr std::int64_t kAwaited = -2;        // Others wait, and the lease held all its locks.
-constexpr std::int64_t kAwaitedInPart = -3;  // Others wait, and the lease did not.
+constexpr std::int64_t kAwaited = -2;        // Others wait, and the lease had all of its keys.
+constexpr std::int64_t kAwaitedInPart = -3;  // Others wait, and some keys were missing or foreign.
 
+// An array reply begins with a word such as BUSY. The other fields depend on that word.
+constexpr std::size_t kWordField = 0;
+constexpr std::size_t kLateNodeTimeField = 1;
+constexpr std::size_t kSlotGrantField = 1;
+constexpr std::size_t kLimitPermitsField = 1;
+constexpr std::size_t kForgotUpToField = 1;
+constexpr std::size_t kRunOwnerField = 1;  // Of DONE and RUNS.
+constexpr std::size_t kDoneHowField = 2;
+constexpr std::size_t kRunsSinceField = 2;
+
+// The fields of a BUSY reply. A script may omit those after the name, which then read as 0.
+enum BusyField : std::uint8_t {
+  kBusyTtlMs = 1,
+  kBusyOwner,
+  kBusyCounter,
+  kBusyName,  // Which of the attempt's names is held, counted from 1.
+  kBusyPosition,
+  kBusyQueueLength,
+  kBusyHolders,  // Negative unless readers or permits hold the lock.
+  kBusyLimit,
+  kBusyNodeTimeUs,
+};
+
+// Reads an integer reply as a count, clamped to a range that fits an int.
 int CountOf(ReplyView number) {
-  return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, 1'000'000'000));
+  constexpr std::int64_t kLargestCount = 1'000'000'000;
+  return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, kLargestCount));
 }
 
-// Parses the refusals that several scripts have in common.
+// Parses SHUT and LATE, the refusals that several scripts have in common.
 Answer ParseRefusal(ReplyView reply) {
-  if (reply.at(0).text() == "SHUT") return answer::NotOpen{};
-  const std::int64_t node_ms = reply.at(1).integer();
-  if (reply.at(0).text() != "LATE" || node_ms < 0 || node_ms > kMaxUnixMs) return kUnknown;
+  const std::string_view word = reply.at(kWordField).text();
+  if (word == "SHUT") return answer::NotOpen{};
+  if (word != "LATE") return kUnknown;
+  const std::int64_t node_ms = reply.at(kLateNodeTimeField).integer();
+  if (node_ms < 0 || node_ms > kMaxUnixMs) return kUnknown;
   return answer::Late{node_ms};
 }
 
-// Reads a counter for each name: a single integer, or the values after the first word. Refuses
-// counters that are out of bounds, because they would be copied to the other nodes.
-Answer ParseCounters(std::size_t names, bool fencing, ReplyView reply) {
-  const bool alone = reply.type() == ReplyType::kInteger;
-  if (names != (alone ? 1 : reply.size() - 1)) return kUnknown;
+// Reads a fencing counter for each name: a single integer, or the values after the first word.
+// Rejects counters that are out of bounds, because they would be copied to the other nodes.
+Answer ParseCounters(std::size_t name_count, bool has_fencing, ReplyView reply) {
+  const bool is_integer = reply.type() == ReplyType::kInteger;
+  const std::size_t counter_count = is_integer ? 1 : reply.size() - 1;
+  if (counter_count != name_count) return kUnknown;
   answer::Granted granted;
-  ReplyView::Iterator given = reply.begin();
-  for (std::size_t i = 0; i < names; ++i) {
-    const std::int64_t counter = (alone ? reply : *++given).integer();
-    if (!IsCounter(counter) || (counter > 0) != fencing) return kUnknown;
+  ReplyView::Iterator field = reply.begin();
+  for (std::size_t i = 0; i < name_count; ++i) {
+    if (!is_integer) ++field;
+    const std::int64_t counter = is_integer ? reply.integer() : (*field).integer();
+    if (!IsCounter(counter) || (counter > 0) != has_fencing) return kUnknown;
     granted.counters.push_back(counter);
   }
   return granted;
 }
 
-answer::Busy ParseBusy(std::size_t names, ReplyView reply) {
-  const milliseconds ttl(reply.at(1).integer());
-  const int name = CountOf(reply.at(4));
-  const bool shared = reply.size() > 8 && reply.at(7).integer() >= 0;
-  const std::int64_t node_us = reply.at(9).integer();
+answer::Busy ParseBusy(std::size_t name_count, ReplyView reply) {
+  const milliseconds ttl(reply.at(kBusyTtlMs).integer());
+  const int name_from_one = CountOf(reply.at(kBusyName));
+  const bool is_shared = reply.size() > kBusyLimit && reply.at(kBusyHolders).integer() >= 0;
+  const std::int64_t node_us = reply.at(kBusyNodeTimeUs).integer();
+  const bool is_time_valid = node_us > 0 && node_us / 1'000 <= kMaxUnixMs;
   return {.ttl = ttl.count() < 0 ? std::nullopt : std::optional(std::min(ttl, kLongestRemaining)),
-          .holder = reply.at(2).text(),
-          .counter = std::max<std::int64_t>(reply.at(3).integer(), 0),
-          .name = std::cmp_less_equal(name, names) ? name - 1 : -1,
-          .position = CountOf(reply.at(5)),
-          .queue_length = CountOf(reply.at(6)),
-          .holders = shared ? std::optional(CountOf(reply.at(7))) : std::nullopt,
-          .limit = CountOf(reply.at(8)),
-          .node_us = node_us > 0 && node_us / 1'000 <= kMaxUnixMs ? node_us : 0};
+          .holder = reply.at(kBusyOwner).text(),
+          .counter = std::max<std::int64_t>(reply.at(kBusyCounter).integer(), 0),
+          .name = std::cmp_less_equal(name_from_one, name_count) ? name_from_one - 1 : -1,
+          .position = CountOf(reply.at(kBusyPosition)),
+          .queue_length = CountOf(reply.at(kBusyQueueLength)),
+          .holders = is_shared ? std::optional(CountOf(reply.at(kBusyHolders))) : std::nullopt,
+          .limit = CountOf(reply.at(kBusyLimit)),
+          .node_us = is_time_valid ? node_us : 0};
 }
+
+// Parses the stored field that says how a run ended. In an entry that only blocks scheduled times,
+// that field has one of these words instead.
+RunRefusal ParseRunRefusal(std::string_view how_ended) {
+  if (how_ended == "paused") return RunRefusal::kPaused;
+  if (how_ended == "resumed") return RunRefusal::kResumed;
+  if (how_ended == "new") return RunRefusal::kNewJob;
+  if (how_ended.starts_with("closed")) return RunRefusal::kClosed;  // A reason may follow.
+  return RunRefusal::kAlreadyRun;
+}
+
+Firing::Time ParseUnixMs(ReplyView number) { return Firing::Time(milliseconds(number.integer())); }
 
 }  // namespace
 
 Answer ParseAcquire(const Round& round, ReplyView reply) {
-  const std::size_t names = round.lease().keys.size();
+  const std::size_t name_count = round.lease().keys.size();
   const int permits = round.lease().share.limit;
-  const bool fencing = round.proposed_fence > 0;
+  const bool has_fencing = round.proposed_fence > 0;
   if (permits == 0 && reply.type() == ReplyType::kInteger) {
-    return ParseCounters(names, fencing, reply);
+    return ParseCounters(name_count, has_fencing, reply);
   }
-  const std::string_view word = reply.at(0).text();
-  if (permits == 0 && (word == "OK" || word == "OWN")) return ParseCounters(names, fencing, reply);
+  const std::string_view word = reply.at(kWordField).text();
+  if (permits == 0 && (word == "OK" || word == "OWN"))
+    return ParseCounters(name_count, has_fencing, reply);
   if (permits > 0 && word == "SLOT") {
-    std::optional<Grant> grant = ReadGrantText(reply.at(1).text(), permits);
-    if (!grant || (grant->counter > 0) != fencing) return kUnknown;
+    std::optional<Grant> grant = ReadGrantText(reply.at(kSlotGrantField).text(), permits);
+    if (!grant || (grant->counter > 0) != has_fencing) return kUnknown;
     return *std::move(grant);
   }
   if (permits > 0 && word == "LIMIT") {
-    const int limit = CountOf(reply.at(1));
+    const int limit = CountOf(reply.at(kLimitPermitsField));
     if (limit < 1 || limit > kMaxPermits) return kUnknown;
     return answer::OtherLimit{limit};
   }
-  if (word == "BUSY") return ParseBusy(names, reply);
+  if (word == "BUSY") return ParseBusy(name_count, reply);
   return ParseRefusal(reply);
 }
 
 Answer ParseFinalise(const Round&, ReplyView reply) {
   if (reply.text() == "FINAL") return answer::PlainVote{Vote::kGranted};
-  return reply.text() == "GONE" ? answer::PlainVote{Vote::kAbsent} : kUnknown;
+  if (reply.text() == "GONE") return answer::PlainVote{Vote::kAbsent};
+  return kUnknown;
 }
 
 Answer ParseRun(const Round&, ReplyView reply) {
   using State = answer::EarlierRun::State;
-  const std::string_view word = reply.size() > 0 ? reply.at(0).text() : reply.text();
+  const std::string_view word = reply.size() > 0 ? reply.at(kWordField).text() : reply.text();
   if (word == "FIRED" || word == "FREE") return answer::PlainVote{Vote::kGranted};
-  if (word == "UNSURE") return answer::EarlierRun{State::kUnsure};
+  if (word == "UNSURE") return answer::EarlierRun{.state = State::kUnsure};
   if (word == "GONE") return answer::PlainVote{Vote::kAbsent};
   if (word == "SHUT") return answer::NotOpen{};
-  if (word == "EARLY")
+  if (word == "EARLY") {
     return answer::PlainVote{Vote::kLate, "by its clock, the job is not due yet"};
-  const auto time = [&reply](std::size_t i) {
-    return Firing::Time(milliseconds(reply.at(i).integer()));
-  };
-  if (word == "FORGOT") return answer::EarlierRun{State::kForgotten, {}, {}, time(1)};
-  if (word == "DONE") {
-    return answer::EarlierRun{State::kDone, reply.at(1).text(), std::string(reply.at(2).text())};
   }
-  if (word != "RUNS") return kUnknown;
-  return answer::EarlierRun{State::kRunning, reply.at(1).text(), "since " + FormatUtc(time(2))};
+  if (word == "FORGOT") {
+    return answer::EarlierRun{.state = State::kForgotten,
+                              .refused_up_to = ParseUnixMs(reply.at(kForgotUpToField))};
+  }
+  if (word == "DONE") {
+    const std::string_view how_ended = reply.at(kDoneHowField).text();
+    return answer::EarlierRun{.state = State::kDone,
+                              .owner = reply.at(kRunOwnerField).text(),
+                              .detail = std::string(how_ended),
+                              .refusal = ParseRunRefusal(how_ended)};
+  }
+  if (word == "RUNS") {
+    const Firing::Time since = ParseUnixMs(reply.at(kRunsSinceField));
+    return answer::EarlierRun{.state = State::kRunning,
+                              .owner = reply.at(kRunOwnerField).text(),
+                              .detail = "since " + FormatUtc(since)};
+  }
+  return kUnknown;
 }
 
 Answer ParseResize(const Round&, ReplyView reply) {
@@ -122,36 +176,49 @@ Answer ParseResize(const Round&, ReplyView reply) {
 }
 
 Answer ParseExtend(const Round&, ReplyView reply) {
-  if (reply.text() == "EXTENDED") return answer::Extended{true};
-  if (reply.text() == "ABSENT" || reply.text() == "FOREIGN") return answer::Extended{false};
-  if (reply.text() == "REVOKED") return answer::Extended{false, true};
+  const std::string_view word = reply.text();
+  if (word == "EXTENDED") return answer::Extended{.has_lock = true};
+  if (word == "ABSENT" || word == "FOREIGN") return answer::Extended{.has_lock = false};
+  if (word == "REVOKED") return answer::Extended{.has_lock = false, .revoked = true};
   return ParseRefusal(reply);
 }
 
 Answer ParseRelease(const Round&, ReplyView reply) {
   const std::int64_t code = reply.integer();
-  if (code == kDeleted) return answer::Released{true};
-  if (code == kAwaited || code == kAwaitedInPart) return answer::Released{code == kAwaited, true};
-  if (reply.text() == "ABSENT" || reply.text() == "FOREIGN") return answer::Released{false};
-  if (reply.text() == "REVOKED") return answer::Released{.had_lock = false, .revoked = true};
-  if (reply.text().find(':') == kNonceDigits) return answer::Released{true, false, reply.text()};
+  if (code == kDeleted) return answer::Released{.had_lock = true};
+  if (code == kAwaited || code == kAwaitedInPart)
+    return answer::Released{.had_lock = code == kAwaited, .others_wait = true};
+  const std::string_view text = reply.text();
+  if (text == "ABSENT" || text == "FOREIGN") return answer::Released{.had_lock = false};
+  if (text == "REVOKED") return answer::Released{.had_lock = false, .revoked = true};
+  const bool is_notification = text.find(':') == kNonceDigits;
+  if (is_notification) return answer::Released{.had_lock = true, .notification = text};
   return kUnknown;
 }
 
 std::optional<Notification> ParseNotification(std::string_view text) {
   using Event = Notification::Event;
-  const std::vector<absl::string_view> words =
-      absl::StrSplit(ToAbsl(text), absl::MaxSplits(':', 3));
-  if (words.size() != 4) return std::nullopt;
+  enum Field : std::uint8_t { kNonce, kEvent, kPass, kKey, kFieldCount };
+  // The key comes last, and may contain colons.
+  const std::vector<absl::string_view> fields =
+      absl::StrSplit(ToAbsl(text), absl::MaxSplits(':', kFieldCount - 1));
+  if (fields.size() != kFieldCount) return std::nullopt;
+  const std::string_view word = ToStd(fields[kEvent]);
   Event event = Event::kGrant;
-  if (words[1] == "way") event = Event::kPause;
-  if (words[1] == "behind") event = Event::kPauseBehindFirst;
-  if (words[1] == "out") event = Event::kOut;
-  const std::string_view word = ToStd(words[1]);
-  const auto left = ParseNumber<std::uint16_t>(word.starts_with("in") ? word.substr(2) : "");
-  if (left) event = Event::kExpiry;
-  return Notification{ToStd(words[0]), event,           word,
-                      ToStd(words[2]), ToStd(words[3]), milliseconds(left.value_or(0))};
+  if (word == "way") event = Event::kPause;
+  if (word == "behind") event = Event::kPauseBehindFirst;
+  if (word == "out") event = Event::kOut;
+  constexpr std::string_view kExpiryPrefix = "in";  // As in "in250", for 250 ms.
+  const std::string_view digits =
+      word.starts_with(kExpiryPrefix) ? word.substr(kExpiryPrefix.size()) : "";
+  const auto expires_in_ms = ParseNumber<std::uint16_t>(digits);
+  if (expires_in_ms) event = Event::kExpiry;
+  return Notification{.nonce = ToStd(fields[kNonce]),
+                      .event = event,
+                      .grant = word,
+                      .pass = ToStd(fields[kPass]),
+                      .key = ToStd(fields[kKey]),
+                      .left = milliseconds(expires_in_ms.value_or(0))};
 }
 
 }  // namespace holdfast::core

@@ -1,5 +1,5 @@
-// Parses the replies of the scripts, and the notifications of the nodes. Changes nothing. The
-// comment at the top of each script lists its replies.
+// Parses the replies of the Lua scripts into the structs of the namespace `answer`, and the Pub/Sub
+// messages of the nodes into Notification. The comment at the top of each script lists its replies.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ANSWERS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ANSWERS_H_
 
@@ -14,12 +14,12 @@
 namespace holdfast::core {
 namespace answer {
 
-// A vote, and nothing else.
+// An answer that needs no handling except to count its vote.
 struct PlainVote {
   Vote vote;
   const char* reason = nullptr;
 };
-// The node rejects this client's pass: it was flushed, or set up again.
+// The node is in quarantine, or was flushed or reconfigured since it admitted this client.
 struct NotOpen {};
 // By the node's clock, the request came after its deadline.
 struct Late {
@@ -33,70 +33,85 @@ struct Granted {
 struct OtherLimit {
   int limit;
 };
+// The node refuses an attempt, because somebody else holds the lock or is ahead in the queue.
 struct Busy {
-  std::optional<milliseconds> ttl;
-  std::string_view holder;
-  std::int64_t counter;
-  int name;      // The index of the name that is held; -1 if unknown.
-  int position;  // In the queue, from 1; 0 without a place.
+  std::optional<milliseconds> ttl;  // Until the holder's key expires; nullopt if it never does.
+  std::string_view holder;          // The holder's `owner` text.
+  std::int64_t counter;             // The holder's fencing counter; 0 if it has none.
+  int name;                         // The index of the name that is held; -1 if unknown.
+  int position;  // The attempt's position in the queue, from 1; 0 without a queue entry.
   int queue_length;
   std::optional<int> holders;  // The number of readers or permits, if the lock has such holders.
-  int limit;                   // Their number of permits; 0 for readers.
-  std::int64_t node_us;        // The node's time; 0 if unknown.
+  int limit;                   // The semaphore's number of permits; 0 for readers.
+  std::int64_t node_us;        // The node's Unix time; 0 if unknown.
 };
+// The answer to an extension or a repair.
 struct Extended {
   bool has_lock;
-  bool revoked = false;  // Somebody has released the lease by its token.
+  bool revoked = false;  // Somebody has released the lock by its token, as `holdfast break` does.
 };
+// The node has executed a request that is repeated until each node confirms it. The members
+// describe a release, and are all false or empty for other requests.
 struct Released {
   bool had_lock;
-  bool others_wait = false;  // The node has kept the lock, and awaits a release with a hand-over.
-  std::string_view notification = {};  // The next holder is a caller of this client.
-  bool revoked = false;                // Somebody else has deleted the lock by its token.
+  // The node has kept the lock because others wait, and needs a release that can hand it over.
+  bool others_wait = false;
+  // If the node has handed the lock to a waiter of this client: the notification of that grant.
+  std::string_view notification = {};
+  bool revoked = false;  // Somebody else has released the lock by its token.
 };
-// The job has run, is still running, or may have run before the node lost its data.
+// The node knows of an earlier run of the job, or cannot rule one out.
 struct EarlierRun {
-  // kUnsure is kForgotten under Unknown::kRun: the node has marked the run anyway.
-  enum class State { kDone, kRunning, kForgotten, kUnsure } state;
-  std::string_view owner = {};
-  // How the run ended, or since when it is running.
-  std::string detail = {};
-  Firing::Time refused_up_to = {};  // For kForgotten.
+  enum class State {
+    kDone,       // The scheduled time has a run or another outcome; `refusal` says which.
+    kRunning,    // The previous run is still in progress.
+    kForgotten,  // The node may have lost the record of this run, and refuses it.
+    kUnsure,     // The node may have lost that record, but accepts the run under Unknown::kRun.
+  };
+
+  State state;
+  std::string_view owner = {};  // Who has started the run, or has paused or resumed the job.
+  std::string detail = {};      // For messages: how the run ended, or since when it is running.
+  RunRefusal refusal = RunRefusal::kAlreadyRun;
+  Firing::Time refused_up_to = {};  // For kForgotten: the latest scheduled time that is refused.
 };
 
 }  // namespace answer
 
-// Views point into the reply. A ReplyView is the answer to a query.
+// Any parsed reply. Its string views point into the reply. The answer to a query stays a ReplyView.
 using Answer = std::variant<answer::PlainVote, answer::NotOpen, answer::Late, answer::Granted,
                             Grant, answer::OtherLimit, answer::Busy, answer::Extended,
                             answer::Released, answer::EarlierRun, ReplyView>;
 
-// For the table of kinds (requests.cc). `reply` is not an error.
+// The parsers that kKindRows (requests.cc) assigns to the kinds of requests. `reply` is not an
+// error.
 Answer ParseAcquire(const Round& round, ReplyView reply);
 Answer ParseFinalise(const Round& round, ReplyView reply);
 Answer ParseRun(const Round& round, ReplyView reply);
 Answer ParseResize(const Round& round, ReplyView reply);
 Answer ParseExtend(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
-// For an owed request that deletes no lock: any reply confirms it.
-inline Answer ParseConfirmation(const Round&, ReplyView) { return answer::Released{false}; }
+// For a request that needs confirmation but deletes no lock: any reply confirms it.
+inline Answer ParseConfirmation(const Round&, ReplyView) {
+  return answer::Released{.had_lock = false};
+}
 inline Answer ParseNothing(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 
-// A node's late answer to a request for a place in a queue: <nonce>:<event>:<pass>:<lock key>.
+// A node's message to an attempt that waits in its queue: <nonce>:<event>:<pass>:<lock key>.
 struct Notification {
   enum class Event {
-    kGrant,             // `grant` is for ReadGrantText().
+    kGrant,             // The node has handed the lock to the attempt.
     kPause,             // The lock is free, but left to polling clients for kPollerPause.
-    kPauseBehindFirst,  // The same, for the callers behind the first one.
-    kExpiry,            // The lock expires in `left`, which is sooner than the node may have said.
-    kOut,               // The node will not serve the attempt.
+    kPauseBehindFirst,  // As kPause, but the attempt is not the first in the queue.
+    kExpiry,            // The lock expires in `expires_in`, sooner than the node may have said.
+    kOut,               // The node will not serve this attempt, so the caller must queue again.
   };
 
   std::string_view nonce;
   Event event;
-  std::string_view grant;
-  std::string_view pass;
+  std::string_view grant;  // The text of the event. For kGrant, ReadGrantText() parses it.
+  std::string_view pass;   // Identifies the server, and its admission, that queued the attempt.
   std::string_view key;
   milliseconds left;
 };

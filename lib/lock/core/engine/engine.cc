@@ -8,8 +8,8 @@
 namespace holdfast::core {
 namespace {
 
-// Cleared timers are removed from the heap this long before their time. So the engine need not wake
-// up for each of them, nor remove all of them at once.
+// A cleared timer stays in the heap, and is removed up to this long before its time. So the engine
+// neither wakes up for each cleared timer, nor removes all of them at once.
 constexpr milliseconds kSettleAhead{10};
 
 template <class... Functions>
@@ -27,13 +27,13 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
 
 void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
   nodes_.OnReady(node, handshake, now);
-  // Rule 4: what the last connection may have left behind is released before any new request.
+  // Keys that the last connection may have left are released before any new request (rule 4).
   rounds_.ResendOwedTo(node, now);
   nodes_.Update(node, now);
   OnAdmission(now);
 }
 
-// The voters may have changed.
+// Must be called whenever the set of nodes that may vote can have changed.
 void Engine::OnAdmission(TimePoint now) {
   rounds_.StartGated(now);
   repairs_.OnAdmission(now);
@@ -50,7 +50,8 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
     const bool was_unknown = nodes_.admission().standing(node) == Admission::Standing::kUnknown;
     nodes_.OnGuardReply(node, tag, reply, now);
     OnAdmission(now);
-    // The subscription came before the admission, so the waiters have no places there yet.
+    // If the subscription began before the node was admitted, the waiters have not queued there
+    // yet.
     const NodeSet ready = nodes_.admission().voters() & nodes_.listening();
     if (was_unknown && ready.test(node)) OnListening(node, true, now);
     return;
@@ -69,9 +70,12 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
 // Passes an answer to the part that turns it into a vote.
 void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) {
   const Overloaded count = {
-      [&](answer::PlainVote ballot) {
-        if (ballot.reason == nullptr) return round.votes.Cast(node, ballot.vote);
-        round.votes.Cast(node, ballot.vote, ballot.reason);
+      [&](answer::PlainVote plain) {
+        if (plain.reason == nullptr) {
+          round.votes.Cast(node, plain.vote);
+        } else {
+          round.votes.Cast(node, plain.vote, plain.reason);
+        }
       },
       [&](answer::NotOpen) {
         rounds_.OnNotOpen(round, node, now);
@@ -83,26 +87,28 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         round.votes.Cast(node, Vote::kGranted);
       },
       [&](const Grant& grant) {
-        if (!permits_.Align(round.lease(), node, grant, now)) {
-          permits_.CountGrant(round, node, grant);
-        }
+        const bool has_wrong_slot = permits_.Align(round.lease(), node, grant, now);
+        if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
       },
       [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
       [&](const answer::Busy& busy) { acquirer_.Count(round, node, busy, now); },
       [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
-      [&](answer::Released released) {
-        releases_.Count(round, node, released, now);
-        if (!released.notification.empty()) OnNotification(node, released.notification, now);
+      [&](answer::Released confirmation) {
+        releases_.Count(round, node, confirmation, now);
+        if (!confirmation.notification.empty())
+          OnNotification(node, confirmation.notification, now);
       },
       [&](const answer::EarlierRun& run) { RunRecords::Count(round, node, run); },
       [&](ReplyView reply) { Queries::Count(round, node, reply); }};
   std::visit(count, answer);
 }
 
-// Passes a round to the part that decides it, and takes one pin off the round.
+// Passes an active round to the part that decides it. Then drops the caller's reference (pin) to
+// the round, which may free it.
 void Engine::Decide(Round& round, TimePoint now) {
   if (round.active()) {
-    switch (round.probe ? KindRow::kQueries : RowOf(round).decider) {
+    const KindRow::Decider decider = round.probe ? KindRow::kQueries : RowOf(round).decider;
+    switch (decider) {
       case KindRow::kAcquirer:
         acquirer_.Decide(round, now);
         break;
@@ -127,7 +133,8 @@ void Engine::DecideListed(TimePoint now) {
   while (Round* const round = rounds_.NextToDecide()) Decide(*round, now);
 }
 
-// A round must be in the cache before it can name its lease and its acquisition.
+// Prefetches in two steps, because a round must be in the CPU cache before its pointers to the
+// lease and the acquisition can be followed.
 void Engine::ExpectReplies(Tag soon, Tag later) const {
   Prefetch(rounds_.at(later));
   const Round& round = rounds_.at(soon);
@@ -142,18 +149,27 @@ void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
 
 void Engine::OnListening(int node, bool listening, TimePoint now) {
   nodes_.SetListening(node, listening);
-  if (!listening) return queue_.ForgetEntries(node);
-  DecideListed(now);  // An attempt that failed later would start its pause after the wake-up.
+  if (!listening) {
+    queue_.ForgetEntries(node);
+    return;
+  }
+  // Decide first: an attempt that failed after the wake-up would wait for its whole retry delay.
+  DecideListed(now);
   acquirer_.WakeWaiters(now);
 }
 
 void Engine::OnNotification(int node, std::string_view text, TimePoint now, bool persisted) {
   const WaitQueue::Notified notified = queue_.OnNotification(node, text, persisted, now);
-  if (notified.dropped) return acquirer_.Requeue(*notified.round->acquisition, now);
-  if (notified.round != nullptr) Decide(Rounds::Pin(*notified.round), now);
+  if (notified.dropped) {
+    acquirer_.Requeue(*notified.round->acquisition, now);
+  } else if (notified.round != nullptr) {
+    Rounds::Pin(*notified.round);
+    Decide(*notified.round, now);
+  }
 }
 
-// A request that cannot be sent must be judged, and a judgement may cause further requests.
+// Deciding and sending alternate: a round whose request cannot be sent needs a decision, and a
+// decision may cause further requests.
 void Engine::SendPending(TimePoint now) {
   do {
     DecideListed(now);
@@ -169,31 +185,40 @@ void Engine::OnTimer(TimePoint now) {
   }
 }
 
+// `number` identifies the node, round, lease or acquisition to which the timer belongs.
 void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
   switch (timer) {
     case Timer::kGate:
       nodes_.OnGateTimer(now);
-      return rounds_.StartGated(now);
+      rounds_.StartGated(now);
+      break;
     case Timer::kReconnect:
       nodes_.OnReconnectTimer(static_cast<int>(number), now);
-      return rounds_.StartGated(now);
+      rounds_.StartGated(now);
+      break;
     case Timer::kAdmission:
-      return nodes_.SendGuardRequests(now);
+      nodes_.SendGuardRequests(now);
+      break;
     case Timer::kRound:
       if (Round* const round = rounds_.OnTimer(number, now)) Decide(*round, now);
-      return;
+      break;
     case Timer::kLoss:
       leases_.Expire(leases_.at(LeaseNumber{number}));
-      return extensions_.Cancel(leases_.at(LeaseNumber{number}), now);
+      extensions_.Cancel(leases_.at(LeaseNumber{number}), now);
+      break;
     case Timer::kAutoExtend:
-      return extensions_.OnAutoExtendTimer(leases_.at(LeaseNumber{number}), now);
+      extensions_.OnAutoExtendTimer(leases_.at(LeaseNumber{number}), now);
+      break;
     case Timer::kPresence:
       if (queue_.ForgetStaleEntries(now)) acquirer_.WakeWaiters(now);
-      return queue_.OnPresenceTimer(now);
+      queue_.OnPresenceTimer(now);
+      break;
     case Timer::kAcquisition:
-      return acquirer_.OnTimer(AcquisitionNumber{number}, now);
+      acquirer_.OnTimer(AcquisitionNumber{number}, now);
+      break;
     case Timer::kRetry:
-      return rounds_.OnRetryTimer(static_cast<int>(number), now);
+      rounds_.OnRetryTimer(static_cast<int>(number), now);
+      break;
   }
 }
 
@@ -226,13 +251,14 @@ void Engine::CancelAll(TimePoint now) {
 }
 
 bool Engine::in_use() const {
-  bool used = leases_.any_open();
-  if (!used) rounds_.ForEachActive([&](const Round&) { used = true; });
-  return used;
+  if (leases_.any_open()) return true;
+  bool has_active_round = false;
+  rounds_.ForEachActive([&](const Round&) { has_active_round = true; });
+  return has_active_round;
 }
 
 void Engine::Stop(TimePoint now) {
-  nodes_.Stop();  // No release waits for the return of a node.
+  nodes_.Stop();  // From here on, no release waits for a node to reconnect.
   rounds_.ForEachActive([&](const Round& round) { Fire(Timer::kRound, round.tag, now); });
   DecideListed(now);
 }

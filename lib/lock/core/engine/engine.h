@@ -1,6 +1,8 @@
-// Engine: the lock protocol of one client (docs/internals/locks.md), without any I/O.
-// Owns: the parts (docs/internals/architecture.md, The engine). It only passes events and calls on
-// to them.
+// Engine: the lock protocol of one client (docs/internals/locks.md), without any I/O. A lease is
+// one attempt at a lock, and then the held lock. A round is one request to the nodes, with their
+// votes.
+// Owns: the classes that do the work, called parts (docs/internals/architecture.md, The engine). It
+//   only passes events and calls on to them.
 // Calls: all parts.
 // Invariant: only Decide() frees rounds, and no part calls it.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ENGINE_H_
@@ -20,9 +22,9 @@
 
 namespace holdfast::core {
 
-// All locks of one client, or of one of its groups. The engine is told what happened and when
-// (`now`), and calls back with results. SendPending() sends its requests to the nodes. next_timer()
-// returns when OnTimer() must be called.
+// Manages all locks of one client, or of one of its groups of nodes. The owner passes in each event
+// with its time (`now`), and gets results through callbacks. It must call SendPending() to send the
+// collected requests, and OnTimer() at next_timer().
 //
 // Callbacks run inside calls of the engine, and must not call the engine. Only an AcquireDone may
 // observe, release or forget its lease. Arguments must be checked before (limits.h). Not
@@ -34,27 +36,29 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  // Events of the nodes. At the start each node is connecting. OnNodeDown also reports a failed try
-  // to connect. It comes before the calls of OnNodeNoReply for the commands of the lost connection.
-  // `missing` is what a node still lacks during its first try to connect. It becomes the reason of
-  // the node's votes.
+  // Reports which step a node has yet to complete while it connects for the first time. Until then,
+  // `missing` is the reason in the node's votes. At the start, all nodes are connecting.
   void OnNodeConnecting(int node, NodeProblem missing) {
     nodes_.OnConnecting(node, std::move(missing));
   }
   void OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now);
+  // Reports a lost connection, or a failure to connect. It must precede the calls of
+  // OnNodeNoReply() for the commands that the connection left unanswered.
   void OnNodeDown(int node, NodeProblem problem, TimePoint now);
   void OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
-  // Whether an earlier release of Holdfast may use the node (docs/internals/locks.md, Q3).
+  // Reports whether the node is used by an older version of Holdfast, which polls for locks without
+  // setting the polling flag (Q3).
   void OnOldClientsChecked(int node, bool found) { nodes_.SetHasOldClients(node, found); }
 
-  // Only for speed: loads the records for upcoming replies of a joined call into the CPU cache.
+  // An optimization: loads the rounds of two upcoming replies into the CPU cache.
   void ExpectReplies(Tag soon, Tag later) const;
 
-  // The subscription of Transport::Listen() begins or ends on a node, or brings a message.
+  // Reports that the subscription of Transport::Listen() has begun or ended on a node.
   void OnListening(int node, bool listening, TimePoint now);
-  // `persisted` is false if a durable server may have sent it before writing the grant to its disk.
+  // Delivers a message of that subscription, such as the grant of a queued attempt. `persisted` is
+  // false if a durable server may have sent it before writing the grant to its disk.
   void OnNotification(int node, std::string_view text, TimePoint now, bool persisted = true);
 
   // Whether `tag` is that of an extension or a repair.
@@ -62,12 +66,13 @@ class Engine {
     return tag < kGuardTag && RowOf(rounds_.at(tag)).keys == KindRow::kExtends;
   }
 
-  // Whether there are requests to send, or rounds to judge. SendPending() should follow soon. The
-  // requests of all calls before it can be sent together (docs/internals/locks.md, Joined calls).
+  // Whether there are requests to send or rounds to decide, so SendPending() should follow soon.
+  // Requests that collect until then can share a script call.
   bool has_pending() const { return rounds_.has_pending(); }
   void SendPending(TimePoint now);
 
-  // See Backlogs::DecidingNode().
+  // Returns the node whose replies are expected to complete the quorums of the open requests, or
+  // nullopt if any node may (Backlogs::DecidingNode()).
   std::optional<int> DecidingNode() const { return nodes_.DecidingNode(); }
 
   TimePoint next_timer() { return context_.timers.next(); }
@@ -82,14 +87,15 @@ class Engine {
     acquirer_.Acquire(call_id, names, options, std::move(done), now);
   }
   void Cancel(std::uint64_t call_id, TimePoint now) { acquirer_.Cancel(call_id, now); }
+  // Takes over a lock by its release token. Sends nothing: the first extension verifies the lock.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
     return leases_.Attach(names, token, now);
   }
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
     extensions_.Extend(id, ttl, std::move(done), now);
   }
-  // Turns an exclusive lease into a reader. The lease must not be that of a job, and an attached
-  // lease must have been extended before.
+  // Turns an exclusive lock into a read lock. It must not be the lock of a job, and an attached
+  // lock must have been extended before.
   void Downgrade(LeaseId id, StatusDone done, TimePoint now) {
     permits_.Downgrade(id, std::move(done), now);
   }
@@ -101,19 +107,19 @@ class Engine {
   void Release(LeaseId id, StatusDone done, TimePoint now) {
     releases_.Release(id, std::move(done), now);
   }
-  // These are called before Release(), for the lease of a job. If the job did not start, another
-  // client may run it. Otherwise the nodes record how it ended.
+  // Call this before Release() if the lease's job did not start, so that another client may run it.
   void WithdrawRun(LeaseId id) { jobs_.WithdrawRun(id); }
+  // Call this before Release() if the lease's job has run, so that the nodes record its outcome.
   void SetHowEnded(LeaseId id, std::string how) { jobs_.SetHowEnded(id, std::move(how)); }
   // Closes the lease and leaves its keys to expire.
   void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
 
-  // The nonce. To attach a reader or a permit, append TokenSuffix().
+  // The release token of an exclusive lock. That of a reader or a permit also needs TokenSuffix().
   std::string_view token(LeaseId id) const { return leases_.at(id.slot).token(); }
   const Share& share(LeaseId id) const { return leases_.at(id.slot).share; }
-  // The fences, one for each name.
+  // The fencing tokens, one for each name.
   std::span<const std::int64_t> fences(LeaseId id) const { return leases_.at(id.slot).fences; }
-  // Only for the lease of a job.
+  // Whether the scheduled run may have run before (J13). The lease must be that of a job.
   bool may_repeat(LeaseId id) const { return leases_.at(id.slot).job->may_repeat; }
   // Reports the present validity to `observer`, and each change until the lease is closed.
   void Observe(LeaseId id, LeaseObserver* observer) { leases_.Observe(id, observer); }
@@ -123,18 +129,18 @@ class Engine {
   void Run(Query query, QueryDone done, TimePoint now) {
     queries_.Run(std::move(query), std::move(done), now);
   }
-  // Makes each node take, extend and release a lock that nobody else uses, whatever the other nodes
-  // answer. Returns a vote for each node: kGranted, or the node's first failure.
+  // Tests the nodes: each must take, extend and release a lock that nobody else uses, whatever the
+  // others answer. Returns a vote for each node: kGranted, or the node's first failure.
   void Probe(VotesDone done, TimePoint now) { queries_.Probe(std::move(done), now); }
-  // The state of the cluster's witnesses, if this engine has them (AdmissionOptions). It changes
-  // only inside calls of this class.
+  // On a cluster, the nodes of one engine are the witnesses: the other engines send nothing before
+  // these accept the configuration. Returns their state, which changes only inside calls of this
+  // class.
   const WitnessState& witnesses() const { return nodes_.admission().witnesses(); }
-  // Sets the state of the witnesses, if another engine has them. Must be called when witnesses() of
-  // that engine has changed.
+  // Passes on witnesses() of the engine that has the witnesses. Must be called after each change.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
 
-  // Calls back when the first try to connect to each node has ended, or has taken too long
-  // (see Gate).
+  // Calls back when each node's first connection has succeeded, failed or taken too long (see
+  // Gate).
   void WhenSettled(StatusesDone done, TimePoint now) { nodes_.WhenSettled(std::move(done), now); }
   // Makes all connected nodes take this client's configuration, and calls back when they have done
   // so or failed. If there are several engines, the one with the witnesses must come first, because
@@ -144,29 +150,32 @@ class Engine {
 
   // `now` matters only for NodeStats::votes_in and LabelStats::near_max_hold.
   Stats GetStats(TimePoint now = TimePoint::max()) const;
-  void AddTo(StatsSum& sum, TimePoint now) const;  // The same, for several engines.
+  // Adds this engine's statistics to those of a client's other engines.
+  void AddTo(StatsSum& sum, TimePoint now) const;
 
   // Cancels all acquisitions, also later ones.
   void CancelAcquisitions(TimePoint now) { acquirer_.CancelAll(now); }
-  // Also stops waiting for the first connections. All other operations then end with their answers,
-  // or with their connections.
+  // Cancels all acquisitions, and stops waiting for the first connections. All other operations end
+  // when they are answered, or when their connections close.
   void CancelAll(TimePoint now);
   // Whether a caller has a lock, even a lost one, or waits for an answer.
   bool in_use() const;
   // Ends all operations. Must be called after the last connection was closed, if OnTimer() will not
   // be called any more.
   void Stop(TimePoint now);
-  // Called after an exception inside a call, when the state of the engine is undefined. Tells all
-  // holders that their locks are lost, and all callers that the client was closed. The engine must
-  // not be called again.
+  // Called after an exception inside a call, when the state of the engine is undefined. Notifies
+  // all holders that their locks are lost, and all callers that the client was closed. The engine
+  // must not be called again.
   void Abandon();
   // The number of acquisitions, extensions and releases that have ended.
   std::uint64_t callbacks() const { return context_.callbacks; }
+  // For a client that is closing: whether releases are still unconfirmed, and when the last
+  // repetition of one is due (see the functions of Rounds).
   Leftover leftover() const { return rounds_.leftover(); }
   TimePoint last_release_due() const { return rounds_.last_release_due(); }
 
   int node_count() const { return context_.node_count(); }
-  // Both are 0 if no operation is under way.
+  // The numbers of leases and rounds that exist. Both are 0 if no operation is under way.
   std::size_t leases_in_use() const { return leases_.in_use(); }
   std::size_t rounds_in_use() const { return rounds_.in_use(); }
 
@@ -177,7 +186,7 @@ class Engine {
   void DecideListed(TimePoint now);
   void Fire(Timer timer, std::uint32_t number, TimePoint now);
 
-  // From the bottom up: a part may only call those that are declared before it.
+  // The parts, from the bottom up: each may only call those that are declared before it.
   Context context_;
   Report report_{context_};
   NodeTable nodes_;

@@ -6,17 +6,40 @@
 namespace holdfast::core {
 namespace {
 
-// Locks are extended at a third of their ttl, so that two more tries fit before the loss.
+// Locks are extended after a third of their ttl, so that a failure can be retried before the loss.
 constexpr int kTries = 3;
+
+// The times of automatic extensions are rounded down to a step of ttl/200, within these bounds, so
+// that many extensions go to each node in one write.
+constexpr int kStepsPerTtl = 200;
+constexpr milliseconds kShortestStep{1};
+constexpr milliseconds kLongestStep{50};
+
+// ExtendAfterDelay() waits for ttl/20, within these bounds.
+constexpr int kDelaysPerTtl = 20;
+constexpr milliseconds kShortestDelay{5};
+constexpr milliseconds kLongestDelay{500};
+
+// A downgrade to a read lock is sent as an extension with ttl 0.
+bool IsDowngrade(const Round& round) { return round.ttl.count() <= 0; }
 
 }  // namespace
 
 void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
   Lease* const lease = leases_.FindOpen(id);
-  if (lease == nullptr) return done(Leases::ClosedStatus());
+  if (lease == nullptr) {
+    done(Leases::ClosedStatus());
+    return;
+  }
   leases_.CheckExpiry(*lease, now);
-  if (!lease->held()) return done(leases_.LostStatus(*lease));
-  if (lease->unlocked()) return done(absl::OkStatus());
+  if (!lease->held()) {
+    done(leases_.LostStatus(*lease));
+    return;
+  }
+  if (lease->unlocked()) {
+    done(absl::OkStatus());
+    return;
+  }
   if (lease->attached()) leases_.SetMargin(*lease, ttl);
   Round& round = NewRound(*lease, ttl, context_.Deadline(now));
   round.done = std::move(done);
@@ -34,42 +57,48 @@ Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) 
 
 void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now) {
   if (max_hold.count() > 0) lease.extension.hold_until = now + max_hold;
-  // A late grant has used up much of the ttl already.
-  const TimePoint granted = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
+  // A grant from a queue may have used up much of the ttl already, so its extension comes sooner.
+  const TimePoint granted_at = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
   lease.extension.due = kNever;
-  lease.extension.regular = granted + lease.ttl() / kTries;
+  lease.extension.regular = granted_at + lease.ttl() / kTries;
   ExtendNoLaterThan(lease, lease.extension.regular);
-  ExtendAfterDelay(lease, now);  // R8: some node may not grant the lock.
+  // Some node may not grant the lock. An early extension finds and repairs it (R8).
+  ExtendAfterDelay(lease, now);
 }
 
-// Rounds the time down, so that many extensions go to each node in one write.
 void Extensions::ExtendNoLaterThan(Lease& lease, TimePoint when) {
   if (when >= lease.extension.due) return;
   lease.extension.due = when;
   const nanoseconds step =
-      std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / 200, milliseconds(1), milliseconds(50));
-  context_.SetTimer(Timer::kAutoExtend, lease.number,
-                    TimePoint(when.time_since_epoch() / step * step));
+      std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kStepsPerTtl, kShortestStep, kLongestStep);
+  const TimePoint rounded_down(when.time_since_epoch() / step * step);
+  context_.SetTimer(Timer::kAutoExtend, lease.number, rounded_down);
 }
 
 void Extensions::ExtendAfterDelay(Lease& lease, TimePoint now) {
-  const nanoseconds pause = nanoseconds(lease.ttl()) / 20;
-  ExtendNoLaterThan(lease,
-                    now + std::clamp<nanoseconds>(pause, milliseconds(5), milliseconds(500)));
+  const nanoseconds delay = std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kDelaysPerTtl,
+                                                    kShortestDelay, kLongestDelay);
+  ExtendNoLaterThan(lease, now + delay);
 }
 
 void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
-  const bool early = std::exchange(lease.extension.due, kNever) < lease.extension.regular;
-  if (early && (nodes_.admission().voters() - lease.ConfirmedBeyond(now)).none()) {
-    return ExtendNoLaterThan(lease, lease.extension.regular);
+  const bool is_early = lease.extension.due < lease.extension.regular;
+  lease.extension.due = kNever;
+  // An early extension only serves to repair voting nodes that lack the keys.
+  if (is_early && (nodes_.admission().voters() - lease.ConfirmedBeyond(now)).none()) {
+    ExtendNoLaterThan(lease, lease.extension.regular);
+    return;
   }
   milliseconds ttl = lease.ttl();
   if (lease.extension.hold_until != kNever) {
     // The last extension goes no further than max_hold. Then the lock expires.
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
     const TimePoint until = CertainUntil(now, ttl, context_.options.drift_factor);
-    // Before that, a long manual extension must not end the automatic ones.
-    if (ttl < kMinTtl || (ttl < lease.ttl() && until <= lease.valid_until())) return;
+    if (ttl < kMinTtl) return;
+    // Stop if this last extension would gain nothing. An earlier one is sent even if a long manual
+    // extension has made it useless, because it schedules the next.
+    const bool is_last = ttl < lease.ttl();
+    if (is_last && until <= lease.valid_until()) return;
   }
   Round& round = NewRound(lease, ttl, context_.Deadline(now));
   round.automatic = true;
@@ -79,30 +108,43 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
 void Extensions::Decide(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   const Verdict verdict = round.votes.verdict();
-  // An extension that was too short to change the validity does not change the margin either.
-  if (verdict == Verdict::kWon && lease.held() && !lease.attached() &&
-      CertainUntil(round.sent(), round.ttl, context_.options.drift_factor) >= lease.valid_until()) {
-    leases_.SetMargin(lease, round.ttl);
+  if (verdict == Verdict::kWon && lease.held() && !lease.attached()) {
+    // An extension that was too short to change the validity does not change the loss margin
+    // either.
+    const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
+    if (until >= lease.valid_until()) leases_.SetMargin(lease, round.ttl);
   }
-  if (!lease.held()) return Complete(round, leases_.LostStatus(lease, &round), now);
+  // SetMargin() notifies the holder, which may reveal a loss.
+  if (!lease.held()) {
+    Complete(round, leases_.LostStatus(lease, &round), now);
+    return;
+  }
   if (verdict == Verdict::kUndecided) return;
   if (verdict == Verdict::kWon) {
-    if (!lease.attached()) return Complete(round, absl::OkStatus(), now);
-    const char* const why = "its validity ran out while it was extended";
-    return Complete(round, leases_.Failed(lease, Failure::Kind::kUndecided, why, &round), now);
+    if (lease.attached()) {
+      // The confirmations of the quorum came too late to give the lease any validity.
+      const char* const why = "its validity ran out while it was extended";
+      Complete(round, leases_.Failed(lease, Failure::Kind::kUndecided, why, &round), now);
+    } else {
+      Complete(round, absl::OkStatus(), now);
+    }
+    return;
   }
-  // An attached lock may be on nodes that had not connected yet. They get a new round, because
-  // servers only count together if all were known when each got its request.
-  const bool missed_nodes = lease.attached() && round.missed_nodes(now);
-  // Rule 13. A downgrade, which has ttl 0, is not repeated.
-  const bool broke =
-      rounds_.NeedsReconnect(round, now) && round.ttl.count() > 0 && now < round.deadline;
-  if ((missed_nodes || broke) && round.done && KindOf(round.votes) != Failure::Kind::kLost) {
+
+  // A lock that is only known by its token may be on nodes that had not connected yet. Asking them
+  // takes a new round, because servers count together only if all were known when each was asked.
+  const bool has_missed_nodes = lease.attached() && round.missed_nodes(now);
+  // An extension that a broken connection has failed is repeated after the reconnect (rule 13).
+  const bool awaits_reconnect =
+      rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;
+  const bool may_succeed_later = has_missed_nodes || awaits_reconnect;
+  if (may_succeed_later && round.done && KindOf(round.votes) != Failure::Kind::kLost) {
     Round& again = NewRound(lease, round.ttl, round.deadline);
     again.done = std::move(round.done);
     --lease.extension.pending;
     rounds_.End(round);
-    return rounds_.StartWhenSettled(again, now);
+    rounds_.StartWhenSettled(again, now);
+    return;
   }
   Complete(round, leases_.FailureOf(round), now);
 }
@@ -121,15 +163,21 @@ void Extensions::Cancel(Lease& lease, TimePoint now) {
 void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   Lease& lease = round.lease();
   --lease.extension.pending;
-  if (lease.extension.latest && &*lease.extension.latest == &round)
+  if (lease.extension.latest && &*lease.extension.latest == &round) {
     lease.extension.latest = nullptr;
-  // An automatic extension has not failed if the holder ends the lock. A downgrade has ttl 0.
-  const bool needless = round.automatic && lease.phase() == Lease::Phase::kEnded;
-  if (round.ttl.count() > 0 && !needless) report_.Extended(round, status, now);
+  }
+  // An automatic extension is not reported as failed if the holder has released the lock meanwhile.
+  const bool is_obsolete = round.automatic && lease.phase() == Lease::Phase::kEnded;
+  if (!IsDowngrade(round) && !is_obsolete) report_.Extended(round, status, now);
   if (round.automatic && lease.held()) {
-    // Until the loss there is always time for one more try.
-    lease.extension.regular = status.ok() ? round.sent() + lease.ttl() / kTries : now;
-    status.ok() ? ExtendNoLaterThan(lease, lease.extension.regular) : ExtendAfterDelay(lease, now);
+    if (status.ok()) {
+      lease.extension.regular = round.sent() + lease.ttl() / kTries;
+      ExtendNoLaterThan(lease, lease.extension.regular);
+    } else {
+      // A failed extension is retried until the lock is lost.
+      lease.extension.regular = now;
+      ExtendAfterDelay(lease, now);
+    }
   }
   rounds_.Complete(round, std::move(status));
 }

@@ -1,9 +1,10 @@
-// Extensions: prolongs leases, for a caller or automatically (docs/internals/locks.md, rules 6 and
-// 9).
-// Owns: each lease's Renewal, and the timers of automatic extension.
+// Extensions: extends held locks, at a caller's request or automatically (docs/internals/locks.md,
+// rules 6 and 9).
+// Owns: each lease's ExtensionState, and the timers of automatic extension.
 // Calls: Leases, Rounds, NodeTable.
-// Invariants: it judges and cancels only rounds of the kind kExtend. A failed extension releases
-//   nothing, so the lease lasts as long as it did before.
+// Invariants:
+//   - It decides and cancels only rounds of the kind kExtend.
+//   - A failed extension releases nothing, so the lease lasts as long as it did before.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_EXTENSIONS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_EXTENSIONS_H_
 
@@ -21,9 +22,10 @@ class Extensions {
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
   // Extends a new lease automatically, for at most `max_hold` unless that is 0.
   void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
-  // These bring the next automatic extension of a held lease forward, if it has any. An early
-  // extension is skipped if all voters have the lease by then.
+  // Brings the next automatic extension of a held lease forward to `when`, if the lease has
+  // automatic extension. An early extension is skipped if all voting nodes have the keys by then.
   void ExtendNoLaterThan(Lease& lease, TimePoint when);
+  // Calls ExtendNoLaterThan() with a short delay from `now`: ttl/20, from 5 to 500 ms.
   void ExtendAfterDelay(Lease& lease, TimePoint now);
   void OnAutoExtendTimer(Lease& lease, TimePoint now);
   void Decide(Round& round, TimePoint now);

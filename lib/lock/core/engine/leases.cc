@@ -62,7 +62,7 @@ LeaseId Leases::Open(Lease& lease) {
 }
 
 LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
-  nodes_.OnEarlierUse();  // They have granted the token.
+  nodes_.OnEarlierUse();  // The token shows that the nodes have granted a lock before.
   Lease& lease = NewOfToken(names, token, now);
   lease.state_.by_token = true;
   lease.releaser_id_ = context_.Random();
@@ -102,9 +102,9 @@ void Leases::Close(Lease& lease) {
   FreeIfUnused(lease);
 }
 
-void Leases::OnRoundFreed(Lease& lease, bool released) {
+void Leases::OnRoundFreed(Lease& lease, bool is_released) {
   // The last notifications for the lease may still be on their way.
-  if (released && lease.queued() && !lease.attached()) released_.Add(lease.token());
+  if (is_released && lease.queued() && !lease.attached()) released_.Add(lease.token());
   FreeIfUnused(lease);
 }
 
@@ -118,7 +118,8 @@ void Leases::FreeIfUnused(Lease& lease) {
 Lease* Leases::FindOpen(LeaseId id) const {
   if (!pool_.InUse(id.slot)) return nullptr;
   Lease& lease = pool_[id.slot];
-  return lease.state_.open && lease.generation_ == id.generation ? &lease : nullptr;
+  const bool is_open = lease.state_.open && lease.generation_ == id.generation;
+  return is_open ? &lease : nullptr;
 }
 
 void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> counters) {
@@ -134,6 +135,7 @@ void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> co
   Confirm(round, node);
 }
 
+// Records that the node has the lease's keys for the round's ttl, counted from the request.
 void Leases::Confirm(const Round& round, int node) {
   nodes_.OnHeard(node, round.sent());
   const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
@@ -154,7 +156,7 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
   Lease& lease = round.lease();
   lease.queue.late.awaited.reset(node);
   if (has_lock) {
-    // Rule 6: a confirmation that comes after the end of the old validity cannot renew the lock.
+    // A confirmation that comes after the end of the old validity cannot save the lock (rule 6).
     if (!lease.attached() && now >= lease.valid_until()) Expire(lease);
     Confirm(round, node);
   } else {
@@ -164,14 +166,18 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
   Refresh(lease, now);
 }
 
-// A confirmation can only prolong a lease. A denial may leave it without a quorum, and then the
-// lease is lost at once.
+// Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it. A
+// node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
 void Leases::Refresh(Lease& lease, TimePoint now) {
   if (!lease.held() || lease.unlocked()) return;
   const TimePoint until = lease.validity_.Until(context_.quorum());
-  // The validity of an attached lock is unknown until a quorum has confirmed it at the same time.
+  // A lease that is only known by its token has no validity until a quorum has confirmed it in
+  // time.
   if (lease.attached() && (until == kLongAgo || now >= until - lease.state_.margin)) return;
-  if (now >= until) return Lose(lease, now, "its keys are gone");
+  if (now >= until) {
+    Lose(lease, now, "its keys are gone");
+    return;
+  }
   if (until == lease.valid_until()) return;
   lease.state_.attached = false;
   lease.state_.valid_until = until;
@@ -183,8 +189,10 @@ TimePoint Leases::LostAt(const Lease& lease) const {
 }
 
 void Leases::SetMargin(Lease& lease, milliseconds ttl) {
-  const bool changes = std::exchange(lease.state_.margin, LossMargin(ttl)) != LossMargin(ttl);
-  if (changes && !lease.attached()) OnValidityChanged(lease);
+  const nanoseconds margin = LossMargin(ttl);
+  if (margin == lease.state_.margin) return;
+  lease.state_.margin = margin;
+  if (!lease.attached()) OnValidityChanged(lease);
 }
 
 void Leases::CheckExpiry(Lease& lease, TimePoint now) {
@@ -205,40 +213,48 @@ void Leases::OnValidityChanged(Lease& lease) {
 
 void Leases::NotifyHolder(Lease& lease) {
   const TimePoint lost_at = lease.valid_until() - lease.state_.margin;
-  if (lease.state_.observer->OnValidity(lease.valid_until(), lost_at)) {
+  const bool is_accepted = lease.state_.observer->OnValidity(lease.valid_until(), lost_at);
+  if (is_accepted) {
     lease.state_.holder_lost_at = lost_at;
-    return;
+  } else {
+    Lose(lease, lease.state_.holder_lost_at,
+         "its holder was told by the clock before this was read");
   }
-  Lose(lease, lease.state_.holder_lost_at, "its holder was told by the clock before this was read");
 }
 
 void Leases::Expire(Lease& lease) {
   if (!lease.held()) return;
-  const TimePoint end = lease.extension.hold_until;
-  // The last automatic extension ends a little before max_hold.
-  const bool at_limit =
-      end != kNever && lease.valid_until() + kMinTtl >= CertainUntil(end - lease.ttl(), lease.ttl(),
-                                                                     context_.options.drift_factor);
-  Lose(lease, lease.valid_until() - lease.state_.margin,
-       at_limit || lease.state_.unlocked
-           ? "it was held for its max_hold: raise that limit if the work needs longer"
-           : "it was not extended in time");
+  const TimePoint hold_until = lease.extension.hold_until;
+  bool has_reached_max_hold = false;
+  if (hold_until != kNever) {
+    // The validity of the last automatic extension ends a little before max_hold.
+    const TimePoint longest_validity =
+        CertainUntil(hold_until - lease.ttl(), lease.ttl(), context_.options.drift_factor);
+    has_reached_max_hold = lease.valid_until() + kMinTtl >= longest_validity;
+  }
+  // A job that runs without its lock expires only at max_hold.
+  const char* const why =
+      has_reached_max_hold || lease.state_.unlocked
+          ? "it was held for its max_hold: raise that limit if the work needs longer"
+          : "it was not extended in time";
+  Lose(lease, lease.valid_until() - lease.state_.margin, why);
 }
 
-void Leases::Lose(Lease& lease, TimePoint at, const char* why) {
+void Leases::Lose(Lease& lease, TimePoint lost_at, const char* why) {
   if (!lease.held()) return;
   lease.state_.phase = Lease::Phase::kLost;
   context_.ClearTimer(Timer::kAutoExtend, lease.number);
   --context_.counters.held;
-  // This call may destroy the observer.
-  if (auto* const observer = std::exchange(lease.state_.observer, nullptr)) observer->OnLost();
-  Report::EndHold(lease, at);
+  LeaseObserver* const observer = std::exchange(lease.state_.observer, nullptr);
+  if (observer != nullptr) observer->OnLost();  // This call may destroy the observer.
+  Report::EndHold(lease, lost_at);
   report_.Lost(lease, why);
 }
 
 void Leases::Abandon() {
   pool_.ForEach([](LeaseNumber, Lease& lease) {
-    if (auto* const observer = std::exchange(lease.state_.observer, nullptr)) observer->OnLost();
+    LeaseObserver* const observer = std::exchange(lease.state_.observer, nullptr);
+    if (observer != nullptr) observer->OnLost();
   });
 }
 
@@ -252,11 +268,13 @@ Lease* Leases::FindQueued(std::string_view nonce) const {
   return found == queued_.end() ? nullptr : found->second;
 }
 
-// Chooses the smallest number, because the order of the map differs from process to process.
+// Chooses the lease with the smallest number, so that the result does not depend on the order of
+// the hash map, which differs from process to process.
 Lease* Leases::FindWaiting() const {
   Lease* first = nullptr;
   for (const auto& [nonce, lease] : queued_) {
-    if (lease->queue.wait && (first == nullptr || lease->number < first->number)) first = lease;
+    if (!lease->queue.wait) continue;
+    if (first == nullptr || lease->number < first->number) first = lease;
   }
   return first;
 }

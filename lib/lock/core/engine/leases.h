@@ -1,4 +1,6 @@
-// Leases: whether a lock is held, and until when (docs/internals/locks.md, rules 1 and 6).
+// Leases: tracks whether each lock is held, and until when (docs/internals/locks.md, rules 1 and
+// 6). A lease is one attempt at a lock, identified by a random nonce, and then the held lock. It is
+// open while a caller has its LeaseId.
 // Owns: the pool of leases; the phase, validity and loss timer of each; the index of queued leases
 //   by nonce.
 // Calls: NodeTable. It sends no request.
@@ -26,22 +28,23 @@
 
 namespace holdfast::core {
 
-// Remembers the last nonces that were added.
+// A set of the `capacity` nonces that were added last.
 class RecentNonces {
  public:
-  explicit RecentNonces(std::size_t most) : most_(most) {}
+  explicit RecentNonces(std::size_t capacity) : capacity_(capacity) {}
 
   void Add(std::string_view nonce) {
-    if (!all_.emplace(nonce).second) return;
+    const bool is_new = all_.emplace(nonce).second;
+    if (!is_new) return;
     order_.emplace_back(nonce);
-    if (order_.size() <= most_) return;
+    if (order_.size() <= capacity_) return;
     all_.erase(order_.front());
     order_.pop_front();
   }
   bool Has(std::string_view nonce) const { return all_.contains(ToAbsl(nonce)); }
 
  private:
-  std::size_t most_;
+  std::size_t capacity_;
   std::deque<std::string> order_;
   absl::flat_hash_set<std::string> all_;
 };
@@ -53,19 +56,21 @@ class Leases {
 
   // Returns a lease with a new nonce. The caller must start a round for it.
   Lease& New(std::span<const std::string> names, milliseconds ttl);
-  // The same for a lock of which only the token is known.
+  // Returns a lease for a lock of which only the release token is known. Any node may have its
+  // keys.
   Lease& NewOfToken(std::span<const std::string> names, std::string_view token, TimePoint now);
-  // Return the id of a lease that a caller holds from now on.
+  // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.
   LeaseId Open(Lease& lease);
+  // Returns the ID of a new lease for a lock that was acquired elsewhere.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
-  // A job continues without its lock, until `until`.
+  // Notes that the job keeps running without its lock. The lease stays valid until `until`.
   void Unlock(Lease& lease, TimePoint until);
-  // The holder has no claim on the lease any more.
+  // Notes that the lease is released, forgotten or failed, and stops its timers.
   void End(Lease& lease);
-  // The caller has given up the id of an ended lease. This may free the lease.
+  // Invalidates the LeaseId of a lease that has ended. This may free the lease.
   void Close(Lease& lease);
-  // `released`: all nodes have confirmed the release. This may free the lease.
-  void OnRoundFreed(Lease& lease, bool released);
+  // `is_released`: the round was a release that all nodes have confirmed. This may free the lease.
+  void OnRoundFreed(Lease& lease, bool is_released);
 
   Lease* FindOpen(LeaseId id) const;  // Null if the lease was closed.
   Lease& at(LeaseNumber number) const { return pool_[number]; }
@@ -76,26 +81,32 @@ class Leases {
   bool any_open() const { return open_ > 0; }
   std::size_t in_use() const { return pool_.in_use(); }
 
-  // Records the counters and the validity of a grant. The caller casts the vote.
+  // Records the fencing counters and the validity of a node's grant. The caller casts the vote.
   void CountGrant(Round& round, int node, std::span<const std::int64_t> counters);
-  // The same for a grant that a node reports after the lease has got its quorum.
+  // Records the validity of a grant that a node's queue reports after the lease has got its quorum.
   void CountLateGrant(Lease& lease, int node);
+  // Casts a node's vote on an extension or a repair, and updates the validity. May lose the lease.
   void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
+  // Discards the node's confirmation of the lease.
   static void Deny(Lease& lease, int node) { lease.validity_.Deny(node); }
   // Returns when a holder would be notified of the loss, by the confirmations so far.
   TimePoint LostAt(const Lease& lease) const;
-  // Adapts the loss margin to the ttl of an extension.
+  // Adapts the loss margin, by which a loss is reported before the expiry, to the ttl of an
+  // extension.
   void SetMargin(Lease& lease, milliseconds ttl);
   // Reports the loss now if it is due, because the timer may be late.
   void CheckExpiry(Lease& lease, TimePoint now);
+  // Reports a held lease as lost because its time is over.
   void Expire(Lease& lease);
   void Observe(LeaseId id, LeaseObserver* observer);
   void Abandon();
 
-  // Nodes may have the lease in a queue from now on, and send notifications for its nonce.
+  // Notes that nodes may have the lease in a queue from now on, and send notifications for its
+  // nonce.
   void SetQueued(Lease& lease);
   Lease* FindQueued(std::string_view nonce) const;  // Null for unknown nonces.
   Lease* FindWaiting() const;                       // Any lease that waits in a queue, or null.
+  // Notes that the caller has given up the lease without a release, so another process may use it.
   void OnDetached(const Lease& lease) { detached_.Add(lease.token()); }
   // Whether the lock with this nonce needs no release, or may belong to another process by now.
   bool IsRetired(std::string_view nonce) const {
@@ -104,10 +115,12 @@ class Leases {
 
   // Returns the error that follows from the votes of a round.
   absl::Status FailureOf(const Round& round) const;
-  // `round` has the votes, and may be null.
+  // Returns an error about the lease. If `round` is not null, the error lists its votes.
   absl::Status Failed(const Lease& lease, Failure::Kind kind, const char* summary,
                       const Round* round = nullptr) const;
+  // Returns the error for an operation on a lease that is not held any more.
   absl::Status LostStatus(const Lease& lease, const Round* round = nullptr) const;
+  // Returns the error for a call with an invalid LeaseId.
   static absl::Status ClosedStatus();
 
  private:
@@ -116,7 +129,7 @@ class Leases {
   void Refresh(Lease& lease, TimePoint now);
   void OnValidityChanged(Lease& lease);
   void NotifyHolder(Lease& lease);
-  void Lose(Lease& lease, TimePoint at, const char* why);
+  void Lose(Lease& lease, TimePoint lost_at, const char* why);
   void FreeIfUnused(Lease& lease);
 
   Context& context_;
@@ -124,7 +137,8 @@ class Leases {
   NodeTable& nodes_;
   Pool<Lease, LeaseNumber> pool_;
   int open_ = 0;
-  absl::flat_hash_map<std::string, Lease*> queued_;
+  absl::flat_hash_map<std::string, Lease*> queued_;  // By nonce.
+  // A notification may arrive after its lease was freed. It must not cause a release for these.
   RecentNonces detached_{100'000};
   RecentNonces released_{1'000};
 };

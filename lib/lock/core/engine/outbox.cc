@@ -16,8 +16,8 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
                        .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
 }
 
-// Thousands of requests may be refused at once, and a script has up to 30 KB. Joined requests share
-// their text anyway.
+// Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them
+// carries the text. Joined requests share one copy anyway.
 bool Outbox::NeedsText(const Round& round, int node) {
   const Script* const script = FormOf(round).script;
   if (script == nullptr || MayBeJoined(round)) return true;
@@ -38,8 +38,10 @@ bool Outbox::Next() {
   }
   terms_ = entries_[next_].terms;
   for (std::size_t count = CountJoined(); count > 0; --count) {
-    rounds_.push_back(entries_[next_++].round);
-    tags_.push_back(rounds_.back()->tag);
+    Round* const round = entries_[next_].round;
+    ++next_;
+    rounds_.push_back(round);
+    tags_.push_back(round->tag);
   }
   return true;
 }
@@ -47,8 +49,9 @@ bool Outbox::Next() {
 // Returns how many of the next requests can be sent in one call.
 std::size_t Outbox::CountJoined() const {
   if (!terms_.joined) return 1;
+  const std::size_t keys_per_request = 2 * terms_.names;  // A lock and a counter for each name.
   const std::size_t most =
-      std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / (2 * terms_.names)});
+      std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
   std::size_t count = 1;
   while (count < most && entries_[next_ + count].terms == terms_) ++count;
   return count;
@@ -57,12 +60,14 @@ std::size_t Outbox::CountJoined() const {
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
   const CallForm& form = *terms_.form;
   const Round& first = *rounds_.front();
-  if (form.reusable && !has_seats_ && !call_.empty() && in_one_slot_ == to.one_slot) {
+  const bool has_same_keys = !has_seats_ && in_one_slot_ == to.one_slot;
+  if (form.reusable && !call_.empty() && has_same_keys) {
     WriteDeadline(first, to, call_);
     return call_;
   }
   in_one_slot_ = to.one_slot;
-  call_.Clear(form.script != nullptr ? *form.script : *first.query->query.script, terms_.with_text);
+  const Script& script = form.script != nullptr ? *form.script : *first.query->query.script;
+  call_.Clear(script, terms_.with_text);
   form.write(rounds_, to, call_);
   return call_;
 }

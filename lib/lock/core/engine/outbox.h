@@ -1,5 +1,6 @@
-// Collects the requests of rounds, and joins those that have enough in common into one call of a
-// script. Each node gets the requests in the order in which they were added.
+// Outbox: collects the requests of rounds until they are sent. Consecutive requests that have
+// enough in common are joined into one script call. Each node gets the requests in the order in
+// which they were added.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_OUTBOX_H_
 
@@ -15,12 +16,14 @@ namespace holdfast::core {
 
 class Outbox {
  public:
-  // `has_seats`: the nodes are seats, whose keys differ.
+  // `has_seats`: the nodes are hash slots of a cluster (seats), so each node has different keys.
   explicit Outbox(bool has_seats) : has_seats_(has_seats) {}
 
+  // `with_text` sends the whole script with EVAL, instead of its hash with EVALSHA.
   void Add(Round& round, NodeSet nodes, bool with_text);
-  // After NOSCRIPT. Returns false if another request is already taking the script's text to the
-  // node. Otherwise this request must do so, and OnTextDone() must follow its answer or failure.
+  // Returns whether a request for a node that may lack its script must carry the script's text. It
+  // need not if another request already does. After true, OnTextDone() must follow the answer or
+  // the failure.
   bool NeedsText(const Round& round, int node);
   void OnTextDone(const Round& round, int node) {
     if (texts_.empty()) return;
@@ -39,12 +42,12 @@ class Outbox {
   const ScriptCall& CallFor(const Recipient& to);
 
  private:
-  // The properties that all requests of one call have in common.
+  // Requests can be joined only if all these properties are equal.
   struct Terms {
     bool joined = false;
     bool with_text = false;  // For nodes that do not know the script.
     NodeSet nodes;
-    const CallForm* form = nullptr;  // The lease may have changed when the call is written.
+    const CallForm* form = nullptr;  // Chosen in Add(), because the lease may change afterwards.
     std::size_t names = 0;
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;
@@ -56,6 +59,7 @@ class Outbox {
     Terms terms;
   };
 
+  // An unanswered request that carries the text of a script to a node.
   struct Text {
     const Script* script;
     const Round* round;
@@ -65,10 +69,12 @@ class Outbox {
   std::size_t CountJoined() const;
 
   const bool has_seats_;
-  std::vector<Text> texts_;  // On their way.
+  std::vector<Text> texts_;
   std::vector<Entry> entries_;
-  std::size_t next_ = 0;  // The next entry to send.
-  Terms terms_;           // Of the current call.
+  std::size_t next_ = 0;  // The index of the next entry to send.
+
+  // The current call, which Next() has selected.
+  Terms terms_;
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;
   ScriptCall call_{kAcquireScript, false};

@@ -11,7 +11,7 @@
 namespace holdfast::core {
 namespace {
 
-std::string Of(int count, int nodes) {
+std::string NodeCountText(int count, int nodes) {
   return std::to_string(count) + " of " + std::to_string(nodes) + " nodes";
 }
 
@@ -28,6 +28,7 @@ int Silent(const Tally& tally) {
 // Returns the number of nodes that will not vote until somebody changes a setting.
 int Barred(const Tally& tally) { return tally.count(Vote::kRefused) + tally.count(Vote::kDenied); }
 
+// Describes a node's refusal, such as "host:42, 3s left".
 std::string HeldText(const NodeView& view) {
   std::string text = Visible(view.reason);  // The name that is held, if there are several.
   if (!view.holder.empty()) text += (text.empty() ? "" : " by ") + Visible(view.holder);
@@ -39,12 +40,11 @@ std::string HeldText(const NodeView& view) {
 std::string HolderOf(const Votes& votes) {
   std::string best;
   int most = 0;
-  const auto refused = [&](int node) { return votes.vote(node) == Vote::kHeld; };
-  for (int node = 0; node < votes.nodes(); ++node) {
-    if (!refused(node)) continue;
+  const NodeSet refusing = votes.nodes_with(Vote::kHeld);
+  for (const int node : refusing) {
     int count = 0;
-    for (int other = 0; other < votes.nodes(); ++other) {
-      count += refused(other) && votes.views[other].holder == votes.views[node].holder ? 1 : 0;
+    for (const int other : refusing) {
+      if (votes.views[other].holder == votes.views[node].holder) ++count;
     }
     if (count > most) best = votes.views[node].holder;
     most = std::max(most, count);
@@ -71,20 +71,20 @@ const char* SummaryOfOneServer(Failure::Kind kind, Vote vote) {
 std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
   const int nodes = tally.nodes();
   if (nodes == 1) return SummaryOfOneServer(kind, tally.vote(0));
-  const auto of = [&](Vote vote) { return Of(tally.count(vote), nodes); };
+  const auto nodes_text = [&](Vote vote) { return NodeCountText(tally.count(vote), nodes); };
   switch (kind) {
     case Failure::Kind::kOther:
-      return "permission denied by " + of(Vote::kDenied);
+      return "permission denied by " + nodes_text(Vote::kDenied);
     case Failure::Kind::kMisconfigured:
-      return "misconfigured: " + Of(Barred(tally), nodes) + " must not vote for this client, " +
-             VotesNeededText(tally.quorum());
+      return "misconfigured: " + NodeCountText(Barred(tally), nodes) +
+             " must not vote for this client, " + VotesNeededText(tally.quorum());
     case Failure::Kind::kLost:
-      return "lost: no longer held under this token on " + of(Vote::kAbsent);
+      return "lost: no longer held under this token on " + nodes_text(Vote::kAbsent);
     case Failure::Kind::kNoQuorum:
-      return "no quorum: " + Of(Silent(tally), nodes) + " cannot vote, " +
+      return "no quorum: " + NodeCountText(Silent(tally), nodes) + " cannot vote, " +
              VotesNeededText(tally.quorum());
     default:
-      return "undecided: " + of(Vote::kGranted) + " agreed in time, " +
+      return "undecided: " + nodes_text(Vote::kGranted) + " agreed in time, " +
              VotesNeededText(tally.quorum());
   }
 }
@@ -92,51 +92,51 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
 }  // namespace
 
 std::optional<milliseconds> FreeIn(const Votes& votes) {
-  std::vector<milliseconds> free;
+  std::vector<milliseconds> free_in;
   for (int node = 0; node < votes.nodes(); ++node) {
     const Vote vote = votes.vote(node);
-    if (vote == Vote::kGranted) free.emplace_back(0);
-    if (vote == Vote::kHeld && votes.views[node].ttl) free.push_back(*votes.views[node].ttl);
+    if (vote == Vote::kGranted) free_in.emplace_back(0);
+    if (vote == Vote::kHeld && votes.views[node].ttl) free_in.push_back(*votes.views[node].ttl);
   }
   const auto quorum = static_cast<std::size_t>(votes.quorum());
-  if (free.size() < quorum) return std::nullopt;
-  std::sort(free.begin(), free.end());
-  return free[quorum - 1];
+  if (free_in.size() < quorum) return std::nullopt;
+  std::sort(free_in.begin(), free_in.end());
+  return free_in[quorum - 1];
 }
 
 void Votes::Reset(int nodes, int quorum) {
   Tally::Reset(nodes, quorum);
   std::fill_n(took.begin(), nodes, nanoseconds(-1));
-  queue_position = queue_length = holders = max_holders = 0;
+  queue_position = 0;
+  queue_length = 0;
+  holders = 0;
+  max_holders = 0;
   other_limit.reset();
 }
 
 Failure::Kind KindOf(const Tally& tally) {
-  const int quorum = tally.quorum();
-  // Whether `count` nodes are enough to prevent a quorum.
-  const auto decides = [&](int count) { return tally.nodes() - count < quorum; };
-  if (decides(tally.count(Vote::kDenied))) return Failure::Kind::kOther;
-  if (decides(Barred(tally))) return Failure::Kind::kMisconfigured;
-  if (decides(tally.count(Vote::kAbsent))) return Failure::Kind::kLost;
-  if (decides(Silent(tally))) return Failure::Kind::kNoQuorum;
-  const int others =
+  if (tally.Blocks(tally.count(Vote::kDenied))) return Failure::Kind::kOther;
+  if (tally.Blocks(Barred(tally))) return Failure::Kind::kMisconfigured;
+  if (tally.Blocks(tally.count(Vote::kAbsent))) return Failure::Kind::kLost;
+  if (tally.Blocks(Silent(tally))) return Failure::Kind::kNoQuorum;
+  const int possible_grants =
       tally.count(Vote::kGranted) + tally.count(Vote::kPending) + tally.count(Vote::kNoAnswer);
-  if (tally.count(Vote::kHeld) > 0 && others < quorum) return Failure::Kind::kHeld;
+  if (tally.count(Vote::kHeld) > 0 && possible_grants < tally.quorum()) return Failure::Kind::kHeld;
   return Failure::Kind::kUndecided;
 }
 
 std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::string> nodes) {
-  std::vector<NodeVote> words;
+  std::vector<NodeVote> node_votes;
   for (int node = 0; node < votes.nodes(); ++node) {
     const Vote vote = votes.vote(node);
     std::string reason = votes.reason(node);
     if (vote == Vote::kHeld) reason = HeldText(votes.views[node]);
     if (vote == Vote::kPending) reason = "no answer yet when the others had decided";
-    NodeVote& cast = words.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
-    cast.cause = votes.cause(node);
-    if (votes.has_answered(node)) cast.round_trip = votes.took[node];
+    NodeVote& node_vote = node_votes.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
+    node_vote.cause = votes.cause(node);
+    if (votes.has_answered(node)) node_vote.round_trip = votes.took[node];
   }
-  return words;
+  return node_votes;
 }
 
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {

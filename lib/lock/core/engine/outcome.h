@@ -1,4 +1,5 @@
-// The result of a round, for programs and for people.
+// Turns the nodes' votes on a request into a Failure: its kind for programs, and its text for
+// people.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_OUTCOME_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_OUTCOME_H_
 
@@ -22,21 +23,21 @@ struct Votes : Tally {
 
   bool has_answered(int node) const { return took[node].count() >= 0; }
 
-  // The holder of the lock, for the nodes that refused.
+  // For each node that has voted kHeld: who holds the lock there. Empty until ViewOf() is called.
   std::vector<NodeView> views;
-  std::array<nanoseconds, kMaxNodes> took;  // The time until the answer; negative without one.
-  // The largest position in a queue, where 1 is next, and the largest length of a queue.
+  // For each node: how long its answer took; negative without an answer.
+  std::array<nanoseconds, kMaxNodes> took;
+  // The largest position in a queue, where 1 is next, and the largest length that a node reports.
   int queue_position = 0;
   int queue_length = 0;
-  // The readers or permits that hold the lock, and the number of permits that nodes know.
-  int holders = 0;
-  int max_holders = 0;
-  // The nodes that refuse the caller's number of permits, and that number.
-  NodeSet other_limit;
-  int asked_holders = 0;
-  // The latest run of a job that a node refuses, because it may have forgotten the run.
+  int holders = 0;        // The number of readers or permits that hold the lock.
+  int max_holders = 0;    // The semaphore's number of permits, according to the nodes.
+  NodeSet other_limit;    // Nodes that refuse the caller because it has another number of permits.
+  int asked_holders = 0;  // The caller's number of permits, if a node refuses it.
+  // The latest scheduled time that a node refuses, because it may have lost the job's run records.
   std::chrono::sys_time<milliseconds> refused_up_to = {};
 
+  // Whether so many nodes refuse the caller's number of permits that no quorum is left.
   bool RefusesLimit() const { return Blocks(other_limit.count()); }
   NodeView& ViewOf(int node) {
     views.resize(nodes());

@@ -15,27 +15,31 @@ constexpr milliseconds kSplitPause = kLongestSplitDelay / (1 << kMostDoublings);
 // How often a call that does not queue tries again because the nodes granted different slots.
 constexpr int kMostDisagreements = 6;
 
-// New readers are kept out for this much longer than the pause of a writer that polls, but never
-// for longer than kLongestWant, because the writer may be gone.
+// A waiting writer blocks new readers for this much longer than it expects to need, but never for
+// longer than kLongestWant, because the writer may be gone.
 constexpr milliseconds kWantMargin{100};
 constexpr milliseconds kLongestWant{5'000};
-constexpr int kWantCycle = 32;  // In attempts.
+
+// A polling writer of several names blocks readers only in the first attempts of each cycle.
+constexpr int kWantCycle = 32;
+constexpr int kBlockingAttemptsPerCycle = 24;
 
 }  // namespace
 
-nanoseconds SplitDelay(const Votes& votes, int splits) {
-  nanoseconds pause = kSplitPause * (1 << std::min(splits, kMostDoublings));
+nanoseconds SplitDelay(const Votes& votes, int earlier_splits) {
+  nanoseconds delay = kSplitPause * (1 << std::min(earlier_splits, kMostDoublings));
   for (int node = 0; node < votes.nodes(); ++node) {
-    pause = std::max(pause, votes.took[node] * 5 / 4);
+    delay = std::max(delay, votes.took[node] * 5 / 4);  // A round trip, and a margin.
   }
-  return pause;
+  return delay;
 }
 
-// Callers begin their search at different slots, so that the order of their requests rarely
-// matters.
+// Callers begin their search for a free slot at random ones, so that the order in which their
+// requests reach a node rarely matters.
 void Permits::PrepareAttempt(Acquisition& call) {
   Lease& lease = call.round->lease();
-  Share& share = lease.share = {.shares = true, .limit = call.options->max_holders};
+  Share& share = lease.share;
+  share = {.shares = true, .limit = call.options->max_holders};
   if (share.limit == 0) return;
   call.round->slots.assign(context_.node_count(), {});
   const int likeliest = std::exchange(call.slot.likeliest, 0);
@@ -48,7 +52,8 @@ bool Permits::HasSlot(const Round& round) {
   return round.lease().share.limit == 0 || AgreedSlot(round.slots, round.votes.quorum()) != 0;
 }
 
-// At first all callers follow the first node, which has given each caller a different slot.
+// After their first disagreement, all callers follow the first node, which has given each of them a
+// different slot. After further ones, they choose at random among the best slots.
 void Permits::ChooseNextSlot(Acquisition& call) {
   const std::uint64_t choice = call.slot.disagreements == 0 ? 0 : context_.Random();
   call.slot.likeliest = LikeliestSlot(call.round->slots, choice);
@@ -57,17 +62,19 @@ void Permits::ChooseNextSlot(Acquisition& call) {
 Next Permits::DecideDisagreement(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   ChooseNextSlot(call);
-  const nanoseconds pause = SplitDelay(round.votes, 0);
+  const nanoseconds delay = SplitDelay(round.votes, /*earlier_splits=*/0);
   if (round.votes.count(Vote::kPending) > 0) {
-    rounds_.CutShort(round, now + pause);
+    // The missing answers may still complete a quorum for one slot, so wait for them briefly.
+    rounds_.CutShort(round, now + delay);
     return {};
   }
-  const TimePoint next = now + context_.RandomTime(pause);
-  if (++call.slot.disagreements > kMostDisagreements || next + pause >= call.deadline) {
+  const TimePoint retry_at = now + context_.RandomTime(delay);
+  ++call.slot.disagreements;
+  if (call.slot.disagreements > kMostDisagreements || retry_at + delay >= call.deadline) {
     return Next::Fail(Failure::Kind::kUndecided, "the nodes granted different permits");
   }
   // A permit is probably free, so even a caller that wants a single attempt gets another one.
-  return {.step = Next::Step::kRepeat, .at = next};
+  return {.step = Next::Step::kRepeat, .at = retry_at};
 }
 
 void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
@@ -93,7 +100,8 @@ bool Permits::Align(Lease& lease, int node, const Grant& grant, TimePoint now) {
   return true;
 }
 
-// S5: without a correction, these nodes would hand the wrong slot to the next holder, too.
+// Asks the nodes in `wrong_slot` to move the permit to its agreed slot. Without this correction,
+// they would hand the wrong slot to the next holder, too (S5).
 void Permits::StartAlign(Lease& lease, NodeSet wrong_slot, TimePoint now) {
   if (lease.phase() == Lease::Phase::kEnded) return;
   Round& round = rounds_.New(RequestKind::kAlign, lease, context_.Deadline(now));
@@ -125,39 +133,48 @@ void Permits::CountHolders(Round& round, int node, const answer::Busy& busy) {
   }
   votes.holders = std::max(votes.holders, *busy.holders);
   // The node has accepted the caller's number of permits. Holders may have an older one.
-  const Share& mine = round.lease().share;
-  const int limit = busy.limit > 0 && mine.limit > 0 ? mine.limit : busy.limit;
+  const Share& own = round.lease().share;
+  const int limit = busy.limit > 0 && own.limit > 0 ? own.limit : busy.limit;
   if (votes.other_limit.none()) votes.max_holders = limit;
   holder = HoldersText(*busy.holders, limit);
-  if (mine.shares && mine.limit == 0 && limit == 0) holder += " with a writer waiting";
+  // Readers do not exclude a reader, so a waiting writer must have caused the refusal.
+  const bool is_reader = own.shares && own.limit == 0;
+  if (is_reader && limit == 0) holder += " with a writer waiting";
 }
 
-// A place in the queue keeps new readers and permits out. But a writer that polls has no place, and
-// a writer of several names has only one.
-void Permits::BarReaders(Acquisition& call, bool queues, TimePoint next_attempt, TimePoint now) {
+// A queue entry already keeps new readers and permits out. But a writer that polls has no entry,
+// and a writer of several names has one for only one name.
+void Permits::BarReaders(Acquisition& call, bool will_queue, TimePoint next_attempt,
+                         TimePoint now) {
   if (call.votes.holders == 0 || Shares(*call.options)) return;
-  const bool several = call.names.size() > 1;
-  if (queues && !several) return;
-  // The client has just lost its subscriptions, and queues again as soon as they are back.
+  const bool has_several_names = call.names.size() > 1;
+  if (will_queue && !has_several_names) return;
+  // If the failed attempt had a queue entry, the client has just lost its subscriptions, and queues
+  // again as soon as they are back.
   if (call.votes.queue_position > 0) return;
-  // A reader of one name may wait for another one, so the names must not be barred for ever.
-  if (several && !queues && call.attempts % kWantCycle >= kWantCycle * 3 / 4) return;
-  const nanoseconds time = queues ? now - call.started : next_attempt - now;
+  // A reader that holds one name may wait for another, so the names must not be blocked for ever.
+  const bool is_end_of_cycle = call.attempts % kWantCycle >= kBlockingAttemptsPerCycle;
+  if (has_several_names && !will_queue && is_end_of_cycle) return;
+  const nanoseconds expected_wait = will_queue ? now - call.started : next_attempt - now;
+  const milliseconds block_for =
+      std::min(std::chrono::ceil<milliseconds>(expected_wait) + kWantMargin, kLongestWant);
   call.slot.bars_readers = true;
-  StartWant(call, std::min(std::chrono::ceil<milliseconds>(time) + kWantMargin, kLongestWant), now);
+  StartWant(call, block_for, now);
 }
 
 void Permits::AdmitReaders(Acquisition& call, TimePoint now) {
   if (call.slot.bars_readers) StartWant(call, milliseconds(0), now);
 }
 
-void Permits::StartWant(const Acquisition& call, milliseconds time, TimePoint now) {
-  Round& round =
-      rounds_.New(RequestKind::kWant, leases_.New(call.names, time), context_.Deadline(now));
+// Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
+void Permits::StartWant(const Acquisition& call, milliseconds block_for, TimePoint now) {
+  Lease& lease = leases_.New(call.names, block_for);
+  Round& round = rounds_.New(RequestKind::kWant, lease, context_.Deadline(now));
   rounds_.StartInBackground(round, context_.all_nodes(), now);
 }
 
-// S7: a node that misses the downgrade still keeps writers out, so the validity does not change.
+// A downgrade is an extension with ttl 0. A node that misses it still keeps writers out, so the
+// validity does not change (S7).
 void Permits::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
   Lease* const lease = leases_.FindOpen(id);
   if (lease != nullptr && !lease->share.shares) lease->share = {.shares = true, .downgraded = true};

@@ -1,5 +1,6 @@
-// Permits: what readers and permits need beyond exclusive locks (docs/internals/locks.md, Several
-// holders). Above all, a quorum of nodes must grant a permit the same slot.
+// Permits: what read locks and semaphores need beyond exclusive locks (docs/internals/locks.md,
+// Several holders). Each permit of a semaphore has a slot, a number from 1 to its limit, and a
+// quorum of nodes must grant it the same slot.
 // Owns: each acquisition's SlotChoice, each lease's Share, each round's `slots`.
 // Calls: Extensions, Leases, Rounds.
 // Invariant: only the grants of one slot count for a held permit (S4).
@@ -17,9 +18,9 @@ inline bool Shares(const AcquireOptions& options) {
 
 inline constexpr milliseconds kLongestSplitDelay{640};
 
-// Returns the pause before an attempt is repeated whose grants are split between callers or slots.
-// It doubles with each of `splits`.
-nanoseconds SplitDelay(const Votes& votes, int splits);
+// Returns the delay before an attempt is repeated because the nodes' grants are split between
+// callers or slots. It doubles with each of `earlier_splits`, and exceeds the slowest round trip.
+nanoseconds SplitDelay(const Votes& votes, int earlier_splits);
 
 class Permits {
  public:
@@ -28,31 +29,36 @@ class Permits {
 
   // Makes the call's new attempt one for a reader or a permit.
   void PrepareAttempt(Acquisition& call);
-  // Whether a quorum has granted the same slot. Always true without permits.
+  // Whether a quorum has granted the same slot. Always true for an exclusive lock or a reader.
   static bool HasSlot(const Round& round);
-  // These two are for an attempt that a quorum has granted, but not at the same slot.
+  // Chooses the slot for the next attempt, after a quorum has granted this one different slots.
   void ChooseNextSlot(Acquisition& call);
+  // Decides an attempt that does not queue, and that a quorum has granted different slots.
   Next DecideDisagreement(Acquisition& call, TimePoint now);
+  // Stores the slot that a quorum has granted in the lease, and corrects nodes that granted
+  // another.
   void KeepAgreedSlot(Round& round, TimePoint now);
 
-  // Moves a grant to the permit's agreed slot. Returns false if that is not needed.
+  // If the permit has its slot and `grant` is for another one, asks the node to move it and returns
+  // true. Such a grant must not be counted.
   bool Align(Lease& lease, int node, const Grant& grant, TimePoint now);
-  // Counts the grant of a single lock, whatever the node has answered before.
+  // Counts the grant of a single name as the node's vote, even if the node has refused before.
   void CountGrant(Round& round, int node, const Grant& grant);
   static void Count(Round& round, int node, answer::OtherLimit other);
-  // Describes the readers or permits that hold a busy lock.
+  // If readers or permits hold a busy lock, records their number and describes them for messages.
   static void CountHolders(Round& round, int node, const answer::Busy& busy);
 
-  // S3: keeps new readers and permits out for a writer whose attempt has failed. `queues`: the
-  // writer will wait in a queue.
-  void BarReaders(Acquisition& call, bool queues, TimePoint next_attempt, TimePoint now);
+  // After a writer's attempt has failed, asks the nodes to block new readers and permits, which
+  // would otherwise starve it. `will_queue`: the writer's next attempt waits in a queue (S3).
+  void BarReaders(Acquisition& call, bool will_queue, TimePoint next_attempt, TimePoint now);
+  // Lifts that block, if the call has set one.
   void AdmitReaders(Acquisition& call, TimePoint now);
-  // See Engine::Downgrade().
+  // Turns an exclusive lock into a read lock, for Engine::Downgrade().
   void Downgrade(LeaseId id, StatusDone done, TimePoint now);
 
  private:
   void StartAlign(Lease& lease, NodeSet wrong_slot, TimePoint now);
-  void StartWant(const Acquisition& call, milliseconds time, TimePoint now);
+  void StartWant(const Acquisition& call, milliseconds block_for, TimePoint now);
 
   Context& context_;
   Rounds& rounds_;

@@ -5,29 +5,33 @@
 namespace holdfast::core {
 namespace {
 
-// When the holder's lease expires, each further waiter polls this much later.
+// The first waiter polls kExpiryMargin after the holder's key expires. The others poll at a random
+// time within a further kTurnSpread for each waiter ahead of them, up to kLongestSpread.
+constexpr milliseconds kExpiryMargin{2};
 constexpr milliseconds kTurnSpread{20};
 constexpr milliseconds kLongestSpread{1'000};
-constexpr milliseconds kExpiryMargin{2};
 
-// Waiters poll, because a holder may release the lock without a hand-over. They share that work: at
-// position n, a waiter polls within n * kPoll.
+// Waiters also poll before that, because a holder may release the lock without a handover. They
+// share the work: at position n, a waiter polls within kShortestPoll + n * kPoll.
 constexpr milliseconds kPoll{200};
 constexpr milliseconds kShortestPoll{50};
 constexpr milliseconds kLongestPollOfFirst{1'800};
-constexpr milliseconds kLongestPoll{10'000};  // The scripts rely on it (parts/node.lua).
+constexpr milliseconds kLongestPoll{10'000};  // The scripts rely on this bound to expire queues.
+constexpr int kLargestPosition = 1'000;       // Later positions poll like this one.
+
 // A client that waits for many names polls more rarely, or its polls would overload the nodes.
 constexpr milliseconds kPollPerName{1};
-// Such a client also waits longer for the rest of a split grant, because nodes fall behind each
-// other in a burst of hand-overs.
+
+// A client that waits for many names also waits longer for the remaining grants of a split vote,
+// because nodes fall behind each other in a burst of handovers.
 constexpr std::chrono::microseconds kLagPerName{100};
 constexpr milliseconds kLongestLag{1'000};
 
-// After a window for polling clients, later waiters retry this much after the first one, in case
+// After a pause for polling clients, later waiters retry this much after the first one, in case
 // the first one is gone.
 constexpr milliseconds kBehindPause{30};
 
-// A holder without a counter belongs to another library.
+// Whether another library holds the lock, which shows in a key without a fencing counter.
 bool IsForeign(const Votes& votes) {
   for (const int node : votes.nodes_with(Vote::kHeld)) {
     if (votes.views[node].counter > 0) return false;
@@ -37,24 +41,27 @@ bool IsForeign(const Votes& votes) {
 
 // Whether a quorum has refused the attempt because of one and the same grant.
 bool IsHeldByOne(const Votes& votes) {
-  const NodeSet held = votes.nodes_with(Vote::kHeld);
-  for (const int node : held) {
-    int same = 0;
-    for (const int other : held) same += votes.views[other].counter == votes.views[node].counter;
-    if (votes.views[node].counter > 0 && same >= votes.quorum()) return true;
+  const NodeSet refusing = votes.nodes_with(Vote::kHeld);
+  for (const int node : refusing) {
+    int agreeing = 0;
+    for (const int other : refusing) {
+      if (votes.views[other].counter == votes.views[node].counter) ++agreeing;
+    }
+    if (votes.views[node].counter > 0 && agreeing >= votes.quorum()) return true;
   }
   return false;
 }
 
 void RecordPosition(const Votes& votes, WaitProgress& waiting) {
-  bool same_holder = false;
+  bool has_same_holder = false;
   std::uint64_t counter = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
-    same_holder = same_holder || votes.views[node].counter == waiting.holder_counter;
+    if (votes.views[node].counter == waiting.holder_counter) has_same_holder = true;
     counter = std::max(counter, votes.views[node].counter);
   }
-  if (!same_holder && waiting.position > 0)
+  if (!has_same_holder && waiting.position > 0) {
     waiting.overtaken = votes.queue_position >= waiting.position;
+  }
   waiting.holder_counter = counter;
   waiting.position = votes.queue_position;
   waiting.length = votes.queue_length;
@@ -66,56 +73,60 @@ bool IsSplit(const Round& round) { return round.queue.notified || !IsHeldByOne(r
 
 // Too few nodes have granted the lock. If the others have given it to another client, both clients
 // repeat their attempts, and the older ticket gets all nodes.
-TimePoint PlanSplit(Acquisition& call, std::int64_t names, TimePoint now) {
+TimePoint PlanSplit(Acquisition& call, std::int64_t awaited_names, TimePoint now) {
   const Votes& votes = call.round->votes;
-  nanoseconds pause = SplitDelay(votes, call.waiting.splits++);
-  // The other nodes may have a holder that died.
-  if (const auto free = FreeIn(votes)) {
-    pause = std::clamp<nanoseconds>(*free + kExpiryMargin, SplitDelay(votes, 0), pause);
+  nanoseconds delay = SplitDelay(votes, call.waiting.splits);
+  ++call.waiting.splits;
+  // The other nodes may have a holder that died, so retry no later than when its keys expire.
+  if (const auto free_in = FreeIn(votes)) {
+    const nanoseconds shortest = SplitDelay(votes, /*earlier_splits=*/0);
+    delay = std::clamp<nanoseconds>(*free_in + kExpiryMargin, shortest, delay);
   }
-  const nanoseconds lag = std::min<nanoseconds>(kLagPerName * names, kLongestLag);
-  return now + std::max(pause, lag);
+  const nanoseconds lag = std::min<nanoseconds>(kLagPerName * awaited_names, kLongestLag);
+  return now + std::max(delay, lag);
 }
 
-// Usually the nodes send a notification when the turn has come. But a holder may die, or may
-// release the lock without a hand-over.
-TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, TimePoint now) {
+TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& context, TimePoint now) {
   const Votes& votes = call.round->votes;
   RecordPosition(votes, call.waiting);
-  const int position = std::clamp(votes.queue_position, 1, 1'000);
-  const nanoseconds poll = kShortestPoll + context.RandomTime(position * kPoll);
+  const int position = std::clamp(votes.queue_position, 1, kLargestPosition);
+  const nanoseconds delay_by_position = kShortestPoll + context.RandomTime(position * kPoll);
   nanoseconds longest = position == 1 ? kLongestPollOfFirst : kLongestPoll;
-  // R6: the holder may want the node that has granted this attempt.
+  // The holder may want to repair its lock on a node that has granted this attempt, and only a poll
+  // gives that grant up (R6).
   const bool has_grant = votes.count(Vote::kGranted) > 0;
   if (has_grant) longest = kLongestSplitDelay;
-  // Other libraries and older versions hand nothing over. A caller that polled ever more rarely
-  // would lose the lock to their clients each time.
-  const bool competes = IsForeign(votes) || call.waiting.overtaken;
-  const nanoseconds waited = competes ? nanoseconds(0) : (now - call.started) / 4;
-  // An attempt is judged several times, which must not postpone its poll.
-  TimePoint& next = call.waiting.poll_at;
-  if (next == kNever || (has_grant && next > now + longest)) {
-    const nanoseconds rare = std::min(kPollPerName * names, kLongestPoll);
-    next = now +
-           std::max(std::min(std::max(poll, waited), longest), rare - context.RandomTime(rare / 2));
+  // The longer a call has waited, the more rarely it polls. But other libraries and older versions
+  // hand nothing over, so such a call would lose the lock to their clients each time.
+  const bool must_compete = IsForeign(votes) || call.waiting.overtaken;
+  const nanoseconds delay_by_age = must_compete ? nanoseconds(0) : (now - call.started) / 4;
+
+  // This function runs again for further answers to the attempt, which must not postpone its poll.
+  TimePoint& poll_at = call.waiting.poll_at;
+  if (poll_at == kNever || (has_grant && poll_at > now + longest)) {
+    const nanoseconds delay = std::min(std::max(delay_by_position, delay_by_age), longest);
+    const nanoseconds load_interval = std::min(kPollPerName * awaited_names, kLongestPoll);
+    const nanoseconds delay_by_load = load_interval - context.RandomTime(load_interval / 2);
+    poll_at = now + std::max(delay, delay_by_load);
   }
-  if (const auto free = FreeIn(votes)) {
+  if (const auto free_in = FreeIn(votes)) {
     const nanoseconds spread =
         std::clamp<nanoseconds>(kTurnSpread * (position - 1), nanoseconds(1), kLongestSpread);
-    next = std::min(next, now + *free + kExpiryMargin + context.RandomTime(spread));
+    const TimePoint after_expiry = now + *free_in + kExpiryMargin + context.RandomTime(spread);
+    poll_at = std::min(poll_at, after_expiry);
   }
-  return next;
+  return poll_at;
 }
 
 bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
   using Event = Notification::Event;
-  TimePoint at = now + kPollerPause;
-  if (notification.event == Event::kPauseBehindFirst) at += kBehindPause;
+  TimePoint poll_at = now + kPollerPause;
+  if (notification.event == Event::kPauseBehindFirst) poll_at += kBehindPause;
   if (notification.event == Event::kExpiry) {
-    at = now + notification.left + kExpiryMargin;
-    if (waiting.splitting || at >= waiting.poll_at) return false;
+    poll_at = now + notification.left + kExpiryMargin;
+    if (waiting.splitting || poll_at >= waiting.poll_at) return false;
   }
-  waiting.poll_at = at;
+  waiting.poll_at = poll_at;
   return true;
 }
 

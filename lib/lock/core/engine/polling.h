@@ -1,6 +1,7 @@
-// When a queued call repeats its attempt without a notification (docs/internals/locks.md, Queues).
+// Computes when a queued call polls: it repeats its attempt although no node has notified it,
+// because a holder may have died or released without a handover (docs/internals/locks.md, Queues).
+// `awaited_names` is the number of lock names for which the whole client waits.
 // Owns: the times in each acquisition's WaitProgress. WaitQueue sets the timers.
-// `names` is the number of names for which the client waits.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_
 
@@ -10,18 +11,18 @@
 
 namespace holdfast::core {
 
-// Whether the attempt's grants are too few because other callers may have the other nodes, and not
-// merely because a holder lacks these nodes.
+// For an attempt with too few grants: whether the vote may be split between waiters. Otherwise one
+// holder has a quorum, and merely lacks the nodes that granted.
 bool IsSplit(const Round& round);
 
-// Returns when an attempt with a split grant is repeated.
-TimePoint PlanSplit(Acquisition& call, std::int64_t names, TimePoint now);
+// Returns when an attempt with a split vote is repeated, and counts the split.
+TimePoint PlanSplit(Acquisition& call, std::int64_t awaited_names, TimePoint now);
 
-// Returns when a refused attempt is repeated, and records the call's position.
-TimePoint PlanPoll(Acquisition& call, std::int64_t names, Context& context, TimePoint now);
+// Returns when a refused attempt is repeated, and records the call's position in the queue.
+TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& context, TimePoint now);
 
-// The lock will be free soon, and nobody may hand it over then. Returns whether `poll_at` has
-// changed.
+// Adapts the time of the next poll to a notification that the lock will soon be free without a
+// handover. Returns whether it has set `waiting.poll_at`.
 bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now);
 
 }  // namespace holdfast::core

@@ -13,12 +13,13 @@ namespace {
 
 constexpr milliseconds kLongestProbe{5'000};
 
-// Keeps the first failure of each node. `failed_step` precedes the reasons from `round`.
+// Copies the failures in `latest`, the votes of `round`, to `votes` for each node that has not
+// failed before. Their reasons get the prefix `failed_step`.
 void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const char* failed_step,
                      std::vector<NodeVote>& votes) {
   for (int node = 0; node < round.votes.nodes(); ++node) {
-    const bool passed = latest[node].vote == Vote::kGranted || round.skipped.test(node);
-    if (passed || votes[node].vote != Vote::kGranted) continue;
+    const bool has_passed = latest[node].vote == Vote::kGranted || round.skipped.test(node);
+    if (has_passed || votes[node].vote != Vote::kGranted) continue;
     std::string& reason = latest[node].reason;
     reason = failed_step + (reason.empty() ? VoteName(latest[node].vote) : reason);
     votes[node] = std::move(latest[node]);
@@ -28,13 +29,18 @@ void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const cha
 }  // namespace
 
 void Queries::Run(Query query, QueryDone done, TimePoint now) {
-  Round& round = rounds_.New(RequestKind::kQuery, leases_.New({}, {}), context_.Deadline(now));
+  Lease& no_lock = leases_.New(/*names=*/{}, /*ttl=*/{});  // Every round needs a lease.
+  Round& round = rounds_.New(RequestKind::kQuery, no_lock, context_.Deadline(now));
   round.skipped = context_.all_nodes() - query.nodes;
   round.query = std::make_unique<RunningQuery>();
   round.query->query = std::move(query);
   round.query->result = {context_.quorum(), std::vector<QueryAnswer>(context_.node_count())};
   round.query->done = std::move(done);
-  round.skipped == context_.all_nodes() ? rounds_.DecideLater(round) : rounds_.Start(round, now);
+  if (round.skipped == context_.all_nodes()) {
+    rounds_.DecideLater(round);
+  } else {
+    rounds_.Start(round, now);
+  }
 }
 
 void Queries::Count(Round& round, int node, ReplyView reply) {
@@ -44,7 +50,7 @@ void Queries::Count(Round& round, int node, ReplyView reply) {
 }
 
 void Queries::Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now) {
-  Lease& lease = leases_.New(std::span(&name, 1), {});
+  Lease& lease = leases_.New(std::span(&name, 1), /*ttl=*/{});
   lease.share = {.shares = true, .limit = max_holders};
   Round& round = rounds_.New(RequestKind::kResize, lease, context_.Deadline(now));
   round.done = std::move(done);
@@ -53,20 +59,27 @@ void Queries::Resize(const std::string& name, int max_holders, StatusDone done, 
 
 void Queries::Decide(Round& round, TimePoint now) {
   if (round.votes.count(Vote::kPending) > round.skipped.count()) return;
-  if (round.probe) return ContinueProbe(round, now);
+  if (round.probe) {
+    ContinueProbe(round, now);
+    return;
+  }
   if (RepeatAfterReconnect(round, now)) return;
-  if (round.query) return FinishQuery(round, now);
-  const bool resized = round.votes.verdict() == Verdict::kWon;
-  rounds_.Complete(round, resized ? absl::OkStatus() : leases_.FailureOf(round));
+  if (round.query) {
+    FinishQuery(round, now);
+    return;
+  }
+  const bool is_resized = round.votes.verdict() == Verdict::kWon;
+  rounds_.Complete(round, is_resized ? absl::OkStatus() : leases_.FailureOf(round));
 }
 
-// Rule 13. A second break would report that the lock was already free.
+// If a broken connection has kept the round from a quorum, replaces it by one that waits for the
+// reconnect, and returns true (rule 13).
 bool Queries::RepeatAfterReconnect(Round& round, TimePoint now) {
+  if (!rounds_.NeedsReconnect(round, now)) return false;
   const NodeSet answered = round.votes.nodes_with(Vote::kGranted) | round.skipped;
-  if (!rounds_.NeedsReconnect(round, now) || (nodes_.reconnecting() - answered).none() ||
-      now >= round.deadline || (round.query && round.query->query.script == &kBreakScript)) {
-    return false;
-  }
+  if ((nodes_.reconnecting() - answered).none() || now >= round.deadline) return false;
+  // If the first break was executed, a second one would report that the lock was already free.
+  if (round.query && round.query->query.script == &kBreakScript) return false;
   Round& again = rounds_.New(round.kind(), round.lease(), round.deadline);
   again.skipped = round.skipped;
   again.query = std::move(round.query);
@@ -88,18 +101,20 @@ void Queries::FinishQuery(Round& round, TimePoint now) {
     answer.connected = nodes_.connected().test(node);
   }
   rounds_.End(round);
-  std::exchange(round.query->done, nullptr)(std::move(result));
+  QueryDone done = std::exchange(round.query->done, nullptr);
+  done(std::move(result));
 }
 
 void Queries::Probe(VotesDone done, TimePoint now) {
-  // If the process ends before the release, the key expires soon.
   const EngineOptions& options = context_.options;
+  // The ttl is short, so that the key expires soon if the process ends before the release.
   const milliseconds ttl =
       std::min({options.admission.max_ttl / 2, options.command_timeout, kLongestProbe});
   const std::string name =
       absl::StrCat("holdfast-probe:", context_.Random(), "-", context_.Random());
-  StartProbeRound({.votes = {}, .done = std::move(done)}, RequestKind::kAcquire,
-                  leases_.New(std::span(&name, 1), ttl), {}, now);
+  Lease& lease = leases_.New(std::span(&name, 1), ttl);
+  StartProbeRound({.votes = {}, .done = std::move(done)}, RequestKind::kAcquire, lease,
+                  /*skipped=*/{}, now);
 }
 
 void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,
@@ -109,7 +124,8 @@ void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease
   round.skipped = skipped;
   round.alone = context_.all_nodes();
   if (kind == RequestKind::kAcquire) round.proposed_fence = nodes_.ProposeFence(now);
-  if (kind == RequestKind::kExtend) round.ttl *= 2;  // A shorter ttl would change nothing.
+  // An extension never shortens a key's life, so it needs a longer ttl to change anything.
+  if (kind == RequestKind::kExtend) round.ttl *= 2;
   probe.round = &round;
   probes_.push_back(std::move(probe));
   rounds_.Start(round, now);
@@ -128,7 +144,8 @@ void Queries::ContinueProbe(Round& last, TimePoint now) {
   if (last.kind() == RequestKind::kRelease) {
     MergeProbeVotes(std::move(votes), last,
                     "it takes a lock, but does not release it: ", probe.votes);
-    return probe.done(std::move(probe.votes));
+    probe.done(std::move(probe.votes));
+    return;
   }
   if (last.kind() == RequestKind::kExtend) {
     MergeProbeVotes(std::move(votes), last,
@@ -138,18 +155,25 @@ void Queries::ContinueProbe(Round& last, TimePoint now) {
     const NodeSet granted = last.votes.nodes_with(Vote::kGranted);
     const NodeSet failed = context_.all_nodes() - granted;
     if (granted.any()) {
-      return StartProbeRound(std::move(probe), RequestKind::kExtend, lease, failed, now);
+      StartProbeRound(std::move(probe), RequestKind::kExtend, lease, failed, now);
+      return;
     }
   }
-  if (lease.on_nodes.may_have_keys.none()) return probe.done(std::move(probe.votes));
-  StartProbeRound(std::move(probe), RequestKind::kRelease, lease, {}, now);
+  if (lease.on_nodes.may_have_keys.none()) {
+    probe.done(std::move(probe.votes));
+  } else {
+    StartProbeRound(std::move(probe), RequestKind::kRelease, lease, /*skipped=*/{}, now);
+  }
 }
 
 void Queries::Abandon() {
   rounds_.ForEachActive([&](Round& round) {
-    if (round.query) std::exchange(round.query->done, nullptr)({});
+    if (!round.query) return;
+    QueryDone done = std::exchange(round.query->done, nullptr);
+    done({});
   });
-  for (RunningProbe& probe : std::exchange(probes_, {})) probe.done({});
+  std::vector<RunningProbe> probes = std::exchange(probes_, {});
+  for (RunningProbe& probe : probes) probe.done({});
 }
 
 }  // namespace holdfast::core

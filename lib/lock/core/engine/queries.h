@@ -1,4 +1,6 @@
-// Queries: the operations that hold no lock for a caller. They wait for all nodes, not a quorum.
+// Queries: the operations that hold no lock for a caller: running any script, resizing a semaphore,
+// and the probe, which tests whether each node can hold a lock. They wait for all nodes, not a
+// quorum.
 // Owns: the running probes, and each round's RunningQuery.
 // Calls: Leases, Rounds, NodeTable.
 // Invariant: a probe releases its lock on every node that may have it.
@@ -18,7 +20,7 @@ class Queries {
   Queries(Context& context, NodeTable& nodes, Rounds& rounds, Leases& leases)
       : context_(context), nodes_(nodes), rounds_(rounds), leases_(leases) {}
 
-  // See the functions of Engine.
+  // These implement the functions of the same names in engine.h.
   void Run(Query query, QueryDone done, TimePoint now);
   void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now);
   void Probe(VotesDone done, TimePoint now);
@@ -29,7 +31,7 @@ class Queries {
 
  private:
   struct RunningProbe {
-    std::vector<NodeVote> votes;  // The first failure of each node.
+    std::vector<NodeVote> votes;  // For each node: its first failure, or kGranted.
     VotesDone done;
     const Round* round = nullptr;
   };

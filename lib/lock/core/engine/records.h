@@ -1,5 +1,13 @@
-// The records of the engine: leases, rounds and acquisitions. Each group of members names the part
-// that maintains it. The records stay in pools, so that a lock allocates nothing.
+// The three records that the parts of the engine share:
+//   - An Acquisition is one call of Acquire. It makes attempts until one succeeds or its time is
+//     over.
+//   - A Lease is one attempt: a random ID, the nonce, and the keys that hold it on the nodes. If
+//     the attempt succeeds, the lease is the held lock.
+//   - A Round is one request to the nodes, with their votes.
+//
+// Each group of members names the class that writes it. The records are kept in pools and reused,
+// so that taking a lock allocates nothing. Rule numbers refer to docs/internals/locks.md and
+// jobs.md.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RECORDS_H_
 
@@ -35,20 +43,22 @@ class Round;
 struct Acquisition;
 enum class RequestKind : std::uint8_t;  // See requests.h.
 
+// The index of a record in its pool.
 enum class LeaseNumber : std::uint32_t { kNone = 0xFFFF'FFFF };
 enum class AcquisitionNumber : std::uint32_t {};
 
-// Identifies a lease while it is open. A request with the id of a closed lease fails as lost.
+// A caller's handle for a held lock. Once the caller has released or forgotten the lock, a call
+// with this ID fails as lost.
 struct LeaseId {
   LeaseNumber slot = LeaseNumber::kNone;
-  std::uint32_t generation = 0;
+  std::uint32_t generation = 0;  // Distinguishes the leases that use one slot after another.
 };
 
 // The engine reports changes of a lease to its holder through this interface.
 class LeaseObserver {
  public:
-  // `lost_at` is when OnLost() will be called if the validity does not change. Returns false if the
-  // holder's own clock has already reported the loss. Then the lease is lost.
+  // Reports a new validity. Unless it changes again, OnLost() will be called at `lost_at`. Returns
+  // false if the holder's own timer has already reported the loss, which makes the lease lost.
   virtual bool OnValidity(TimePoint valid_until, TimePoint lost_at) = 0;
   virtual void OnLost() = 0;  // Called once. The loss is final.
 
@@ -60,184 +70,252 @@ using AcquireDone = absl::AnyInvocable<void(Engine&, absl::StatusOr<LeaseId>)>;
 using StatusDone = detail::Completion<absl::Status>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
-// Where a lease may have left keys, and for how long. Rounds updates this with each request.
+// Which nodes may have keys of a lease, and for how long. This determines where its release is
+// sent, and how long the release is repeated. Rounds updates it with each request.
 struct LeaseOnNodes {
+  // Nodes that were sent a request that creates or extends the keys, whatever they answered.
   NodeSet may_have_keys;
-  NodeSet unanswered = {};       // Nodes that lost a connection during a request.
-  NodeSet may_get_keys = {};     // Nodes where such a request may still create keys (rule 4).
-  bool extended = false;         // An extension was sent.
-  bool overtook = false;         // Rule 16. Set by Acquirer, and never reset.
-  bool release_overdue = false;  // A caller has waited for the release in vain.
-  int rounds = 0;                // Rounds that refer to the lease.
-  TimePoint may_get_keys_until = kLongAgo;  // No node executes a request for keys any later.
-  TimePoint gone_by = kLongAgo;             // By then all keys have expired.
+  // Nodes whose connection broke while a request for this lease was unanswered.
+  NodeSet unanswered = {};
+  // Nodes that may still execute an acquire or a repair from a broken connection, and so create the
+  // keys even after their release (rule 4).
+  NodeSet may_get_keys = {};
+  // Whether an extension or a repair was sent, so the keys may outlast the known validity.
+  bool extended = false;
+  // Whether a node refused this attempt before it answered this client's own release of the same
+  // name. Acquirer sets this, and replaces such an attempt at once (rule 16).
+  bool overtook = false;
+  // Whether a caller has waited for the release until its deadline, without a result.
+  bool release_overdue = false;
+  // The number of rounds that refer to the lease. The lease is not freed before they are.
+  int rounds = 0;
+  // After this time, no node executes any of the requests that can create the keys.
+  TimePoint may_get_keys_until = kLongAgo;
+  // By this time, the keys have expired on all nodes, so a release need not be repeated.
+  TimePoint gone_by = kLongAgo;
 };
 
-// Written by Extensions.
+// The extensions of a lease that are under way or planned. Written by Extensions.
 struct ExtensionState {
   int pending = 0;                // The number of extensions under way.
-  SlotPtr<Round> latest;          // Null once the latest extension has ended.
-  TimePoint hold_until = kNever;  // The end of max_hold.
+  SlotPtr<Round> latest;          // The newest extension, or null once that has ended.
+  TimePoint hold_until = kNever;  // The end of max_hold, when automatic extension stops.
   // When the next automatic extension starts; kNever if none is scheduled. A lease without
   // automatic extension has kLongAgo, so that nothing can bring this time forward.
   TimePoint due = kLongAgo;
-  TimePoint regular;  // An extension before this time is only made for a repair.
+  // When the next extension is needed to keep the lock. An earlier one only serves to find and
+  // repair nodes that lack the keys.
+  TimePoint regular;
 
   bool is_automatic() const { return due != kLongAgo; }
 };
 
-// Written by Report, from the grant on.
+// The times of a held lock, for statistics and the observer. Written by Report.
 struct HoldTimes {
-  LabelStats* stats = nullptr;  // Null for an attached lock.
+  LabelStats* stats = nullptr;  // Null for a lock that was attached by its release token.
   TimePoint since = {};
-  TimePoint near_max_hold = kNever;  // kNever without a limit, and once the lock is counted.
-  nanoseconds waited{0};
-  nanoseconds held{0};  // Set at the end.
+  // When the lock counts in LabelStats::near_max_hold. kNever if it has no max_hold, or has been
+  // counted already.
+  TimePoint near_max_hold = kNever;
+  nanoseconds waited{0};  // How long it took to acquire the lock.
+  nanoseconds held{0};    // Set when the lock is released or lost.
 };
 
-// Written by Repairs.
+// Whether the keys of a held lock may still be restored on nodes that lack them. Written by
+// Repairs.
 struct RepairState {
-  int removed_on = -1;    // The node where somebody has removed a key. No key is repaired since.
-  bool reported = false;  // The observer knows of the removal.
+  // The node on which somebody has deleted a key, or -1. A deletion ends all repairs (R4).
+  int removed_on = -1;
+  bool reported = false;  // Whether the observer was notified of that deletion.
 };
 
-// For each node, the client's name in the place that an attempt has requested there, or 0. Empty if
-// the attempt did not wait. The name changes with each connection.
+// For each node, the client ID in the queue entry that an attempt has requested there, or 0 without
+// a request. Empty if the attempt did not queue. The ID changes with each connection.
 using Subscribers = std::vector<std::uint64_t>;
 
-// Identifies the place of an attempt, which the next attempt of the call replaces.
+// Identifies the queue entry of an attempt, so that the call's next attempt can replace it.
 struct EntryId {
   std::array<char, kNonceDigits> nonce;
-  int preferred_slot;  // See Share::slot_argument().
+  int preferred_slot;  // Of a permit, as Share::slot_argument() encodes it.
   Subscribers subscribers = {};
 };
 
-// A request that a quorum has granted, and that further nodes may grant by a notification.
+// After a quorum has granted a queued attempt, the other nodes may still grant it by a
+// notification. These members let such a grant count towards the validity of the held lock.
 struct LateGrants {
-  NodeSet awaited;  // A node leaves this set when it answers an extension.
+  // Nodes whose grant would still count. A node is removed when it answers an extension.
+  NodeSet awaited;
+  // Round::incarnations_seen() and Round::sent() of the attempt, whose round may be freed.
   std::uint32_t incarnations_seen = 0;
   TimePoint sent;
-  NodeSet notified = {};  // Nodes that have granted the request since.
+  NodeSet notified = {};  // Nodes whose late grant has arrived.
 };
 
-// A lease in the queue of its lock. Written by WaitQueue, and read for the release.
+// How a lease takes part in the queue of its lock. Written mostly by WaitQueue. The release reads
+// it to remove the queue entries, and to hand the lock over to the next waiter.
 struct LeaseInQueue {
-  bool may_pause = false;   // See AcquireOptions::gives_way.
-  bool polls = false;       // Q1: the caller does not queue, so a refusal leaves a mark.
-  bool retaken = false;     // The caller retakes the lock at once, so no node hands it over.
-  NodeSet queued_on;        // Nodes that may still queue the lease after its grant.
-  std::int64_t ticket = 0;  // The smallest ticket is served first.
-  TimePoint wanted_since = kNever;  // When the caller began to wait; kNever if attached.
-  Subscribers subscribers;          // Written by Rounds.
-  std::optional<EntryId> previous;
+  // Whether the release may pause the queue for polling clients (AcquireOptions::gives_way).
+  bool may_pause = false;
+  // Whether the attempt was refused, and its caller polls instead of queuing. The release then sets
+  // the polling flag on the nodes, which makes the queue pause for pollers (Q1).
+  bool polls = false;
+  // Whether the caller requests the lock again right after the release, together with its other
+  // names. The nodes must then not hand the lock over.
+  bool retaken = false;
+  // Nodes that may still have a queue entry of the lease after a quorum has granted it.
+  NodeSet queued_on;
+  // Orders the queue: when the caller began to wait, in µs by the nodes' clocks.
+  std::int64_t ticket = 0;
+  // When the holder called Acquire; kNever if it attached the lock by its release token.
+  TimePoint wanted_since = kNever;
+  Subscribers subscribers;          // Written by Rounds, when it sends the request.
+  std::optional<EntryId> previous;  // The entry of the attempt that this one replaces.
   LateGrants late;
-  SlotPtr<Round> wait;  // The round that waits in the queue, while it is active.
+  SlotPtr<Round> wait;  // The attempt's round while it waits in the queue; otherwise null.
 
   bool has_requested_entry(int node) const {
     return !subscribers.empty() && subscribers[node] != 0;
   }
 };
 
-// The scheduled run under a lease. Written by RunRecords.
+// The scheduled run of a job for which a lease was requested. A run record is a node's vote that
+// this attempt, and no other, starts the run. Written by RunRecords.
 struct LeaseJob {
   Firing scheduled_run;
-  std::vector<std::string> earlier;  // The nonces of earlier attempts that may have left marks.
-  std::string how_ended = {};        // May be empty.
-  bool must_withdraw = false;        // The run may be marked, although the job does not run.
-  bool may_repeat = false;           // J13.
+  // The nonces of the call's failed attempts. The nodes ignore run records that these have left.
+  std::vector<std::string> earlier;
+  std::string how_ended = {};  // The outcome of the run, for its records. May be empty.
+  // Whether nodes may have a run record although the job does not run, so the release must remove
+  // it.
+  bool must_withdraw = false;
+  // Whether a node has accepted the run although it may have lost an earlier record of it (J13).
+  bool may_repeat = false;
 };
 
-// A nonce and its keys, from the first request until no key can be left.
+// One attempt at a lock and, if it succeeds, the held lock. The lease exists from the first request
+// until the caller has given it up and no node can have its keys.
 class Lease {
  public:
   enum class Phase : std::uint8_t {
     kAcquiring,
     kHeld,
-    kLost,   // Expired, or gone on so many nodes that no quorum is left. Final.
-    kEnded,  // Released, undone or forgotten: the holder has no claim any more.
+    kLost,   // Expired, or deleted on so many nodes that no quorum is left. Never held again.
+    kEnded,  // The caller has released or forgotten the lock, or the attempt has failed.
   };
 
   Phase phase() const { return state_.phase; }
   bool held() const { return state_.phase == Phase::kHeld; }
+  // Whether only the release token is known, and no quorum has confirmed an extension yet. The
+  // validity of such a lease is unknown.
   bool attached() const { return state_.attached; }
+  // Whether this client has attached the lock by its release token, instead of acquiring it.
   bool by_token() const { return state_.by_token; }
-  // Rule 17: tells the tombstones of this lease's own release by token from those of others.
+  // A random ID that a release by token writes into its tombstone on the nodes. With it, a repeated
+  // release can distinguish its own deletion from somebody else's (rule 17).
   std::uint64_t releaser_id() const { return releaser_id_; }
+  // Whether the keys were released while the job keeps running, as Overlap::kAllow demands.
   bool unlocked() const { return state_.unlocked; }
+  // Whether the lease uses the lock's queue: it has requested an entry, or its release has found
+  // waiters. Its release then removes the entry and hands the lock over.
   bool queued() const { return state_.queued; }
   TimePoint valid_until() const { return state_.valid_until; }
   milliseconds ttl() const { return state_.ttl; }
   std::string_view token() const { return {nonce_.data(), nonce_.size()}; }
   bool must_withdraw_run() const { return job != nullptr && job->must_withdraw; }
-  // Returns the nodes that have confirmed the keys for longer than until `time`.
+  // Returns the nodes that are certain to keep the keys beyond `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
 
-  bool used = false;
+  bool used = false;  // Set by Pool while the record is taken.
   LeaseNumber number = LeaseNumber::kNone;
   KeySet keys;
-  absl::InlinedVector<std::int64_t, 1> fences;  // Written by Acquirer: one for each name, or 0.
+  // The fencing token of each name, or 0 if there is none. Written by Acquirer.
+  absl::InlinedVector<std::int64_t, 1> fences;
   LeaseOnNodes on_nodes;
   ExtensionState extension;
   HoldTimes times;
   RepairState repair;
   LeaseInQueue queue;
-  Share share;                    // Written by Permits.
-  std::unique_ptr<LeaseJob> job;  // Null for most locks.
+  Share share;                    // For a reader or a permit. Written by Permits.
+  std::unique_ptr<LeaseJob> job;  // Null unless the lock is for a scheduled run.
 
  private:
   friend class Leases;
   struct State {
     Phase phase = Phase::kAcquiring;
-    bool open = false;      // A caller has its LeaseId.
-    bool by_token = false;  // Taken over by its token.
-    bool attached = false;  // The same, and not extended yet.
-    bool unlocked = false;  // The job continues without the lock. See Overlap::kAllow.
-    bool queued = false;    // Nodes may have the lease in the lock's queue.
+    bool open = false;  // Whether a caller has the LeaseId, even if the lock is lost.
+    // The accessors of the same names explain the next four members.
+    bool by_token = false;
+    bool attached = false;
+    bool unlocked = false;
+    bool queued = false;
     TimePoint valid_until = kLongAgo;
     milliseconds ttl{0};
-    nanoseconds margin{0};  // The holder is notified this long before `valid_until`.
+    nanoseconds margin{0};  // The lock is reported as lost this long before `valid_until`.
     LeaseObserver* observer = nullptr;
     TimePoint holder_lost_at = {};  // The last `lost_at` that the observer has accepted.
   };
 
   State state_;
-  std::uint32_t generation_ = 0;  // See LeaseId.
+  std::uint32_t generation_ = 0;  // Rises at each reuse of the record, to invalidate old LeaseIds.
   std::uint64_t releaser_id_ = 0;
   std::array<char, kNonceDigits> nonce_;
   Validity validity_;
 };
 
-// What a round requests. The part that creates the round sets this before it starts the round.
+// The parameters of a round. The part that creates the round sets them before it starts the round.
 struct RoundRequest {
-  bool automatic = false;  // An extension that no caller has asked for.
-  bool probe = false;      // Made by Engine::Probe().
+  bool automatic = false;  // Whether this is an extension that a timer has started, not a caller.
+  bool probe = false;      // Whether the round is a step of Engine::Probe().
   NodeSet skipped;         // Nodes that get no request.
-  NodeSet alone;           // Nodes whose request must not be joined with others.
-  NodeSet notified;        // LateGrants::notified before an extension is sent.
+  NodeSet alone;           // Nodes on which the request must not share a script call with others.
+  // For an extension: the nodes whose late grants (LateGrants) had arrived before it was sent.
+  NodeSet notified;
   milliseconds ttl{0};
-  std::int64_t proposed_fence = 0;   // See NodeTable::ProposeFence().
-  std::int64_t pause_period_us = 0;  // See Releases::PlanHandOver().
-  bool expects_pollers = false;      // Q3: the nodes need no mark, or are to write one.
+  // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
+  // without fencing.
+  std::int64_t proposed_fence = 0;
+  // For a release that may pause the queue for polling clients: the start of the current period of
+  // kPausePeriodUs, by the nodes' clocks. Otherwise 0.
+  std::int64_t pause_period_us = 0;
+  // Whether this client assumes that others poll without setting the polling flag. An attempt then
+  // sets the flag for them, and a release acts as if it were set (Q3).
+  bool expects_pollers = false;
   TimePoint deadline;
-  SlotPtr<Acquisition> acquisition;  // Null once the round has ended.
+  SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
 };
 
-// The places of a waiting attempt. Written by WaitQueue; Rounds writes the first two.
+// Where an attempt stands in the queues of the nodes. Rounds writes `requested` and `denied`, and
+// WaitQueue the rest.
 struct QueueVotes {
-  NodeSet requested;      // Nodes that were sent a request for a place.
-  NodeSet denied;         // Nodes that deny or lack a command or key of the request.
-  NodeSet queued;         // Nodes that have the attempt in the queue.
-  NodeSet unproven;       // Nodes that have reported a grant which the client cannot count.
-  bool notified = false;  // A grant has come later than the refusals, which may be outdated.
+  NodeSet requested;  // Nodes that were sent a request for a queue entry.
+  NodeSet denied;     // Nodes whose ACL denies the request, or that lack a command for queues.
+  NodeSet queued;     // Nodes that have the attempt in their queue.
+  // Nodes whose notification of a grant cannot count as a vote, because it lacks a fencing counter
+  // or the grant may not be on disk yet.
+  NodeSet unproven;
+  // Whether a node has granted the lock by a notification, so the other nodes' refusals may be
+  // outdated.
+  bool notified = false;
 };
 
-// Written by RunRecords.
+// Why a node refuses a scheduled run as done. The node has a run record of that time or a later
+// one, or else a cutoff: an entry that blocks all scheduled times up to its own.
+enum class RunRefusal : std::uint8_t {
+  kAlreadyRun,  // The node has a run record.
+  kPaused,      // The job is paused.
+  kResumed,     // The job was paused at the scheduled time, and has been resumed since.
+  kNewJob,      // The job has never run, so it has no missed runs to catch up.
+  kClosed,      // A scheduler has recorded an outcome for that time or a later one.
+};
+
+// The details of the nodes' answers about a scheduled run. Written by RunRecords.
 struct JobVotes {
-  NodeSet running;  // Nodes on which the previous run continues.
-  NodeSet forgot;   // Nodes that may have forgotten whether the job has run.
+  NodeSet running;  // Nodes on which the previous run is still in progress.
+  NodeSet forgot;   // Nodes that may have lost the record of this run, and therefore refuse it.
+  std::array<RunRefusal, kMaxNodes> refusals = {};  // For each node that has voted kHeld.
 };
 
-// A call of Engine::Run(). Written by Queries.
+// A call of Engine::Run() that is in progress. Written by Queries.
 struct RunningQuery {
   Query query;
   QueryResult result;
@@ -250,143 +328,192 @@ class Round : public RoundRequest {
  public:
   RequestKind kind() const { return state_.kind; }
   Lease& lease() const { return *state_.lease; }
+  // Whether a part of the engine still waits for the round's decision.
   bool active() const { return state_.active; }
+  // A time before the first byte of the request was sent. Validity counts from it (rule 1).
   TimePoint sent() const { return state_.sent; }
+  // How many server processes the client had seen when it sent the request. Validity needs this so
+  // that a restarted server does not count twice.
   std::uint32_t incarnations_seen() const { return state_.incarnations_seen; }
-  // Whether nodes that were still connecting may have missed the round, and there is time left.
+  // Whether the round began while nodes were still connecting, and there is time to repeat it.
   bool missed_nodes(TimePoint now) const {
     return state_.hasty && !state_.overdue && now < deadline;
   }
-  // Whether a connected node has yet to answer a release.
+  // Whether a connected node has yet to answer a request that needs confirmation, such as a
+  // release.
   bool awaits_confirmation() const { return debt_.in_flight.any(); }
   // Whether a connection has broken while a request of this round was unanswered.
   bool has_lost_an_answer() const { return debt_.unanswered.any(); }
 
-  bool used = false;
-  Tag tag = 0;  // The number of its slot, by which the transport knows its requests.
+  bool used = false;  // Set by Pool while the record is taken.
+  Tag tag = 0;        // The round's index in its pool. The transport returns it with each reply.
   Votes votes;
   QueueVotes queue;
   JobVotes job;
-  absl::InlinedVector<std::int64_t, 5> counters;  // Of grants: for each node and name.
-  std::vector<Slots> slots;                       // Of granted permits: for each node.
-  StatusDone done;                                // See Rounds::Complete().
+  // The fencing counters that the nodes have granted, at the index `node * names + name`.
+  absl::InlinedVector<std::int64_t, 5> counters;
+  std::vector<Slots> slots;  // For a permit: what each node has granted, or empty.
+  StatusDone done;           // The caller's callback, if any. Rounds::Complete() calls it.
   std::unique_ptr<RunningQuery> query;
 
  private:
   friend class Rounds;
   struct State {
     RequestKind kind = {};
-    bool active = false;   // The decision is still needed.
-    bool hasty = false;    // Began while some nodes were connecting for the first time.
+    bool active = false;
+    bool hasty = false;    // Some nodes were connecting for the first time when it was sent.
     bool overdue = false;  // The deadline passed before the decision.
-    NodeSet given_text;    // Nodes that were sent the text of the script.
-    int gate_index = -1;   // The round's place among those that wait for the gate, or -1.
-    int pins = 0;          // See Rounds.
-    std::uint32_t incarnations_seen = 0;  // At `sent`. See Validity.
-    TimePoint sent;                       // Read before the first byte was sent.
+    NodeSet given_text;    // Nodes that were sent the script with EVAL, after NOSCRIPT.
+    int gate_index = -1;   // The index in Rounds::gated_ while it waits for connections, or -1.
+    int pins = 0;          // A reference count: unanswered requests, and decisions to be made.
+    std::uint32_t incarnations_seen = 0;
+    TimePoint sent;
     SlotPtr<Lease> lease;
   };
-  // Rule 4: a release is repeated until each node has confirmed it. So is the outcome of a job.
+  // The progress of a request that is repeated until each node confirms it: a release, the removal
+  // of queue entries, or the outcome of a job (rule 4).
   struct ReleaseDebt {
-    NodeSet owed;        // Nodes that must still confirm.
-    NodeSet confirmed;   // Nodes that have confirmed at least once.
-    NodeSet had_lock;    // Nodes that have answered a request that they had the lock.
-    NodeSet lacked_key;  // Nodes that lacked a key before any request can have deleted it.
-    NodeSet unanswered;  // Nodes whose connection broke before the answer to a request.
-    NodeSet in_flight;   // Nodes that have a request without an answer.
-    NodeSet final;       // Nodes that got the release when no older request could run any more.
-    NodeSet early;       // Nodes that got the release too early to hand the lock over.
-    NodeSet refused;  // Owing nodes that have answered with an error. See Rounds::OnRetryTimer().
-    bool requested = false;    // Each further request is a repetition.
-    bool sent_singly = false;  // The last call had no other release that could cause a denial.
-    TimePoint refused_at;
+    // Nodes for which the request is still repeated.
+    NodeSet owed;
+    // Nodes that have confirmed at least once. Such a node remains outstanding while a request from
+    // a broken connection can still create the keys there.
+    NodeSet confirmed;
+    // Nodes that have answered a release that they had the lock.
+    NodeSet had_lock;
+    // Nodes that lacked a key before any answer was lost, so this release cannot have deleted it.
+    NodeSet lacked_key;
+    // Nodes whose connection broke before they answered, so they may have executed the request.
+    NodeSet unanswered;
+    // Nodes whose answer to the latest request is expected.
+    NodeSet in_flight;
+    // Nodes that were sent the release when no older request could create the keys any more.
+    NodeSet final;
+    // Nodes that were sent the release before their admission had given this client a pass. They
+    // cannot hand the lock over without one, so they get the release again.
+    NodeSet early;
+    // Outstanding nodes that have answered with an error. Rounds::OnRetryTimer() retries these.
+    NodeSet refused;
+    // Whether the request was sent at all, so that each further one is a repetition.
+    bool requested = false;
+    // Whether the latest script call had only this release, so that no other can have caused an ACL
+    // denial.
+    bool sent_singly = false;
+    TimePoint refused_at;  // When a node last answered with an error.
   };
 
   State state_;
   ReleaseDebt debt_;
 };
 
-// Where a call waits. Written by WaitQueue.
+// How an Acquire call waits in a queue. A call for several names waits for one at a time. Written
+// by WaitQueue.
 struct WaitProgress {
-  int name = 0;            // The index of the name that the call waits for; -1 if unknown.
-  int last_name = -1;      // The index of the name whose turn the call had last; -1 if none.
-  int minorities = 0;      // Attempts in a row in which no single name prevented a quorum.
-  int splits = 0;          // Attempts in a row that too few nodes granted.
-  bool splitting = false;  // Too few nodes have granted the current attempt.
-  bool refreshed = false;  // The last attempt was granted late, and was repeated.
-  bool is_listed = false;  // The call is among this client's waiters for the name.
-  bool overtaken = false;  // The holder has changed, and the call has not moved up.
-  int position = 0;        // As the nodes last reported it; 0 if the call never had a place.
+  // The index of the name that the call waits for; -1 until an attempt shows which name is held.
+  int name = 0;
+  // The index of the name in whose queue the call last reached the front; -1 if there is none.
+  int last_name = -1;
+  // The number of attempts in a row in which no single name was held on enough nodes to prevent a
+  // quorum.
+  int minorities = 0;
+  // The number of attempts in a row that some nodes granted, but fewer than a quorum.
+  int splits = 0;
+  // Whether the current attempt has such a split vote, and its timer is set to replace it.
+  bool splitting = false;
+  // Whether an attempt was repeated because its grant came late and left little validity. The next
+  // grant is accepted even if it is late, too.
+  bool refreshed = false;
+  // Whether the call is in WaitQueue's list of this client's waiters for the name.
+  bool is_listed = false;
+  // Whether the lock got a new holder while the call did not advance, so somebody bypasses the
+  // queue.
+  bool overtaken = false;
+  // The call's position in the queue, from 1, and the queue's length, as the nodes last reported
+  // them. Both are 0 if the call has never had a queue entry.
+  int position = 0;
   int length = 0;
-  std::uint64_t holder_counter = 0;    // The holder's counter at that time.
-  std::int64_t ticket = 0;             // 0 before the first attempt that queues.
-  TimePoint poll_at = kNever;          // When the attempt is repeated if no grant comes.
-  TimePoint polls_until = kLongAgo;    // Set while the call polls because nodes deny it the queue.
-  std::optional<EntryId> latest = {};  // Of the latest attempt that queued.
+  // The holder's fencing counter in that report. A different one reveals a new holder.
+  std::uint64_t holder_counter = 0;
+  // The sort key of all the call's queue entries; 0 before the first attempt that queues.
+  std::int64_t ticket = 0;
+  // When the attempt is repeated if no grant comes.
+  TimePoint poll_at = kNever;
+  // Until this time, the call polls instead of queuing, because nodes have denied it the queue.
+  TimePoint polls_until = kLongAgo;
+  // The queue entry of the call's latest attempt that queued.
+  std::optional<EntryId> latest = {};
 };
 
-// Written by Permits.
+// What an Acquire call remembers between attempts about permits and readers. A permit needs the
+// same slot, a number up to the semaphore's limit, on a quorum. Written by Permits.
 struct SlotChoice {
-  bool bars_readers = false;  // A writer has told the nodes to keep new holders out.
-  int likeliest = 0;          // The slot for the next attempt, if the nodes granted different ones.
-  int disagreements = 0;      // How often the nodes granted different slots.
+  // Whether the call is a writer that has asked the nodes to block new readers and permits.
+  bool bars_readers = false;
+  // The slot that the next attempt requests, after the nodes have granted different ones; else 0.
+  int likeliest = 0;
+  int disagreements = 0;  // How often the nodes have granted different slots.
 };
 
-// Written by RunRecords.
+// What an Acquire call for a scheduled run keeps besides its attempt. Written by RunRecords.
 struct JobCheck {
-  SlotPtr<Round> round;  // Checks whether the job has run; null if none is active.
-  std::vector<std::string> recorded_nonces;  // The nonces of attempts that may have left marks.
+  SlotPtr<Round> round;  // The round that checks whether the job has run; null if none is active.
+  std::vector<std::string> recorded_nonces;  // Of the attempts that may have left run records.
 };
 
-// Written by Throttle.
-enum class ThrottleState : std::uint8_t { kIdle, kPutOff, kAdmitted };
+// Whether Throttle lets a call request a queue entry.
+enum class ThrottleState : std::uint8_t {
+  kIdle,      // The call has no such request to send or to wait for.
+  kPutOff,    // The call must wait, because too many requests of other calls are unanswered.
+  kAdmitted,  // The call counts towards the limit, until a quorum has answered its request.
+};
 
-// The progress of an acquisition. Written by Acquirer.
+// The arguments of an Acquire call, and how far it has come. Written by Acquirer.
 struct Progress {
   enum class Stage : std::uint8_t {
-    kBetweenAttempts,  // Between two attempts. There is no round.
-    kAsking,           // The nodes grant or refuse at once.
-    kQueued,           // The nodes that refuse may grant later.
-    kRequeuing,        // The same, but the attempt is to be replaced as soon as Throttle permits.
-    kFinalising,       // A quorum has granted, and must agree on the fence.
-    kRecordingRun,     // The lock of a job is granted, and a quorum must mark the run.
+    kBetweenAttempts,  // The call has no round, and waits for its timer.
+    kAsking,           // The attempt does not queue: each node grants or refuses at once.
+    kQueued,           // Nodes that refuse put the attempt in their queue, and may grant later.
+    kRequeuing,        // The queued attempt will be replaced as soon as Throttle permits.
+    kFinalising,       // A quorum has granted, and must still store the same fencing token.
+    kRecordingRun,     // The lock of a job is granted, and a quorum must write the run record.
   };
 
   Stage stage = Stage::kBetweenAttempts;
-  NodeSet repeated_for;  // Rule 13: the nodes whose reconnects have earned a new attempt.
-  int attempts = 0;
-  SlotPtr<Round> round;
-  std::uint64_t call_id = 0;  // See Engine::Cancel(); 0: the call cannot be cancelled.
+  // Nodes whose broken connection has already earned the call an extra attempt (rule 13).
+  NodeSet repeated_for;
+  int attempts = 0;           // The number of attempts that count towards max_attempts.
+  SlotPtr<Round> round;       // The round of the current stage.
+  std::uint64_t call_id = 0;  // For Engine::Cancel(); 0 if the call cannot be cancelled.
   TimePoint started;
   TimePoint deadline;
   std::span<const std::string> names;       // Owned by the caller.
   const AcquireOptions* options = nullptr;  // Owned by the caller.
-  // Why the latest attempt failed. The text is only created if it is needed.
+  // Why the latest attempt failed. The error message is only built if somebody needs it.
   Failure::Kind failed_as = Failure::Kind::kOther;
-  const char* summary = nullptr;  // A literal, or null if the votes give the reason.
+  const char* summary = nullptr;  // A string literal, or null if the votes give the reason.
 };
 
-// A call of Acquire. Each attempt has its own lease.
+// A call of Acquire. Each of its attempts has its own lease.
 struct Acquisition : Progress {
-  bool used = false;
+  bool used = false;  // Set by Pool while the record is taken.
   ThrottleState throttle_state = ThrottleState::kIdle;
   AcquisitionNumber number = {};
   AcquireDone done;
   WaitProgress waiting;
   SlotChoice slot;
   JobCheck job;
-  Votes votes;  // Of the latest attempt that failed.
+  Votes votes;  // The votes of the latest attempt that failed.
 };
 
-// What an acquisition must do next. The parts below Acquirer return this instead of calling it.
+// What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so
+// they return this value to it.
 struct Next {
   enum class Step : std::uint8_t {
-    kWait,       // For further answers, or for a timer that is set.
-    kProceed,    // To the next stage.
-    kRequeue,    // Replace the attempt by a new one with the same ticket.
-    kTakeAll,    // The awaited name is free: try all names.
-    kRepeat,     // Undo the attempt without counting it, and start another one at `at`.
-    kFail,       // The attempt has failed. Another one may follow, unless the failure is `final`.
+    kWait,       // Wait for further answers, or for a timer that is already set.
+    kProceed,    // The stage has succeeded: go on to the next one, or return the lock.
+    kRequeue,    // Replace the attempt by a new one that keeps its position in the queue.
+    kTakeAll,    // The name that the call waited for is free: request all of its names.
+    kRepeat,     // Undo the attempt without counting it, and start another one at `start_at`.
+    kFail,       // The attempt has failed. Another one may follow, unless `is_final` is set.
     kRefuseJob,  // A quorum says that the job must not run.
   };
   static Next Fail(Failure::Kind kind, const char* summary = nullptr) {
@@ -394,10 +521,11 @@ struct Next {
   }
 
   Step step = Step::kWait;
-  bool final = false;  // Too many nodes have forgotten the runs of a job, so no retry can help.
-  Failure::Kind kind = Failure::Kind::kOther;
-  const char* summary = nullptr;
-  TimePoint at = {};
+  // For kFail: no retry can help, because too many nodes may have lost the job's run records.
+  bool final = false;
+  Failure::Kind kind = Failure::Kind::kOther;  // For kFail.
+  const char* summary = nullptr;  // For kFail: a string literal, or null to describe the votes.
+  TimePoint at = {};              // For kRepeat.
 };
 
 }  // namespace holdfast::core

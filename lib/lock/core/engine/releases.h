@@ -1,7 +1,8 @@
-// Releases: ends leases and deletes their keys (docs/internals/locks.md, rules 4 and 7).
-// Owns: no state. Rounds repeats a release until the nodes confirm it.
+// Releases: deletes the keys of held locks and of failed attempts, and records the outcomes of jobs
+// (docs/internals/locks.md, rules 4 and 7).
+// Owns: no state. Rounds repeats these requests until each node confirms them.
 // Calls: Extensions, Leases, Rounds, NodeTable.
-// Invariant: a lease has ended before its release is sent, unless it is unlocked.
+// Invariant: a lease has ended before its release is sent, unless its job runs on without the lock.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RELEASES_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RELEASES_H_
 
@@ -20,7 +21,7 @@ class Releases {
         leases_(leases),
         extensions_(extensions) {}
 
-  // See the functions of Engine.
+  // These implement the functions of the same names in engine.h.
   void Release(LeaseId id, StatusDone done, TimePoint now);
   void Forget(LeaseId id, TimePoint now);
 
@@ -28,11 +29,11 @@ class Releases {
   void Undo(Round& round, TimePoint now);
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
-  void Count(Round& round, int node, answer::Released released, TimePoint now);
+  void Count(Round& round, int node, answer::Released confirmation, TimePoint now);
   void Decide(Round& round, TimePoint now);
 
  private:
-  // Tells the nodes how the run of a job has ended, in the background if `done` is null.
+  // Writes the outcome of a job's run into its run records, in the background if `done` is null.
   void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
   void DecideOutcome(Round& round);
   void PlanHandOver(Round& release, TimePoint now);

@@ -7,17 +7,18 @@
 namespace holdfast::core {
 namespace {
 
-// The interval between early extensions. All at once, those of very many leases would exceed
-// command_timeout, which closes the connections to healthy nodes, too.
+// The interval between the early extensions of different leases. If very many were sent at once,
+// they would exceed command_timeout, which closes the connections to healthy nodes, too.
 constexpr std::chrono::microseconds kSpacing{200};
 
-// R1: a lock that was taken over by its token lacks its fences, and its acquirer may release it.
+// Only the client that acquired a lock repairs it. One that attached it by its release token lacks
+// the fencing tokens, and could undo a release by the original holder (R1).
 bool MayBeRepaired(const Lease& lease) {
   return lease.held() && !lease.by_token() && lease.repair.removed_on < 0;
 }
 
-// R4: whether the node is known to have had the key before it executed `round`. Replies arrive in
-// order, but the notification of a grant can overtake the reply to an earlier request.
+// Whether the node is known to have had the key before it executed `round`. Replies arrive in
+// order, but the notification of a grant can overtake the reply to an earlier request (R4).
 bool HadKeyBefore(const Round& round, int node, TimePoint now) {
   const LateGrants& late = round.lease().queue.late;
   const NodeSet overtaken = (late.awaited & late.notified) - round.notified;
@@ -28,31 +29,38 @@ bool HadKeyBefore(const Round& round, int node, TimePoint now) {
 
 void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint now) {
   Lease& lease = round.lease();
-  // R4: a node that has lost a confirmed key by accident is still in quarantine.
-  const bool removed =
+  // A node that has lost a confirmed key in a restart is still in quarantine. So if a voting node
+  // lacks one, somebody has deleted it, and repairs must not undo that (R4).
+  const bool was_removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
-  if ((removed || answer.revoked) && MayBeRepaired(lease)) lease.repair.removed_on = node;
+  if ((was_removed || answer.revoked) && MayBeRepaired(lease)) lease.repair.removed_on = node;
   const bool is_repair = round.kind() == RequestKind::kRepair;
-  // Two extensions in flight may each find the key missing.
-  const bool is_repeat = is_repair && lease.ConfirmedBeyond(now).test(node);
+  // Two extensions in flight may each find the key missing, and each cause a repair.
+  const bool is_second_repair = is_repair && lease.ConfirmedBeyond(now).test(node);
   leases_.CountExtension(round, node, answer.has_lock, now);
 
   if (is_repair) {
-    if (!answer.has_lock) ++context_.counters.repair_refused;
-    if (answer.has_lock && !is_repeat) ++context_.counters.repaired;
-    if (!answer.has_lock && MayBeRepaired(lease)) extensions_.ExtendAfterDelay(lease, now);
+    if (!answer.has_lock) {
+      ++context_.counters.repair_refused;
+      if (MayBeRepaired(lease)) extensions_.ExtendAfterDelay(lease, now);
+    } else if (!is_second_repair) {
+      ++context_.counters.repaired;
+    }
     return;
   }
-  // R1: each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease.
+  // Each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease (R1).
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
-  // A removal from most nodes is reported as a loss instead.
+  // The end of repairs is reported only if the lock survives. Otherwise its loss is reported.
   RepairState& repair = lease.repair;
-  if (repair.removed_on >= 0 && lease.held() && !std::exchange(repair.reported, true)) {
+  if (repair.removed_on >= 0 && lease.held() && !repair.reported) {
+    repair.reported = true;
     report_.RepairEnded(lease, context_.options.admission.nodes[repair.removed_on]);
   }
-  if (!answer.has_lock) return Start(round, NodeSet().set(node), now);
-  if (votes.count(Vote::kGranted) == votes.quorum()) {
+  if (!answer.has_lock) {
+    Start(round, NodeSet().set(node), now);
+  } else if (votes.count(Vote::kGranted) == votes.quorum()) {
+    // This answer has completed the quorum, so the nodes that answered before it are due.
     Start(round, votes.nodes_with(Vote::kAbsent), now);
   }
 }
@@ -66,32 +74,38 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
   }
   if (nodes.none() || ttl < kMinTtl || now > extension.deadline || !MayBeRepaired(lease)) return;
-  // R3: the other half of the validity covers the error in the offset of a node's clock.
+  // A key may be restored only while the lock is valid. The deadline allows half of the remaining
+  // validity, and the other half covers the error in the measured offset of a node's clock (R3).
   const TimePoint deadline = now + (lease.valid_until() - now) / 2;
   Round& repair = rounds_.New(RequestKind::kRepair, lease, deadline);
   repair.ttl = ttl;
   rounds_.StartInBackground(repair, nodes, now);
 }
 
-// R8: the next node may be restarted long before the next regular extension.
+// When a node begins to vote, the locks that it lacks are extended early, which repairs them. In a
+// rolling restart, the next node may go down long before the next regular extension (R8).
 void Repairs::OnAdmission(TimePoint now) {
   const NodeSet voters = nodes_.admission().voters();
-  const NodeSet gained = voters - std::exchange(voters_, voters);
-  if (gained.none()) return;
-  TimePoint due = now;
+  const NodeSet new_voters = voters - voters_;
+  voters_ = voters;
+  if (new_voters.none()) return;
+  TimePoint extend_at = now;
   leases_.ForEach([&](Lease& lease) {
-    const bool lacks = MayBeRepaired(lease) && (gained - lease.ConfirmedBeyond(now)).any();
-    if (lacks) extensions_.ExtendNoLaterThan(lease, std::exchange(due, due + kSpacing));
+    const bool needs_repair =
+        MayBeRepaired(lease) && (new_voters - lease.ConfirmedBeyond(now)).any();
+    if (!needs_repair) return;
+    extensions_.ExtendNoLaterThan(lease, extend_at);
+    extend_at += kSpacing;
   });
 }
 
-// A node that has missed the last two extensions does not count.
 std::uint64_t Repairs::CountWithoutSpare() const {
   std::uint64_t count = 0;
   leases_.ForEach([&](const Lease& lease) {
     if (!lease.held() || lease.attached() || lease.unlocked()) return;
-    const NodeSet have = lease.ConfirmedBeyond(lease.valid_until() - lease.ttl() / 2);
-    if ((have & nodes_.admission().voters()).count() <= context_.quorum()) ++count;
+    // A node that has missed the last two extensions does not count as having the lock.
+    const NodeSet with_lock = lease.ConfirmedBeyond(lease.valid_until() - lease.ttl() / 2);
+    if ((with_lock & nodes_.admission().voters()).count() <= context_.quorum()) ++count;
   });
   return count;
 }

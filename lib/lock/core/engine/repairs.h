@@ -1,6 +1,6 @@
-// Repairs: puts the keys of a held lock on voting nodes that lack them (docs/internals/locks.md,
-// Repair).
-// Owns: each lease's Upkeep; the voters that it has last seen.
+// Repairs: puts the keys of a held lock on voting nodes that lack them, for example after a
+// restart, so that the lock survives the failure of another node (docs/internals/locks.md, Repair).
+// Owns: each lease's RepairState, and the set of voting nodes at the last OnAdmission().
 // Calls: Extensions, Leases, Rounds, NodeTable.
 // Invariant: a repair follows an extension that a quorum has confirmed, and runs in the background.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_REPAIRS_H_
@@ -25,7 +25,7 @@ class Repairs {
 
   // Counts the answer to an extension or to a repair.
   void Count(Round& round, int node, answer::Extended answer, TimePoint now);
-  // Must be called when the voters may have changed.
+  // Must be called whenever the set of voting nodes can have changed.
   void OnAdmission(TimePoint now);
   // Returns how many held locks would be lost if one more node stopped.
   std::uint64_t CountWithoutSpare() const;

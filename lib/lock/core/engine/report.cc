@@ -18,7 +18,8 @@ LockEvent EventOf(const std::string& name, const Lease& lease) {
           .held = lease.times.held};
 }
 
-// The search is linear, so that the shortest locks pay least.
+// Adds `duration` to its bucket. A linear search is fastest for short locks, where its cost matters
+// most.
 void RecordDuration(std::chrono::duration<double> duration, DurationHistogram& histogram) {
   const auto& bounds = DurationHistogram::kBounds;
   std::size_t bucket = 0;
@@ -52,6 +53,7 @@ void Report::Acquired(Lease& lease, const Acquisition& acquisition, TimePoint no
   lease.times = {.stats = &labels_->Of(acquisition.names.front()), .since = now, .waited = took};
   RecordDuration(took, lease.times.stats->wait);
   const milliseconds max_hold = acquisition.options->max_hold;
+  // A lock counts as near its max_hold after 80 % of it.
   if (max_hold.count() > 0) lease.times.near_max_hold = now + max_hold * 4 / 5;
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
@@ -83,20 +85,29 @@ void Report::Refused(const Acquisition& call, Failure::Kind kind, const absl::St
 }
 
 void Report::Extended(const Round& round, const absl::Status& status, TimePoint now) {
-  ++(status.ok() ? counters_.extended : counters_.extend_failed);
   if (status.ok()) {
-    counters_.auto_extended += round.automatic ? 1 : 0;
+    ++counters_.extended;
+    if (round.automatic) ++counters_.auto_extended;
     extend_times_.Record(now - round.sent());
+  } else {
+    ++counters_.extend_failed;
   }
   if (observer_ == nullptr) return;
   const Lease& lease = round.lease();
   const std::string name = lease.keys.Text();
-  if (!status.ok()) return observer_->OnExtendFailed(EventOf(name, lease), status, round.automatic);
-  observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.automatic);
+  if (status.ok()) {
+    observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.automatic);
+  } else {
+    observer_->OnExtendFailed(EventOf(name, lease), status, round.automatic);
+  }
 }
 
 void Report::Released(const Lease& lease, const absl::Status& status) {
-  ++(status.ok() ? counters_.released : counters_.release_failed);
+  if (status.ok()) {
+    ++counters_.released;
+  } else {
+    ++counters_.release_failed;
+  }
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnReleased(EventOf(name, lease), status);
@@ -121,6 +132,7 @@ void Report::Lost(const Lease& lease, const char* why) {
 
 namespace {
 
+// The members of Stats that are added up over all engines.
 constexpr std::uint64_t Stats::*kCounters[] = {
     &Stats::attempts,
     &Stats::acquired,
@@ -149,7 +161,9 @@ constexpr std::uint64_t Stats::*kCounters[] = {
     &Stats::held_without_spare,
     &Stats::already_run,
 };
+// The members for which the largest value of any engine counts.
 constexpr std::uint64_t Stats::*kMaxima[] = {&Stats::queue_position, &Stats::queue_length};
+// The members that are taken from the engine with the fewest voting nodes.
 constexpr std::uint64_t Stats::*kOfWorstGroup[] = {&Stats::nodes, &Stats::nodes_voting,
                                                    &Stats::quorum};
 static_assert(sizeof(Stats) ==

@@ -1,4 +1,4 @@
-// Notifies the observer, and counts events.
+// Reports what happens to locks: to the application's Observer, and in the client's statistics.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_REPORT_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_REPORT_H_
 
@@ -19,9 +19,11 @@
 
 namespace holdfast::core {
 
+// Adds up the statistics of a client's engines.
 class StatsSum {
  public:
-  // The latencies in `counters` are ignored. Engines share `per_label`, so the last one counts.
+  // Adds one engine. The latencies come from the histograms, not from `counters`. All engines share
+  // one table of labels, so `per_label` is replaced instead of added.
   void Add(const Stats& counters, const Histogram& acquire, const Histogram& extend,
            const Histogram& release, const Histogram& queue_wait);
 
@@ -35,7 +37,8 @@ class StatsSum {
   Histogram queue_wait_;
 };
 
-// Creates texts only if there is an observer.
+// Counts the events of one engine, and passes them to the observer. Builds strings only if there is
+// one.
 class Report {
  public:
   explicit Report(Context& context)
@@ -47,9 +50,10 @@ class Report {
 
   void Acquired(Lease& lease, const Acquisition& acquisition, TimePoint now);
   static void Attached(Lease& lease, TimePoint now) { lease.times = {.since = now}; }
-  // Counts a held lock once it is near its max_hold. Needs no timer, because statistics call it.
+  // Counts a lock, once, if it has been held for most of its max_hold. This needs no timer, because
+  // it is called whenever statistics are read.
   static void CheckMaxHold(Lease& lease, TimePoint now);
-  // Precedes Released() and Lost().
+  // Records how long the lock was held. Must be called before Released() or Lost().
   static void EndHold(Lease& lease, TimePoint end);
   void Refused(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
                TimePoint now);

@@ -1,4 +1,4 @@
-// The comment at the top of each script lists its keys and arguments.
+// The comment at the top of each Lua script lists the keys and arguments that are written here.
 #include "lock/core/engine/requests.h"
 
 #include <algorithm>
@@ -17,15 +17,38 @@ namespace {
 // safety.
 constexpr milliseconds kRetention = std::chrono::hours(1);
 
-// S6: clocks drift apart, so an older permit cannot say when it was requested by a node's clock.
+// For this long, a permit reports when a quorum accepted its number of permits. Clocks drift apart,
+// so an older time cannot be converted to a node's clock (S6).
 constexpr milliseconds kLongestWitness = std::chrono::minutes(1);
 
-// The name of a probe is never used again, so its counter may expire at once.
+// Arguments with a special meaning for the scripts.
+constexpr std::string_view kNoHandover = "";        // Instead of the pass.
+constexpr std::string_view kNoPause = "0";          // Instead of PauseText().
+constexpr std::string_view kKeepLock = "keep";      // Instead of PauseText(): only dequeue.
+constexpr std::string_view kCallerPolls = "polls";  // Instead of a fence: set the polling flag.
+constexpr std::string_view kOthersPoll = "polled";  // Makes wait.lua set the polling flag.
+constexpr std::string_view kOnlyCheck = "";         // Instead of the fence in fire.lua.
+constexpr std::string_view kRunIfUnknown = "run";   // Makes fire.lua apply Unknown::kRun.
+constexpr int kSlotOfExclusiveLock = -1;
+
+// Returns for how many ms the nodes keep the fencing counter. The name of a probe is never used
+// again, so its counter may expire at once.
 std::int64_t RetentionOf(const Round& round) { return round.probe ? 1 : kRetention.count(); }
 
 std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
 
-// Returns a place in a queue, without the nonce (scripts/parts/hand_over.lua).
+// Returns the round's deadline in Unix milliseconds by the node's clock, rounded up.
+std::int64_t DeadlineOnNode(const Round& round, const Recipient& to) {
+  return FloorMs(round.deadline) + 1 + to.clock_offset_ms;
+}
+
+// Returns the pass for a script that hands the lock over only if it gets one.
+std::string_view HandoverPassOf(const Lease& lease, const Recipient& to) {
+  return lease.queue.retaken ? kNoHandover : to.pass;
+}
+
+// Returns a queue entry without its nonce: ":<client>:<ttl>:<pass>", and for a reader or a permit
+// also "/<limit>/<slot>".
 std::string EntryText(const Lease& lease, const Recipient& to, const Subscribers& subscribers,
                       int preferred_slot) {
   const std::uint64_t subscriber = subscribers.empty() ? 0 : subscribers[to.node];
@@ -38,13 +61,14 @@ std::string EntryText(const Lease& lease, const Recipient& to, const Subscribers
   return entry;
 }
 
-// The same for the place that `lease` may have on the node, or "".
+// Returns the queue entry that `lease` may have on the node, without its nonce; "" if it has none.
 std::string EntryText(const Lease& lease, const Recipient& to) {
   if (!lease.queue.has_requested_entry(to.node)) return "";
   return EntryText(lease, to, lease.queue.subscribers, lease.share.slot_argument());
 }
 
-// Returns the whole place of the attempt that `lease` replaces, or "".
+// Returns the queue entry of the attempt that `lease` replaces, with its nonce; "" if there is
+// none.
 std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
   const std::optional<EntryId>& previous = lease.queue.previous;
   if (!previous) return "";
@@ -52,24 +76,26 @@ std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
          EntryText(lease, to, previous->subscribers, previous->preferred_slot);
 }
 
-// Writes the guard, and for each name its lock and, if `counters`, its fencing counter.
-void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call, bool counters = true) {
+// Writes the key of the node's guard, and for each name the key of its lock and, if
+// `with_counters`, that of its fencing counter.
+void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
+               bool with_counters = true) {
   call.Key(to.guard_key);
   for (const Round* round : rounds) {
     const KeySet& keys = round->lease().keys;
-    if (counters && !to.one_slot) {
+    if (with_counters && !to.one_slot) {
       call.Keys(2 * keys.size(), keys.Written(to.node));
       continue;
     }
     for (std::size_t i = 0; i < keys.size(); ++i) {
       call.Key(SlotTagOf(to), keys.lock(to.node, i));
-      if (counters) call.Key(SlotTagOf(to), keys.counter(to.node, i));
+      if (with_counters) call.Key(SlotTagOf(to), keys.counter(to.node, i));
     }
   }
 }
 
-// Scripts derive the following keys themselves. Calls declare them all the same, behind the other
-// keys, for servers and proxies that allow a script no others.
+// The Declare functions add keys that the scripts derive themselves. A call still lists them after
+// its other keys, because some servers and proxies allow a script only declared keys.
 void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key,
            absl::StrCat(ToAbsl(kRevokedPrefix.substr(kGuardKey.size())), ToAbsl(lease.token())));
@@ -85,9 +111,10 @@ void DeclareWaits(const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key, kWaitsKey.substr(kGuardKey.size()));
 }
 
-// R9: a lease that was taken over by its token has no fences. Its release leaves a tombstone, which
-// must outlast the repeats of the release and the holder's last repair: max_ttl each. For the
-// number that takes the place of a fence, see scripts/parts/revoke.lua.
+// Writes the fencing token of each name. A lock that was attached by its release token has none,
+// and sends "-<lifetime in ms>.<releaser ID>" instead. Its release then leaves a tombstone, which
+// keeps the original holder from repairing the lock. The tombstone must outlast the repetitions of
+// the release and the holder's last repair, which take up to max_ttl each (R9).
 void WriteFences(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
     if (lease.by_token()) {
@@ -98,6 +125,7 @@ void WriteFences(const Lease& lease, ScriptCall& call) {
   }
 }
 
+// For acquire.lua and acquire_all.lua.
 void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
@@ -114,41 +142,48 @@ void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Round& round = *rounds.front();
+  const Lease& lease = round.lease();
   WriteAcquire(rounds, to, call);
-  DeclareQueues(rounds.front()->lease(), to, call);
-  call.Argument(to.notifies ? SubscriberText(to.subscriber) : "");
-  call.Argument(rounds.front()->lease().queue.ticket);
-  call.Argument(PreviousEntryText(rounds.front()->lease(), to));
-  if (rounds.front()->expects_pollers) call.Argument("polled");
+  DeclareQueues(lease, to, call);
+  // Without a client ID, the node creates no queue entry.
+  const std::string client_id = to.notifies ? SubscriberText(to.subscriber) : "";
+  call.Argument(client_id);
+  call.Argument(lease.queue.ticket);
+  call.Argument(PreviousEntryText(lease, to));
+  if (round.expects_pollers) call.Argument(kOthersPoll);
 }
 
 void WriteExtend(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
-  WriteKeys(rounds, to, call, /*counters=*/false);
+  WriteKeys(rounds, to, call, /*with_counters=*/false);
   call.Argument(first.lease().token());
   call.Argument(first.ttl.count());
   WriteDeadline(first, to, call);
   for (const Round* round : rounds.subspan(1)) call.Argument(round->lease().token());
 }
 
-// Writes the start that the scripts finalise, release and leave have in common. Returns the first
-// round's lease.
-const Lease& WriteHead(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+// Writes the keys and the first two arguments of finalise.lua, release.lua and leave.lua.
+void WriteHead(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
-  call.Argument(rounds.front()->lease().token());
-  call.Argument(RetentionOf(*rounds.front()));
-  return rounds.front()->lease();
+  call.Argument(first.lease().token());
+  call.Argument(RetentionOf(first));
 }
 
 void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  const Lease& lease = WriteHead(rounds, to, call);
+  const Round& round = *rounds.front();
+  const Lease& lease = round.lease();
+  WriteHead(rounds, to, call);
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
-    call.Argument(rounds.front()->counters[to.node * lease.keys.size() + i]);
+    const std::int64_t granted_counter = round.counters[to.node * lease.keys.size() + i];
+    call.Argument(granted_counter);
     call.Argument(lease.fences[i]);
   }
 }
 
-// A release by token writes a tombstone (R9), and one that has lost an answer reads it (rule 17).
+// A release by token writes a tombstone (R9). A release that has lost an answer reads it, to learn
+// whether somebody else has deleted the lock (rule 17).
 bool UsesTombstone(const Round* release) {
   return release->lease().by_token() || release->has_lost_an_answer();
 }
@@ -158,34 +193,47 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   for (const Round* round : rounds) {
     const Lease& lease = round->lease();
     if (round != rounds.front()) call.Argument(lease.token());
-    if (!lease.queue.polls) {
+    if (lease.queue.polls) {
+      for (std::size_t i = 0; i < lease.keys.size(); ++i) call.Argument(kCallerPolls);
+    } else {
       WriteFences(lease, call);
-      continue;
     }
-    for (std::size_t i = 0; i < lease.keys.size(); ++i) call.Argument("polls");
   }
   DeclareWaits(to, call);
   if (std::ranges::none_of(rounds, UsesTombstone)) return;
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
 
+// Returns the argument that lets leave.lua pause the queue: "<ms>:<period>:<waited>". <waited> is 1
+// if the holder is known to have wanted the lock before the period began. With ":if-polled", the
+// queue pauses only if the polling flag is set.
 std::string PauseText(const Round& release) {
-  const bool waited = release.lease().queue.wanted_since != kNever;
-  return absl::StrCat(kPollerPause.count(), ":", release.pause_period_us, waited ? ":1" : ":0",
+  const bool has_waited = release.lease().queue.wanted_since != kNever;
+  return absl::StrCat(kPollerPause.count(), ":", release.pause_period_us, has_waited ? ":1" : ":0",
                       release.expects_pollers ? "" : ":if-polled");
 }
 
 void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
-  const Lease& lease = WriteHead(rounds, to, call);
+  const Lease& lease = round.lease();
+  WriteHead(rounds, to, call);
   DeclareWaits(to, call);
   DeclareQueues(lease, to, call);
-  call.Argument(lease.queue.retaken ? "" : to.pass);
+  call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);
   const std::string entry = EntryText(lease, to);
+  // Even without an entry, the node needs the client ID, to notify this client's waiters in its
+  // reply.
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
-  if (round.kind() == RequestKind::kDrop) return call.Argument("keep");
-  call.Argument(round.pause_period_us == 0 ? "0" : PauseText(round));
+  if (round.kind() == RequestKind::kDrop) {
+    call.Argument(kKeepLock);
+    return;
+  }
+  if (round.pause_period_us == 0) {
+    call.Argument(kNoPause);
+  } else {
+    call.Argument(PauseText(round));
+  }
   WriteFences(lease, call);
 }
 
@@ -196,11 +244,12 @@ void WritePresent(CallRounds, const Recipient& to, ScriptCall& call) {
 }
 
 void WriteWant(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  const milliseconds block_for = rounds.front()->ttl;
   WriteKeys(rounds, to, call);
-  call.Argument(rounds.front()->ttl.count());
+  call.Argument(block_for.count());
 }
 
-// Writes the start that the scripts of jobs have in common.
+// Writes the keys and the first argument of fire.lua, withdraw.lua and ended.lua.
 void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Key(SlotTagOf(to), lease.keys.lock(to.node, 0));
@@ -208,19 +257,28 @@ void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Argument(lease.token());
 }
 
+// For fire.lua, which checks or writes a run record.
 void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  const Lease& lease = rounds.front()->lease();
+  const Round& round = *rounds.front();
+  const Lease& lease = round.lease();
   const Firing& run = lease.job->scheduled_run;
+  const std::int64_t scheduled_ms = run.instant.time_since_epoch().count();
+  const std::int64_t deduplication_window_ms = run.apart.count();
+  const std::int64_t catch_up_to_ms =
+      run.catch_up_to ? run.catch_up_to->time_since_epoch().count() : 0;
   WriteJobHead(lease, to, call);
-  call.Argument(run.instant.time_since_epoch().count());
-  call.Argument(run.apart.count());
-  rounds.front()->kind() == RequestKind::kRecordRun ? call.Argument(lease.fences[0])
-                                                    : call.Argument("");
+  call.Argument(scheduled_ms);
+  call.Argument(deduplication_window_ms);
+  if (round.kind() == RequestKind::kRecordRun) {
+    call.Argument(lease.fences.front());
+  } else {
+    call.Argument(kOnlyCheck);
+  }
   call.Argument(kRunsRetention.count());
   call.Argument(to.owner);
-  call.Argument(run.catch_up_to ? run.catch_up_to->time_since_epoch().count() : 0);
+  call.Argument(catch_up_to_ms);
   for (const std::string& nonce : lease.job->earlier) call.Argument(nonce);
-  if (run.unknown == Unknown::kRun) call.Argument("run");
+  if (run.unknown == Unknown::kRun) call.Argument(kRunIfUnknown);
 }
 
 void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
@@ -228,49 +286,63 @@ void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(kRunsRetention.count());
 }
 
+// The arguments of ended.lua begin with those of withdraw.lua.
 void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteWithdraw(rounds, to, call);
   const Round& outcome = *rounds.front();
+  const milliseconds ended_ago = std::chrono::floor<milliseconds>(to.now - outcome.sent());
   call.Argument(outcome.lease().job->how_ended);
-  call.Argument(std::chrono::floor<milliseconds>(to.now - outcome.sent()).count());
+  call.Argument(ended_ago.count());
 }
 
-// Returns the argument that each script of scripts/parts/share_call.lua calls the time of a lease.
+// Returns the time argument that WriteShares() sends for each lease. Its meaning depends on the
+// script.
 std::int64_t TimeOfShare(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
+  // An attempt sends its ticket, which orders the queue.
   if (RowOf(round).keys == KindRow::kCreates) return lease.queue.ticket;
-  // R6: without automatic extension, the next repair comes at about a third of the ttl.
+  // A repair sends for how many ms a refusal pauses the queue, if the script's default is too
+  // short. Without automatic extension, the next repair comes after about a third of the ttl (R6).
   if (round.kind() == RequestKind::kRepair) {
     return lease.extension.is_automatic() ? 0 : round.ttl.count() / 2;
   }
-  const bool recent = lease.share.asked > to.now - kLongestWitness && to.now <= round.deadline;
-  return recent ? FloorMs(lease.share.asked) + to.clock_offset_ms : 0;
+  // Other requests send when a quorum accepted the number of permits, or 0. The newer number wins
+  // on a node (S6).
+  const bool is_recent = lease.share.asked > to.now - kLongestWitness && to.now <= round.deadline;
+  return is_recent ? FloorMs(lease.share.asked) + to.clock_offset_ms : 0;
 }
 
-// See scripts/parts/share_call.lua.
+std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {
+  if (!share.shares) return kSlotOfExclusiveLock;
+  return is_attempt ? share.slot_argument() : share.slot;
+}
+
+// For repair.lua and all share_*.lua scripts, which take the same keys and arguments.
 void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
-  const bool acquires = RowOf(first).keys == KindRow::kCreates;
+  const bool is_attempt = RowOf(first).keys == KindRow::kCreates;
+  const auto names_per_lease = static_cast<std::int64_t>(first.lease().keys.size());
   WriteKeys(rounds, to, call);
   call.Argument(first.ttl.count());
-  call.Argument(FloorMs(first.deadline) + 1 + to.clock_offset_ms);
-  call.Argument(first.lease().queue.retaken ? "" : to.pass);
+  call.Argument(DeadlineOnNode(first, to));
+  call.Argument(HandoverPassOf(first.lease(), to));
   call.Argument(to.config);
   call.Argument(kRetention.count());
   call.Argument(to.owner);
-  call.Argument(static_cast<std::int64_t>(first.lease().keys.size()));
+  call.Argument(names_per_lease);
   for (const Round* round : rounds) {
     const Lease& lease = round->lease();
-    const Share& share = lease.share;
-    const bool leaves =
+    const bool removes_entry =
         round->kind() == RequestKind::kRelease || round->kind() == RequestKind::kRepair;
+    const bool sends_entry = to.notifies || removes_entry;
     call.Argument(lease.token());
     call.Argument(round->proposed_fence);
-    call.Argument(share.limit);
-    call.Argument(!share.shares ? -1 : acquires ? share.slot_argument() : share.slot);
-    call.Argument(to.notifies || leaves ? EntryText(lease, to) : "");
+    call.Argument(lease.share.limit);
+    call.Argument(SlotArgumentOf(lease.share, is_attempt));
+    call.Argument(sends_entry ? EntryText(lease, to) : "");
     call.Argument(TimeOfShare(*round, to));
-    if (acquires && lease.queue.previous) {
+    // An attempt has no fencing token yet, so that argument can carry the entry that it replaces.
+    if (is_attempt && lease.queue.previous) {
       call.Argument(PreviousEntryText(lease, to));
     } else {
       WriteFences(lease, call);
@@ -295,60 +367,176 @@ void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(tag);
 }
 
-constexpr CallForm kAcquireForm = {&kAcquireScript, WriteAcquire, true};
-constexpr CallForm kAcquireAllForm = {&kAcquireAllScript, WriteAcquire, true};
-constexpr CallForm kWaitForm = {&kWaitScript, WriteWait};
-constexpr CallForm kFinaliseForm = {&kFinaliseScript, WriteFinalise};
-constexpr CallForm kExtendForm = {&kExtendScript, WriteExtend, true};
-constexpr CallForm kReleaseForm = {&kReleaseScript, WriteRelease, true};
-constexpr CallForm kLeaveForm = {&kLeaveScript, WriteLeave};
-constexpr CallForm kPresentForm = {&kPresentScript, WritePresent};
-constexpr CallForm kWantForm = {&kWantScript, WriteWant};
-constexpr CallForm kRunForm = {&kFireScript, WriteRun};
-constexpr CallForm kWithdrawForm = {&kWithdrawScript, WriteWithdraw};
-constexpr CallForm kEndedForm = {&kEndedScript, WriteEnded};
-constexpr CallForm kShareAcquireForm = {&kShareAcquireScript, WriteShares};
-constexpr CallForm kShareExtendForm = {&kShareExtendScript, WriteShares};
-constexpr CallForm kShareReleaseForm = {&kShareReleaseScript, WriteShares};
-constexpr CallForm kRepairForm = {&kRepairScript, WriteRepair};
-constexpr CallForm kResizeForm = {&kShareResizeScript, WriteShares};
-constexpr CallForm kQueryForm = {nullptr, WriteQuery};
-
-using Row = KindRow;
+constexpr CallForm kAcquireForm = {
+    .script = &kAcquireScript, .write = WriteAcquire, .reusable = true};
+constexpr CallForm kAcquireAllForm = {
+    .script = &kAcquireAllScript, .write = WriteAcquire, .reusable = true};
+constexpr CallForm kExtendForm = {.script = &kExtendScript, .write = WriteExtend, .reusable = true};
+constexpr CallForm kReleaseForm = {
+    .script = &kReleaseScript, .write = WriteRelease, .reusable = true};
+constexpr CallForm kWaitForm = {.script = &kWaitScript, .write = WriteWait};
+constexpr CallForm kFinaliseForm = {.script = &kFinaliseScript, .write = WriteFinalise};
+constexpr CallForm kLeaveForm = {.script = &kLeaveScript, .write = WriteLeave};
+constexpr CallForm kPresentForm = {.script = &kPresentScript, .write = WritePresent};
+constexpr CallForm kWantForm = {.script = &kWantScript, .write = WriteWant};
+constexpr CallForm kRunForm = {.script = &kFireScript, .write = WriteRun};
+constexpr CallForm kWithdrawForm = {.script = &kWithdrawScript, .write = WriteWithdraw};
+constexpr CallForm kEndedForm = {.script = &kEndedScript, .write = WriteEnded};
+constexpr CallForm kShareAcquireForm = {.script = &kShareAcquireScript, .write = WriteShares};
+constexpr CallForm kShareExtendForm = {.script = &kShareExtendScript, .write = WriteShares};
+constexpr CallForm kShareReleaseForm = {.script = &kShareReleaseScript, .write = WriteShares};
+constexpr CallForm kRepairForm = {.script = &kRepairScript, .write = WriteRepair};
+constexpr CallForm kResizeForm = {.script = &kShareResizeScript, .write = WriteShares};
+constexpr CallForm kQueryForm = {.script = nullptr, .write = WriteQuery};
 
 }  // namespace
 
 constexpr KindRow kKindRows[] = {
-    {RequestKind::kAcquire, kAcquireForm, kShareAcquireForm, ParseAcquire,  //
-     Row::kAcquirer, Row::kVoters, Row::kWhileActive, Row::kCreates, /*joined=*/true},
-    {RequestKind::kWait, kWaitForm, kShareAcquireForm, ParseAcquire,  //
-     Row::kAcquirer, Row::kVoters, Row::kWhileActive, Row::kCreates},
-    {RequestKind::kFinalise, kFinaliseForm, kFinaliseForm, ParseFinalise,  //
-     Row::kAcquirer, Row::kVoters, Row::kWhileActive},
-    {RequestKind::kCheckRun, kRunForm, kRunForm, ParseRun,  //
-     Row::kAcquirer, Row::kConnected, Row::kWhileActive},
-    {RequestKind::kRecordRun, kRunForm, kRunForm, ParseRun,  //
-     Row::kAcquirer, Row::kVoters, Row::kWhileHeld},
-    {RequestKind::kEndRun, kEndedForm, kEndedForm, ParseConfirmation,  //
-     Row::kReleases, Row::kConnected, Row::kWhileOwed},
-    {RequestKind::kAlign, kShareExtendForm, kShareExtendForm, ParseNothing,  //
-     Row::kNobody, Row::kVoters, Row::kAlways},
-    {RequestKind::kWant, kWantForm, kWantForm, ParseNothing,  //
-     Row::kNobody, Row::kVoters, Row::kAlways},
-    {RequestKind::kPresent, kPresentForm, kPresentForm, ParseNothing,  //
-     Row::kNobody, Row::kConnected, Row::kAlways},
-    {RequestKind::kExtend, kExtendForm, kShareExtendForm, ParseExtend,  //
-     Row::kExtensions, Row::kExtenders, Row::kWhileHeld, Row::kExtends, /*joined=*/true},
-    {RequestKind::kRepair, kRepairForm, kRepairForm, ParseExtend,  //
-     Row::kNobody, Row::kVoters, Row::kWhileHeld, Row::kExtends, /*joined=*/true},
-    {RequestKind::kRelease, kReleaseForm, kShareReleaseForm, ParseRelease,  //
-     Row::kReleases, Row::kConnected, Row::kWhileOwed, Row::kDeletes, /*joined=*/true},
-    {RequestKind::kDrop, kLeaveForm, kLeaveForm, ParseConfirmation,  //
-     Row::kNobody, Row::kConnected, Row::kWhileOwed, Row::kDeletes},
-    {RequestKind::kResize, kResizeForm, kResizeForm, ParseResize,  //
-     Row::kQueries, Row::kExtenders, Row::kWhileActive},
-    {RequestKind::kQuery, kQueryForm, kQueryForm, KeepReply,  //
-     Row::kQueries, Row::kConnected, Row::kWhileActive},
+    {
+        .kind = RequestKind::kAcquire,
+        .form = kAcquireForm,
+        .shared_form = kShareAcquireForm,
+        .parse = ParseAcquire,
+        .decider = KindRow::kAcquirer,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kWhileActive,
+        .keys = KindRow::kCreates,
+        .joined = true,
+    },
+    {
+        .kind = RequestKind::kWait,
+        .form = kWaitForm,
+        .shared_form = kShareAcquireForm,
+        .parse = ParseAcquire,
+        .decider = KindRow::kAcquirer,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kWhileActive,
+        .keys = KindRow::kCreates,
+    },
+    {
+        .kind = RequestKind::kFinalise,
+        .form = kFinaliseForm,
+        .shared_form = kFinaliseForm,
+        .parse = ParseFinalise,
+        .decider = KindRow::kAcquirer,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kWhileActive,
+    },
+    {
+        .kind = RequestKind::kCheckRun,
+        .form = kRunForm,
+        .shared_form = kRunForm,
+        .parse = ParseRun,
+        .decider = KindRow::kAcquirer,
+        .recipients = KindRow::kConnected,
+        .resend = KindRow::kWhileActive,
+    },
+    {
+        .kind = RequestKind::kRecordRun,
+        .form = kRunForm,
+        .shared_form = kRunForm,
+        .parse = ParseRun,
+        .decider = KindRow::kAcquirer,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kWhileHeld,
+    },
+    {
+        .kind = RequestKind::kEndRun,
+        .form = kEndedForm,
+        .shared_form = kEndedForm,
+        .parse = ParseConfirmation,
+        .decider = KindRow::kReleases,
+        .recipients = KindRow::kConnected,
+        .resend = KindRow::kWhileOwed,
+    },
+    {
+        .kind = RequestKind::kAlign,
+        .form = kShareExtendForm,
+        .shared_form = kShareExtendForm,
+        .parse = ParseNothing,
+        .decider = KindRow::kNobody,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kAlways,
+    },
+    {
+        .kind = RequestKind::kWant,
+        .form = kWantForm,
+        .shared_form = kWantForm,
+        .parse = ParseNothing,
+        .decider = KindRow::kNobody,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kAlways,
+    },
+    {
+        .kind = RequestKind::kPresent,
+        .form = kPresentForm,
+        .shared_form = kPresentForm,
+        .parse = ParseNothing,
+        .decider = KindRow::kNobody,
+        .recipients = KindRow::kConnected,
+        .resend = KindRow::kAlways,
+    },
+    {
+        .kind = RequestKind::kExtend,
+        .form = kExtendForm,
+        .shared_form = kShareExtendForm,
+        .parse = ParseExtend,
+        .decider = KindRow::kExtensions,
+        .recipients = KindRow::kExtenders,
+        .resend = KindRow::kWhileHeld,
+        .keys = KindRow::kExtends,
+        .joined = true,
+    },
+    {
+        .kind = RequestKind::kRepair,
+        .form = kRepairForm,
+        .shared_form = kRepairForm,
+        .parse = ParseExtend,
+        .decider = KindRow::kNobody,
+        .recipients = KindRow::kVoters,
+        .resend = KindRow::kWhileHeld,
+        .keys = KindRow::kExtends,
+        .joined = true,
+    },
+    {
+        .kind = RequestKind::kRelease,
+        .form = kReleaseForm,
+        .shared_form = kShareReleaseForm,
+        .parse = ParseRelease,
+        .decider = KindRow::kReleases,
+        .recipients = KindRow::kConnected,
+        .resend = KindRow::kWhileOwed,
+        .keys = KindRow::kDeletes,
+        .joined = true,
+    },
+    {
+        .kind = RequestKind::kDrop,
+        .form = kLeaveForm,
+        .shared_form = kLeaveForm,
+        .parse = ParseConfirmation,
+        .decider = KindRow::kNobody,
+        .recipients = KindRow::kConnected,
+        .resend = KindRow::kWhileOwed,
+        .keys = KindRow::kDeletes,
+    },
+    {
+        .kind = RequestKind::kResize,
+        .form = kResizeForm,
+        .shared_form = kResizeForm,
+        .parse = ParseResize,
+        .decider = KindRow::kQueries,
+        .recipients = KindRow::kExtenders,
+        .resend = KindRow::kWhileActive,
+    },
+    {
+        .kind = RequestKind::kQuery,
+        .form = kQueryForm,
+        .shared_form = kQueryForm,
+        .parse = KeepReply,
+        .decider = KindRow::kQueries,
+        .recipients = KindRow::kConnected,
+        .resend = KindRow::kWhileActive,
+    },
 };
 
 const CallForm& FormOf(const Round& round) {
@@ -362,20 +550,22 @@ const CallForm& FormOf(const Round& round) {
   return row.form;
 }
 
-// Extensions of attached leases are not joined, because their audience depends on attached(), which
-// may change before the call is sent.
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
-  const bool special = RowOf(round).keys == KindRow::kExtends ? lease.attached() : lease.queued();
-  return RowOf(round).joined && !special && !lease.must_withdraw_run() &&
+  // An unconfirmed lease avoids nodes in quarantine, and may be confirmed before the call is sent,
+  // so its extension has recipients of its own. A lease that uses the queue needs a script that
+  // takes only one request.
+  const bool needs_own_call =
+      RowOf(round).keys == KindRow::kExtends ? lease.attached() : lease.queued();
+  return RowOf(round).joined && !needs_own_call && !lease.must_withdraw_run() &&
          lease.keys.Written(0).size() <= kLongestJoinedKeys;
 }
 
 void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call) {
   const KindRow& row = RowOf(round);
   if (!row.sends_ttl()) return;
-  call.ArgumentsOfServer(FloorMs(round.deadline) + 1 + to.clock_offset_ms,
-                         row.keys == KindRow::kCreates ? to.pass : to.config);
+  const std::string_view pass_or_config = row.keys == KindRow::kCreates ? to.pass : to.config;
+  call.ArgumentsOfServer(DeadlineOnNode(round, to), pass_or_config);
 }
 
 }  // namespace holdfast::core

@@ -1,6 +1,7 @@
-// The kinds of requests: one table of their properties, and the arguments of their scripts.
-// Owns no state, and calls no part. To add a kind, see docs/internals/architecture.md, A new kind
-// of request.
+// The kinds of requests that the engine sends to the nodes: one table of their properties, and the
+// functions that write the arguments of their scripts. Similar requests can be joined, which means
+// that they share one script call.
+// To add a kind, see docs/internals/architecture.md, A new kind of request.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_REQUESTS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_REQUESTS_H_
 
@@ -18,45 +19,55 @@ namespace holdfast::core {
 enum class RequestKind : std::uint8_t {
   kAcquire,
   kWait,       // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
-  kFinalise,   // Raises counters to the fence.
-  kCheckRun,   // Checks whether a scheduled run is marked.
-  kRecordRun,  // Marks a scheduled run, so that nobody else starts it.
-  kEndRun,     // Records how the run ended.
+  kFinalise,   // Raises the nodes' fencing counters to the holder's fencing token.
+  kCheckRun,   // Checks whether a scheduled run of a job has a run record.
+  kRecordRun,  // Writes that run record, so that nobody else starts the run.
+  kEndRun,     // Adds the outcome to the run record.
   kAlign,      // Moves a permit to the slot that its quorum agreed on.
-  kWant,       // Keeps new readers and permits out, for a writer without a place in the queue.
-  kPresent,    // Tells the nodes that a waiting client is still alive.
+  kWant,       // Blocks new readers and permits, for a writer that has no queue entry.
+  kPresent,    // Shows the nodes that a waiting client is still alive.
   kExtend,
   kRepair,  // Puts the keys of a held lock on nodes that lack them.
   kRelease,
-  kDrop,    // Takes a detached lock out of the queues.
-  kResize,  // Sets the number of permits.
-  kQuery,   // See Engine::Run().
+  kDrop,    // Removes the queue entries of a lock that the caller has detached, but not its keys.
+  kResize,  // Sets the number of permits of a semaphore.
+  kQuery,   // Runs any script, for Engine::Run().
 };
 
-// Now and then a release leaves the lock to polling clients, for kPollerPause.
+// Clients that poll would never find a lock with a queue free. So in each period of kPausePeriodUs,
+// a release may pause the queue, and leave the lock free for kPollerPause.
 inline constexpr milliseconds kPollerPause{300};
 inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 
-// The rounds whose requests go out in one call. There are several only if their kind is joined.
+// The rounds whose requests go out in one script call. There are several only if they are joined.
 using CallRounds = std::span<const Round* const>;
 
 // A script, and the function that writes its keys and arguments.
 struct CallForm {
-  const Script* script;  // Null if the query names it.
+  const Script* script;  // Null for a query, which brings its own script.
   void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
-  bool reusable = false;  // Written once for all nodes, with a new WriteDeadline() for each.
+  // Whether the call can be written once for all nodes, because they differ only in the arguments
+  // of WriteDeadline().
+  bool reusable = false;
 };
 
+// The properties of one kind of request: a row of the table kKindRows.
 struct KindRow {
-  // The nodes that may get the request. Extenders are the voters, and the quarantined nodes whose
-  // extensions count.
-  enum Recipients : std::uint8_t { kVoters, kExtenders, kConnected };
-  // kCreates and kExtends send a ttl and a deadline.
+  // The nodes that may get the request.
+  enum Recipients : std::uint8_t {
+    kVoters,     // The nodes that may grant locks.
+    kExtenders,  // The voters, and the nodes in quarantine whose extensions count.
+    kConnected,
+  };
+  // What the request does to the keys of its lease.
   enum Keys : std::uint8_t { kUntouched, kCreates, kExtends, kDeletes };
-  // How long a request is sent again after the node did not execute it, as after NOSCRIPT.
-  // kWhileHeld continues after the decision, so that all nodes get the request, not only a quorum.
-  // kWhileOwed is also sent again after errors and broken connections, until it is confirmed.
-  enum Resend : std::uint8_t { kWhileActive, kWhileHeld, kWhileOwed, kAlways };
+  // How long a request is sent again if a node did not execute it, as after NOSCRIPT.
+  enum Resend : std::uint8_t {
+    kWhileActive,  // Until the round is decided.
+    kWhileHeld,    // Also while the lock is held, so that all nodes get it, not only a quorum.
+    kWhileOwed,    // Until the node confirms it, even after errors and broken connections.
+    kAlways,
+  };
   // The part whose Decide() decides the round. A round for kNobody runs in the background.
   enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
@@ -68,7 +79,7 @@ struct KindRow {
   Recipients recipients;
   Resend resend;
   Keys keys = kUntouched;
-  bool joined = false;  // See docs/internals/locks.md, Joined calls.
+  bool joined = false;  // Whether several such requests can share one script call.
 
   bool sends_ttl() const { return keys == kCreates || keys == kExtends; }
   bool is_owed() const { return resend == kWhileOwed; }
@@ -79,12 +90,14 @@ inline const KindRow& RowOf(const Round& round) {
   return kKindRows[static_cast<int>(round.kind())];
 }
 
-// Return the form that the round's request has now, and whether it may be joined with others.
+// Returns the script for the round's request, which depends on the current state of its lease.
 const CallForm& FormOf(const Round& round);
+// Whether the round's request may share a script call with others.
 bool MayBeJoined(const Round& round);
 
-// Writes the deadline by the node's clock, and the proof that this client knows the node's present
-// state, if the kind has them. Replaces what an earlier call of this function has written.
+// For a request with a ttl, writes the two arguments that differ between nodes: the deadline by the
+// node's clock, and the pass or configuration under which the node admitted this client. Replaces
+// what an earlier call of this function has written.
 void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core

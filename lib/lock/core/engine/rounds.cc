@@ -9,20 +9,24 @@
 namespace holdfast::core {
 namespace {
 
-// How soon a release is sent again.
+// How soon a request that needs confirmation is sent again.
 constexpr milliseconds kReleaseRetry{500};
 
-// A queue that gets no new place expires after this time (scripts/parts/node.lua).
+// How long after its deadline a node may still execute a request. The deadline is by the node's
+// clock, whose measured offset can be wrong by a round trip.
+constexpr milliseconds kDeadlineTolerance{500};
+
+// The scripts let a queue expire at most this long after it got its last entry.
 constexpr milliseconds kQueueTime{610'000};
 
-// How often a joined call is split for a node that seems to deny everything.
+// A node that seems to deny everything gets a joined call in pieces only once in this time.
 constexpr milliseconds kSplitInterval{1'000};
 
-// How long a release waits for nodes whose connections broke.
+// How long the caller of a release waits for nodes whose connections broke.
 constexpr milliseconds kReturnTime{1'000};
 
-// The run record of a job outlives its lock. For this long, the client tries to complete or
-// withdraw it.
+// The run record of a job outlives its lock. For this long, the client tries to add the outcome to
+// it, or to withdraw it.
 constexpr milliseconds kRunRecordTime = std::chrono::hours(1);
 
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
@@ -34,7 +38,7 @@ bool CreatesKeys(const Round& round) {
   return RowOf(round).keys == KindRow::kCreates || round.kind() == RequestKind::kRepair;
 }
 
-// Returns until when an owed request is repeated.
+// Returns when the client stops repeating a request that some node has not confirmed.
 TimePoint OwedUntil(const Round& round) {
   if (IsOutcome(round)) return round.sent() + kRunRecordTime;
   const Lease& lease = round.lease();
@@ -42,15 +46,15 @@ TimePoint OwedUntil(const Round& round) {
   return lease.on_nodes.gone_by;
 }
 
-// Returns when a release is sent again. The last one is sent as soon as no request of a broken
-// connection can be executed any more (rule 4).
+// Returns when an unconfirmed request is sent again. The last release is sent as soon as no request
+// from a broken connection can create the keys any more (rule 4).
 TimePoint NextRetry(const LeaseOnNodes& on_nodes, TimePoint now) {
   const TimePoint regular = now + kReleaseRetry;
   if (on_nodes.may_get_keys.none() || now > on_nodes.may_get_keys_until) return regular;
   return std::min(regular, on_nodes.may_get_keys_until + milliseconds(1));
 }
 
-// Q4: a place outlives the keys of its attempt.
+// Whether one of `nodes` may have a queue entry of the lease. An entry outlives the keys (Q4).
 bool MayKeepEntry(const Lease& lease, NodeSet nodes) {
   for (const int node : nodes) {
     if (lease.queue.has_requested_entry(node)) return true;
@@ -62,16 +66,18 @@ bool MayKeepEntry(const Lease& lease, NodeSet nodes) {
 // or the key is missing while its hash slot is being moved. The key may belong to another request
 // that was joined. (If the error came from inside the script, the script may have made changes.)
 bool IsRefusedForKeys(std::string_view error) {
-  const bool ran =
+  const bool has_started =
       error.find("@user_script") != error.npos || error.find("in script") != error.npos;
-  const bool forbidden = error.starts_with("NOPERM") && !ran;
-  return forbidden || error.starts_with("TRYAGAIN") || error.starts_with("ASK ");
+  const bool is_key_denied = error.starts_with("NOPERM") && !has_started;
+  return is_key_denied || error.starts_with("TRYAGAIN") || error.starts_with("ASK ");
 }
 
 }  // namespace
 
 Rounds::Rounds(Context& context, NodeTable& nodes)
-    : context_(context), nodes_(nodes), outbox_(!context.options.admission.tags.empty()) {}
+    : context_(context),
+      nodes_(nodes),
+      outbox_(/*has_seats=*/!context.options.admission.tags.empty()) {}
 
 Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   const Tag tag = pool_.Take();
@@ -94,25 +100,33 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
 }
 
 void Rounds::Start(Round& round, TimePoint now) {
-  nodes_.gate().open() && !NeedsReconnect(round, now) ? Launch(round, now) : AwaitGate(round);
+  if (nodes_.gate().open() && !NeedsReconnect(round, now)) {
+    Launch(round, now);
+  } else {
+    AwaitGate(round);
+  }
 }
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   // An automatic extension is retried anyway. Sent late, its ttl would exceed max_hold.
   if (nodes_.reconnecting().none() || round.automatic) return false;
-  // Releases, outcomes and queues have their own ways to wait. The other two continue an attempt,
-  // which is repeated as a whole.
-  constexpr RequestKind kAtOnce[] = {RequestKind::kRelease, RequestKind::kEndRun,
-                                     RequestKind::kWait, RequestKind::kFinalise,
-                                     RequestKind::kRecordRun};
-  if (std::ranges::count(kAtOnce, round.kind()) > 0) return false;
+  // Releases, outcomes and queued attempts wait for a reconnect by other means. kFinalise and
+  // kRecordRun continue an attempt, which is repeated as a whole.
+  constexpr RequestKind kNeverDelayed[] = {RequestKind::kRelease, RequestKind::kEndRun,
+                                           RequestKind::kWait, RequestKind::kFinalise,
+                                           RequestKind::kRecordRun};
+  if (std::ranges::count(kNeverDelayed, round.kind()) > 0) return false;
   const NodeSet recipients = RecipientsOf(round, now);
   return recipients.count() < context_.quorum() &&
          (recipients | nodes_.reconnecting()).count() >= context_.quorum();
 }
 
 void Rounds::StartWhenSettled(Round& round, TimePoint now) {
-  nodes_.gate().awaits_nodes(now) ? AwaitGate(round) : Start(round, now);
+  if (nodes_.gate().awaits_nodes(now)) {
+    AwaitGate(round);
+  } else {
+    Start(round, now);
+  }
 }
 
 void Rounds::StartInBackground(Round& round, NodeSet nodes, TimePoint now) {
@@ -128,18 +142,23 @@ void Rounds::AwaitGate(Round& round) {
 }
 
 void Rounds::LeaveGate(Round& round) {
-  if (round.state_.gate_index >= 0) gated_[std::exchange(round.state_.gate_index, -1)] = nullptr;
+  if (round.state_.gate_index < 0) return;
+  gated_[round.state_.gate_index] = nullptr;
+  round.state_.gate_index = -1;
 }
 
 void Rounds::StartGated(TimePoint now) {
   if (!nodes_.TakeGateEvent()) return;
-  for (Round* const round : std::exchange(gated_, {})) {
+  // Start() may put a round back into `gated_`.
+  const std::vector<Round*> waiting = std::exchange(gated_, {});
+  for (Round* const round : waiting) {
     if (round == nullptr) continue;
     round->state_.gate_index = -1;
     Start(*round, now);
   }
 }
 
+// Sets the round's deadline, and puts its request into the outbox for the nodes that can take it.
 void Rounds::Launch(Round& round, TimePoint now) {
   const KindRow::Keys keys = RowOf(round).keys;
   LeaveGate(round);
@@ -156,9 +175,11 @@ void Rounds::Launch(Round& round, TimePoint now) {
   const NodeSet needed = IsRelease(round) ? wanted & round.lease().on_nodes.may_have_keys : wanted;
   if (RowOf(round).is_owed()) round.debt_.owed = needed;
   const NodeSet reached = needed & RecipientsOf(round, now);
-  if (reached == wanted) return AddRequest(round, reached, false, now);
-  // Rule 5: a node that is not connected, or not admitted, votes at once, so that no caller waits
-  // for it.
+  if (reached == wanted) {
+    AddRequest(round, reached, /*with_text=*/false, now);
+    return;
+  }
+  // A node that is not connected or not admitted votes at once, so no caller waits for it (rule 5).
   for (const int node : wanted - reached) {
     if (!needed.test(node)) {
       round.votes.Cast(node, Vote::kAbsent);
@@ -168,36 +189,39 @@ void Rounds::Launch(Round& round, TimePoint now) {
   }
   if (RowOf(round).is_owed()) AwaitReturn(round, now);
   // An attempt that is lost already is not sent, because the nodes would have to release it again.
-  const bool in_vain =
+  const bool is_lost_attempt =
       keys == KindRow::kCreates && !round.probe && round.votes.verdict() == Verdict::kLost;
-  if (reached.any() && !in_vain) AddRequest(round, reached, false, now);
+  if (reached.any() && !is_lost_attempt) AddRequest(round, reached, /*with_text=*/false, now);
   DecideLater(round);
 }
 
 NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   const KindRow::Recipients recipients = RowOf(round).recipients;
   if (recipients == KindRow::kConnected) return nodes_.connected();
-  // If the lock was taken over by its token, a quarantined node may have forgotten its release.
-  if (recipients == KindRow::kVoters || round.lease().attached())
+  // A lock that is only known by its token must not count nodes in quarantine, because they may
+  // have forgotten its release.
+  if (recipients == KindRow::kVoters || round.lease().attached()) {
     return nodes_.admission().voters();
+  }
   return nodes_.admission().extenders(now);
 }
 
-// From here on the request counts as sent and unanswered, because later requests to these nodes
-// depend on that.
+// Puts the request into the outbox. It counts as sent and unanswered from here on, because later
+// requests to these nodes depend on that. `with_text` sends the script with EVAL.
 void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
   const KindRow& row = RowOf(round);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
-  // Each script for readers and permits may hand the lock over.
-  if (round.proposed_fence == 0 && round.lease().share.shares)
+  // Each script for readers and permits may hand the lock over, and so needs a proposed fence.
+  if (round.proposed_fence == 0 && round.lease().share.shares) {
     round.proposed_fence = nodes_.ProposeFence(now);
+  }
   outbox_.Add(round, nodes, with_text);
   round.state_.pins += nodes.count();
   // A request that is sent again may need another script, or meet another server.
   round.state_.given_text.Assign(nodes, with_text);
   if (row.is_owed()) {
     const bool is_repetition = std::exchange(round.debt_.requested, true);
-    if (is_repetition && row.keys == KindRow::kDeletes) SetResent(round, true);
+    if (is_repetition && row.keys == KindRow::kDeletes) SetResent(round, /*is_repeated=*/true);
     round.debt_.in_flight |= nodes;
     round.debt_.early.Assign(nodes, false);
     round.debt_.final.Assign(nodes, now > on_nodes.may_get_keys_until);
@@ -207,18 +231,19 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   on_nodes.may_have_keys |= nodes;
   on_nodes.gone_by = std::max(on_nodes.gone_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;
-  // A node may execute the request until the round's deadline, or a little later, because the
-  // offset of the node's clock can be wrong by a round trip.
   on_nodes.may_get_keys_until =
-      std::max(on_nodes.may_get_keys_until, round.deadline + kReleaseRetry);
+      std::max(on_nodes.may_get_keys_until, round.deadline + kDeadlineTolerance);
 }
 
-void Rounds::SetResent(const Round& release, bool resent) {
+// Adds the names of a release to `repeated_releases_`, or removes them.
+void Rounds::SetResent(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
-  if (lease.valid_until() == kLongAgo && !lease.on_nodes.overtook) return;  // A failed attempt.
+  // The release of a failed attempt counts only if that attempt overtook a release itself.
+  const bool was_never_valid = lease.valid_until() == kLongAgo;
+  if (was_never_valid && !lease.on_nodes.overtook) return;
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::pair entry(lease.keys.name(i), release.tag);
-    if (resent) {
+    if (is_repeated) {
       resent_.insert(entry);
     } else {
       resent_.erase(entry);
@@ -228,10 +253,11 @@ void Rounds::SetResent(const Round& release, bool resent) {
 
 bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
   for (const std::string_view name : call.names) {
-    for (auto at = resent_.lower_bound({name, 0}); at != resent_.end() && at->first == name; ++at) {
-      const Round& release = pool_[at->second];
-      const bool counts = release.sent() <= call.started || release.lease().on_nodes.overtook;
-      if (counts && release.debt_.in_flight.test(node)) return true;
+    auto entry = resent_.lower_bound({name, 0});
+    for (; entry != resent_.end() && entry->first == name; ++entry) {
+      const Round& release = pool_[entry->second];
+      const bool is_relevant = release.sent() <= call.started || release.lease().on_nodes.overtook;
+      if (is_relevant && release.debt_.in_flight.test(node)) return true;
     }
   }
   return false;
@@ -247,6 +273,7 @@ void Rounds::End(Round& round) {
   round.acquisition = nullptr;
   LeaveGate(round);
   context_.ClearTimer(Timer::kRound, round.tag);
+  // Only Unpin() frees a round, so a round without a pin must pass through the list once more.
   if (round.state_.pins == 0) DecideLater(round);
 }
 
@@ -258,7 +285,11 @@ void Rounds::Complete(Round& round, absl::Status status) {
 }
 
 Round* Rounds::NextToDecide() {
-  if (decided_count_ < to_decide_.size()) return to_decide_[decided_count_++];
+  if (decided_count_ < to_decide_.size()) {
+    Round* const round = to_decide_[decided_count_];
+    ++decided_count_;
+    return round;
+  }
   to_decide_.clear();
   decided_count_ = 0;
   return nullptr;
@@ -266,29 +297,35 @@ Round* Rounds::NextToDecide() {
 
 Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   Assert(round.state_.pins > 0, "a round has a pin while it is judged");
-  if (--round.state_.pins > 0 || round.active()) return {};
+  --round.state_.pins;
+  if (round.state_.pins > 0 || round.active()) return {};
   Lease& lease = round.lease();
-  if (!resent_.empty()) SetResent(round, false);
-  const NodeSet owed = round.debt_.owed;
-  TimePoint owed_until = OwedUntil(round);
-  if (owed.any() && now >= owed_until && MayKeepEntry(lease, owed & round.debt_.refused)) {
-    owed_until += kQueueTime;
+  if (!resent_.empty()) SetResent(round, /*is_repeated=*/false);
+
+  const NodeSet outstanding = round.debt_.owed;
+  TimePoint repeat_until = OwedUntil(round);
+  // A node that refuses to remove a queue entry is asked until that queue can have expired (Q4).
+  if (outstanding.any() && now >= repeat_until &&
+      MayKeepEntry(lease, outstanding & round.debt_.refused)) {
+    repeat_until += kQueueTime;
     round.state_.overdue = true;
   }
-  if (owed.any() && now < owed_until) {
-    // A node that is down needs no timer, because it gets the release when it is connected again.
-    const bool repeats = ((owed & nodes_.connected()) - round.debt_.refused).any();
-    const TimePoint retry = repeats ? NextRetry(lease.on_nodes, now) : kNever;
-    context_.SetTimer(Timer::kRound, round.tag, std::min(retry, owed_until));
+  if (outstanding.any() && now < repeat_until) {
+    // A node that is down gets the request when it reconnects, and one that has refused it gets it
+    // from OnRetryTimer(). Only the others need this round's timer.
+    const bool needs_retry = ((outstanding & nodes_.connected()) - round.debt_.refused).any();
+    const TimePoint retry_at = needs_retry ? NextRetry(lease.on_nodes, now) : kNever;
+    context_.SetTimer(Timer::kRound, round.tag, std::min(retry_at, repeat_until));
     return {};
   }
+
   Assert(!round.done, "a round calls back before it is freed");
   context_.ClearTimer(Timer::kRound, round.tag);
   --lease.on_nodes.rounds;
   round.query = nullptr;
-  const bool released = IsRelease(round) && owed.none();
+  const bool is_released = IsRelease(round) && outstanding.none();
   pool_.GiveBack(round.tag);
-  return {&lease, released};
+  return {.lease = &lease, .released = is_released};
 }
 
 Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
@@ -345,50 +382,57 @@ void Rounds::ResendOwedTo(int node, TimePoint now) {
   });
 }
 
-// Rule 12: the refused releases take turns, so that their number does not add to the node's load.
-// The first one that succeeds brings on all others (CountRelease).
+// The requests that a node has refused take turns, so that their number does not add to its load.
+// Once one succeeds, CountRelease() sends all the others (rule 12).
 void Rounds::OnRetryTimer(int node, TimePoint now) {
   Round* oldest = nullptr;
   pool_.ForEach([&](Tag, Round& round) {
     if (!round.debt_.refused.test(node)) return;
     if (oldest == nullptr || round.debt_.refused_at < oldest->debt_.refused_at) oldest = &round;
   });
-  if (oldest == nullptr || !nodes_.connected().test(node)) return void(retrying_.reset(node));
+  if (oldest == nullptr || !nodes_.connected().test(node)) {
+    retrying_.reset(node);
+    return;
+  }
   context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
   if (oldest->debt_.in_flight.test(node)) return;
-  AddRequest(*oldest, NodeSet().set(node), false, now);
+  AddRequest(*oldest, NodeSet().set(node), /*with_text=*/false, now);
 }
 
+// Handles an error in reply to a request that needs confirmation: OnRetryTimer() will repeat it.
 void Rounds::OnReleaseRefused(Round& round, int node, TimePoint now) {
-  Round::ReleaseDebt& debt = round.debt_;
-  if (!round.lease().on_nodes.may_have_keys.test(node)) debt.owed.reset(node);
-  debt.refused.Assign(NodeSet().set(node), debt.owed.test(node));
-  debt.refused_at = now;
+  Round::ReleaseDebt& confirmations = round.debt_;
+  if (!round.lease().on_nodes.may_have_keys.test(node)) confirmations.owed.reset(node);
+  confirmations.refused.Assign(NodeSet().set(node), confirmations.owed.test(node));
+  confirmations.refused_at = now;
   if (retrying_.test(node)) return;
   retrying_.set(node);
   context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
 }
 
-// Rule 12: a node that denies all requests would get each joined call again in pieces. If the other
-// nodes are enough for a quorum, it gets only one such call in an interval.
+// Whether the requests of a refused joined call may be resent to the node one by one. A node that
+// denies everything would get each call again in pieces. So if the other nodes are enough for a quorum, only
+// one call in each kSplitInterval is split (rule 12).
 bool Rounds::MaySplit(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_;
   if (!denying_.test(node) || others.count() < context_.quorum()) return true;
   if (now >= split_at_ + kSplitInterval) split_at_ = now;
-  return now == split_at_;
+  return now == split_at_;  // The requests of one call get their errors with the same `now`.
 }
 
 void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
   const KindRow& row = RowOf(round);
-  const bool resends = MayResend(round, node, now);
+  const bool may_resend = MayResend(round, node, now);
   const NodeSet this_node = NodeSet().set(node);
-  if (error.starts_with("NOSCRIPT") && resends) {
-    return AddRequest(round, this_node, outbox_.NeedsText(round, node), now);
+  if (error.starts_with("NOSCRIPT") && may_resend) {
+    const bool with_text = outbox_.NeedsText(round, node);
+    AddRequest(round, this_node, with_text, now);
+    return;
   }
   NodeProblem problem = ProblemOf(error);
   const bool lacks_command = problem.vote == Vote::kError && LacksCommand(error);
   if (round.kind() == RequestKind::kWait) {
-    // Only the commands or keys of queues may be missing.
+    // The error may concern only the commands or keys of queues, so polling may still work.
     if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
   } else if (lacks_command && row.decider == KindRow::kAcquirer) {
     nodes_.OnLackOfCommand(node);
@@ -398,29 +442,33 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     const bool is_own_denial = round.debt_.sent_singly && problem.vote == Vote::kDenied;
     if (row.joined && !round.alone.test(node) && !is_own_denial) {
       round.alone.set(node);
-      if (resends && MaySplit(node, now)) return AddRequest(round, this_node, false, now);
-      problem.vote = Vote::kError;  // Another request may have caused the error.
+      if (may_resend && MaySplit(node, now)) {
+        AddRequest(round, this_node, /*with_text=*/false, now);
+        return;
+      }
+      problem.vote = Vote::kError;  // Another request of the joined call may have caused the error.
     } else {
       denying_.set(node);
     }
-    // Rule 4: the node has executed nothing, so it needs no release.
+    // The node has executed nothing, so it needs no release (rule 4).
     if (row.keys == KindRow::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
   }
   if (row.is_owed()) OnReleaseRefused(round, node, now);
-  // The node will be connected again, perhaps to the server that has the lock.
+  // A replica's error is no vote yet: the client reconnects, perhaps to the master with the lock.
   if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
-// A request that was not executed is sent again only while its answer matters: an acquire that came
-// after the release of its attempt would leave a lock behind.
+// Whether a request that the node did not execute may be sent again. That is safe only while its
+// answer matters: an acquire that followed the release of its attempt would leave a lock behind.
 bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   const KindRow::Resend resend = RowOf(round).resend;
   if (round.state_.given_text.test(node)) return false;
   if (resend == KindRow::kAlways) return true;
   if (resend == KindRow::kWhileOwed) return round.debt_.owed.test(node);
-  const bool held = resend == KindRow::kWhileHeld && round.lease().held() && now <= round.deadline;
-  return (round.active() || held) && RecipientsOf(round, now).test(node);
+  const bool serves_held_lock =
+      resend == KindRow::kWhileHeld && round.lease().held() && now <= round.deadline;
+  return (round.active() || serves_held_lock) && RecipientsOf(round, now).test(node);
 }
 
 void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
@@ -434,40 +482,52 @@ void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now)
   round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
 }
 
-void Rounds::CountRelease(Round& round, int node, answer::Released released, TimePoint now) {
-  Round::ReleaseDebt& debt = round.debt_;
+void Rounds::CountRelease(Round& round, int node, answer::Released confirmation, TimePoint now) {
+  Round::ReleaseDebt& confirmations = round.debt_;
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
-  if (released.had_lock) {
-    debt.had_lock.set(node);
-    // An acquire request is sent only once (rule 5). Unless a repair has created the keys, they
-    // show that it has arrived.
+  const NodeSet this_node = NodeSet().set(node);
+  if (confirmation.had_lock) {
+    confirmations.had_lock.set(node);
+    // The keys show that the acquire request has arrived, unless a repair may have created them.
+    // That request is sent only once, so it cannot create them again (rule 5).
     if (!on_nodes.extended) on_nodes.may_get_keys.reset(node);
-  } else if (!debt.unanswered.test(node)) {
-    debt.lacked_key.set(node);
+  } else if (!confirmations.unanswered.test(node)) {
+    confirmations.lacked_key.set(node);
   }
-  if (debt.refused.test(node)) {
-    debt.in_flight.set(node);  // This release needs no repetition.
+  if (confirmations.refused.test(node)) {
+    // The node works again, so it gets all other requests that it has refused. Setting `in_flight`
+    // excludes this one.
+    confirmations.in_flight.set(node);
     ResendOwedTo(node, now);
-    debt.in_flight.reset(node);
+    confirmations.in_flight.reset(node);
   }
-  if (released.others_wait) return AddRequest(round, NodeSet().set(node), false, now);
-  // Rule 17: if the lock is gone at a repeated release, the unanswered one may have deleted it,
-  // unless a tombstone or an earlier answer proves the loss.
-  const bool is_loss_proven = released.revoked || debt.lacked_key.test(node);
-  const bool may_have_deleted = debt.unanswered.test(node) && !is_loss_proven;
-  const bool was_held = debt.had_lock.test(node) || may_have_deleted;
+  if (confirmation.others_wait) {
+    // The node has kept the lock. The release is sent again with leave.lua, which hands it over.
+    AddRequest(round, this_node, /*with_text=*/false, now);
+    return;
+  }
+
+  // If a repeated release finds the lock gone, an earlier one whose answer was lost may have
+  // deleted it. That counts as success, unless a tombstone or an earlier answer proves a loss (rule
+  // 17).
+  const bool is_loss_proven = confirmation.revoked || confirmations.lacked_key.test(node);
+  const bool may_have_deleted = confirmations.unanswered.test(node) && !is_loss_proven;
+  const bool was_held = confirmations.had_lock.test(node) || may_have_deleted;
   round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
-  if (debt.early.test(node)) {
-    if (nodes_.admission().settled(node)) AddRequest(round, NodeSet().set(node), false, now);
+
+  if (confirmations.early.test(node)) {
+    // Without a pass, the node has handed nothing over. Repeat the release once it is admitted.
+    if (nodes_.admission().settled(node)) AddRequest(round, this_node, /*with_text=*/false, now);
     return;
   }
   // Requests of a broken connection may still be executed after this release. So the confirmation
   // is final only if the release was sent when no such request could follow.
-  const bool is_final = !on_nodes.may_get_keys.test(node) || debt.final.test(node);
-  if (is_final) debt.owed.reset(node);
-  debt.confirmed.set(node);
+  const bool is_final = !on_nodes.may_get_keys.test(node) || confirmations.final.test(node);
+  if (is_final) confirmations.owed.reset(node);
+  confirmations.confirmed.set(node);
 }
 
+// Casts the vote of a node that cannot take the request, with the reason why.
 void Rounds::CastProblem(Round& round, int node, TimePoint now) {
   NodeProblem problem = nodes_.ProblemOf(node, now);
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
@@ -485,58 +545,66 @@ void Rounds::CastUnanswered(Round& round, TimePoint now) {
   }
 }
 
-// Rule 4: a release is owed until the node confirms it, however often that takes.
+// Repeats the request on the connected nodes that must still confirm it, except those that have it
+// in flight or have refused it (rule 4).
 void Rounds::ResendOwed(Round& round, TimePoint now) {
-  const Round::ReleaseDebt& debt = round.debt_;
-  NodeSet due = (debt.owed & nodes_.connected()) - debt.in_flight - debt.refused;
+  const Round::ReleaseDebt& confirmations = round.debt_;
+  NodeSet due =
+      (confirmations.owed & nodes_.connected()) - confirmations.in_flight - confirmations.refused;
   const Lease& lease = round.lease();
-  // Rule 13: the handshake does not load these scripts. After NOSCRIPT, the next attempt would
-  // overtake the release, and find the lock held.
+  // The handshake does not load the scripts of jobs, shared locks and queues, so a reconnected node
+  // gets their text. After NOSCRIPT, the next attempt would overtake the release, and find the lock
+  // held (rule 13).
   if (lease.job != nullptr || lease.share.shares || lease.queued()) {
     for (const int node : (due & nodes_.reconnecting())) {
-      AddRequest(round, NodeSet().set(node), outbox_.NeedsText(round, node), now);
+      const bool with_text = outbox_.NeedsText(round, node);
+      AddRequest(round, NodeSet().set(node), with_text, now);
     }
     due = due - nodes_.reconnecting();
   }
-  if (due.any()) AddRequest(round, due, false, now);
+  if (due.any()) AddRequest(round, due, /*with_text=*/false, now);
 }
 
-// Rule 4: a broken connection is usually restored soon. A release waits for that, to get the real
-// result, but not for a node that was never connected.
+// Whether the caller waits for the node to reconnect and confirm the request. A broken connection
+// is usually restored soon, and gives the real result. A node that was never connected is not
+// waited for (rule 4).
 bool Rounds::AwaitsReturn(const Round& round, int node) const {
   return round.active() && (round.debt_.owed & nodes_.returning()).test(node);
 }
 
+// Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
 void Rounds::AwaitReturn(Round& round, TimePoint now) {
-  const NodeSet away = (round.debt_.owed & nodes_.returning()) - nodes_.connected();
-  if (!round.active() || away.none()) return;
+  const NodeSet disconnected = (round.debt_.owed & nodes_.returning()) - nodes_.connected();
+  if (!round.active() || disconnected.none()) return;
   round.deadline = std::min(round.deadline, now + kReturnTime);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   if (nodes_.connected().count() >= context_.quorum()) return;
-  for (const int node : away) nodes_.Hurry(node, round.deadline);
+  for (const int node : disconnected) nodes_.Hurry(node, round.deadline);
 }
 
 Leftover Rounds::leftover() const {
-  Leftover most = Leftover::kNothing;
+  Leftover worst = Leftover::kNothing;
   pool_.ForEach([&](Tag, const Round& round) {
-    const NodeSet left = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
-    const bool overdue = round.state_.overdue || round.lease().on_nodes.release_overdue;
-    if (overdue || left.none()) return;
-    const bool keeps_others_out = context_.node_count() - left.count() < context_.quorum();
-    most = std::max(most, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
+    const NodeSet unconfirmed = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
+    const bool is_overdue = round.state_.overdue || round.lease().on_nodes.release_overdue;
+    if (is_overdue || unconfirmed.none()) return;
+    const bool keeps_others_out = context_.node_count() - unconfirmed.count() < context_.quorum();
+    worst = std::max(worst, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
   });
-  return most;
+  return worst;
 }
 
-// Whether the round is a release that must be repeated on a node that is within reach.
+// Whether the round is a release that must be repeated on a reachable node, because a request from
+// a broken connection may still create the keys there.
 bool Rounds::OwesLastRelease(const Round& round) const {
-  // Rule 13: a node that has answered, and whose connection broke once more, is not down yet.
+  // A node that has confirmed once, and is reconnecting again, does not count as down yet (rule
+  // 13).
   const NodeSet reachable = nodes_.connected() | (nodes_.reconnecting() & round.debt_.confirmed);
   return (round.debt_.owed & round.lease().on_nodes.may_get_keys & reachable).any();
 }
 
-// Whether the round is an acquire that is still on its way to so many nodes that it could keep
-// other clients out. Its release follows it, but a proxy may drop that when the client disconnects.
+// Whether the round is an acquire that is unanswered on so many nodes that it could keep other
+// clients out. Its release follows it, but a proxy may drop that when the client disconnects.
 bool Rounds::IsAcquireUnderWay(const Round& round) const {
   if (RowOf(round).keys != KindRow::kCreates) return false;
   const LeaseOnNodes& on_nodes = round.lease().on_nodes;
@@ -573,20 +641,22 @@ bool Rounds::SendNext(TimePoint now) {
 
 bool Rounds::SendTo(int node, TimePoint now) {
   Round& first = *outbox_.rounds().front();
-  const NodeSet recipients = RecipientsOf(first, now);  // It may have changed since AddRequest().
+  // The recipients may have changed since AddRequest().
+  const NodeSet recipients = RecipientsOf(first, now);
   if (!recipients.test(node)) return false;
   if (RowOf(first).keys == KindRow::kCreates &&
       nodes_.backlogs().IsLeftBehind(node, recipients, context_.quorum())) {
     return false;
   }
-  const Recipient to = nodes_.PrepareRequest(node, first.kind() == RequestKind::kWait, now);
+  const bool wants_queue_entry = first.kind() == RequestKind::kWait;
+  const Recipient to = nodes_.PrepareRequest(node, wants_queue_entry, now);
   if (to.notifies) {
     first.queue.requested.set(node);
     first.lease().queue.subscribers.resize(context_.node_count());
     first.lease().queue.subscribers[node] = to.subscriber;
   }
-  // A release that directly follows a new connection has no pass yet, so the node hands nothing
-  // over. Such a release stays owed, and is repeated after the admission.
+  // Right after a new connection, the node has not admitted this client and given it a pass, so it
+  // hands no lock over. A release that should hand over is repeated after the admission.
   if (IsRelease(first) && to.pass.empty() && !nodes_.admission().settled(node)) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();
@@ -597,20 +667,21 @@ bool Rounds::SendTo(int node, TimePoint now) {
   return nodes_.Send(node, outbox_.tags(), outbox_.CallFor(to), IsRelease(first), now);
 }
 
+// Takes back what AddRequest() has recorded for `nodes`, and casts their votes.
 void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.state_.pins -= nodes.count();
   round.state_.given_text.Assign(nodes, false);
   for (const int node : nodes) outbox_.OnTextDone(round, node);
   round.debt_.in_flight.Assign(nodes, false);
-  // Rule 4: a node that was sent nothing need not release anything. (If the request was sent to it
-  // before, the node did not execute it.)
+  // A node that was sent nothing needs no release. If this request was sent to it before, the node
+  // did not execute it (rule 4).
   if (RowOf(round).keys == KindRow::kCreates) {
     round.lease().on_nodes.may_have_keys.Assign(nodes, false);
   }
   std::string reason = "too many commands are unanswered";
   if (!context_.options.admission.tags.empty()) reason += ", or its server was silent for too long";
   const NodeSet recipients = RecipientsOf(round, now);
-  for (const int node : nodes& recipients) round.votes.Cast(node, Vote::kNoAnswer, reason);
+  for (const int node : (nodes & recipients)) round.votes.Cast(node, Vote::kNoAnswer, reason);
   for (const int node : nodes - recipients) CastProblem(round, node, now);
   DecideLater(round);
 }

@@ -1,12 +1,14 @@
-// Rounds: sends a request to the nodes, and collects their votes until a deadline.
-// Owns: the pool of rounds, the outbox, resending, owed releases, and each lease's Footprint.
+// Rounds: sends requests to the nodes, and collects their votes until a deadline. A round is one
+// such request. Releases, removals of queue entries and the outcomes of jobs need confirmation:
+// they are repeated until each node has confirmed them.
+// Owns: the pool of rounds, the outbox, all resending, and each lease's LeaseOnNodes.
 // Calls: NodeTable, and the functions of requests.h.
 // Invariants:
-//   - No function judges a round. A round that needs a judgement goes on a list, which Engine works
-//     off before it sends. So Start() and End() never re-enter the part that calls them.
-//   - A round has a pin for each unanswered request, for each entry on that list, and while it is
-//     judged. Only Unpin() frees a round: when it has ended, has no pin, and no node owes it a
-//     confirmation.
+//   - No function here decides a round. A round that needs a decision goes on a list, which Engine
+//     empties before it sends. So Start() and End() never re-enter the part that calls them.
+//   - A round has a pin, which is a counted reference, for each unanswered request, for each entry
+//     on that list, and while it is being decided. Only Unpin() frees a round: when it has ended,
+//     has no pin, and is not repeated for any node.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ROUNDS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ROUNDS_H_
 
@@ -23,12 +25,12 @@
 
 namespace holdfast::core {
 
-// Whether released locks may still exist on nodes that were ever connected. Releases past their
-// deadline do not count. The unrecorded outcome of a job counts like its lock.
+// What the releases that are still unconfirmed may have left on nodes that were ever connected. A
+// release past its deadline does not count. A job's unrecorded outcome counts like a release.
 enum class Leftover {
   kNothing,
-  kKeys,   // On so few nodes that other clients can take the lock.
-  kLocks,  // Other clients may be unable to take the lock.
+  kKeys,   // Keys on so few nodes that other clients can take the lock.
+  kLocks,  // Keys on so many nodes that other clients may be unable to take the lock.
 };
 
 class Rounds {
@@ -37,58 +39,68 @@ class Rounds {
 
   // Returns an active round. The caller sets its RoundRequest, and starts it.
   Round& New(RequestKind kind, Lease& lease, TimePoint deadline);
-  // Starts the round as soon as the gate is open: a new client waits for its first connections.
+  // Sends the round's request. It first waits for the gate, which holds back the requests of a new
+  // client until its first connections are made, and for a reconnect that the quorum needs.
   void Start(Round& round, TimePoint now);
-  // Rule 13: whether such a round can reach a quorum only after a reconnect. Start() waits for it.
+  // Whether the round can reach a quorum only after a reconnect that is under way (rule 13).
   bool NeedsReconnect(const Round& round, TimePoint now) const;
-  // Starts the round as soon as the first try to connect has ended for all nodes.
+  // Like Start(), but waits until the first connection to every node has succeeded or failed.
   void StartWhenSettled(Round& round, TimePoint now);
-  // Ends the round, and sends its request to `nodes` at once. Nobody judges the answers.
+  // Sends the request to `nodes` at once, as an inactive round: no part waits for its decision.
   void StartInBackground(Round& round, NodeSet nodes, TimePoint now);
-  // Starts the rounds that wait for the gate, if the gate has moved.
+  // Starts the rounds that wait for connections, if the gate has opened or a node has come or gone.
   void StartGated(TimePoint now);
-  // Nodes that have not answered by `time` count as silent.
+  // Stops waiting for answers at `time`, if that is before the round's deadline.
   void CutShort(Round& round, TimePoint time);
-  // The round is decided, or no longer needed.
+  // Makes the round inactive, because it is decided or no longer needed.
   void End(Round& round);
   // Ends the round, and calls its `done`, if it has one.
   void Complete(Round& round, absl::Status status);
 
-  // These events return their round with a pin. The caller judges the round, and unpins it.
+  // These four return a round with a pin. The caller must decide the round, and then unpin it.
   Round& OnReply(int node, Tag tag, TimePoint now);
   Round& OnNoReply(int node, Tag tag, TimePoint now);
-  Round* OnTimer(Tag tag, TimePoint now);  // Null if the round has only just started.
-  Round* NextToDecide();                   // Null if the list is empty.
+  Round* OnTimer(Tag tag, TimePoint now);  // Null if the timer has only started a gated round.
+  Round* NextToDecide();                   // Null if no round is listed by DecideLater().
+  // Keeps the round from being freed until Unpin(). Returns `round`.
   static Round& Pin(Round& round) {
     ++round.state_.pins;
     return round;
   }
   struct Freed {
-    Lease* lease = nullptr;  // Null if the round still exists.
-    bool released = false;   // All nodes have confirmed the release of the lease.
+    Lease* lease = nullptr;  // The lease of the freed round; null if the round still exists.
+    bool released = false;   // Whether the round was a release that all nodes have confirmed.
   };
+  // Removes a pin. If it was the last, frees an inactive round, or schedules its next repetition.
   Freed Unpin(Round& round, TimePoint now);
-  void DecideLater(Round& round) { to_decide_.push_back(&Pin(round)); }
+  // Puts the round on the list that Engine decides before it sends.
+  void DecideLater(Round& round) {
+    Pin(round);
+    to_decide_.push_back(&round);
+  }
 
   // Sends the node all releases and outcomes of jobs that it has not confirmed.
   void ResendOwedTo(int node, TimePoint now);
-  // Repeats one of the releases that the node has refused.
+  // Repeats one of the requests that the node has answered with an error instead of a confirmation.
   void OnRetryTimer(int node, TimePoint now);
+  // Notes that the node has executed a script, so its ACL does not deny everything.
   void OnExecuted(int node) { denying_.reset(node); }
+  // These four handle a reply: each casts the node's vote, or sends the request again.
   void OnError(Round& round, int node, std::string_view error, TimePoint now);
   void OnNotOpen(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
-  void CountRelease(Round& round, int node, answer::Released released, TimePoint now);
-  // Rule 16: whether `node` has yet to answer the repetition of a release that has a name of
-  // `call`, and began before it or undoes a replaced attempt.
+  void CountRelease(Round& round, int node, answer::Released confirmation, TimePoint now);
+  // Whether the call's attempt has overtaken this client's own release of one of its names: `node`
+  // has yet to answer a repetition of that release. Only releases count that began before the call,
+  // or that undo an attempt which was replaced for this reason (rule 16).
   bool HasOvertaken(const Acquisition& call, int node) const;
-  // Casts the votes of the nodes that have not answered.
+  // Casts a vote for each node that has not answered: kNoAnswer, or the reason why it cannot vote.
   void CastUnanswered(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
   NodeSet RecipientsOf(const Round& round, TimePoint now) const;
 
   bool has_pending() const { return !outbox_.empty() || !to_decide_.empty(); }
-  // Sends one call to its nodes. Returns false if the outbox is empty.
+  // Sends the outbox's next script call to its nodes. Returns false if the outbox is empty.
   bool SendNext(TimePoint now);
 
   const Round& at(Tag tag) const { return pool_[tag]; }
@@ -100,8 +112,8 @@ class Rounds {
   }
   std::size_t in_use() const { return pool_.in_use(); }
   Leftover leftover() const;
-  // Rule 4: a release is repeated while an unanswered request can create keys. Returns when the
-  // last such repetition to a connected node is due, or kLongAgo if none can be needed.
+  // A release is repeated while an unanswered request can still create its keys. Returns when the
+  // last such repetition to a connected node is due, or kLongAgo if none can be needed (rule 4).
   TimePoint last_release_due() const;
 
  private:
@@ -109,7 +121,7 @@ class Rounds {
   void LeaveGate(Round& round);
   void Launch(Round& round, TimePoint now);
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
-  void SetResent(const Round& release, bool resent);
+  void SetResent(const Round& release, bool is_repeated);
   void CastProblem(Round& round, int node, TimePoint now);
   void ResendOwed(Round& round, TimePoint now);
   void OnReleaseRefused(Round& round, int node, TimePoint now);
@@ -127,10 +139,15 @@ class Rounds {
   Pool<Round, Tag> pool_;
   Outbox outbox_;
   NodeSet retrying_;  // Nodes whose Timer::kRetry is set.
-  NodeSet denying_;   // Nodes that have denied a single request, and have executed none since.
-  TimePoint split_at_ = kLongAgo;                      // See MaySplit().
-  std::vector<Round*> gated_;                          // Null for those that have left.
-  std::set<std::pair<std::string_view, Tag>> resent_;  // Repeated releases under way, by name.
+  // Nodes that have refused a request that was sent alone for its keys, and have executed none
+  // since.
+  NodeSet denying_;
+  // When the requests of a joined call were last resent one by one to a node in `denying_`.
+  TimePoint split_at_ = kLongAgo;
+  // The rounds that wait for connections. An entry is null if its round has started or ended.
+  std::vector<Round*> gated_;
+  // The lock names and tags of releases that have been sent more than once, for HasOvertaken().
+  std::set<std::pair<std::string_view, Tag>> resent_;
   std::vector<Round*> to_decide_;
   std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.
 };

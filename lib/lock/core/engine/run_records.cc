@@ -9,31 +9,36 @@
 namespace holdfast::core {
 namespace {
 
-// The validity of a run without max_hold.
+// How long a run that holds no lock stays valid if it has no max_hold: in effect for ever.
 constexpr milliseconds kNoLimit = std::chrono::hours(24 * 365 * 100);
 
-// Returns why a job must not run. `how` is what the nodes store in place of the end of a run.
-std::string WhyNot(const std::string& how, const std::string& who) {
-  if (how == "paused") return "the job is paused by " + who;
-  if (how == "resumed") return "the job was paused at that time, until " + who + " resumed it";
-  if (how == "new") return "the job is new, so nothing is caught up";
-  if (how.starts_with("closed")) return "that time or a later one has an outcome already";
+// Returns why a job must not run. `who` has run, paused or resumed it.
+std::string WhyNot(RunRefusal refusal, const std::string& who) {
+  if (refusal == RunRefusal::kPaused) return "the job is paused by " + who;
+  if (refusal == RunRefusal::kResumed)
+    return "the job was paused at that time, until " + who + " resumed it";
+  if (refusal == RunRefusal::kNewJob) return "the job is new, so nothing is caught up";
+  if (refusal == RunRefusal::kClosed) return "that time or a later one has an outcome already";
   return "already run by " + who;
 }
 
-// Returns the answer among `nodes` whose owner most of them name. A node that missed a run knows
-// only that its time is closed, so that answer counts last.
-const NodeView& BestWitness(const Votes& votes, NodeSet nodes) {
+// Returns the one of `nodes` whose refusal the caller gets to see: a node that names the same owner
+// as most others. A node that missed a run knows only that its time is closed, so it ranks last.
+int MostInformativeNode(const Round& round, NodeSet nodes) {
+  const Votes& votes = round.votes;
   const auto rank = [&](int node) {
+    if (round.job.refusals[node] == RunRefusal::kClosed) return 0;
     int agreeing = 0;
-    for (const int other : nodes) agreeing += votes.views[other].holder == votes.views[node].holder;
-    return votes.views[node].reason.starts_with("closed") ? 0 : agreeing;
+    for (const int other : nodes) {
+      if (votes.views[other].holder == votes.views[node].holder) ++agreeing;
+    }
+    return agreeing;
   };
-  int best = *nodes;
+  int best = *nodes.begin();
   for (const int node : nodes) {
     if (rank(node) > rank(best)) best = node;
   }
-  return votes.views[best];
+  return best;
 }
 
 }  // namespace
@@ -47,7 +52,7 @@ void RunRecords::StartCheck(Acquisition& call, TimePoint now) {
   rounds_.Start(*call.job.round, now);
 }
 
-// Answers of fewer than a quorum of nodes prove nothing, because marks may be undone.
+// Only a quorum proves an earlier run, because run records on fewer nodes may still be withdrawn.
 Next RunRecords::DecideCheck(Acquisition& call) {
   const Round& round = *call.job.round;
   const int running = round.job.running.count();
@@ -58,12 +63,14 @@ Next RunRecords::DecideCheck(Acquisition& call) {
 }
 
 void RunRecords::EndCheck(Acquisition& call) {
-  if (call.job.round) rounds_.End(*std::exchange(call.job.round, nullptr));
+  if (!call.job.round) return;
+  rounds_.End(*call.job.round);
+  call.job.round = nullptr;
 }
 
 Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   Lease& lease = call.round->lease();
-  EndCheck(call);  // From here on, only the marks of this attempt count.
+  EndCheck(call);  // From here on, only the answers to this attempt's own run records count.
   lease.job->must_withdraw = true;
   call.job.recorded_nonces.emplace_back(lease.token());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
@@ -77,14 +84,15 @@ Next RunRecords::DecideRecord(const Round& round) {
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {Next::Step::kProceed};
   if (votes.count(Vote::kHeld) >= votes.quorum()) return {Next::Step::kRefuseJob};
-  // If a node is away, the first FORGOT decides each attempt. Only the other answers show that a
-  // retry cannot help. A node that is not that far yet accepts a later attempt.
+  // With a node down, the first FORGOT already loses each attempt. Wait for the other answers,
+  // since only they can show that no retry will help. But a node for which the run is not due yet
+  // (kLate) will accept a later attempt.
   const int forgot = round.job.forgot.count();
   const bool is_final = votes.Blocks(forgot);
   const bool may_be_final = forgot > 0 && votes.Blocks(forgot + votes.count(Vote::kPending));
   if (!is_final && may_be_final && votes.count(Vote::kLate) == 0) return {};
-  // Nodes that refused have no mark. If no node has a mark, the usual release is enough, and needs
-  // fewer ACL permissions.
+  // A node that refused has written no run record. If all refused, a plain release is enough, which
+  // needs fewer ACL permissions than a withdrawal.
   const int refused = votes.count(Vote::kHeld) + votes.count(Vote::kAbsent) +
                       votes.count(Vote::kLate) + votes.count(Vote::kQuarantined) +
                       votes.count(Vote::kDenied);
@@ -93,7 +101,7 @@ Next RunRecords::DecideRecord(const Round& round) {
   if (next.kind == Failure::Kind::kHeld || next.kind == Failure::Kind::kLost) {
     next = Next::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
   }
-  // A retry cannot help, because a node never recovers forgotten marks.
+  // A retry cannot help, because a node never recovers run records that it has lost.
   next.final = is_final;
   if (next.final) {
     next.summary =
@@ -104,18 +112,22 @@ Next RunRecords::DecideRecord(const Round& round) {
 }
 
 Failure RunRecords::RefusalOf(const Round& round) const {
-  const bool running = round.job.running.count() >= context_.quorum();
+  const bool is_running = round.job.running.count() >= context_.quorum();
   Failure failure = FailureOf(round.votes, context_.options.admission.nodes);
-  failure.kind = running ? Failure::Kind::kHeld : Failure::Kind::kAlreadyRun;
+  failure.kind = is_running ? Failure::Kind::kHeld : Failure::Kind::kAlreadyRun;
   failure.remaining.reset();
   const NodeSet done = round.votes.nodes_with(Vote::kHeld) - round.job.running;
-  const NodeView& witness = BestWitness(round.votes, running ? round.job.running : done);
-  failure.holder = witness.holder;
-  const std::string& how = witness.reason;
-  failure.paused = how == "paused";
+  const int node = MostInformativeNode(round, is_running ? round.job.running : done);
+  const NodeView& view = round.votes.views[node];
+  const RunRefusal refusal = round.job.refusals[node];
+  failure.holder = view.holder;
+  failure.paused = refusal == RunRefusal::kPaused;
   const std::string who = Visible(failure.holder);
-  failure.summary =
-      running ? "the previous run is still in progress, by " + who + " " + how : WhyNot(how, who);
+  if (is_running) {
+    failure.summary = "the previous run is still in progress, by " + who + " " + view.reason;
+  } else {
+    failure.summary = WhyNot(refusal, who);
+  }
   return failure;
 }
 
@@ -129,24 +141,32 @@ void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) 
 }
 
 void RunRecords::Count(Round& round, int node, const answer::EarlierRun& run) {
-  if (run.state == answer::EarlierRun::State::kUnsure) {
+  using State = answer::EarlierRun::State;
+  if (run.state == State::kUnsure) {
     round.lease().job->may_repeat = true;
-    return round.votes.Cast(node, Vote::kGranted);
+    round.votes.Cast(node, Vote::kGranted);
+    return;
   }
-  if (run.state == answer::EarlierRun::State::kForgotten) {
+  if (run.state == State::kForgotten) {
     Firing::Time& latest = round.votes.refused_up_to;
     if (round.job.forgot.none() || run.refused_up_to > latest) latest = run.refused_up_to;
     round.job.forgot.set(node);
-    return round.votes.Cast(
+    round.votes.Cast(
         node, Vote::kQuarantined,
         "it may have forgotten a run, so it refuses runs up to " + FormatUtc(run.refused_up_to));
+    return;
   }
-  const bool running = run.state == answer::EarlierRun::State::kRunning;
-  if (running && round.lease().job->scheduled_run.overlap != Overlap::kSkip) {
-    return round.votes.Cast(node, Vote::kGranted);
+  if (run.state == State::kRunning) {
+    // Only Overlap::kSkip gives up a run because the previous one is in progress.
+    if (round.lease().job->scheduled_run.overlap != Overlap::kSkip) {
+      round.votes.Cast(node, Vote::kGranted);
+      return;
+    }
+    round.job.running.set(node);
   }
-  if (running) round.job.running.set(node);
-  NodeView& view = round.votes.ViewOf(node) = {};
+  round.job.refusals[node] = run.refusal;
+  NodeView& view = round.votes.ViewOf(node);
+  view = {};
   view.holder = run.owner;
   view.reason = run.detail;
   round.votes.Cast(node, Vote::kHeld);

@@ -1,7 +1,10 @@
-// RunRecords: makes sure that only one host starts a scheduled run (docs/internals/jobs.md, Once
-// per firing). An attempt at the lock of a job also marks the run on a quorum. Owns: each
-// acquisition's JobCheck, each lease's LeaseJob, each round's JobVotes. Calls: Releases, Leases,
-// Rounds. Invariant: the mark of an attempt is undone with its release, unless the job was started.
+// RunRecords: makes sure that only one host starts a scheduled run of a job
+// (docs/internals/jobs.md). After an attempt has got the job's lock, it must write a run record on
+// a quorum. A run record is a node's vote for that attempt, and each node votes only once for a
+// scheduled time.
+// Owns: each acquisition's JobCheck, each lease's LeaseJob, each round's JobVotes.
+// Calls: Releases, Leases, Rounds.
+// Invariant: the release of an attempt withdraws its run records, unless the job was started.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
 
@@ -16,21 +19,22 @@ class RunRecords {
   RunRecords(Context& context, Rounds& rounds, Leases& leases, Releases& releases)
       : context_(context), rounds_(rounds), leases_(leases), releases_(releases) {}
 
-  // Checks whether the job has run. The request goes out with the attempt, so that a late caller is
-  // refused after one round trip.
+  // Asks the nodes whether the job has run, without writing a record. The request goes out with the
+  // attempt, so that a late caller is refused after one round trip.
   void StartCheck(Acquisition& call, TimePoint now);
   Next DecideCheck(Acquisition& call);
   void EndCheck(Acquisition& call);
-  // Returns the round that marks the run, after the lock was granted. The caller starts it.
+  // Returns the round that writes the run records, once the lock is granted. The caller starts it.
   Round& NewRecordRound(Acquisition& call, TimePoint deadline);
   static Next DecideRecord(const Round& round);
   // Returns why the job must not run, after Next::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
+  // Keeps the run records, because the job starts. If runs may overlap, it releases the lock.
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
 
   static void Count(Round& round, int node, const answer::EarlierRun& run);
 
-  // See the functions of Engine.
+  // These implement the functions of the same names in engine.h.
   void WithdrawRun(LeaseId id);
   void SetHowEnded(LeaseId id, std::string how);
 

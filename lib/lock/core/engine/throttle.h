@@ -1,8 +1,8 @@
-// Throttle: bounds the unanswered requests for places in queues. These are not joined, so thousands
-// at once could miss their deadlines, and be repeated for ever.
-// Owns: each acquisition's Pace; the timer of a call while the call is put off.
-// Calls: no part.
-// Invariant: calls are put off only while kMostUnanswered others are admitted.
+// Throttle: limits how many requests for queue entries are unanswered at a time. Each needs its own
+// script call, so thousands at once could miss their deadlines, and be repeated for ever.
+// Owns: each acquisition's ThrottleState, and the timer of a call while the call is deferred.
+// Calls: no other part of the engine.
+// Invariant: calls are deferred only while kMostUnanswered others are admitted.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 
@@ -21,15 +21,17 @@ class Throttle {
   explicit Throttle(Context& context) : context_(context) {}
 
   // Returns whether the call may send an attempt now. If not, its timer fires when it may. The
-  // oldest call goes first, and a call is not put off when its time is short.
+  // oldest call goes first, and a call near its deadline is never deferred.
   bool Admit(Acquisition& call, TimePoint now);
-  // A quorum has answered the call's attempt, or the call needs no answer any more.
+  // Stops counting the call, and admits the oldest deferred one if there is room. Called when a
+  // quorum has answered the call's attempt, or when the call needs no answer any more.
   void Dismiss(Acquisition& call);
 
  private:
   Context& context_;
   int admitted_ = 0;
-  std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> put_off_;  // By their start.
+  // The deferred calls, ordered by when they started.
+  std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> put_off_;
 };
 
 }  // namespace holdfast::core

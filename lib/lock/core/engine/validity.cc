@@ -5,16 +5,25 @@
 #include <limits>
 
 namespace holdfast::core {
+namespace {
+
+// Covers the limited precision with which Redis expires keys.
+constexpr milliseconds kExpiryPrecision{2};
+
+constexpr milliseconds kShortestLossMargin{5};
+constexpr milliseconds kLongestLossMargin{250};
+
+}  // namespace
 
 TimePoint CertainUntil(TimePoint sent, milliseconds ttl, double drift_factor) {
   const auto drift = nanoseconds(
       static_cast<nanoseconds::rep>(static_cast<double>(nanoseconds(ttl).count()) * drift_factor));
-  return sent + ttl - drift - milliseconds(2);
+  return sent + ttl - drift - kExpiryPrecision;
 }
 
 nanoseconds LossMargin(milliseconds ttl) {
-  const nanoseconds least = std::min<nanoseconds>(milliseconds(5), nanoseconds(ttl) / 4);
-  return std::clamp<nanoseconds>(nanoseconds(ttl) / 20, least, milliseconds(250));
+  const nanoseconds shortest = std::min<nanoseconds>(kShortestLossMargin, nanoseconds(ttl) / 4);
+  return std::clamp<nanoseconds>(nanoseconds(ttl) / 20, shortest, kLongestLossMargin);
 }
 
 void Validity::Reset(int nodes) {
@@ -23,17 +32,19 @@ void Validity::Reset(int nodes) {
   moved_ = false;
 }
 
-void Validity::Confirm(int node, TimePoint until, std::uint32_t run, std::uint32_t seen) {
-  Confirmed& known = confirmed_[node];
-  if (run != known.run) {
-    if (known.until != kLongAgo) Move(node);
-    known = {.run = run};
+void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
+                       std::uint32_t incarnations_seen) {
+  Confirmed& current = confirmed_[node];
+  if (incarnation != current.run) {
+    if (current.until != kLongAgo) Move(node);
+    current = {.run = incarnation};
   }
-  known.until = std::max(known.until, until);
-  known.seen = std::max(known.seen, seen);
+  current.until = std::max(current.until, until);
+  current.seen = std::max(current.seen, incarnations_seen);
 }
 
-// Keeps the old confirmation of a node that leads to another run from now on.
+// Copies the node's confirmation to the second half of `confirmed_`, before another incarnation
+// replaces it.
 void Validity::Move(int node) {
   if (!moved_) std::fill(confirmed_.begin() + nodes(), confirmed_.end(), Confirmed());
   moved_ = true;
@@ -45,8 +56,8 @@ void Validity::Deny(int node) {
   if (moved_) confirmed_[nodes() + node] = {};
 }
 
-// If runs have a moment in common, they all existed when the latest of them was first seen. So only
-// these moments are checked.
+// If several incarnations ever ran at the same moment, they all ran when the newest of them was
+// first seen. So only those moments are checked.
 TimePoint Validity::Until(int quorum) const {
   const TimePoint last = Last();
   if (IsConfirmedBy(quorum, last)) return last;
@@ -72,24 +83,28 @@ TimePoint Validity::Last() const {
   return last;
 }
 
-// A fast check for the usual case, in which all nodes have confirmed the same time. False can also
+// A fast check for the usual case, in which a quorum has confirmed the same time. False can also
 // mean that a full check is needed.
 bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
-  std::uint32_t begin = 0, end = std::numeric_limits<std::uint32_t>::max();
-  std::uint64_t runs = 0;
-  int servers = 0;
+  // All incarnations that are counted were running from the first to the last of these moments.
+  std::uint32_t first_moment = 0;
+  std::uint32_t last_moment = std::numeric_limits<std::uint32_t>::max();
+  // One bit for each incarnation. Two that share a bit count as one, which is safe.
+  std::uint64_t incarnation_bits = 0;
+  int server_count = 0;
   for (const Confirmed& confirmed : Now()) {
     if (confirmed.until != until) continue;
-    begin = std::max(begin, confirmed.run);
-    end = std::min(end, confirmed.seen);
-    const std::uint64_t run = std::uint64_t{1} << (confirmed.run % 64);
-    servers += (runs & run) == 0 ? 1 : 0;
-    runs |= run;
+    first_moment = std::max(first_moment, confirmed.run);
+    last_moment = std::min(last_moment, confirmed.seen);
+    const std::uint64_t bit = std::uint64_t{1} << (confirmed.run % 64);
+    if ((incarnation_bits & bit) == 0) ++server_count;
+    incarnation_bits |= bit;
   }
-  return begin <= end && servers >= quorum;
+  return first_moment <= last_moment && server_count >= quorum;
 }
 
-// Each node has one vote, and so does each server.
+// Returns the validity that results from the incarnations that were running at `moment`. Each node
+// has one vote, and so does each server, even if two nodes lead to it.
 TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const {
   std::array<Confirmed, kMaxNodes> votes;
   auto end = votes.begin();
@@ -99,7 +114,8 @@ TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) cons
     const auto same = std::find_if(votes.begin(), end,
                                    [&](const Confirmed& other) { return other.run == vote.run; });
     if (same == end) {
-      *end++ = vote;
+      *end = vote;
+      ++end;
     } else if (vote.until > same->until) {
       *same = vote;
     }
@@ -111,12 +127,13 @@ TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) cons
   return nth->until;
 }
 
+// Returns the node's longest confirmation by an incarnation that was running at `moment`, if any.
 Validity::Confirmed Validity::RunningAt(std::uint32_t moment, std::size_t node) const {
   Confirmed latest;
   for (std::size_t i = node; i < All().size(); i += nodes()) {
     const Confirmed& confirmed = confirmed_[i];
-    const bool ran = confirmed.run <= moment && moment <= confirmed.seen;
-    if (ran && confirmed.until > latest.until) latest = confirmed;
+    const bool was_running = confirmed.run <= moment && moment <= confirmed.seen;
+    if (was_running && confirmed.until > latest.until) latest = confirmed;
   }
   return latest;
 }

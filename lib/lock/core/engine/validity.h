@@ -1,4 +1,5 @@
-// How long a lock is certain to be held (docs/internals/locks.md, rule 1).
+// Computes how long a lock is certain to be held: while a quorum of different servers is certain to
+// have its keys (docs/internals/locks.md, rule 1).
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_VALIDITY_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_VALIDITY_H_
 
@@ -21,21 +22,22 @@ TimePoint CertainUntil(TimePoint sent, milliseconds ttl, double drift_factor);
 // 250 ms, and at most ttl/4.
 nanoseconds LossMargin(milliseconds ttl);
 
-// The confirmations of one lease by all nodes. A node is a name, which may lead from one server to
-// another, and a server may be restarted. So this class counts runs: a run is the time of a server
-// from one start to the next. Runs are numbered in the order in which they were first seen. Only
-// runs that existed at the same moment count together, because these belong to different servers
-// (docs/internals/locks.md, Admission).
+// The confirmations of one lease by all nodes. A node's address may move to another server, and a
+// server may restart with its data, yet no server must count twice. So this class counts
+// incarnations: an incarnation is one server process, with its own run_id. They are numbered in the
+// order in which the client first saw them. Only incarnations that ran at the same moment count
+// together, because these must be different servers (docs/internals/locks.md, Admission).
 class Validity {
  public:
   // Removes all confirmations.
   void Reset(int nodes);
 
-  // `node`, which leads to `run` at present, has confirmed the key until `until`. When the node was
-  // asked, `seen` runs had been seen. This never shortens an earlier confirmation.
-  void Confirm(int node, TimePoint until, std::uint32_t run, std::uint32_t seen);
+  // Records that `node`, whose server is `incarnation`, has confirmed the key until `until`. When
+  // it was asked, the client had seen `incarnations_seen`. Never shortens an earlier confirmation.
+  void Confirm(int node, TimePoint until, std::uint32_t incarnation,
+               std::uint32_t incarnations_seen);
 
-  // `node` has answered that the key does not exist any more.
+  // Removes the confirmations of `node`, which has answered that the key does not exist any more.
   void Deny(int node);
 
   // Returns until when `quorum` servers certainly have the key: the quorum-th largest of their
@@ -46,8 +48,8 @@ class Validity {
   NodeSet ConfirmedBeyond(TimePoint time) const;
 
  private:
-  // The run existed from the moment when it was first seen until `seen` runs had been seen, or
-  // longer.
+  // One node's confirmation. Moments are measured in the number of incarnations that the client had
+  // seen: the server was running at least from the moment `incarnation` to `incarnations_seen`.
   struct Confirmed {
     TimePoint until = kLongAgo;
     std::uint32_t run = 0;
@@ -65,11 +67,12 @@ class Validity {
   TimePoint UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const;
   Confirmed RunningAt(std::uint32_t moment, std::size_t node) const;
 
-  // If a node leads to another run, its old confirmation is kept: together with the other nodes, it
-  // may count for more than the new one. The old confirmations are in the second half of
-  // `confirmed_`, which is only valid if `moved_` is set.
+  // Whether the second half of `confirmed_` is valid.
   bool moved_ = false;
-  absl::InlinedVector<Confirmed, 10> confirmed_;  // More than five nodes are rare.
+  // The first half has each node's current confirmation. If a node's incarnation has changed, the
+  // second half keeps its previous one, which may form a longer quorum with the other nodes. Up to
+  // five nodes need no allocation.
+  absl::InlinedVector<Confirmed, 10> confirmed_;
 };
 
 }  // namespace holdfast::core

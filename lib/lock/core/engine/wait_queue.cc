@@ -9,23 +9,28 @@
 namespace holdfast::core {
 namespace {
 
-// For so long, a call expects its client's subscriptions, and overtakes no queue. Then it polls.
+// For this long, a call expects its client's subscriptions to become ready, and overtakes no queue.
+// If they are still missing then, it polls.
 constexpr milliseconds kSubscribing{1'000};
 
-// A call that the nodes deny the queue polls for this long, and then tries the queue again.
+// If the nodes deny a call the queue, it polls for this long, and then tries the queue again.
 constexpr milliseconds kDeniedTime{3'000};
 
-// How often in a row a call for several names queues at once for a name that a minority refused.
+// How often in a row a call for several names skips the retry delay although only a minority of the
+// nodes has refused the name that it will wait for.
 constexpr int kMostMinorities = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
 constexpr milliseconds kStandBy{1'000};
 
-// A node skips a client that was silent for 5 s. Each request for a place counts as a sign of life.
+// A node drops the queue entries of a client whose presence key has expired, which takes 5 s. The
+// client refreshes the key at this interval. Each request for a queue entry refreshes it, too.
 constexpr milliseconds kPresenceInterval{2'000};
+// After this long without a refresh, the client assumes that the key may have expired.
 constexpr milliseconds kPresenceStale{4'500};
 
-// Returns how many nodes have refused an attempt at several names because of this one.
+// Returns how many nodes have refused an attempt at several names because `name` is held. For such
+// an attempt, Acquirer::Count() stores the held name as the node's reason.
 int RefusalsOf(const Votes& votes, const std::string& name) {
   int refusals = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
@@ -58,36 +63,45 @@ bool WaitQueue::MayQueue(const Acquisition& call) const {
 // short-lived programs that take one lock and exit would starve the queued callers.
 bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
   if (now >= call.waiting.polls_until) call.waiting.polls_until = kLongAgo;
-  const bool first = !std::exchange(has_attempted_, true);
-  const bool subscribing = call.failed_as == Failure::Kind::kHeld && call.names.size() == 1 &&
-                           now < call.started + kSubscribing;
-  return MayQueue(call) && call.waiting.name >= 0 && (first || subscribing || IsListening());
+  const bool is_first_of_client = !has_attempted_;
+  has_attempted_ = true;
+  const bool is_subscribing = call.failed_as == Failure::Kind::kHeld && call.names.size() == 1 &&
+                              now < call.started + kSubscribing;
+  if (!MayQueue(call) || call.waiting.name < 0) return false;
+  return is_first_of_client || is_subscribing || IsListening();
 }
 
-// The ticket is the start of the wait. It is 0 until the first node is connected.
 void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   WaitProgress& waiting = call.waiting;
   waiting.splitting = false;
   waiting.poll_at = kNever;
+  // The ticket is the start of the wait by the nodes' clocks. It stays 0 until a node is connected.
   if (waiting.ticket == 0) {
     Leave(call);
     waiting.ticket = nodes_.NodeMicros(call.started);
   }
-  if (!std::exchange(waiting.is_listed, true)) {
+  if (!waiting.is_listed) {
+    waiting.is_listed = true;
     waiters_[AwaitedName(call)][{waiting.ticket, call.number}] = &call;
   }
   Lease& lease = call.round->lease();
   leases_.SetQueued(lease);
   lease.queue.ticket = waiting.ticket;
   lease.queue.wait = call.round;
-  // Q3: the holder may not know, above all if it releases by the token.
+  // The waiter reports older versions of Holdfast that poll, because the holder may not know of
+  // them, above all if it releases by token (Q3).
   call.round->expects_pollers = nodes_.any_has_old_clients();
-  lease.queue.previous = std::exchange(waiting.latest, {{{}, lease.share.slot_argument()}});
+
+  std::optional<EntryId>& previous = lease.queue.previous;
+  previous = std::move(waiting.latest);
+  waiting.latest = EntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
   lease.token().copy(waiting.latest->nonce.data(), kNonceDigits);
-  if (auto& previous = lease.queue.previous) {
+  if (previous) {
     const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
     if (old != nullptr) previous->subscribers = old->queue.subscribers;
   }
+
+  // Repeats the subscription on nodes that have refused it.
   if (nodes_.has_subscribed()) nodes_.Subscribe(now);
   context_.SetTimer(Timer::kAcquisition, call.number, std::max(call.deadline, now));
   if (present_at_ != kLongAgo) return;
@@ -109,25 +123,29 @@ std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
 bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.names.size() == 1) return false;
   WaitProgress& waiting = call.waiting;
-  const bool was_queued = waiting.is_listed;  // Such an attempt found no place, and needs a pause.
+  // If the failed attempt tried to queue, it got no entry, and the next one needs the retry delay.
+  const bool was_queued = waiting.is_listed;
   Leave(call);
   waiting.name = -1;
   if (call.failed_as != Failure::Kind::kHeld || !MayQueue(call)) return false;
-  int most = 0;
-  for (int name = 0; name < std::ssize(call.names); ++name) {
-    const int refusals = RefusalsOf(call.votes, call.names[name]);
-    const bool fresher = refusals == most && most > 0 && waiting.name == waiting.last_name;
-    if (refusals > most || fresher) waiting.name = name;
-    most = std::max(most, refusals);
+  int most_refusals = 0;
+  for (int index = 0; index < std::ssize(call.names); ++index) {
+    const int refusals = RefusalsOf(call.votes, call.names[index]);
+    // In a tie, the name whose turn the call has just had loses.
+    const bool wins_tie =
+        refusals == most_refusals && most_refusals > 0 && waiting.name == waiting.last_name;
+    if (refusals > most_refusals || wins_tie) waiting.name = index;
+    most_refusals = std::max(most_refusals, refusals);
   }
   // A name that only a minority refuses may be granted at once. If the names stay held on
-  // different minorities, the caller would spin without a pause.
-  waiting.minorities = call.votes.Blocks(most) ? 0 : waiting.minorities + 1;
-  return most > 0 && waiting.minorities <= kMostMinorities && !was_queued && IsListening();
+  // different minorities, the caller would spin without a delay.
+  waiting.minorities = call.votes.Blocks(most_refusals) ? 0 : waiting.minorities + 1;
+  return most_refusals > 0 && waiting.minorities <= kMostMinorities && !was_queued && IsListening();
 }
 
 void WaitQueue::Leave(Acquisition& call) {
-  if (!std::exchange(call.waiting.is_listed, false)) return;
+  if (!call.waiting.is_listed) return;
+  call.waiting.is_listed = false;
   context_.ClearTimer(Timer::kAcquisition, call.number);
   const auto line = waiters_.find(AwaitedName(call));
   const bool found =
@@ -136,6 +154,7 @@ void WaitQueue::Leave(Acquisition& call) {
   if (line->second.empty()) waiters_.erase(line);
 }
 
+// Whether the call has the oldest ticket among this client's waiters for its name.
 bool WaitQueue::IsFirstHere(const Acquisition& call) const {
   return waiters_.at(AwaitedName(call)).begin()->second == &call;
 }
@@ -161,31 +180,43 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   const int pending = votes.count(Vote::kPending);
   const int queued = round.queue.queued.count();
   if (granted >= votes.quorum()) return DecideGrants(call, now);
-  // The next attempt gets these grants in its replies.
-  const int reported = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
-  if (reported >= votes.quorum()) return {Next::Step::kRequeue};
-  if (granted + pending + queued < votes.quorum()) {
+  // Unproven grants are no votes, but a new attempt gets them again in its replies, where they
+  // count.
+  const int reported_grants = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
+  if (reported_grants >= votes.quorum()) return {Next::Step::kRequeue};
+
+  const bool is_quorum_possible = granted + pending + queued >= votes.quorum();
+  if (!is_quorum_possible) {
     const Failure::Kind kind = KindOf(votes);
-    const bool contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
-    if (round.queue.denied.none() || contended) return Next::Fail(kind);
-    // Rule 12: the denial may be about this name, or may end soon, so it affects only this call.
+    const bool is_contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
+    if (round.queue.denied.none() || is_contended) return Next::Fail(kind);
+    // Nodes deny the queue. That may concern one name or end soon, so only this call polls (rule
+    // 12).
     call.waiting.polls_until = now + kDeniedTime;
     return {Next::Step::kRequeue};
   }
   if (round.lease().share.pinned) {
-    // A pinned attempt holds up the queue until its slot is free, so it must not last long.
-    if (std::exchange(call.waiting.splitting, true)) return {};
-    WakeAt(call, now + SplitDelay(votes, call.slot.disagreements++));
+    // An attempt that accepts only one slot holds up the queue until that is free, so it is
+    // replaced soon.
+    if (call.waiting.splitting) return {};
+    call.waiting.splitting = true;
+    WakeAt(call, now + SplitDelay(votes, call.slot.disagreements));
+    ++call.slot.disagreements;
     return {};
   }
+
   // Until a quorum has answered, a grant only shows that one node is nearer than the others.
   if (granted + votes.count(Vote::kHeld) < votes.quorum()) return {};
-  if (reported > 0) {
-    IsSplit(round) ? AwaitOtherNodes(call, now) : SchedulePoll(call, now);
-  } else if (pending == 0) {
-    if ((nodes_.listening() - round.queue.queued).none()) {
-      present_at_ = std::max(present_at_, round.sent());
+  if (reported_grants > 0) {
+    if (IsSplit(round)) {
+      AwaitOtherNodes(call, now);
+    } else {
+      SchedulePoll(call, now);
     }
+  } else if (pending == 0) {
+    // The request has refreshed the presence key on each node that has queued it.
+    const bool is_queued_everywhere = (nodes_.listening() - round.queue.queued).none();
+    if (is_queued_everywhere) present_at_ = std::max(present_at_, round.sent());
     SchedulePoll(call, now);
     if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
   } else if (queued >= votes.quorum() && IsFirstHere(call)) {
@@ -194,12 +225,12 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   return {};
 }
 
-// A quorum has granted the attempt.
+// Decides a queued attempt that a quorum has granted.
 Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
-    // The caller lets this name go, and takes all names in the same write. If another name is held
-    // by now, the caller queues for that one with the old ticket.
+    // The caller releases this name, and requests all its names in the same socket write. If
+    // another name is held by now, it queues for that one with its old ticket.
     Leave(call);
     call.waiting.last_name = std::exchange(call.waiting.name, -1);
     round.lease().queue.retaken = true;
@@ -207,28 +238,36 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   }
   if (!Permits::HasSlot(round)) {
     permits_.ChooseNextSlot(call);
-    const bool complete = round.votes.count(Vote::kPending) == 0 && round.queue.queued.none();
-    if (complete) return {Next::Step::kRequeue};
+    const bool expects_more_grants =
+        round.votes.count(Vote::kPending) > 0 || round.queue.queued.any();
+    if (!expects_more_grants) return {Next::Step::kRequeue};
     AwaitOtherNodes(call, now);
     return {};
   }
   call.slot.likeliest = 0;
-  // The validity counts from the request, so little is left of a late grant. A new attempt gets the
-  // lock from this one.
-  const bool late = now > round.sent() + round.ttl / 4;
-  if (late && !std::exchange(call.waiting.refreshed, true)) return {Next::Step::kRequeue};
+  // The validity counts from the request, so little is left of a late grant. A new attempt takes
+  // the lock over from this one, with a full ttl.
+  const bool is_late = now > round.sent() + round.ttl / 4;
+  if (is_late && !call.waiting.refreshed) {
+    call.waiting.refreshed = true;
+    return {Next::Step::kRequeue};
+  }
   context_.ClearTimer(Timer::kAcquisition, call.number);
   // A node whose answer is missing may have the attempt in the queue all the same.
   LeaseInQueue& entry = round.lease().queue;
   entry.queued_on = round.queue.requested - round.votes.nodes_with(Vote::kGranted);
-  entry.late = {entry.queued_on, round.incarnations_seen(), round.sent()};
+  entry.late = {.awaited = entry.queued_on,
+                .incarnations_seen = round.incarnations_seen(),
+                .sent = round.sent()};
   entry.wait = nullptr;
   round.deadline = std::min(call.deadline, context_.Deadline(now));
   return {Next::Step::kProceed};
 }
 
+// After a split vote, gives the other nodes some time to grant before the attempt is replaced.
 void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
-  if (std::exchange(call.waiting.splitting, true)) return;
+  if (call.waiting.splitting) return;
+  call.waiting.splitting = true;
   WakeAt(call, PlanSplit(call, std::ssize(waiters_), now));
 }
 
@@ -244,15 +283,17 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
     return Next::Fail(KindOf(round.votes));
   }
   if (call.waiting.splitting) return {Next::Step::kRequeue};
-  // This client's first waiter polls for all of them, as long as their places are safe.
+  // This client's first waiter polls for all of them. The others need not, as long as they are
+  // queued on every node that can notify them.
   const NodeSet listening = nodes_.listening();
-  const bool safe =
+  const bool is_queued_everywhere =
       (round.queue.queued & listening) == (rounds_.RecipientsOf(round, now) & listening);
-  if (safe && !IsFirstHere(call)) {
+  if (is_queued_everywhere && !IsFirstHere(call)) {
     WakeAt(call, now + kStandBy);
     return {};
   }
-  // A quorum has refused this attempt, so earlier splits and late grants were about another turn.
+  // If a quorum has refused this attempt, earlier split votes and late grants concerned an earlier
+  // handover, so their counts start again.
   if (round.votes.count(Vote::kHeld) >= context_.quorum()) {
     call.waiting.splits = 0;
     call.waiting.refreshed = false;
@@ -260,31 +301,34 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   return {Next::Step::kRequeue};
 }
 
-// A notification is the late answer to the attempt's request. So the validity counts from that
-// request, and only on the server that got it, which has the pass that the request showed. (The
-// name of the node may lead to another server by now.)
+// A notification is a delayed answer to the attempt's request, so the validity counts from that
+// request. The node's address may lead to another server by now. So a grant counts only if it has
+// the request's pass, which identifies the server that got the request.
 WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, bool persisted,
                                               TimePoint now) {
   using Event = Notification::Event;
   const std::optional<Notification> notification = ParseNotification(text);
   if (!notification) return {};
   Lease* const lease = leases_.FindQueued(notification->nonce);
-  // A release by the token alone leaves the places, so further nodes may grant them afterwards.
+  // The attempt has ended, or only its token is known. A release by token leaves the queue entries,
+  // so nodes may still grant them afterwards.
   if (lease == nullptr || lease->attached()) {
     if (notification->event == Event::kGrant) ReleaseStray(node, *notification, now);
     return {};
   }
-  const bool polls = notification->event != Event::kGrant && notification->event != Event::kOut;
-  if (!polls) lease->on_nodes.gone_by = std::max(lease->on_nodes.gone_by, now + lease->ttl());
+  const bool announces_free_lock =
+      notification->event != Event::kGrant && notification->event != Event::kOut;
+  if (!announces_free_lock)
+    lease->on_nodes.gone_by = std::max(lease->on_nodes.gone_by, now + lease->ttl());
   const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
   if (grant && permits_.Align(*lease, node, *grant, now)) return {};
-  // An attempt that is over is being released on that node. A held lock is safer with one more
-  // node.
+  // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
+  // won, one more node makes the lock safer.
   if (!lease->queue.wait) {
     const Admission& admission = nodes_.admission();
-    const bool current =
+    const bool has_current_pass =
         admission.voters().test(node) && notification->pass == admission.pass(node);
-    if (grant && persisted && current) leases_.CountLateGrant(*lease, node);
+    if (grant && persisted && has_current_pass) leases_.CountLateGrant(*lease, node);
     return {};
   }
   Round& round = *lease->queue.wait;
@@ -295,39 +339,43 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   Acquisition& call = *round.acquisition;
   // A call that is about to replace its attempt must keep its timer.
   if (call.stage == Acquisition::Stage::kRequeuing) return {};
-  if (polls && MovePoll(call.waiting, *notification, now)) WakeAt(call, call.waiting.poll_at);
-  if (notification->event == Event::kOut) return {&round, /*dropped=*/true};
+  if (announces_free_lock && MovePoll(call.waiting, *notification, now))
+    WakeAt(call, call.waiting.poll_at);
+  if (notification->event == Event::kOut) return {.round = &round, .dropped = true};
   if (!grant) return {};
   round.queue.notified = true;
   // A client without fencing hands a lock over without a counter.
-  if (!persisted || (context_.options.fencing && grant->counter == 0)) {
+  const bool lacks_counter = context_.options.fencing && grant->counter == 0;
+  if (!persisted || lacks_counter) {
     round.queue.unproven.set(node);
-    return {&round};
+    return {.round = &round};
   }
   permits_.CountGrant(round, node, *grant);
-  return {&round};
+  return {.round = &round};
 }
 
-// A node that missed a release has given the attempt its turn.
+// Releases a grant that nobody waits for: the node has missed the release of an attempt, and has
+// handed the lock to its queue entry.
 void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoint now) {
   const std::vector<std::string>& tags = context_.options.admission.tags;
-  const std::size_t before =
+  const std::size_t name_start =
       context_.options.key_prefix.size() + (tags.empty() ? 0 : tags[node].size());
-  if (leases_.IsRetired(notification.nonce) || notification.nonce.size() != kNonceDigits ||
-      notification.key.size() <= before) {
-    return;
-  }
-  const std::string name(notification.key.substr(before));
-  // A release does not depend on the slot.
-  const bool shares = notification.grant.find(',') != std::string_view::npos;
-  const std::string token = std::string(notification.nonce) + (shares ? TokenSuffix(0) : "");
+  if (leases_.IsRetired(notification.nonce)) return;
+  const bool is_malformed =
+      notification.nonce.size() != kNonceDigits || notification.key.size() <= name_start;
+  if (is_malformed) return;
+  const std::string name(notification.key.substr(name_start));
+  // The grant of a reader or a permit lists slots. Its release works with any slot, so 0 will do.
+  const bool is_shared = notification.grant.find(',') != std::string_view::npos;
+  const std::string token = std::string(notification.nonce) + (is_shared ? TokenSuffix(0) : "");
   Lease& stray = leases_.NewOfToken(std::span(&name, 1), token, now);
-  // Rule 11: only the present connection proves that the grant is not for a copy of this process.
+  // The release goes only to this node, and is not repeated on a later connection. Only the present
+  // one proves that the grant is not for a copy of this process from a memory snapshot (rule 11).
   stray.on_nodes = {.may_have_keys = NodeSet().set(node)};
   releases_.Start(stray, nullptr, now);
 }
 
-// A node that refuses the sign of life will soon skip this client's places.
+// A node that refuses to refresh the presence key will soon drop this client's queue entries.
 void WaitQueue::OnError(const Round& round, int node, std::string_view error) {
   if (round.kind() == RequestKind::kPresent && !error.starts_with("NOSCRIPT")) ForgetEntries(node);
 }
@@ -349,7 +397,10 @@ bool WaitQueue::ForgetStaleEntries(TimePoint now) {
 
 void WaitQueue::OnPresenceTimer(TimePoint now) {
   const TimePoint due = present_at_ + kPresenceInterval;
-  if (now < due) return context_.SetTimer(Timer::kPresence, 0, due);
+  if (now < due) {
+    context_.SetTimer(Timer::kPresence, 0, due);
+    return;
+  }
   present_at_ = kLongAgo;
   Lease* const waiting = leases_.FindWaiting();
   if (waiting == nullptr) return;

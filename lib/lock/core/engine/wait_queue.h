@@ -1,5 +1,6 @@
-// WaitQueue: waiting for a lock in its queue on the nodes (docs/internals/locks.md, Queues). A node
-// that has queued an attempt may grant the lock later, and then sends a notification.
+// WaitQueue: lets an Acquire call wait in the queue that each node keeps for a held lock
+// (docs/internals/locks.md, Queues). When it is the call's turn, the node grants the lock and sends
+// a notification. Queues are sorted by ticket: the time when a call began to wait.
 // Owns: each acquisition's WaitProgress, each lease's LeaseInQueue, each round's QueueVotes; this
 //   client's waiters by name; the presence timer, and the timer of a queued acquisition.
 // Calls: the functions of polling.h, Permits, Releases, Leases, Rounds, NodeTable.
@@ -26,40 +27,53 @@ class WaitQueue {
 
   // Whether the call may queue as soon as a quorum of nodes can notify this client.
   bool MayQueue(const Acquisition& call) const;
+  // Whether this client is subscribed to notifications on a quorum of nodes.
   bool IsListening() const { return nodes_.listening().count() >= context_.quorum(); }
 
-  // Whether the call has no place in the queue, and expects none.
+  // Whether the call retries on a timer, because it has no queue entry and expects none.
   bool Polls(const Acquisition& call, TimePoint now) const;
 
+  // Returns whether the attempt that starts now uses the queue. Call it once for each attempt.
   bool NextAttemptQueues(Acquisition& call, TimePoint now);
-  // The call's new attempt requests a place, in exchange for that of the previous attempt.
+  // Makes the call's new attempt request a queue entry, which replaces that of its previous
+  // attempt.
   void Enqueue(Acquisition& call, TimePoint now);
-  // Returns the ticket that a reader or a permit shows without a place: 0 if the call polls.
+  // Returns the ticket for the attempt of a reader or a permit, which must not overtake earlier
+  // waiters even if it does not queue: 0 if the call polls, and the last rank if it has no ticket
+  // yet.
   std::int64_t TicketOf(const Acquisition& call, TimePoint now) const;
-  // After a failed attempt. Returns whether the call should queue without a pause.
+  // After a failed attempt at several names, chooses the name in whose queue the call waits.
+  // Returns whether it should queue at once, without the retry delay.
   bool ChooseNameToWaitFor(Acquisition& call);
-  // The call no longer waits for its name.
+  // Removes the call from this client's list of waiters. Sends nothing to the nodes.
   void Leave(Acquisition& call);
 
+  // Records the queue position, and the node's time, that a refusal reports.
   void CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now);
-  // These two are for calls in the stage kQueued.
+  // Decide() and OnTimer() are only for calls in the stage kQueued.
   Next Decide(Acquisition& call, TimePoint now);
   Next OnTimer(Acquisition& call, TimePoint now);
 
+  // What Engine must do after a notification.
   struct Notified {
-    Round* round = nullptr;  // Null if the notification needs nothing more.
-    bool dropped = false;    // The round must be replaced. Otherwise it has a new grant.
+    Round* round = nullptr;  // The waiting attempt that it affects; null if nothing is to be done.
+    // If true, the node will not serve the attempt, which must be replaced. Otherwise the round has
+    // a new grant, and must be decided.
+    bool dropped = false;
   };
   Notified OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
   void OnError(const Round& round, int node, std::string_view error);
-  // The client no longer knows whether it has places on this node.
+  // Stops relying on this client's queue entries on the node, which may have dropped them.
   void ForgetEntries(int node);
-  // Nodes skip clients that are silent for too long. Returns true if that may have happened.
+  // A node drops the entries of a client that has not refreshed its presence key. If that may have
+  // happened, forgets all entries and returns true.
   bool ForgetStaleEntries(TimePoint now);
+  // Refreshes this client's presence key on the nodes, as long as any of its calls waits.
   void OnPresenceTimer(TimePoint now);
 
  private:
-  using Line = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;  // By ticket.
+  // This client's calls that wait for one name, ordered by ticket.
+  using Line = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
   bool IsFirstHere(const Acquisition& call) const;
   void WakeAt(const Acquisition& call, TimePoint time);
@@ -76,8 +90,9 @@ class WaitQueue {
   Releases& releases_;
   Permits& permits_;
   absl::flat_hash_map<std::string, Line> waiters_;  // By name.
-  TimePoint present_at_ = kLongAgo;  // When the nodes last heard that this client waits.
-  bool has_attempted_ = false;
+  // When the presence key was last refreshed; kLongAgo while the presence timer is not set.
+  TimePoint present_at_ = kLongAgo;
+  bool has_attempted_ = false;  // Whether this client has made any attempt.
 };
 
 }  // namespace holdfast::core

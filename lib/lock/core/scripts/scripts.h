@@ -39,26 +39,28 @@ extern const Script kScanScript;
 extern const Script kListScript;
 extern const Script kBreakScript;
 extern const Script kPurgeScript;
-// Returns 1. Its text has a hash of all scripts above (docs/internals/locks.md, Loading scripts).
+// Only returns 1. Its text contains a hash of all scripts above, and it is loaded last. So if a
+// server has it, the handshake need not load scripts (docs/internals/locks.md, Loading scripts).
 extern const Script kReceiptScript;
 
-// Shows that a server has been used (rule 14): every client that can take locks loads this script,
-// and none runs it. Its text must never change.
+// Shows by its presence in the script cache that a server has been used: every client that can take
+// locks loads it, and none runs it. Its text must never change (rule 14).
 inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",
                                          "return 'holdfast'"};
 
-// The key of a node's guard, which is about the node itself (docs/internals/locks.md, Admission).
+// The key of a node's guard: a hash with metadata that says whether the node may grant locks
+// (docs/internals/locks.md, Admission).
 inline constexpr std::string_view kGuardKey = "holdfast:guard";
 
-// Returns the key of the guard on a node whose keys start with `tag`. The tag is empty for a node
-// that is not a seat.
+// Returns the key of the guard on a node whose keys start with the hash tag `tag`. The tag is empty
+// unless the node is a seat, which is a hash slot of a cluster.
 inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
 
-// Fencing counters stay below this bound, because Lua's numbers are exact there.
+// Fencing counters stay below this bound, because Lua's numbers are exact only up to it.
 inline constexpr std::int64_t kCounterBound = std::int64_t{1} << 53;
 inline bool IsCounter(std::int64_t value) { return value >= 0 && value < kCounterBound; }
 
-// The reason of a node's kError vote if the protocol does not know its answer.
+// The reason in a node's kError vote if its reply cannot be parsed.
 inline constexpr char kUnknownAnswer[] = "an answer of unknown form";
 
 }  // namespace holdfast::core

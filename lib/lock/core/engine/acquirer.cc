@@ -348,7 +348,7 @@ void Acquirer::Undo(Acquisition& call, TimePoint now) {
 // another (rule 13).
 bool Acquirer::EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.final || now >= call.deadline) return false;
-  const NodeSet broken = call.round->lease().on_nodes.unanswered & nodes_.reconnecting();
+  const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
   if ((broken - call.repeated_for).none()) return false;
   call.repeated_for |= broken;
   return true;

@@ -185,14 +185,14 @@ Answer ParseExtend(const Round&, ReplyView reply) {
 
 Answer ParseRelease(const Round&, ReplyView reply) {
   const std::int64_t code = reply.integer();
-  if (code == kDeleted) return answer::Released{.had_lock = true};
+  if (code == kDeleted) return answer::Confirmation{.had_lock = true};
   if (code == kAwaited || code == kAwaitedInPart)
-    return answer::Released{.had_lock = code == kAwaited, .others_wait = true};
+    return answer::Confirmation{.had_lock = code == kAwaited, .others_wait = true};
   const std::string_view text = reply.text();
-  if (text == "ABSENT" || text == "FOREIGN") return answer::Released{.had_lock = false};
-  if (text == "REVOKED") return answer::Released{.had_lock = false, .revoked = true};
+  if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
+  if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .revoked = true};
   const bool is_notification = text.find(':') == kNonceDigits;
-  if (is_notification) return answer::Released{.had_lock = true, .notification = text};
+  if (is_notification) return answer::Confirmation{.had_lock = true, .notification = text};
   return kUnknown;
 }
 

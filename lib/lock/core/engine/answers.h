@@ -52,7 +52,7 @@ struct Extended {
 };
 // The node has executed a request that is repeated until each node confirms it. The members
 // describe a release, and are all false or empty for other requests.
-struct Released {
+struct Confirmation {
   bool had_lock;
   // The node has kept the lock because others wait, and needs a release that can hand it over.
   bool others_wait = false;
@@ -81,7 +81,7 @@ struct EarlierRun {
 // Any parsed reply. Its string views point into the reply. The answer to a query stays a ReplyView.
 using Answer = std::variant<answer::PlainVote, answer::NotOpen, answer::Late, answer::Granted,
                             Grant, answer::OtherLimit, answer::Busy, answer::Extended,
-                            answer::Released, answer::EarlierRun, ReplyView>;
+                            answer::Confirmation, answer::EarlierRun, ReplyView>;
 
 // The parsers that kKindRows (requests.cc) assigns to the kinds of requests. `reply` is not an
 // error.
@@ -93,7 +93,7 @@ Answer ParseExtend(const Round& round, ReplyView reply);
 Answer ParseRelease(const Round& round, ReplyView reply);
 // For a request that needs confirmation but deletes no lock: any reply confirms it.
 inline Answer ParseConfirmation(const Round&, ReplyView) {
-  return answer::Released{.had_lock = false};
+  return answer::Confirmation{.had_lock = false};
 }
 inline Answer ParseNothing(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }

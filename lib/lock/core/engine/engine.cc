@@ -28,7 +28,7 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
 void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
   nodes_.OnReady(node, handshake, now);
   // Keys that the last connection may have left are released before any new request (rule 4).
-  rounds_.ResendOwedTo(node, now);
+  rounds_.ResendUnconfirmedTo(node, now);
   nodes_.Update(node, now);
   OnAdmission(now);
 }
@@ -93,7 +93,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
       [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
       [&](const answer::Busy& busy) { acquirer_.Count(round, node, busy, now); },
       [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
-      [&](answer::Released confirmation) {
+      [&](answer::Confirmation confirmation) {
         releases_.Count(round, node, confirmation, now);
         if (!confirmation.notification.empty())
           OnNotification(node, confirmation.notification, now);

@@ -76,7 +76,7 @@ struct LeaseOnNodes {
   // Nodes that were sent a request that creates or extends the keys, whatever they answered.
   NodeSet may_have_keys;
   // Nodes whose connection broke while a request for this lease was unanswered.
-  NodeSet unanswered = {};
+  NodeSet lost_answer = {};
   // Nodes that may still execute an acquire or a repair from a broken connection, and so create the
   // keys even after their release (rule 4).
   NodeSet may_get_keys = {};
@@ -341,9 +341,9 @@ class Round : public RoundRequest {
   }
   // Whether a connected node has yet to answer a request that needs confirmation, such as a
   // release.
-  bool awaits_confirmation() const { return debt_.in_flight.any(); }
+  bool awaits_confirmation() const { return confirmations_.in_flight.any(); }
   // Whether a connection has broken while a request of this round was unanswered.
-  bool has_lost_an_answer() const { return debt_.unanswered.any(); }
+  bool has_lost_an_answer() const { return confirmations_.lost_answer.any(); }
 
   bool used = false;  // Set by Pool while the record is taken.
   Tag tag = 0;        // The round's index in its pool. The transport returns it with each reply.
@@ -372,9 +372,9 @@ class Round : public RoundRequest {
   };
   // The progress of a request that is repeated until each node confirms it: a release, the removal
   // of queue entries, or the outcome of a job (rule 4).
-  struct ReleaseDebt {
+  struct Confirmations {
     // Nodes for which the request is still repeated.
-    NodeSet owed;
+    NodeSet outstanding;
     // Nodes that have confirmed at least once. Such a node remains outstanding while a request from
     // a broken connection can still create the keys there.
     NodeSet confirmed;
@@ -383,26 +383,26 @@ class Round : public RoundRequest {
     // Nodes that lacked a key before any answer was lost, so this release cannot have deleted it.
     NodeSet lacked_key;
     // Nodes whose connection broke before they answered, so they may have executed the request.
-    NodeSet unanswered;
+    NodeSet lost_answer;
     // Nodes whose answer to the latest request is expected.
     NodeSet in_flight;
     // Nodes that were sent the release when no older request could create the keys any more.
-    NodeSet final;
+    NodeSet got_final_request;
     // Nodes that were sent the release before their admission had given this client a pass. They
     // cannot hand the lock over without one, so they get the release again.
-    NodeSet early;
+    NodeSet sent_without_pass;
     // Outstanding nodes that have answered with an error. Rounds::OnRetryTimer() retries these.
     NodeSet refused;
     // Whether the request was sent at all, so that each further one is a repetition.
-    bool requested = false;
+    bool was_sent = false;
     // Whether the latest script call had only this release, so that no other can have caused an ACL
     // denial.
-    bool sent_singly = false;
+    bool was_sent_alone = false;
     TimePoint refused_at;  // When a node last answered with an error.
   };
 
   State state_;
-  ReleaseDebt debt_;
+  Confirmations confirmations_;
 };
 
 // How an Acquire call waits in a queue. A call for several names waits for one at a time. Written

@@ -120,13 +120,13 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   }
 }
 
-void Releases::Count(Round& round, int node, answer::Released confirmation, TimePoint now) {
+void Releases::Count(Round& round, int node, answer::Confirmation confirmation, TimePoint now) {
   // This client got the lock without queuing, so it has sent a release that cannot hand over.
   if (confirmation.others_wait && !round.lease().queued()) {
     leases_.SetQueued(round.lease());
     PlanHandOver(round, now);
   }
-  rounds_.CountRelease(round, node, confirmation, now);
+  rounds_.CountConfirmation(round, node, confirmation, now);
 }
 
 // A release succeeds as soon as a quorum has deleted the lock. It reports a loss if so many nodes

@@ -29,7 +29,7 @@ class Releases {
   void Undo(Round& round, TimePoint now);
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
-  void Count(Round& round, int node, answer::Released confirmation, TimePoint now);
+  void Count(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
   void Decide(Round& round, TimePoint now);
 
  private:

@@ -447,7 +447,7 @@ constexpr KindRow kKindRows[] = {
         .parse = ParseConfirmation,
         .decider = KindRow::kReleases,
         .recipients = KindRow::kConnected,
-        .resend = KindRow::kWhileOwed,
+        .resend = KindRow::kUntilConfirmed,
     },
     {
         .kind = RequestKind::kAlign,
@@ -505,7 +505,7 @@ constexpr KindRow kKindRows[] = {
         .parse = ParseRelease,
         .decider = KindRow::kReleases,
         .recipients = KindRow::kConnected,
-        .resend = KindRow::kWhileOwed,
+        .resend = KindRow::kUntilConfirmed,
         .keys = KindRow::kDeletes,
         .joined = true,
     },
@@ -516,7 +516,7 @@ constexpr KindRow kKindRows[] = {
         .parse = ParseConfirmation,
         .decider = KindRow::kNobody,
         .recipients = KindRow::kConnected,
-        .resend = KindRow::kWhileOwed,
+        .resend = KindRow::kUntilConfirmed,
         .keys = KindRow::kDeletes,
     },
     {

@@ -63,9 +63,9 @@ struct KindRow {
   enum Keys : std::uint8_t { kUntouched, kCreates, kExtends, kDeletes };
   // How long a request is sent again if a node did not execute it, as after NOSCRIPT.
   enum Resend : std::uint8_t {
-    kWhileActive,  // Until the round is decided.
-    kWhileHeld,    // Also while the lock is held, so that all nodes get it, not only a quorum.
-    kWhileOwed,    // Until the node confirms it, even after errors and broken connections.
+    kWhileActive,     // Until the round is decided.
+    kWhileHeld,       // Also while the lock is held, so that all nodes get it, not only a quorum.
+    kUntilConfirmed,  // Until the node confirms it, even after errors and broken connections.
     kAlways,
   };
   // The part whose Decide() decides the round. A round for kNobody runs in the background.
@@ -82,7 +82,7 @@ struct KindRow {
   bool joined = false;  // Whether several such requests can share one script call.
 
   bool sends_ttl() const { return keys == kCreates || keys == kExtends; }
-  bool is_owed() const { return resend == kWhileOwed; }
+  bool needs_confirmation() const { return resend == kUntilConfirmed; }
 };
 
 extern const KindRow kKindRows[];

@@ -10,7 +10,7 @@ namespace holdfast::core {
 namespace {
 
 // How soon a request that needs confirmation is sent again.
-constexpr milliseconds kReleaseRetry{500};
+constexpr milliseconds kRepeatInterval{500};
 
 // How long after its deadline a node may still execute a request. The deadline is by the node's
 // clock, whose measured offset can be wrong by a round trip.
@@ -39,7 +39,7 @@ bool CreatesKeys(const Round& round) {
 }
 
 // Returns when the client stops repeating a request that some node has not confirmed.
-TimePoint OwedUntil(const Round& round) {
+TimePoint RepeatUntil(const Round& round) {
   if (IsOutcome(round)) return round.sent() + kRunRecordTime;
   const Lease& lease = round.lease();
   if (lease.must_withdraw_run()) return lease.on_nodes.gone_by + kRunRecordTime;
@@ -48,8 +48,8 @@ TimePoint OwedUntil(const Round& round) {
 
 // Returns when an unconfirmed request is sent again. The last release is sent as soon as no request
 // from a broken connection can create the keys any more (rule 4).
-TimePoint NextRetry(const LeaseOnNodes& on_nodes, TimePoint now) {
-  const TimePoint regular = now + kReleaseRetry;
+TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
+  const TimePoint regular = now + kRepeatInterval;
   if (on_nodes.may_get_keys.none() || now > on_nodes.may_get_keys_until) return regular;
   return std::min(regular, on_nodes.may_get_keys_until + milliseconds(1));
 }
@@ -90,7 +90,7 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   round.state_.kind = kind;
   round.state_.active = true;
   round.state_.lease = &lease;
-  round.debt_ = {};
+  round.confirmations_ = {};
   round.queue = {};
   round.job = {};
   round.votes.Reset(context_.node_count(), context_.quorum());
@@ -173,7 +173,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   const NodeSet wanted = context_.all_nodes() - round.skipped;
   const NodeSet needed = IsRelease(round) ? wanted & round.lease().on_nodes.may_have_keys : wanted;
-  if (RowOf(round).is_owed()) round.debt_.owed = needed;
+  if (RowOf(round).needs_confirmation()) round.confirmations_.outstanding = needed;
   const NodeSet reached = needed & RecipientsOf(round, now);
   if (reached == wanted) {
     AddRequest(round, reached, /*with_text=*/false, now);
@@ -187,7 +187,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
       CastProblem(round, node, now);
     }
   }
-  if (RowOf(round).is_owed()) AwaitReturn(round, now);
+  if (RowOf(round).needs_confirmation()) AwaitReturn(round, now);
   // An attempt that is lost already is not sent, because the nodes would have to release it again.
   const bool is_lost_attempt =
       keys == KindRow::kCreates && !round.probe && round.votes.verdict() == Verdict::kLost;
@@ -219,12 +219,13 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   round.state_.pins += nodes.count();
   // A request that is sent again may need another script, or meet another server.
   round.state_.given_text.Assign(nodes, with_text);
-  if (row.is_owed()) {
-    const bool is_repetition = std::exchange(round.debt_.requested, true);
-    if (is_repetition && row.keys == KindRow::kDeletes) SetResent(round, /*is_repeated=*/true);
-    round.debt_.in_flight |= nodes;
-    round.debt_.early.Assign(nodes, false);
-    round.debt_.final.Assign(nodes, now > on_nodes.may_get_keys_until);
+  if (row.needs_confirmation()) {
+    const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
+    if (is_repetition && row.keys == KindRow::kDeletes)
+      SetRepeatedRelease(round, /*is_repeated=*/true);
+    round.confirmations_.in_flight |= nodes;
+    round.confirmations_.sent_without_pass.Assign(nodes, false);
+    round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_get_keys_until);
   }
   if (!row.sends_ttl()) return;
   if (row.keys == KindRow::kExtends) on_nodes.extended = true;
@@ -236,7 +237,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
 }
 
 // Adds the names of a release to `repeated_releases_`, or removes them.
-void Rounds::SetResent(const Round& release, bool is_repeated) {
+void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
   // The release of a failed attempt counts only if that attempt overtook a release itself.
   const bool was_never_valid = lease.valid_until() == kLongAgo;
@@ -244,20 +245,20 @@ void Rounds::SetResent(const Round& release, bool is_repeated) {
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::pair entry(lease.keys.name(i), release.tag);
     if (is_repeated) {
-      resent_.insert(entry);
+      repeated_releases_.insert(entry);
     } else {
-      resent_.erase(entry);
+      repeated_releases_.erase(entry);
     }
   }
 }
 
 bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
   for (const std::string_view name : call.names) {
-    auto entry = resent_.lower_bound({name, 0});
-    for (; entry != resent_.end() && entry->first == name; ++entry) {
+    auto entry = repeated_releases_.lower_bound({name, 0});
+    for (; entry != repeated_releases_.end() && entry->first == name; ++entry) {
       const Round& release = pool_[entry->second];
       const bool is_relevant = release.sent() <= call.started || release.lease().on_nodes.overtook;
-      if (is_relevant && release.debt_.in_flight.test(node)) return true;
+      if (is_relevant && release.confirmations_.in_flight.test(node)) return true;
     }
   }
   return false;
@@ -300,21 +301,22 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   --round.state_.pins;
   if (round.state_.pins > 0 || round.active()) return {};
   Lease& lease = round.lease();
-  if (!resent_.empty()) SetResent(round, /*is_repeated=*/false);
+  if (!repeated_releases_.empty()) SetRepeatedRelease(round, /*is_repeated=*/false);
 
-  const NodeSet outstanding = round.debt_.owed;
-  TimePoint repeat_until = OwedUntil(round);
+  const NodeSet outstanding = round.confirmations_.outstanding;
+  TimePoint repeat_until = RepeatUntil(round);
   // A node that refuses to remove a queue entry is asked until that queue can have expired (Q4).
   if (outstanding.any() && now >= repeat_until &&
-      MayKeepEntry(lease, outstanding & round.debt_.refused)) {
+      MayKeepEntry(lease, outstanding & round.confirmations_.refused)) {
     repeat_until += kQueueTime;
     round.state_.overdue = true;
   }
   if (outstanding.any() && now < repeat_until) {
     // A node that is down gets the request when it reconnects, and one that has refused it gets it
     // from OnRetryTimer(). Only the others need this round's timer.
-    const bool needs_retry = ((outstanding & nodes_.connected()) - round.debt_.refused).any();
-    const TimePoint retry_at = needs_retry ? NextRetry(lease.on_nodes, now) : kNever;
+    const bool needs_retry =
+        ((outstanding & nodes_.connected()) - round.confirmations_.refused).any();
+    const TimePoint retry_at = needs_retry ? NextRepetitionAt(lease.on_nodes, now) : kNever;
     context_.SetTimer(Timer::kRound, round.tag, std::min(retry_at, repeat_until));
     return {};
   }
@@ -332,7 +334,7 @@ Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
   Round& round = pool_[tag];
   nodes_.backlogs().OnAnswer(node, now);
   outbox_.OnTextDone(round, node);
-  round.debt_.in_flight.reset(node);
+  round.confirmations_.in_flight.reset(node);
   round.votes.took[node] = now - round.sent();
   return round;
 }
@@ -341,10 +343,10 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   Round& round = pool_[tag];
   nodes_.backlogs().OnNoAnswer(node, now);
   outbox_.OnTextDone(round, node);
-  round.debt_.in_flight.reset(node);
-  round.debt_.unanswered.set(node);
+  round.confirmations_.in_flight.reset(node);
+  round.confirmations_.lost_answer.set(node);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
-  on_nodes.unanswered.set(node);
+  on_nodes.lost_answer.set(node);
   if (CreatesKeys(round)) on_nodes.may_get_keys.set(node);
   if (AwaitsReturn(round, node)) {
     AwaitReturn(round, now);
@@ -367,52 +369,54 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
     if (IsRelease(round)) round.lease().on_nodes.release_overdue = true;
     CastUnanswered(round, now);
   }
-  ResendOwed(round, now);
+  ResendUnconfirmed(round, now);
   return &Pin(round);
 }
 
-void Rounds::ResendOwedTo(int node, TimePoint now) {
+void Rounds::ResendUnconfirmedTo(int node, TimePoint now) {
   // Outcomes go first, because a run that has neither an end nor its lock is reported as unknown.
   pool_.ForEach([&](Tag, Round& round) {
-    if (IsOutcome(round) && round.debt_.owed.test(node)) ResendOwed(round, now);
+    if (IsOutcome(round) && round.confirmations_.outstanding.test(node))
+      ResendUnconfirmed(round, now);
   });
   pool_.ForEach([&](Tag, Round& round) {
-    round.debt_.refused.reset(node);
-    if (round.debt_.owed.test(node)) ResendOwed(round, now);
+    round.confirmations_.refused.reset(node);
+    if (round.confirmations_.outstanding.test(node)) ResendUnconfirmed(round, now);
   });
 }
 
 // The requests that a node has refused take turns, so that their number does not add to its load.
-// Once one succeeds, CountRelease() sends all the others (rule 12).
+// Once one succeeds, CountConfirmation() sends all the others (rule 12).
 void Rounds::OnRetryTimer(int node, TimePoint now) {
   Round* oldest = nullptr;
   pool_.ForEach([&](Tag, Round& round) {
-    if (!round.debt_.refused.test(node)) return;
-    if (oldest == nullptr || round.debt_.refused_at < oldest->debt_.refused_at) oldest = &round;
+    if (!round.confirmations_.refused.test(node)) return;
+    if (oldest == nullptr || round.confirmations_.refused_at < oldest->confirmations_.refused_at)
+      oldest = &round;
   });
   if (oldest == nullptr || !nodes_.connected().test(node)) {
     retrying_.reset(node);
     return;
   }
-  context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
-  if (oldest->debt_.in_flight.test(node)) return;
+  context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
+  if (oldest->confirmations_.in_flight.test(node)) return;
   AddRequest(*oldest, NodeSet().set(node), /*with_text=*/false, now);
 }
 
 // Handles an error in reply to a request that needs confirmation: OnRetryTimer() will repeat it.
-void Rounds::OnReleaseRefused(Round& round, int node, TimePoint now) {
-  Round::ReleaseDebt& confirmations = round.debt_;
-  if (!round.lease().on_nodes.may_have_keys.test(node)) confirmations.owed.reset(node);
-  confirmations.refused.Assign(NodeSet().set(node), confirmations.owed.test(node));
+void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
+  Round::Confirmations& confirmations = round.confirmations_;
+  if (!round.lease().on_nodes.may_have_keys.test(node)) confirmations.outstanding.reset(node);
+  confirmations.refused.Assign(NodeSet().set(node), confirmations.outstanding.test(node));
   confirmations.refused_at = now;
   if (retrying_.test(node)) return;
   retrying_.set(node);
-  context_.SetTimer(Timer::kRetry, node, now + kReleaseRetry);
+  context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
 }
 
 // Whether the requests of a refused joined call may be resent to the node one by one. A node that
-// denies everything would get each call again in pieces. So if the other nodes are enough for a quorum, only
-// one call in each kSplitInterval is split (rule 12).
+// denies everything would get each call again in pieces. So if the other nodes are enough for a
+// quorum, only one call in each kSplitInterval is split (rule 12).
 bool Rounds::MaySplit(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_;
   if (!denying_.test(node) || others.count() < context_.quorum()) return true;
@@ -439,7 +443,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     problem = LackOf(error);
   }
   if (IsRefusedForKeys(error)) {
-    const bool is_own_denial = round.debt_.sent_singly && problem.vote == Vote::kDenied;
+    const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
     if (row.joined && !round.alone.test(node) && !is_own_denial) {
       round.alone.set(node);
       if (may_resend && MaySplit(node, now)) {
@@ -453,7 +457,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     // The node has executed nothing, so it needs no release (rule 4).
     if (row.keys == KindRow::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
   }
-  if (row.is_owed()) OnReleaseRefused(round, node, now);
+  if (row.needs_confirmation()) OnConfirmationRefused(round, node, now);
   // A replica's error is no vote yet: the client reconnects, perhaps to the master with the lock.
   if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
@@ -465,7 +469,7 @@ bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   const KindRow::Resend resend = RowOf(round).resend;
   if (round.state_.given_text.test(node)) return false;
   if (resend == KindRow::kAlways) return true;
-  if (resend == KindRow::kWhileOwed) return round.debt_.owed.test(node);
+  if (resend == KindRow::kUntilConfirmed) return round.confirmations_.outstanding.test(node);
   const bool serves_held_lock =
       resend == KindRow::kWhileHeld && round.lease().held() && now <= round.deadline;
   return (round.active() || serves_held_lock) && RecipientsOf(round, now).test(node);
@@ -482,8 +486,9 @@ void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now)
   round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
 }
 
-void Rounds::CountRelease(Round& round, int node, answer::Released confirmation, TimePoint now) {
-  Round::ReleaseDebt& confirmations = round.debt_;
+void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation confirmation,
+                               TimePoint now) {
+  Round::Confirmations& confirmations = round.confirmations_;
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   const NodeSet this_node = NodeSet().set(node);
   if (confirmation.had_lock) {
@@ -491,14 +496,14 @@ void Rounds::CountRelease(Round& round, int node, answer::Released confirmation,
     // The keys show that the acquire request has arrived, unless a repair may have created them.
     // That request is sent only once, so it cannot create them again (rule 5).
     if (!on_nodes.extended) on_nodes.may_get_keys.reset(node);
-  } else if (!confirmations.unanswered.test(node)) {
+  } else if (!confirmations.lost_answer.test(node)) {
     confirmations.lacked_key.set(node);
   }
   if (confirmations.refused.test(node)) {
     // The node works again, so it gets all other requests that it has refused. Setting `in_flight`
     // excludes this one.
     confirmations.in_flight.set(node);
-    ResendOwedTo(node, now);
+    ResendUnconfirmedTo(node, now);
     confirmations.in_flight.reset(node);
   }
   if (confirmation.others_wait) {
@@ -511,19 +516,20 @@ void Rounds::CountRelease(Round& round, int node, answer::Released confirmation,
   // deleted it. That counts as success, unless a tombstone or an earlier answer proves a loss (rule
   // 17).
   const bool is_loss_proven = confirmation.revoked || confirmations.lacked_key.test(node);
-  const bool may_have_deleted = confirmations.unanswered.test(node) && !is_loss_proven;
+  const bool may_have_deleted = confirmations.lost_answer.test(node) && !is_loss_proven;
   const bool was_held = confirmations.had_lock.test(node) || may_have_deleted;
   round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
 
-  if (confirmations.early.test(node)) {
+  if (confirmations.sent_without_pass.test(node)) {
     // Without a pass, the node has handed nothing over. Repeat the release once it is admitted.
     if (nodes_.admission().settled(node)) AddRequest(round, this_node, /*with_text=*/false, now);
     return;
   }
   // Requests of a broken connection may still be executed after this release. So the confirmation
   // is final only if the release was sent when no such request could follow.
-  const bool is_final = !on_nodes.may_get_keys.test(node) || confirmations.final.test(node);
-  if (is_final) confirmations.owed.reset(node);
+  const bool is_final =
+      !on_nodes.may_get_keys.test(node) || confirmations.got_final_request.test(node);
+  if (is_final) confirmations.outstanding.reset(node);
   confirmations.confirmed.set(node);
 }
 
@@ -547,10 +553,10 @@ void Rounds::CastUnanswered(Round& round, TimePoint now) {
 
 // Repeats the request on the connected nodes that must still confirm it, except those that have it
 // in flight or have refused it (rule 4).
-void Rounds::ResendOwed(Round& round, TimePoint now) {
-  const Round::ReleaseDebt& confirmations = round.debt_;
-  NodeSet due =
-      (confirmations.owed & nodes_.connected()) - confirmations.in_flight - confirmations.refused;
+void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
+  const Round::Confirmations& confirmations = round.confirmations_;
+  NodeSet due = (confirmations.outstanding & nodes_.connected()) - confirmations.in_flight -
+                confirmations.refused;
   const Lease& lease = round.lease();
   // The handshake does not load the scripts of jobs, shared locks and queues, so a reconnected node
   // gets their text. After NOSCRIPT, the next attempt would overtake the release, and find the lock
@@ -569,12 +575,13 @@ void Rounds::ResendOwed(Round& round, TimePoint now) {
 // is usually restored soon, and gives the real result. A node that was never connected is not
 // waited for (rule 4).
 bool Rounds::AwaitsReturn(const Round& round, int node) const {
-  return round.active() && (round.debt_.owed & nodes_.returning()).test(node);
+  return round.active() && (round.confirmations_.outstanding & nodes_.returning()).test(node);
 }
 
 // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
 void Rounds::AwaitReturn(Round& round, TimePoint now) {
-  const NodeSet disconnected = (round.debt_.owed & nodes_.returning()) - nodes_.connected();
+  const NodeSet disconnected =
+      (round.confirmations_.outstanding & nodes_.returning()) - nodes_.connected();
   if (!round.active() || disconnected.none()) return;
   round.deadline = std::min(round.deadline, now + kReturnTime);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
@@ -585,7 +592,8 @@ void Rounds::AwaitReturn(Round& round, TimePoint now) {
 Leftover Rounds::leftover() const {
   Leftover worst = Leftover::kNothing;
   pool_.ForEach([&](Tag, const Round& round) {
-    const NodeSet unconfirmed = (round.debt_.owed & nodes_.returning()) - round.debt_.confirmed;
+    const NodeSet unconfirmed =
+        (round.confirmations_.outstanding & nodes_.returning()) - round.confirmations_.confirmed;
     const bool is_overdue = round.state_.overdue || round.lease().on_nodes.release_overdue;
     if (is_overdue || unconfirmed.none()) return;
     const bool keeps_others_out = context_.node_count() - unconfirmed.count() < context_.quorum();
@@ -596,11 +604,12 @@ Leftover Rounds::leftover() const {
 
 // Whether the round is a release that must be repeated on a reachable node, because a request from
 // a broken connection may still create the keys there.
-bool Rounds::OwesLastRelease(const Round& round) const {
+bool Rounds::NeedsLastRelease(const Round& round) const {
   // A node that has confirmed once, and is reconnecting again, does not count as down yet (rule
   // 13).
-  const NodeSet reachable = nodes_.connected() | (nodes_.reconnecting() & round.debt_.confirmed);
-  return (round.debt_.owed & round.lease().on_nodes.may_get_keys & reachable).any();
+  const NodeSet reachable =
+      nodes_.connected() | (nodes_.reconnecting() & round.confirmations_.confirmed);
+  return (round.confirmations_.outstanding & round.lease().on_nodes.may_get_keys & reachable).any();
 }
 
 // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
@@ -609,7 +618,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
   if (RowOf(round).keys != KindRow::kCreates) return false;
   const LeaseOnNodes& on_nodes = round.lease().on_nodes;
   int silent = 0;
-  for (const int node : (on_nodes.may_have_keys & nodes_.connected()) - on_nodes.unanswered) {
+  for (const int node : (on_nodes.may_have_keys & nodes_.connected()) - on_nodes.lost_answer) {
     if (!round.votes.has_answered(node)) ++silent;
   }
   return round.votes.Blocks(silent);
@@ -618,7 +627,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
 TimePoint Rounds::last_release_due() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
-    if (!OwesLastRelease(round) && !IsAcquireUnderWay(round)) return;
+    if (!NeedsLastRelease(round) && !IsAcquireUnderWay(round)) return;
     last = std::max(last, round.lease().on_nodes.may_get_keys_until);
   });
   return last;
@@ -628,7 +637,7 @@ bool Rounds::SendNext(TimePoint now) {
   if (!outbox_.Next()) return false;
   if (IsRelease(*outbox_.rounds().front())) {
     const bool is_single = outbox_.rounds().size() == 1;
-    for (Round* const round : outbox_.rounds()) round->debt_.sent_singly = is_single;
+    for (Round* const round : outbox_.rounds()) round->confirmations_.was_sent_alone = is_single;
   }
   NodeSet not_sent;
   for (const int node : outbox_.nodes()) {
@@ -661,7 +670,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();
       const bool hands_over = (lease.queued() || lease.share.shares) && !lease.queue.retaken;
-      if (hands_over) round->debt_.early.set(node);
+      if (hands_over) round->confirmations_.sent_without_pass.set(node);
     }
   }
   return nodes_.Send(node, outbox_.tags(), outbox_.CallFor(to), IsRelease(first), now);
@@ -672,7 +681,7 @@ void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.state_.pins -= nodes.count();
   round.state_.given_text.Assign(nodes, false);
   for (const int node : nodes) outbox_.OnTextDone(round, node);
-  round.debt_.in_flight.Assign(nodes, false);
+  round.confirmations_.in_flight.Assign(nodes, false);
   // A node that was sent nothing needs no release. If this request was sent to it before, the node
   // did not execute it (rule 4).
   if (RowOf(round).keys == KindRow::kCreates) {

@@ -80,7 +80,7 @@ class Rounds {
   }
 
   // Sends the node all releases and outcomes of jobs that it has not confirmed.
-  void ResendOwedTo(int node, TimePoint now);
+  void ResendUnconfirmedTo(int node, TimePoint now);
   // Repeats one of the requests that the node has answered with an error instead of a confirmation.
   void OnRetryTimer(int node, TimePoint now);
   // Notes that the node has executed a script, so its ACL does not deny everything.
@@ -89,7 +89,7 @@ class Rounds {
   void OnError(Round& round, int node, std::string_view error, TimePoint now);
   void OnNotOpen(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
-  void CountRelease(Round& round, int node, answer::Released confirmation, TimePoint now);
+  void CountConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
   // Whether the call's attempt has overtaken this client's own release of one of its names: `node`
   // has yet to answer a repetition of that release. Only releases count that began before the call,
   // or that undo an attempt which was replaced for this reason (rule 16).
@@ -121,15 +121,15 @@ class Rounds {
   void LeaveGate(Round& round);
   void Launch(Round& round, TimePoint now);
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
-  void SetResent(const Round& release, bool is_repeated);
+  void SetRepeatedRelease(const Round& release, bool is_repeated);
   void CastProblem(Round& round, int node, TimePoint now);
-  void ResendOwed(Round& round, TimePoint now);
-  void OnReleaseRefused(Round& round, int node, TimePoint now);
+  void ResendUnconfirmed(Round& round, TimePoint now);
+  void OnConfirmationRefused(Round& round, int node, TimePoint now);
   bool MaySplit(int node, TimePoint now);
   bool MayResend(const Round& round, int node, TimePoint now) const;
   bool AwaitsReturn(const Round& round, int node) const;
   void AwaitReturn(Round& round, TimePoint now);
-  bool OwesLastRelease(const Round& round) const;
+  bool NeedsLastRelease(const Round& round) const;
   bool IsAcquireUnderWay(const Round& round) const;
   bool SendTo(int node, TimePoint now);
   void OnNotSent(Round& round, NodeSet nodes, TimePoint now);
@@ -147,7 +147,7 @@ class Rounds {
   // The rounds that wait for connections. An entry is null if its round has started or ended.
   std::vector<Round*> gated_;
   // The lock names and tags of releases that have been sent more than once, for HasOvertaken().
-  std::set<std::pair<std::string_view, Tag>> resent_;
+  std::set<std::pair<std::string_view, Tag>> repeated_releases_;
   std::vector<Round*> to_decide_;
   std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.
 };

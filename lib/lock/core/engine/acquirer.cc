@@ -140,7 +140,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   }
   const bool is_asking = round.acquisition && round.acquisition->stage == Stage::kAsking;
   if (is_asking && rounds_.HasOvertaken(*round.acquisition, node)) {
-    round.lease().on_nodes.overtook = true;
+    round.lease().on_nodes.has_overtaken_release = true;
   }
   nodes_.ObserveCounter(busy.counter);
   nodes_.OnHeard(node, round.sent());
@@ -172,7 +172,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kFinalising) return DecideFinalise(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
   // This client's own release may have been all that was missing, so try again at once (rule 16).
-  if (round.lease().on_nodes.overtook && now < call.deadline) {
+  if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
     return {.step = Next::Step::kRepeat, .at = now};
   }
   const Verdict verdict = round.votes.verdict();
@@ -371,7 +371,7 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
   // A call for several names that has reached the front for one also sets the polling flag, because
   // a pause for pollers frees all names together (Q1).
   const bool needs_pause = queue_.Polls(call, now) || call.waiting.last_name >= 0;
-  round.lease().queue.polls = needs_pause && failure.kind == Failure::Kind::kHeld;
+  round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   Undo(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) WaitForQuarantine(call, now);
 

@@ -179,7 +179,7 @@ Answer ParseExtend(const Round&, ReplyView reply) {
   const std::string_view word = reply.text();
   if (word == "EXTENDED") return answer::Extended{.has_lock = true};
   if (word == "ABSENT" || word == "FOREIGN") return answer::Extended{.has_lock = false};
-  if (word == "REVOKED") return answer::Extended{.has_lock = false, .revoked = true};
+  if (word == "REVOKED") return answer::Extended{.has_lock = false, .is_revoked = true};
   return ParseRefusal(reply);
 }
 
@@ -190,7 +190,7 @@ Answer ParseRelease(const Round&, ReplyView reply) {
     return answer::Confirmation{.had_lock = code == kAwaited, .others_wait = true};
   const std::string_view text = reply.text();
   if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
-  if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .revoked = true};
+  if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .is_revoked = true};
   const bool is_notification = text.find(':') == kNonceDigits;
   if (is_notification) return answer::Confirmation{.had_lock = true, .notification = text};
   return kUnknown;

@@ -48,7 +48,8 @@ struct Busy {
 // The answer to an extension or a repair.
 struct Extended {
   bool has_lock;
-  bool revoked = false;  // Somebody has released the lock by its token, as `holdfast break` does.
+  bool is_revoked =
+      false;  // Somebody has released the lock by its token, as `holdfast break` does.
 };
 // The node has executed a request that is repeated until each node confirms it. The members
 // describe a release, and are all false or empty for other requests.
@@ -58,7 +59,7 @@ struct Confirmation {
   bool others_wait = false;
   // If the node has handed the lock to a waiter of this client: the notification of that grant.
   std::string_view notification = {};
-  bool revoked = false;  // Somebody else has released the lock by its token.
+  bool is_revoked = false;  // Somebody else has released the lock by its token.
 };
 // The node knows of an earlier run of the job, or cannot rule one out.
 struct EarlierRun {

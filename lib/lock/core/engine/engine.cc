@@ -239,7 +239,7 @@ void Engine::AddTo(StatsSum& sum, TimePoint now) const {
   acquirer_.CountWaiting(stats);
   stats.held_without_spare = repairs_.CountWithoutSpare();
   leases_.ForEach([now](Lease& lease) {
-    if (lease.held()) Report::CheckMaxHold(lease, now);
+    if (lease.is_held()) Report::CheckMaxHold(lease, now);
   });
   report_.AddTo(sum, std::move(stats));
 }

@@ -115,7 +115,7 @@ class Engine {
   void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
 
   // The release token of an exclusive lock. That of a reader or a permit also needs TokenSuffix().
-  std::string_view token(LeaseId id) const { return leases_.at(id.slot).token(); }
+  std::string_view token(LeaseId id) const { return leases_.at(id.slot).nonce(); }
   const Share& share(LeaseId id) const { return leases_.at(id.slot).share; }
   // The fencing tokens, one for each name.
   std::span<const std::int64_t> fences(LeaseId id) const { return leases_.at(id.slot).fences; }

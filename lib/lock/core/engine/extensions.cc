@@ -32,15 +32,15 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
     return;
   }
   leases_.CheckExpiry(*lease, now);
-  if (!lease->held()) {
+  if (!lease->is_held()) {
     done(leases_.LostStatus(*lease));
     return;
   }
-  if (lease->unlocked()) {
+  if (lease->is_unlocked()) {
     done(absl::OkStatus());
     return;
   }
-  if (lease->attached()) leases_.SetMargin(*lease, ttl);
+  if (lease->is_unconfirmed()) leases_.SetLossMargin(*lease, ttl);
   Round& round = NewRound(*lease, ttl, context_.Deadline(now));
   round.done = std::move(done);
   rounds_.Start(round, now);
@@ -49,9 +49,9 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
 Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) {
   Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
   round.ttl = ttl;
-  round.notified = lease.queue.late.notified;
-  ++lease.extension.pending;
-  lease.extension.latest = &round;
+  round.notified = lease.queue.late_grants.notified;
+  ++lease.extension.pending_count;
+  lease.extension.latest_round = &round;
   return round;
 }
 
@@ -59,16 +59,16 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
   if (max_hold.count() > 0) lease.extension.hold_until = now + max_hold;
   // A grant from a queue may have used up much of the ttl already, so its extension comes sooner.
   const TimePoint granted_at = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
-  lease.extension.due = kNever;
-  lease.extension.regular = granted_at + lease.ttl() / kTries;
-  ExtendNoLaterThan(lease, lease.extension.regular);
+  lease.extension.next_at = kNever;
+  lease.extension.regular_at = granted_at + lease.ttl() / kTries;
+  ExtendNoLaterThan(lease, lease.extension.regular_at);
   // Some node may not grant the lock. An early extension finds and repairs it (R8).
   ExtendAfterDelay(lease, now);
 }
 
 void Extensions::ExtendNoLaterThan(Lease& lease, TimePoint when) {
-  if (when >= lease.extension.due) return;
-  lease.extension.due = when;
+  if (when >= lease.extension.next_at) return;
+  lease.extension.next_at = when;
   const nanoseconds step =
       std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kStepsPerTtl, kShortestStep, kLongestStep);
   const TimePoint rounded_down(when.time_since_epoch() / step * step);
@@ -82,11 +82,11 @@ void Extensions::ExtendAfterDelay(Lease& lease, TimePoint now) {
 }
 
 void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
-  const bool is_early = lease.extension.due < lease.extension.regular;
-  lease.extension.due = kNever;
+  const bool is_early = lease.extension.next_at < lease.extension.regular_at;
+  lease.extension.next_at = kNever;
   // An early extension only serves to repair voting nodes that lack the keys.
   if (is_early && (nodes_.admission().voters() - lease.ConfirmedBeyond(now)).none()) {
-    ExtendNoLaterThan(lease, lease.extension.regular);
+    ExtendNoLaterThan(lease, lease.extension.regular_at);
     return;
   }
   milliseconds ttl = lease.ttl();
@@ -108,20 +108,20 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
 void Extensions::Decide(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   const Verdict verdict = round.votes.verdict();
-  if (verdict == Verdict::kWon && lease.held() && !lease.attached()) {
+  if (verdict == Verdict::kWon && lease.is_held() && !lease.is_unconfirmed()) {
     // An extension that was too short to change the validity does not change the loss margin
     // either.
     const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
-    if (until >= lease.valid_until()) leases_.SetMargin(lease, round.ttl);
+    if (until >= lease.valid_until()) leases_.SetLossMargin(lease, round.ttl);
   }
-  // SetMargin() notifies the holder, which may reveal a loss.
-  if (!lease.held()) {
+  // SetLossMargin() notifies the holder, which may reveal a loss.
+  if (!lease.is_held()) {
     Complete(round, leases_.LostStatus(lease, &round), now);
     return;
   }
   if (verdict == Verdict::kUndecided) return;
   if (verdict == Verdict::kWon) {
-    if (lease.attached()) {
+    if (lease.is_unconfirmed()) {
       // The confirmations of the quorum came too late to give the lease any validity.
       const char* const why = "its validity ran out while it was extended";
       Complete(round, leases_.Failed(lease, Failure::Kind::kUndecided, why, &round), now);
@@ -133,7 +133,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
 
   // A lock that is only known by its token may be on nodes that had not connected yet. Asking them
   // takes a new round, because servers count together only if all were known when each was asked.
-  const bool has_missed_nodes = lease.attached() && round.missed_nodes(now);
+  const bool has_missed_nodes = lease.is_unconfirmed() && round.missed_nodes(now);
   // An extension that a broken connection has failed is repeated after the reconnect (rule 13).
   const bool awaits_reconnect =
       rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;
@@ -141,7 +141,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
   if (may_succeed_later && round.done && KindOf(round.votes) != Failure::Kind::kLost) {
     Round& again = NewRound(lease, round.ttl, round.deadline);
     again.done = std::move(round.done);
-    --lease.extension.pending;
+    --lease.extension.pending_count;
     rounds_.End(round);
     rounds_.StartWhenSettled(again, now);
     return;
@@ -156,26 +156,27 @@ void Extensions::Cancel(Lease& lease, TimePoint now) {
     Complete(round, leases_.LostStatus(lease, &round), now);
   };
   // Many locks may be lost at the same time, so the usual case of a single extension must be fast.
-  if (lease.extension.pending == 1 && lease.extension.latest) cancel(*lease.extension.latest);
-  if (lease.extension.pending > 0) rounds_.ForEachActive(cancel);
+  if (lease.extension.pending_count == 1 && lease.extension.latest_round)
+    cancel(*lease.extension.latest_round);
+  if (lease.extension.pending_count > 0) rounds_.ForEachActive(cancel);
 }
 
 void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   Lease& lease = round.lease();
-  --lease.extension.pending;
-  if (lease.extension.latest && &*lease.extension.latest == &round) {
-    lease.extension.latest = nullptr;
+  --lease.extension.pending_count;
+  if (lease.extension.latest_round && &*lease.extension.latest_round == &round) {
+    lease.extension.latest_round = nullptr;
   }
   // An automatic extension is not reported as failed if the holder has released the lock meanwhile.
   const bool is_obsolete = round.automatic && lease.phase() == Lease::Phase::kEnded;
   if (!IsDowngrade(round) && !is_obsolete) report_.Extended(round, status, now);
-  if (round.automatic && lease.held()) {
+  if (round.automatic && lease.is_held()) {
     if (status.ok()) {
-      lease.extension.regular = round.sent() + lease.ttl() / kTries;
-      ExtendNoLaterThan(lease, lease.extension.regular);
+      lease.extension.regular_at = round.sent() + lease.ttl() / kTries;
+      ExtendNoLaterThan(lease, lease.extension.regular_at);
     } else {
       // A failed extension is retried until the lock is lost.
-      lease.extension.regular = now;
+      lease.extension.regular_at = now;
       ExtendAfterDelay(lease, now);
     }
   }

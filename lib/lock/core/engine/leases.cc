@@ -37,7 +37,7 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
   lease.queue = {};
   lease.share = {};
   lease.job = nullptr;
-  lease.state_ = {.ttl = ttl, .margin = LossMargin(ttl)};
+  lease.state_ = {.ttl = ttl, .loss_margin = LossMargin(ttl)};
   ++lease.generation_;
   lease.validity_.Reset(context_.node_count());
   DrawNonce(context_.randomness, lease.nonce_);
@@ -49,9 +49,9 @@ Lease& Leases::NewOfToken(std::span<const std::string> names, std::string_view t
   Lease& lease = New(names, context_.options.admission.max_ttl);
   token.copy(lease.nonce_.data(), lease.nonce_.size());
   lease.share = ShareOfToken(token).value_or(Share());
-  lease.state_.attached = true;
+  lease.state_.is_unconfirmed = true;
   lease.on_nodes.may_have_keys = context_.all_nodes();
-  lease.on_nodes.gone_by = now + lease.ttl();
+  lease.on_nodes.keys_expire_by = now + lease.ttl();
   return lease;
 }
 
@@ -64,7 +64,7 @@ LeaseId Leases::Open(Lease& lease) {
 LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
   nodes_.OnEarlierUse();  // The token shows that the nodes have granted a lock before.
   Lease& lease = NewOfToken(names, token, now);
-  lease.state_.by_token = true;
+  lease.state_.is_by_token = true;
   lease.releaser_id_ = context_.Random();
   lease.queue.may_pause = true;
   Report::Attached(lease, now);
@@ -74,20 +74,20 @@ LeaseId Leases::Attach(std::span<const std::string> names, std::string_view toke
 LeaseId Leases::HandOut(Lease& lease) {
   Assert(lease.phase() == Lease::Phase::kAcquiring, "a lease is granted once, before its end");
   lease.state_.phase = Lease::Phase::kHeld;
-  lease.state_.open = true;
-  ++open_;
+  lease.state_.is_open = true;
+  ++open_count_;
   ++context_.counters.held;
   return {lease.number, lease.generation_};
 }
 
 void Leases::Unlock(Lease& lease, TimePoint until) {
-  lease.state_.unlocked = true;
+  lease.state_.is_unlocked = true;
   lease.state_.valid_until = until;
   OnValidityChanged(lease);
 }
 
 void Leases::End(Lease& lease) {
-  if (lease.held()) --context_.counters.held;
+  if (lease.is_held()) --context_.counters.held;
   lease.state_.phase = Lease::Phase::kEnded;
   lease.state_.observer = nullptr;
   context_.ClearTimer(Timer::kLoss, lease.number);
@@ -95,30 +95,31 @@ void Leases::End(Lease& lease) {
 }
 
 void Leases::Close(Lease& lease) {
-  Assert(lease.state_.open && lease.phase() == Lease::Phase::kEnded,
+  Assert(lease.state_.is_open && lease.phase() == Lease::Phase::kEnded,
          "a lease is closed once ended");
-  lease.state_.open = false;
-  --open_;
+  lease.state_.is_open = false;
+  --open_count_;
   FreeIfUnused(lease);
 }
 
 void Leases::OnRoundFreed(Lease& lease, bool is_released) {
   // The last notifications for the lease may still be on their way.
-  if (is_released && lease.queued() && !lease.attached()) released_.Add(lease.token());
+  if (is_released && lease.uses_queue() && !lease.is_unconfirmed()) released_.Add(lease.nonce());
   FreeIfUnused(lease);
 }
 
 void Leases::FreeIfUnused(Lease& lease) {
-  if (lease.state_.open || lease.on_nodes.rounds > 0) return;
-  Assert(lease.extension.pending == 0 && !lease.queue.wait, "a freed lease has no active round");
-  if (lease.queued()) queued_.erase(ToAbsl(lease.token()));
+  if (lease.state_.is_open || lease.on_nodes.round_count > 0) return;
+  Assert(lease.extension.pending_count == 0 && !lease.queue.waiting_round,
+         "a freed lease has no active round");
+  if (lease.uses_queue()) queued_.erase(ToAbsl(lease.nonce()));
   pool_.GiveBack(lease.number);
 }
 
 Lease* Leases::FindOpen(LeaseId id) const {
   if (!pool_.InUse(id.slot)) return nullptr;
   Lease& lease = pool_[id.slot];
-  const bool is_open = lease.state_.open && lease.generation_ == id.generation;
+  const bool is_open = lease.state_.is_open && lease.generation_ == id.generation;
   return is_open ? &lease : nullptr;
 }
 
@@ -144,7 +145,7 @@ void Leases::Confirm(const Round& round, int node) {
 }
 
 void Leases::CountLateGrant(Lease& lease, int node) {
-  LateGrants& late = lease.queue.late;
+  LateGrants& late = lease.queue.late_grants;
   if (!late.awaited.test(node)) return;
   late.notified.set(node);
   const TimePoint until = CertainUntil(late.sent, lease.ttl(), context_.options.drift_factor);
@@ -154,10 +155,10 @@ void Leases::CountLateGrant(Lease& lease, int node) {
 
 void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now) {
   Lease& lease = round.lease();
-  lease.queue.late.awaited.reset(node);
+  lease.queue.late_grants.awaited.reset(node);
   if (has_lock) {
     // A confirmation that comes after the end of the old validity cannot save the lock (rule 6).
-    if (!lease.attached() && now >= lease.valid_until()) Expire(lease);
+    if (!lease.is_unconfirmed() && now >= lease.valid_until()) Expire(lease);
     Confirm(round, node);
   } else {
     Deny(lease, node);
@@ -169,50 +170,52 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
 // Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it. A
 // node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
 void Leases::Refresh(Lease& lease, TimePoint now) {
-  if (!lease.held() || lease.unlocked()) return;
+  if (!lease.is_held() || lease.is_unlocked()) return;
   const TimePoint until = lease.validity_.Until(context_.quorum());
   // A lease that is only known by its token has no validity until a quorum has confirmed it in
   // time.
-  if (lease.attached() && (until == kLongAgo || now >= until - lease.state_.margin)) return;
+  if (lease.is_unconfirmed() && (until == kLongAgo || now >= until - lease.state_.loss_margin))
+    return;
   if (now >= until) {
     Lose(lease, now, "its keys are gone");
     return;
   }
   if (until == lease.valid_until()) return;
-  lease.state_.attached = false;
+  lease.state_.is_unconfirmed = false;
   lease.state_.valid_until = until;
   OnValidityChanged(lease);
 }
 
 TimePoint Leases::LostAt(const Lease& lease) const {
-  return lease.validity_.Until(context_.quorum()) - lease.state_.margin;
+  return lease.validity_.Until(context_.quorum()) - lease.state_.loss_margin;
 }
 
-void Leases::SetMargin(Lease& lease, milliseconds ttl) {
+void Leases::SetLossMargin(Lease& lease, milliseconds ttl) {
   const nanoseconds margin = LossMargin(ttl);
-  if (margin == lease.state_.margin) return;
-  lease.state_.margin = margin;
-  if (!lease.attached()) OnValidityChanged(lease);
+  if (margin == lease.state_.loss_margin) return;
+  lease.state_.loss_margin = margin;
+  if (!lease.is_unconfirmed()) OnValidityChanged(lease);
 }
 
 void Leases::CheckExpiry(Lease& lease, TimePoint now) {
-  if (!lease.attached() && now >= lease.valid_until() - lease.state_.margin) Expire(lease);
+  if (!lease.is_unconfirmed() && now >= lease.valid_until() - lease.state_.loss_margin)
+    Expire(lease);
 }
 
 void Leases::Observe(LeaseId id, LeaseObserver* observer) {
   Lease* const lease = FindOpen(id);
   if (lease == nullptr) return;
   lease->state_.observer = observer;
-  if (!lease->attached()) NotifyHolder(*lease);
+  if (!lease->is_unconfirmed()) NotifyHolder(*lease);
 }
 
 void Leases::OnValidityChanged(Lease& lease) {
-  context_.SetTimer(Timer::kLoss, lease.number, lease.valid_until() - lease.state_.margin);
+  context_.SetTimer(Timer::kLoss, lease.number, lease.valid_until() - lease.state_.loss_margin);
   if (lease.state_.observer != nullptr) NotifyHolder(lease);
 }
 
 void Leases::NotifyHolder(Lease& lease) {
-  const TimePoint lost_at = lease.valid_until() - lease.state_.margin;
+  const TimePoint lost_at = lease.valid_until() - lease.state_.loss_margin;
   const bool is_accepted = lease.state_.observer->OnValidity(lease.valid_until(), lost_at);
   if (is_accepted) {
     lease.state_.holder_lost_at = lost_at;
@@ -223,7 +226,7 @@ void Leases::NotifyHolder(Lease& lease) {
 }
 
 void Leases::Expire(Lease& lease) {
-  if (!lease.held()) return;
+  if (!lease.is_held()) return;
   const TimePoint hold_until = lease.extension.hold_until;
   bool has_reached_max_hold = false;
   if (hold_until != kNever) {
@@ -234,14 +237,14 @@ void Leases::Expire(Lease& lease) {
   }
   // A job that runs without its lock expires only at max_hold.
   const char* const why =
-      has_reached_max_hold || lease.state_.unlocked
+      has_reached_max_hold || lease.state_.is_unlocked
           ? "it was held for its max_hold: raise that limit if the work needs longer"
           : "it was not extended in time";
-  Lose(lease, lease.valid_until() - lease.state_.margin, why);
+  Lose(lease, lease.valid_until() - lease.state_.loss_margin, why);
 }
 
 void Leases::Lose(Lease& lease, TimePoint lost_at, const char* why) {
-  if (!lease.held()) return;
+  if (!lease.is_held()) return;
   lease.state_.phase = Lease::Phase::kLost;
   context_.ClearTimer(Timer::kAutoExtend, lease.number);
   --context_.counters.held;
@@ -258,9 +261,9 @@ void Leases::Abandon() {
   });
 }
 
-void Leases::SetQueued(Lease& lease) {
-  lease.state_.queued = true;
-  queued_[std::string(lease.token())] = &lease;
+void Leases::SetUsesQueue(Lease& lease) {
+  lease.state_.uses_queue = true;
+  queued_[std::string(lease.nonce())] = &lease;
 }
 
 Lease* Leases::FindQueued(std::string_view nonce) const {
@@ -273,7 +276,7 @@ Lease* Leases::FindQueued(std::string_view nonce) const {
 Lease* Leases::FindWaiting() const {
   Lease* first = nullptr;
   for (const auto& [nonce, lease] : queued_) {
-    if (!lease->queue.wait) continue;
+    if (!lease->queue.waiting_round) continue;
     if (first == nullptr || lease->number < first->number) first = lease;
   }
   return first;

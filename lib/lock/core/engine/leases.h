@@ -78,7 +78,7 @@ class Leases {
   void ForEach(const Function& function) const {
     pool_.ForEach([&](LeaseNumber, Lease& lease) { function(lease); });
   }
-  bool any_open() const { return open_ > 0; }
+  bool any_open() const { return open_count_ > 0; }
   std::size_t in_use() const { return pool_.in_use(); }
 
   // Records the fencing counters and the validity of a node's grant. The caller casts the vote.
@@ -93,7 +93,7 @@ class Leases {
   TimePoint LostAt(const Lease& lease) const;
   // Adapts the loss margin, by which a loss is reported before the expiry, to the ttl of an
   // extension.
-  void SetMargin(Lease& lease, milliseconds ttl);
+  void SetLossMargin(Lease& lease, milliseconds ttl);
   // Reports the loss now if it is due, because the timer may be late.
   void CheckExpiry(Lease& lease, TimePoint now);
   // Reports a held lease as lost because its time is over.
@@ -103,11 +103,11 @@ class Leases {
 
   // Notes that nodes may have the lease in a queue from now on, and send notifications for its
   // nonce.
-  void SetQueued(Lease& lease);
+  void SetUsesQueue(Lease& lease);
   Lease* FindQueued(std::string_view nonce) const;  // Null for unknown nonces.
   Lease* FindWaiting() const;                       // Any lease that waits in a queue, or null.
   // Notes that the caller has given up the lease without a release, so another process may use it.
-  void OnDetached(const Lease& lease) { detached_.Add(lease.token()); }
+  void OnDetached(const Lease& lease) { detached_.Add(lease.nonce()); }
   // Whether the lock with this nonce needs no release, or may belong to another process by now.
   bool IsRetired(std::string_view nonce) const {
     return released_.Has(nonce) || detached_.Has(nonce);
@@ -136,7 +136,7 @@ class Leases {
   Report& report_;
   NodeTable& nodes_;
   Pool<Lease, LeaseNumber> pool_;
-  int open_ = 0;
+  int open_count_ = 0;
   absl::flat_hash_map<std::string, Lease*> queued_;  // By nonce.
   // A notification may arrive after its lease was freed. It must not cause a release for these.
   RecentNonces detached_{100'000};

@@ -81,42 +81,42 @@ struct LeaseOnNodes {
   // keys even after their release (rule 4).
   NodeSet may_get_keys = {};
   // Whether an extension or a repair was sent, so the keys may outlast the known validity.
-  bool extended = false;
+  bool was_extension_sent = false;
   // Whether a node refused this attempt before it answered this client's own release of the same
   // name. Acquirer sets this, and replaces such an attempt at once (rule 16).
-  bool overtook = false;
+  bool has_overtaken_release = false;
   // Whether a caller has waited for the release until its deadline, without a result.
-  bool release_overdue = false;
+  bool is_release_overdue = false;
   // The number of rounds that refer to the lease. The lease is not freed before they are.
-  int rounds = 0;
+  int round_count = 0;
   // After this time, no node executes any of the requests that can create the keys.
   TimePoint may_get_keys_until = kLongAgo;
   // By this time, the keys have expired on all nodes, so a release need not be repeated.
-  TimePoint gone_by = kLongAgo;
+  TimePoint keys_expire_by = kLongAgo;
 };
 
 // The extensions of a lease that are under way or planned. Written by Extensions.
 struct ExtensionState {
-  int pending = 0;                // The number of extensions under way.
-  SlotPtr<Round> latest;          // The newest extension, or null once that has ended.
+  int pending_count = 0;          // The number of extensions under way.
+  SlotPtr<Round> latest_round;    // The newest extension, or null once that has ended.
   TimePoint hold_until = kNever;  // The end of max_hold, when automatic extension stops.
   // When the next automatic extension starts; kNever if none is scheduled. A lease without
   // automatic extension has kLongAgo, so that nothing can bring this time forward.
-  TimePoint due = kLongAgo;
+  TimePoint next_at = kLongAgo;
   // When the next extension is needed to keep the lock. An earlier one only serves to find and
   // repair nodes that lack the keys.
-  TimePoint regular;
+  TimePoint regular_at;
 
-  bool is_automatic() const { return due != kLongAgo; }
+  bool is_automatic() const { return next_at != kLongAgo; }
 };
 
 // The times of a held lock, for statistics and the observer. Written by Report.
 struct HoldTimes {
   LabelStats* stats = nullptr;  // Null for a lock that was attached by its release token.
-  TimePoint since = {};
+  TimePoint held_since = {};
   // When the lock counts in LabelStats::near_max_hold. kNever if it has no max_hold, or has been
   // counted already.
-  TimePoint near_max_hold = kNever;
+  TimePoint near_max_hold_at = kNever;
   nanoseconds waited{0};  // How long it took to acquire the lock.
   nanoseconds held{0};    // Set when the lock is released or lost.
 };
@@ -125,8 +125,8 @@ struct HoldTimes {
 // Repairs.
 struct RepairState {
   // The node on which somebody has deleted a key, or -1. A deletion ends all repairs (R4).
-  int removed_on = -1;
-  bool reported = false;  // Whether the observer was notified of that deletion.
+  int removed_on_node = -1;
+  bool was_removal_reported = false;  // Whether the observer was notified of that deletion.
 };
 
 // For each node, the client ID in the queue entry that an attempt has requested there, or 0 without
@@ -158,20 +158,20 @@ struct LeaseInQueue {
   bool may_pause = false;
   // Whether the attempt was refused, and its caller polls instead of queuing. The release then sets
   // the polling flag on the nodes, which makes the queue pause for pollers (Q1).
-  bool polls = false;
+  bool is_caller_polling = false;
   // Whether the caller requests the lock again right after the release, together with its other
   // names. The nodes must then not hand the lock over.
-  bool retaken = false;
+  bool will_be_retaken = false;
   // Nodes that may still have a queue entry of the lease after a quorum has granted it.
   NodeSet queued_on;
   // Orders the queue: when the caller began to wait, in µs by the nodes' clocks.
   std::int64_t ticket = 0;
   // When the holder called Acquire; kNever if it attached the lock by its release token.
   TimePoint wanted_since = kNever;
-  Subscribers subscribers;          // Written by Rounds, when it sends the request.
-  std::optional<EntryId> previous;  // The entry of the attempt that this one replaces.
-  LateGrants late;
-  SlotPtr<Round> wait;  // The attempt's round while it waits in the queue; otherwise null.
+  Subscribers subscribers;                // Written by Rounds, when it sends the request.
+  std::optional<EntryId> previous_entry;  // The entry of the attempt that this one replaces.
+  LateGrants late_grants;
+  SlotPtr<Round> waiting_round;  // The attempt's round while it waits in the queue; otherwise null.
 
   bool has_requested_entry(int node) const {
     return !subscribers.empty() && subscribers[node] != 0;
@@ -183,7 +183,7 @@ struct LeaseInQueue {
 struct LeaseJob {
   Firing scheduled_run;
   // The nonces of the call's failed attempts. The nodes ignore run records that these have left.
-  std::vector<std::string> earlier;
+  std::vector<std::string> earlier_nonces;
   std::string how_ended = {};  // The outcome of the run, for its records. May be empty.
   // Whether nodes may have a run record although the job does not run, so the release must remove
   // it.
@@ -204,23 +204,23 @@ class Lease {
   };
 
   Phase phase() const { return state_.phase; }
-  bool held() const { return state_.phase == Phase::kHeld; }
+  bool is_held() const { return state_.phase == Phase::kHeld; }
   // Whether only the release token is known, and no quorum has confirmed an extension yet. The
   // validity of such a lease is unknown.
-  bool attached() const { return state_.attached; }
+  bool is_unconfirmed() const { return state_.is_unconfirmed; }
   // Whether this client has attached the lock by its release token, instead of acquiring it.
-  bool by_token() const { return state_.by_token; }
+  bool is_by_token() const { return state_.is_by_token; }
   // A random ID that a release by token writes into its tombstone on the nodes. With it, a repeated
   // release can distinguish its own deletion from somebody else's (rule 17).
   std::uint64_t releaser_id() const { return releaser_id_; }
   // Whether the keys were released while the job keeps running, as Overlap::kAllow demands.
-  bool unlocked() const { return state_.unlocked; }
+  bool is_unlocked() const { return state_.is_unlocked; }
   // Whether the lease uses the lock's queue: it has requested an entry, or its release has found
   // waiters. Its release then removes the entry and hands the lock over.
-  bool queued() const { return state_.queued; }
+  bool uses_queue() const { return state_.uses_queue; }
   TimePoint valid_until() const { return state_.valid_until; }
   milliseconds ttl() const { return state_.ttl; }
-  std::string_view token() const { return {nonce_.data(), nonce_.size()}; }
+  std::string_view nonce() const { return {nonce_.data(), nonce_.size()}; }
   bool must_withdraw_run() const { return job != nullptr && job->must_withdraw; }
   // Returns the nodes that are certain to keep the keys beyond `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
@@ -242,15 +242,15 @@ class Lease {
   friend class Leases;
   struct State {
     Phase phase = Phase::kAcquiring;
-    bool open = false;  // Whether a caller has the LeaseId, even if the lock is lost.
+    bool is_open = false;  // Whether a caller has the LeaseId, even if the lock is lost.
     // The accessors of the same names explain the next four members.
-    bool by_token = false;
-    bool attached = false;
-    bool unlocked = false;
-    bool queued = false;
+    bool is_by_token = false;
+    bool is_unconfirmed = false;
+    bool is_unlocked = false;
+    bool uses_queue = false;
     TimePoint valid_until = kLongAgo;
     milliseconds ttl{0};
-    nanoseconds margin{0};  // The lock is reported as lost this long before `valid_until`.
+    nanoseconds loss_margin{0};  // The lock is reported as lost this long before `valid_until`.
     LeaseObserver* observer = nullptr;
     TimePoint holder_lost_at = {};  // The last `lost_at` that the observer has accepted.
   };

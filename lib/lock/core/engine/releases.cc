@@ -17,8 +17,9 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   LeaseOnNodes& on_nodes = lease.on_nodes;
   // LossWatch, on its own thread, may have reported the loss to the holder already.
   leases_.CheckExpiry(lease, now);
-  if (lease.attached()) on_nodes.gone_by = std::max(on_nodes.gone_by, now + lease.ttl());
-  const bool is_lost = !lease.held();
+  if (lease.is_unconfirmed())
+    on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, now + lease.ttl());
+  const bool is_lost = !lease.is_held();
   if (!is_lost) Report::EndHold(lease, now);
   absl::Status status = is_lost ? leases_.LostStatus(lease) : absl::OkStatus();
   leases_.End(lease);
@@ -29,20 +30,21 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   if (has_run_job) {
     // A run that holds no lock has no release to wait for, so its caller waits for the outcome.
     StatusDone outcome_done = nullptr;
-    if (!is_lost && lease.unlocked()) outcome_done = std::exchange(done, nullptr);
+    if (!is_lost && lease.is_unlocked()) outcome_done = std::exchange(done, nullptr);
     RecordOutcome(lease, std::move(outcome_done), now);
   }
   // If a caller waits for the release, Decide() reports it.
-  if (!is_lost && (!done || lease.unlocked())) report_.Released(lease, status);
+  if (!is_lost && (!done || lease.is_unlocked())) report_.Released(lease, status);
 
   // The keys of an expired lock are gone. But the lock may have been lost before it expired, or an
   // extension may have been executed too late to count.
-  const TimePoint keys_until = on_nodes.extended ? on_nodes.gone_by : lease.valid_until();
-  const bool may_have_keys = !lease.unlocked() && now < keys_until;
-  if (!is_lost && !lease.unlocked()) {
+  const TimePoint keys_until =
+      on_nodes.was_extension_sent ? on_nodes.keys_expire_by : lease.valid_until();
+  const bool may_have_keys = !lease.is_unlocked() && now < keys_until;
+  if (!is_lost && !lease.is_unlocked()) {
     StatusDone release_done = std::exchange(done, nullptr);
     Start(lease, std::move(release_done), now);
-  } else if (may_have_keys || lease.must_withdraw_run() || lease.queued()) {
+  } else if (may_have_keys || lease.must_withdraw_run() || lease.uses_queue()) {
     // The release of a lost lock does not wait for any node (rule 7).
     Start(lease, nullptr, now);
   }
@@ -53,7 +55,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
 void Releases::Forget(LeaseId id, TimePoint now) {
   Lease* const lease = leases_.FindOpen(id);
   if (lease == nullptr) return;
-  if (lease->queued()) leases_.OnDetached(*lease);
+  if (lease->uses_queue()) leases_.OnDetached(*lease);
   // The process that takes over a detached lock does not know its queue entries. If a node handed
   // the lock to such an entry, nobody would release it there.
   if (lease->queue.queued_on.any()) {
@@ -71,16 +73,16 @@ void Releases::Undo(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   rounds_.End(round);
   leases_.End(lease);
-  lease.queue.wait = nullptr;
+  lease.queue.waiting_round = nullptr;
   if (lease.on_nodes.may_have_keys.any()) Start(lease, nullptr, now);
 }
 
 void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
-  Assert(!lease.held() || lease.unlocked(), "no caller believes to hold a released lock");
+  Assert(!lease.is_held() || lease.is_unlocked(), "no caller believes to hold a released lock");
   Round& round = rounds_.New(RequestKind::kRelease, lease, context_.Deadline(now));
-  if (lease.queued()) {
+  if (lease.uses_queue()) {
     // Until a node gets the release, it may hand the lock to the queue entry, for a whole ttl.
-    lease.on_nodes.gone_by = std::max(lease.on_nodes.gone_by, now + lease.ttl());
+    lease.on_nodes.keys_expire_by = std::max(lease.on_nodes.keys_expire_by, now + lease.ttl());
     PlanHandOver(round, now);
   }
   // Without a caller, the release need not wait for nodes that are still connecting: nodes with the
@@ -122,8 +124,8 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
 
 void Releases::Count(Round& round, int node, answer::Confirmation confirmation, TimePoint now) {
   // This client got the lock without queuing, so it has sent a release that cannot hand over.
-  if (confirmation.others_wait && !round.lease().queued()) {
-    leases_.SetQueued(round.lease());
+  if (confirmation.others_wait && !round.lease().uses_queue()) {
+    leases_.SetUsesQueue(round.lease());
     PlanHandOver(round, now);
   }
   rounds_.CountConfirmation(round, node, confirmation, now);

@@ -14,13 +14,13 @@ constexpr std::chrono::microseconds kSpacing{200};
 // Only the client that acquired a lock repairs it. One that attached it by its release token lacks
 // the fencing tokens, and could undo a release by the original holder (R1).
 bool MayBeRepaired(const Lease& lease) {
-  return lease.held() && !lease.by_token() && lease.repair.removed_on < 0;
+  return lease.is_held() && !lease.is_by_token() && lease.repair.removed_on_node < 0;
 }
 
 // Whether the node is known to have had the key before it executed `round`. Replies arrive in
 // order, but the notification of a grant can overtake the reply to an earlier request (R4).
 bool HadKeyBefore(const Round& round, int node, TimePoint now) {
-  const LateGrants& late = round.lease().queue.late;
+  const LateGrants& late = round.lease().queue.late_grants;
   const NodeSet overtaken = (late.awaited & late.notified) - round.notified;
   return (round.lease().ConfirmedBeyond(now) - overtaken).test(node);
 }
@@ -33,7 +33,8 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   // lacks one, somebody has deleted it, and repairs must not undo that (R4).
   const bool was_removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
-  if ((was_removed || answer.revoked) && MayBeRepaired(lease)) lease.repair.removed_on = node;
+  if ((was_removed || answer.is_revoked) && MayBeRepaired(lease))
+    lease.repair.removed_on_node = node;
   const bool is_repair = round.kind() == RequestKind::kRepair;
   // Two extensions in flight may each find the key missing, and each cause a repair.
   const bool is_second_repair = is_repair && lease.ConfirmedBeyond(now).test(node);
@@ -53,9 +54,9 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
   // The end of repairs is reported only if the lock survives. Otherwise its loss is reported.
   RepairState& repair = lease.repair;
-  if (repair.removed_on >= 0 && lease.held() && !repair.reported) {
-    repair.reported = true;
-    report_.RepairEnded(lease, context_.options.admission.nodes[repair.removed_on]);
+  if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
+    repair.was_removal_reported = true;
+    report_.RepairEnded(lease, context_.options.admission.nodes[repair.removed_on_node]);
   }
   if (!answer.has_lock) {
     Start(round, NodeSet().set(node), now);
@@ -102,7 +103,7 @@ void Repairs::OnAdmission(TimePoint now) {
 std::uint64_t Repairs::CountWithoutSpare() const {
   std::uint64_t count = 0;
   leases_.ForEach([&](const Lease& lease) {
-    if (!lease.held() || lease.attached() || lease.unlocked()) return;
+    if (!lease.is_held() || lease.is_unconfirmed() || lease.is_unlocked()) return;
     // A node that has missed the last two extensions does not count as having the lock.
     const NodeSet with_lock = lease.ConfirmedBeyond(lease.valid_until() - lease.ttl() / 2);
     if ((with_lock & nodes_.admission().voters()).count() <= context_.quorum()) ++count;

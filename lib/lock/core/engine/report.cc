@@ -50,25 +50,26 @@ void Report::Acquired(Lease& lease, const Acquisition& acquisition, TimePoint no
   ++counters_.acquired;
   acquire_times_.Record(took);
   if (acquisition.waiting.position > 0) queue_times_.Record(took);
-  lease.times = {.stats = &labels_->Of(acquisition.names.front()), .since = now, .waited = took};
+  lease.times = {
+      .stats = &labels_->Of(acquisition.names.front()), .held_since = now, .waited = took};
   RecordDuration(took, lease.times.stats->wait);
   const milliseconds max_hold = acquisition.options->max_hold;
   // A lock counts as near its max_hold after 80 % of it.
-  if (max_hold.count() > 0) lease.times.near_max_hold = now + max_hold * 4 / 5;
+  if (max_hold.count() > 0) lease.times.near_max_hold_at = now + max_hold * 4 / 5;
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
 }
 
 void Report::CheckMaxHold(Lease& lease, TimePoint now) {
-  if (now <= lease.times.near_max_hold) return;
-  lease.times.near_max_hold = kNever;
+  if (now <= lease.times.near_max_hold_at) return;
+  lease.times.near_max_hold_at = kNever;
   ++lease.times.stats->near_max_hold;
 }
 
 void Report::EndHold(Lease& lease, TimePoint end) {
   HoldTimes& times = lease.times;
-  times.held = std::max(end, times.since) - times.since;
+  times.held = std::max(end, times.held_since) - times.held_since;
   CheckMaxHold(lease, end);
   if (times.stats != nullptr) RecordDuration(times.held, times.stats->hold);
 }

@@ -49,7 +49,7 @@ class Report {
   bool observed() const { return observer_ != nullptr; }
 
   void Acquired(Lease& lease, const Acquisition& acquisition, TimePoint now);
-  static void Attached(Lease& lease, TimePoint now) { lease.times = {.since = now}; }
+  static void Attached(Lease& lease, TimePoint now) { lease.times = {.held_since = now}; }
   // Counts a lock, once, if it has been held for most of its max_hold. This needs no timer, because
   // it is called whenever statistics are read.
   static void CheckMaxHold(Lease& lease, TimePoint now);

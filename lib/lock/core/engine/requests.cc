@@ -44,7 +44,7 @@ std::int64_t DeadlineOnNode(const Round& round, const Recipient& to) {
 
 // Returns the pass for a script that hands the lock over only if it gets one.
 std::string_view HandoverPassOf(const Lease& lease, const Recipient& to) {
-  return lease.queue.retaken ? kNoHandover : to.pass;
+  return lease.queue.will_be_retaken ? kNoHandover : to.pass;
 }
 
 // Returns a queue entry without its nonce: ":<client>:<ttl>:<pass>", and for a reader or a permit
@@ -70,7 +70,7 @@ std::string EntryText(const Lease& lease, const Recipient& to) {
 // Returns the queue entry of the attempt that `lease` replaces, with its nonce; "" if there is
 // none.
 std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
-  const std::optional<EntryId>& previous = lease.queue.previous;
+  const std::optional<EntryId>& previous = lease.queue.previous_entry;
   if (!previous) return "";
   return std::string(previous->nonce.data(), kNonceDigits) +
          EntryText(lease, to, previous->subscribers, previous->preferred_slot);
@@ -98,7 +98,7 @@ void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
 // its other keys, because some servers and proxies allow a script only declared keys.
 void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key,
-           absl::StrCat(ToAbsl(kRevokedPrefix.substr(kGuardKey.size())), ToAbsl(lease.token())));
+           absl::StrCat(ToAbsl(kRevokedPrefix.substr(kGuardKey.size())), ToAbsl(lease.nonce())));
 }
 
 void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
@@ -117,7 +117,7 @@ void DeclareWaits(const Recipient& to, ScriptCall& call) {
 // the release and the holder's last repair, which take up to max_ttl each (R9).
 void WriteFences(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
-    if (lease.by_token()) {
+    if (lease.is_by_token()) {
       call.Argument(absl::StrCat("-", 2 * lease.ttl().count(), ".", lease.releaser_id()));
     } else {
       call.Argument(fence);
@@ -129,14 +129,14 @@ void WriteFences(const Lease& lease, ScriptCall& call) {
 void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
-  call.Argument(first.lease().token());
+  call.Argument(first.lease().nonce());
   call.Argument(first.ttl.count());
   WriteDeadline(first, to, call);
   call.Argument(first.proposed_fence);
   call.Argument(RetentionOf(first));
   call.Argument(to.owner);
   for (const Round* round : rounds.subspan(1)) {
-    call.Argument(round->lease().token());
+    call.Argument(round->lease().nonce());
     call.Argument(round->proposed_fence);
   }
 }
@@ -157,17 +157,17 @@ void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 void WriteExtend(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call, /*with_counters=*/false);
-  call.Argument(first.lease().token());
+  call.Argument(first.lease().nonce());
   call.Argument(first.ttl.count());
   WriteDeadline(first, to, call);
-  for (const Round* round : rounds.subspan(1)) call.Argument(round->lease().token());
+  for (const Round* round : rounds.subspan(1)) call.Argument(round->lease().nonce());
 }
 
 // Writes the keys and the first two arguments of finalise.lua, release.lua and leave.lua.
 void WriteHead(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
-  call.Argument(first.lease().token());
+  call.Argument(first.lease().nonce());
   call.Argument(RetentionOf(first));
 }
 
@@ -185,15 +185,15 @@ void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 // A release by token writes a tombstone (R9). A release that has lost an answer reads it, to learn
 // whether somebody else has deleted the lock (rule 17).
 bool UsesTombstone(const Round* release) {
-  return release->lease().by_token() || release->has_lost_an_answer();
+  return release->lease().is_by_token() || release->has_lost_an_answer();
 }
 
 void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteHead(rounds, to, call);
   for (const Round* round : rounds) {
     const Lease& lease = round->lease();
-    if (round != rounds.front()) call.Argument(lease.token());
-    if (lease.queue.polls) {
+    if (round != rounds.front()) call.Argument(lease.nonce());
+    if (lease.queue.is_caller_polling) {
       for (std::size_t i = 0; i < lease.keys.size(); ++i) call.Argument(kCallerPolls);
     } else {
       WriteFences(lease, call);
@@ -254,7 +254,7 @@ void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Key(SlotTagOf(to), lease.keys.lock(to.node, 0));
   call.Key(SlotTagOf(to), RunsKeyOf(lease.keys.counter(to.node, 0)));
-  call.Argument(lease.token());
+  call.Argument(lease.nonce());
 }
 
 // For fire.lua, which checks or writes a run record.
@@ -277,7 +277,7 @@ void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(kRunsRetention.count());
   call.Argument(to.owner);
   call.Argument(catch_up_to_ms);
-  for (const std::string& nonce : lease.job->earlier) call.Argument(nonce);
+  for (const std::string& nonce : lease.job->earlier_nonces) call.Argument(nonce);
   if (run.unknown == Unknown::kRun) call.Argument(kRunIfUnknown);
 }
 
@@ -335,14 +335,14 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     const bool removes_entry =
         round->kind() == RequestKind::kRelease || round->kind() == RequestKind::kRepair;
     const bool sends_entry = to.notifies || removes_entry;
-    call.Argument(lease.token());
+    call.Argument(lease.nonce());
     call.Argument(round->proposed_fence);
     call.Argument(lease.share.limit);
     call.Argument(SlotArgumentOf(lease.share, is_attempt));
     call.Argument(sends_entry ? EntryText(lease, to) : "");
     call.Argument(TimeOfShare(*round, to));
     // An attempt has no fencing token yet, so that argument can carry the entry that it replaces.
-    if (is_attempt && lease.queue.previous) {
+    if (is_attempt && lease.queue.previous_entry) {
       call.Argument(PreviousEntryText(lease, to));
     } else {
       WriteFences(lease, call);
@@ -546,7 +546,7 @@ const CallForm& FormOf(const Round& round) {
   if (lease.share.shares) return row.shared_form;
   if (row.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllForm;
   if (row.kind == RequestKind::kRelease && lease.must_withdraw_run()) return kWithdrawForm;
-  if (row.kind == RequestKind::kRelease && lease.queued()) return kLeaveForm;
+  if (row.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveForm;
   return row.form;
 }
 
@@ -556,7 +556,7 @@ bool MayBeJoined(const Round& round) {
   // so its extension has recipients of its own. A lease that uses the queue needs a script that
   // takes only one request.
   const bool needs_own_call =
-      RowOf(round).keys == KindRow::kExtends ? lease.attached() : lease.queued();
+      RowOf(round).keys == KindRow::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
   return RowOf(round).joined && !needs_own_call && !lease.must_withdraw_run() &&
          lease.keys.Written(0).size() <= kLongestJoinedKeys;
 }

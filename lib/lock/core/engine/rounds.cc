@@ -42,16 +42,16 @@ bool CreatesKeys(const Round& round) {
 TimePoint RepeatUntil(const Round& round) {
   if (IsOutcome(round)) return round.sent() + kRunRecordTime;
   const Lease& lease = round.lease();
-  if (lease.must_withdraw_run()) return lease.on_nodes.gone_by + kRunRecordTime;
-  return lease.on_nodes.gone_by;
+  if (lease.must_withdraw_run()) return lease.on_nodes.keys_expire_by + kRunRecordTime;
+  return lease.on_nodes.keys_expire_by;
 }
 
 // Returns when an unconfirmed request is sent again. The last release is sent as soon as no request
 // from a broken connection can create the keys any more (rule 4).
 TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
-  const TimePoint regular = now + kRepeatInterval;
-  if (on_nodes.may_get_keys.none() || now > on_nodes.may_get_keys_until) return regular;
-  return std::min(regular, on_nodes.may_get_keys_until + milliseconds(1));
+  const TimePoint regular_at = now + kRepeatInterval;
+  if (on_nodes.may_get_keys.none() || now > on_nodes.may_get_keys_until) return regular_at;
+  return std::min(regular_at, on_nodes.may_get_keys_until + milliseconds(1));
 }
 
 // Whether one of `nodes` may have a queue entry of the lease. An entry outlives the keys (Q4).
@@ -95,7 +95,7 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   round.job = {};
   round.votes.Reset(context_.node_count(), context_.quorum());
   round.counters.resize(0);  // Unlike clear(), it keeps the memory.
-  ++lease.on_nodes.rounds;
+  ++lease.on_nodes.round_count;
   return round;
 }
 
@@ -200,7 +200,7 @@ NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   if (recipients == KindRow::kConnected) return nodes_.connected();
   // A lock that is only known by its token must not count nodes in quarantine, because they may
   // have forgotten its release.
-  if (recipients == KindRow::kVoters || round.lease().attached()) {
+  if (recipients == KindRow::kVoters || round.lease().is_unconfirmed()) {
     return nodes_.admission().voters();
   }
   return nodes_.admission().extenders(now);
@@ -228,9 +228,9 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
     round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_get_keys_until);
   }
   if (!row.sends_ttl()) return;
-  if (row.keys == KindRow::kExtends) on_nodes.extended = true;
+  if (row.keys == KindRow::kExtends) on_nodes.was_extension_sent = true;
   on_nodes.may_have_keys |= nodes;
-  on_nodes.gone_by = std::max(on_nodes.gone_by, round.deadline + round.ttl);
+  on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;
   on_nodes.may_get_keys_until =
       std::max(on_nodes.may_get_keys_until, round.deadline + kDeadlineTolerance);
@@ -241,7 +241,7 @@ void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
   // The release of a failed attempt counts only if that attempt overtook a release itself.
   const bool was_never_valid = lease.valid_until() == kLongAgo;
-  if (was_never_valid && !lease.on_nodes.overtook) return;
+  if (was_never_valid && !lease.on_nodes.has_overtaken_release) return;
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::pair entry(lease.keys.name(i), release.tag);
     if (is_repeated) {
@@ -257,7 +257,8 @@ bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
     auto entry = repeated_releases_.lower_bound({name, 0});
     for (; entry != repeated_releases_.end() && entry->first == name; ++entry) {
       const Round& release = pool_[entry->second];
-      const bool is_relevant = release.sent() <= call.started || release.lease().on_nodes.overtook;
+      const bool is_relevant =
+          release.sent() <= call.started || release.lease().on_nodes.has_overtaken_release;
       if (is_relevant && release.confirmations_.in_flight.test(node)) return true;
     }
   }
@@ -323,7 +324,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
 
   Assert(!round.done, "a round calls back before it is freed");
   context_.ClearTimer(Timer::kRound, round.tag);
-  --lease.on_nodes.rounds;
+  --lease.on_nodes.round_count;
   round.query = nullptr;
   const bool is_released = IsRelease(round) && outstanding.none();
   pool_.GiveBack(round.tag);
@@ -366,7 +367,7 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   }
   if (round.active()) {
     round.state_.overdue = true;
-    if (IsRelease(round)) round.lease().on_nodes.release_overdue = true;
+    if (IsRelease(round)) round.lease().on_nodes.is_release_overdue = true;
     CastUnanswered(round, now);
   }
   ResendUnconfirmed(round, now);
@@ -471,7 +472,7 @@ bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   if (resend == KindRow::kAlways) return true;
   if (resend == KindRow::kUntilConfirmed) return round.confirmations_.outstanding.test(node);
   const bool serves_held_lock =
-      resend == KindRow::kWhileHeld && round.lease().held() && now <= round.deadline;
+      resend == KindRow::kWhileHeld && round.lease().is_held() && now <= round.deadline;
   return (round.active() || serves_held_lock) && RecipientsOf(round, now).test(node);
 }
 
@@ -495,7 +496,7 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
     confirmations.had_lock.set(node);
     // The keys show that the acquire request has arrived, unless a repair may have created them.
     // That request is sent only once, so it cannot create them again (rule 5).
-    if (!on_nodes.extended) on_nodes.may_get_keys.reset(node);
+    if (!on_nodes.was_extension_sent) on_nodes.may_get_keys.reset(node);
   } else if (!confirmations.lost_answer.test(node)) {
     confirmations.lacked_key.set(node);
   }
@@ -515,7 +516,7 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   // If a repeated release finds the lock gone, an earlier one whose answer was lost may have
   // deleted it. That counts as success, unless a tombstone or an earlier answer proves a loss (rule
   // 17).
-  const bool is_loss_proven = confirmation.revoked || confirmations.lacked_key.test(node);
+  const bool is_loss_proven = confirmation.is_revoked || confirmations.lacked_key.test(node);
   const bool may_have_deleted = confirmations.lost_answer.test(node) && !is_loss_proven;
   const bool was_held = confirmations.had_lock.test(node) || may_have_deleted;
   round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
@@ -561,7 +562,7 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   // The handshake does not load the scripts of jobs, shared locks and queues, so a reconnected node
   // gets their text. After NOSCRIPT, the next attempt would overtake the release, and find the lock
   // held (rule 13).
-  if (lease.job != nullptr || lease.share.shares || lease.queued()) {
+  if (lease.job != nullptr || lease.share.shares || lease.uses_queue()) {
     for (const int node : (due & nodes_.reconnecting())) {
       const bool with_text = outbox_.NeedsText(round, node);
       AddRequest(round, NodeSet().set(node), with_text, now);
@@ -594,7 +595,7 @@ Leftover Rounds::leftover() const {
   pool_.ForEach([&](Tag, const Round& round) {
     const NodeSet unconfirmed =
         (round.confirmations_.outstanding & nodes_.returning()) - round.confirmations_.confirmed;
-    const bool is_overdue = round.state_.overdue || round.lease().on_nodes.release_overdue;
+    const bool is_overdue = round.state_.overdue || round.lease().on_nodes.is_release_overdue;
     if (is_overdue || unconfirmed.none()) return;
     const bool keeps_others_out = context_.node_count() - unconfirmed.count() < context_.quorum();
     worst = std::max(worst, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
@@ -669,7 +670,8 @@ bool Rounds::SendTo(int node, TimePoint now) {
   if (IsRelease(first) && to.pass.empty() && !nodes_.admission().settled(node)) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();
-      const bool hands_over = (lease.queued() || lease.share.shares) && !lease.queue.retaken;
+      const bool hands_over =
+          (lease.uses_queue() || lease.share.shares) && !lease.queue.will_be_retaken;
       if (hands_over) round->confirmations_.sent_without_pass.set(node);
     }
   }

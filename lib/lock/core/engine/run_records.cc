@@ -72,7 +72,7 @@ Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   Lease& lease = call.round->lease();
   EndCheck(call);  // From here on, only the answers to this attempt's own run records count.
   lease.job->must_withdraw = true;
-  call.job.recorded_nonces.emplace_back(lease.token());
+  call.job.recorded_nonces.emplace_back(lease.nonce());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
   round.skipped = context_.all_nodes() - lease.on_nodes.may_have_keys;
   for (const int node : round.skipped) round.votes.Cast(node, Vote::kAbsent);

@@ -85,17 +85,17 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
     waiters_[AwaitedName(call)][{waiting.ticket, call.number}] = &call;
   }
   Lease& lease = call.round->lease();
-  leases_.SetQueued(lease);
+  leases_.SetUsesQueue(lease);
   lease.queue.ticket = waiting.ticket;
-  lease.queue.wait = call.round;
+  lease.queue.waiting_round = call.round;
   // The waiter reports older versions of Holdfast that poll, because the holder may not know of
   // them, above all if it releases by token (Q3).
   call.round->expects_pollers = nodes_.any_has_old_clients();
 
-  std::optional<EntryId>& previous = lease.queue.previous;
+  std::optional<EntryId>& previous = lease.queue.previous_entry;
   previous = std::move(waiting.latest);
   waiting.latest = EntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
-  lease.token().copy(waiting.latest->nonce.data(), kNonceDigits);
+  lease.nonce().copy(waiting.latest->nonce.data(), kNonceDigits);
   if (previous) {
     const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
     if (old != nullptr) previous->subscribers = old->queue.subscribers;
@@ -233,7 +233,7 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
     // another name is held by now, it queues for that one with its old ticket.
     Leave(call);
     call.waiting.last_name = std::exchange(call.waiting.name, -1);
-    round.lease().queue.retaken = true;
+    round.lease().queue.will_be_retaken = true;
     return {Next::Step::kTakeAll};
   }
   if (!Permits::HasSlot(round)) {
@@ -256,10 +256,10 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   // A node whose answer is missing may have the attempt in the queue all the same.
   LeaseInQueue& entry = round.lease().queue;
   entry.queued_on = round.queue.requested - round.votes.nodes_with(Vote::kGranted);
-  entry.late = {.awaited = entry.queued_on,
-                .incarnations_seen = round.incarnations_seen(),
-                .sent = round.sent()};
-  entry.wait = nullptr;
+  entry.late_grants = {.awaited = entry.queued_on,
+                       .incarnations_seen = round.incarnations_seen(),
+                       .sent = round.sent()};
+  entry.waiting_round = nullptr;
   round.deadline = std::min(call.deadline, context_.Deadline(now));
   return {Next::Step::kProceed};
 }
@@ -312,26 +312,26 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   Lease* const lease = leases_.FindQueued(notification->nonce);
   // The attempt has ended, or only its token is known. A release by token leaves the queue entries,
   // so nodes may still grant them afterwards.
-  if (lease == nullptr || lease->attached()) {
+  if (lease == nullptr || lease->is_unconfirmed()) {
     if (notification->event == Event::kGrant) ReleaseStray(node, *notification, now);
     return {};
   }
   const bool announces_free_lock =
       notification->event != Event::kGrant && notification->event != Event::kOut;
   if (!announces_free_lock)
-    lease->on_nodes.gone_by = std::max(lease->on_nodes.gone_by, now + lease->ttl());
+    lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
   const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
   if (grant && permits_.Align(*lease, node, *grant, now)) return {};
   // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
   // won, one more node makes the lock safer.
-  if (!lease->queue.wait) {
+  if (!lease->queue.waiting_round) {
     const Admission& admission = nodes_.admission();
     const bool has_current_pass =
         admission.voters().test(node) && notification->pass == admission.pass(node);
     if (grant && persisted && has_current_pass) leases_.CountLateGrant(*lease, node);
     return {};
   }
-  Round& round = *lease->queue.wait;
+  Round& round = *lease->queue.waiting_round;
   if (notification->pass != nodes_.queue_pass(node)) return {};
   const NodeSet pending = round.votes.nodes_with(Vote::kPending) & round.queue.requested;
   const NodeSet expected = (pending | round.queue.queued) & nodes_.listening();

@@ -143,7 +143,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
     round.lease().on_nodes.has_overtaken_release = true;
   }
   nodes_.ObserveCounter(busy.counter);
-  nodes_.OnHeard(node, round.sent());
+  nodes_.OnHeard(node, round.sent_at());
   Permits::CountHolders(round, node, busy);
   queue_.CountEntry(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);
@@ -475,7 +475,7 @@ void Acquirer::Refuse(Acquisition& call, Failure::Kind kind, absl::Status status
 }
 
 void Acquirer::Finish(Acquisition& call, absl::StatusOr<LeaseId> result) {
-  Assert(!call.round || !call.round->active(), "a finished call has no active round");
+  Assert(!call.round || !call.round->is_active(), "a finished call has no active round");
   AcquireDone done = std::move(call.done);
   jobs_.EndCheck(call);
   queue_.Leave(call);

@@ -207,7 +207,7 @@ std::optional<Notification> ParseNotification(std::string_view text) {
   Event event = Event::kGrant;
   if (word == "way") event = Event::kPause;
   if (word == "behind") event = Event::kPauseBehindFirst;
-  if (word == "out") event = Event::kOut;
+  if (word == "out") event = Event::kNotServed;
   constexpr std::string_view kExpiryPrefix = "in";  // As in "in250", for 250 ms.
   const std::string_view digits =
       word.starts_with(kExpiryPrefix) ? word.substr(kExpiryPrefix.size()) : "";
@@ -218,7 +218,7 @@ std::optional<Notification> ParseNotification(std::string_view text) {
                       .grant = word,
                       .pass = ToStd(fields[kPass]),
                       .key = ToStd(fields[kKey]),
-                      .left = milliseconds(expires_in_ms.value_or(0))};
+                      .expires_in = milliseconds(expires_in_ms.value_or(0))};
 }
 
 }  // namespace holdfast::core

@@ -106,7 +106,7 @@ struct Notification {
     kPause,             // The lock is free, but left to polling clients for kPollerPause.
     kPauseBehindFirst,  // As kPause, but the attempt is not the first in the queue.
     kExpiry,            // The lock expires in `expires_in`, sooner than the node may have said.
-    kOut,               // The node will not serve this attempt, so the caller must queue again.
+    kNotServed,         // The node will not serve this attempt, so the caller must queue again.
   };
 
   std::string_view nonce;
@@ -114,7 +114,7 @@ struct Notification {
   std::string_view grant;  // The text of the event. For kGrant, ReadGrantText() parses it.
   std::string_view pass;   // Identifies the server, and its admission, that queued the attempt.
   std::string_view key;
-  milliseconds left;
+  milliseconds expires_in;
 };
 std::optional<Notification> ParseNotification(std::string_view text);
 

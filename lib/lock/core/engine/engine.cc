@@ -106,8 +106,8 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
 // Passes an active round to the part that decides it. Then drops the caller's reference (pin) to
 // the round, which may free it.
 void Engine::Decide(Round& round, TimePoint now) {
-  if (round.active()) {
-    const KindRow::Decider decider = round.probe ? KindRow::kQueries : RowOf(round).decider;
+  if (round.is_active()) {
+    const KindRow::Decider decider = round.is_probe ? KindRow::kQueries : RowOf(round).decider;
     switch (decider) {
       case KindRow::kAcquirer:
         acquirer_.Decide(round, now);
@@ -126,7 +126,7 @@ void Engine::Decide(Round& round, TimePoint now) {
     }
   }
   const Rounds::Freed freed = rounds_.Unpin(round, now);
-  if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.released);
+  if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.is_released);
 }
 
 void Engine::DecideListed(TimePoint now) {
@@ -160,7 +160,7 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
 
 void Engine::OnNotification(int node, std::string_view text, TimePoint now, bool persisted) {
   const WaitQueue::Notified notified = queue_.OnNotification(node, text, persisted, now);
-  if (notified.dropped) {
+  if (notified.must_requeue) {
     acquirer_.Requeue(*notified.round->acquisition, now);
   } else if (notified.round != nullptr) {
     Rounds::Pin(*notified.round);

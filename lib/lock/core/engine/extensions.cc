@@ -49,7 +49,7 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
 Round& Extensions::NewRound(Lease& lease, milliseconds ttl, TimePoint deadline) {
   Round& round = rounds_.New(RequestKind::kExtend, lease, deadline);
   round.ttl = ttl;
-  round.notified = lease.queue.late_grants.notified;
+  round.notified_before = lease.queue.late_grants.notified;
   ++lease.extension.pending_count;
   lease.extension.latest_round = &round;
   return round;
@@ -101,7 +101,7 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
     if (is_last && until <= lease.valid_until()) return;
   }
   Round& round = NewRound(lease, ttl, context_.Deadline(now));
-  round.automatic = true;
+  round.is_automatic = true;
   rounds_.Start(round, now);
 }
 
@@ -111,7 +111,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
   if (verdict == Verdict::kWon && lease.is_held() && !lease.is_unconfirmed()) {
     // An extension that was too short to change the validity does not change the loss margin
     // either.
-    const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
+    const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
     if (until >= lease.valid_until()) leases_.SetLossMargin(lease, round.ttl);
   }
   // SetLossMargin() notifies the holder, which may reveal a loss.
@@ -133,7 +133,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
 
   // A lock that is only known by its token may be on nodes that had not connected yet. Asking them
   // takes a new round, because servers count together only if all were known when each was asked.
-  const bool has_missed_nodes = lease.is_unconfirmed() && round.missed_nodes(now);
+  const bool has_missed_nodes = lease.is_unconfirmed() && round.may_have_missed_nodes(now);
   // An extension that a broken connection has failed is repeated after the reconnect (rule 13).
   const bool awaits_reconnect =
       rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;
@@ -168,11 +168,11 @@ void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
     lease.extension.latest_round = nullptr;
   }
   // An automatic extension is not reported as failed if the holder has released the lock meanwhile.
-  const bool is_obsolete = round.automatic && lease.phase() == Lease::Phase::kEnded;
+  const bool is_obsolete = round.is_automatic && lease.phase() == Lease::Phase::kEnded;
   if (!IsDowngrade(round) && !is_obsolete) report_.Extended(round, status, now);
-  if (round.automatic && lease.is_held()) {
+  if (round.is_automatic && lease.is_held()) {
     if (status.ok()) {
-      lease.extension.regular_at = round.sent() + lease.ttl() / kTries;
+      lease.extension.regular_at = round.sent_at() + lease.ttl() / kTries;
       ExtendNoLaterThan(lease, lease.extension.regular_at);
     } else {
       // A failed extension is retried until the lock is lost.

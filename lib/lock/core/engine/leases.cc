@@ -138,8 +138,8 @@ void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> co
 
 // Records that the node has the lease's keys for the round's ttl, counted from the request.
 void Leases::Confirm(const Round& round, int node) {
-  nodes_.OnHeard(node, round.sent());
-  const TimePoint until = CertainUntil(round.sent(), round.ttl, context_.options.drift_factor);
+  nodes_.OnHeard(node, round.sent_at());
+  const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
   round.lease().validity_.Confirm(node, until, nodes_.admission().incarnation(node),
                                   round.incarnations_seen());
 }
@@ -148,7 +148,7 @@ void Leases::CountLateGrant(Lease& lease, int node) {
   LateGrants& late = lease.queue.late_grants;
   if (!late.awaited.test(node)) return;
   late.notified.set(node);
-  const TimePoint until = CertainUntil(late.sent, lease.ttl(), context_.options.drift_factor);
+  const TimePoint until = CertainUntil(late.sent_at, lease.ttl(), context_.options.drift_factor);
   lease.validity_.Confirm(node, until, nodes_.admission().incarnation(node),
                           late.incarnations_seen);
 }

@@ -7,7 +7,7 @@ namespace holdfast::core {
 void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
   const bool sends_ttl = RowOf(round).sends_ttl();
   entries_.push_back({&round,
-                      {.joined = MayBeJoined(round) && (round.alone & nodes).none(),
+                      {.is_joinable = MayBeJoined(round) && (round.unjoined & nodes).none(),
                        .with_text = with_text,
                        .nodes = nodes,
                        .form = &FormOf(round),
@@ -48,7 +48,7 @@ bool Outbox::Next() {
 
 // Returns how many of the next requests can be sent in one call.
 std::size_t Outbox::CountJoined() const {
-  if (!terms_.joined) return 1;
+  if (!terms_.is_joinable) return 1;
   const std::size_t keys_per_request = 2 * terms_.names;  // A lock and a counter for each name.
   const std::size_t most =
       std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
@@ -61,7 +61,7 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
   const CallForm& form = *terms_.form;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.one_slot;
-  if (form.reusable && !call_.empty() && has_same_keys) {
+  if (form.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
     WriteDeadline(first, to, call_);
     return call_;
   }

@@ -44,7 +44,7 @@ class Outbox {
  private:
   // Requests can be joined only if all these properties are equal.
   struct Terms {
-    bool joined = false;
+    bool is_joinable = false;
     bool with_text = false;  // For nodes that do not know the script.
     NodeSet nodes;
     const CallForm* form = nullptr;  // Chosen in Add(), because the lease may change afterwards.

@@ -106,7 +106,7 @@ std::optional<milliseconds> FreeIn(const Votes& votes) {
 
 void Votes::Reset(int nodes, int quorum) {
   Tally::Reset(nodes, quorum);
-  std::fill_n(took.begin(), nodes, nanoseconds(-1));
+  std::fill_n(round_trips.begin(), nodes, nanoseconds(-1));
   queue_position = 0;
   queue_length = 0;
   holders = 0;
@@ -134,7 +134,7 @@ std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::strin
     if (vote == Vote::kPending) reason = "no answer yet when the others had decided";
     NodeVote& node_vote = node_votes.emplace_back(NodeVote{nodes[node], vote, std::move(reason)});
     node_vote.cause = votes.cause(node);
-    if (votes.has_answered(node)) node_vote.round_trip = votes.took[node];
+    if (votes.has_answered(node)) node_vote.round_trip = votes.round_trips[node];
   }
   return node_votes;
 }

@@ -21,12 +21,12 @@ struct Votes : Tally {
   // Sets all nodes to kPending.
   void Reset(int nodes, int quorum);
 
-  bool has_answered(int node) const { return took[node].count() >= 0; }
+  bool has_answered(int node) const { return round_trips[node].count() >= 0; }
 
   // For each node that has voted kHeld: who holds the lock there. Empty until ViewOf() is called.
   std::vector<NodeView> views;
   // For each node: how long its answer took; negative without an answer.
-  std::array<nanoseconds, kMaxNodes> took;
+  std::array<nanoseconds, kMaxNodes> round_trips;
   // The largest position in a queue, where 1 is next, and the largest length that a node reports.
   int queue_position = 0;
   int queue_length = 0;

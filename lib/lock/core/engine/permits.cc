@@ -29,7 +29,7 @@ constexpr int kBlockingAttemptsPerCycle = 24;
 nanoseconds SplitDelay(const Votes& votes, int earlier_splits) {
   nanoseconds delay = kSplitPause * (1 << std::min(earlier_splits, kMostDoublings));
   for (int node = 0; node < votes.nodes(); ++node) {
-    delay = std::max(delay, votes.took[node] * 5 / 4);  // A round trip, and a margin.
+    delay = std::max(delay, votes.round_trips[node] * 5 / 4);  // A round trip, and a margin.
   }
   return delay;
 }
@@ -81,7 +81,7 @@ void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   if (lease.share.limit == 0) return;
   lease.share.slot = AgreedSlot(round.slots, context_.quorum());
-  lease.share.asked = round.sent();
+  lease.share.asked = round.sent_at();
   Assert(lease.share.slot != 0, "a quorum has granted the same slot");
   NodeSet wrong_slot;
   for (const int node : context_.all_nodes()) {

@@ -69,7 +69,7 @@ void RecordPosition(const Votes& votes, WaitProgress& waiting) {
 
 }  // namespace
 
-bool IsSplit(const Round& round) { return round.queue.notified || !IsHeldByOne(round.votes); }
+bool IsSplit(const Round& round) { return round.queue.was_notified || !IsHeldByOne(round.votes); }
 
 // Too few nodes have granted the lock. If the others have given it to another client, both clients
 // repeat their attempts, and the older ticket gets all nodes.
@@ -123,7 +123,7 @@ bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint
   TimePoint poll_at = now + kPollerPause;
   if (notification.event == Event::kPauseBehindFirst) poll_at += kBehindPause;
   if (notification.event == Event::kExpiry) {
-    poll_at = now + notification.left + kExpiryMargin;
+    poll_at = now + notification.expires_in + kExpiryMargin;
     if (waiting.splitting || poll_at >= waiting.poll_at) return false;
   }
   waiting.poll_at = poll_at;

@@ -44,7 +44,7 @@ void Queries::Run(Query query, QueryDone done, TimePoint now) {
 }
 
 void Queries::Count(Round& round, int node, ReplyView reply) {
-  if (!round.active()) return;
+  if (!round.is_active()) return;
   round.query->result.nodes[node].reply = detail::ReplyAccess::Copy(reply);
   round.votes.Cast(node, Vote::kGranted);
 }
@@ -59,7 +59,7 @@ void Queries::Resize(const std::string& name, int max_holders, StatusDone done, 
 
 void Queries::Decide(Round& round, TimePoint now) {
   if (round.votes.count(Vote::kPending) > round.skipped.count()) return;
-  if (round.probe) {
+  if (round.is_probe) {
     ContinueProbe(round, now);
     return;
   }
@@ -120,9 +120,9 @@ void Queries::Probe(VotesDone done, TimePoint now) {
 void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,
                               TimePoint now) {
   Round& round = rounds_.New(kind, lease, context_.Deadline(now));
-  round.probe = true;
+  round.is_probe = true;
   round.skipped = skipped;
-  round.alone = context_.all_nodes();
+  round.unjoined = context_.all_nodes();
   if (kind == RequestKind::kAcquire) round.proposed_fence = nodes_.ProposeFence(now);
   // An extension never shortens a key's life, so it needs a longer ttl to change anything.
   if (kind == RequestKind::kExtend) round.ttl *= 2;

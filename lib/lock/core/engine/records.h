@@ -147,7 +147,7 @@ struct LateGrants {
   NodeSet awaited;
   // Round::incarnations_seen() and Round::sent() of the attempt, whose round may be freed.
   std::uint32_t incarnations_seen = 0;
-  TimePoint sent;
+  TimePoint sent_at;
   NodeSet notified = {};  // Nodes whose late grant has arrived.
 };
 
@@ -264,12 +264,13 @@ class Lease {
 
 // The parameters of a round. The part that creates the round sets them before it starts the round.
 struct RoundRequest {
-  bool automatic = false;  // Whether this is an extension that a timer has started, not a caller.
-  bool probe = false;      // Whether the round is a step of Engine::Probe().
-  NodeSet skipped;         // Nodes that get no request.
-  NodeSet alone;           // Nodes on which the request must not share a script call with others.
+  bool is_automatic =
+      false;              // Whether this is an extension that a timer has started, not a caller.
+  bool is_probe = false;  // Whether the round is a step of Engine::Probe().
+  NodeSet skipped;        // Nodes that get no request.
+  NodeSet unjoined;       // Nodes on which the request must not share a script call with others.
   // For an extension: the nodes whose late grants (LateGrants) had arrived before it was sent.
-  NodeSet notified;
+  NodeSet notified_before;
   milliseconds ttl{0};
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
@@ -295,7 +296,7 @@ struct QueueVotes {
   NodeSet unproven;
   // Whether a node has granted the lock by a notification, so the other nodes' refusals may be
   // outdated.
-  bool notified = false;
+  bool was_notified = false;
 };
 
 // Why a node refuses a scheduled run as done. The node has a run record of that time or a later
@@ -329,15 +330,15 @@ class Round : public RoundRequest {
   RequestKind kind() const { return state_.kind; }
   Lease& lease() const { return *state_.lease; }
   // Whether a part of the engine still waits for the round's decision.
-  bool active() const { return state_.active; }
+  bool is_active() const { return state_.is_active; }
   // A time before the first byte of the request was sent. Validity counts from it (rule 1).
-  TimePoint sent() const { return state_.sent; }
+  TimePoint sent_at() const { return state_.sent_at; }
   // How many server processes the client had seen when it sent the request. Validity needs this so
   // that a restarted server does not count twice.
   std::uint32_t incarnations_seen() const { return state_.incarnations_seen; }
   // Whether the round began while nodes were still connecting, and there is time to repeat it.
-  bool missed_nodes(TimePoint now) const {
-    return state_.hasty && !state_.overdue && now < deadline;
+  bool may_have_missed_nodes(TimePoint now) const {
+    return state_.began_while_connecting && !state_.is_overdue && now < deadline;
   }
   // Whether a connected node has yet to answer a request that needs confirmation, such as a
   // release.
@@ -360,14 +361,15 @@ class Round : public RoundRequest {
   friend class Rounds;
   struct State {
     RequestKind kind = {};
-    bool active = false;
-    bool hasty = false;    // Some nodes were connecting for the first time when it was sent.
-    bool overdue = false;  // The deadline passed before the decision.
-    NodeSet given_text;    // Nodes that were sent the script with EVAL, after NOSCRIPT.
-    int gate_index = -1;   // The index in Rounds::gated_ while it waits for connections, or -1.
-    int pins = 0;          // A reference count: unanswered requests, and decisions to be made.
+    bool is_active = false;
+    bool began_while_connecting =
+        false;                  // Some nodes were connecting for the first time when it was sent.
+    bool is_overdue = false;    // The deadline passed before the decision.
+    NodeSet given_script_text;  // Nodes that were sent the script with EVAL, after NOSCRIPT.
+    int gate_index = -1;  // The index in Rounds::gated_ while it waits for connections, or -1.
+    int pin_count = 0;    // A reference count: unanswered requests, and decisions to be made.
     std::uint32_t incarnations_seen = 0;
-    TimePoint sent;
+    TimePoint sent_at;
     SlotPtr<Lease> lease;
   };
   // The progress of a request that is repeated until each node confirms it: a release, the removal

@@ -146,7 +146,7 @@ void Releases::Decide(Round& round, TimePoint now) {
       tally.count(Vote::kPending) > 0 && (!is_free || round.awaits_confirmation());
   if (needs_more_answers && !was_lost && tally.verdict() != Verdict::kWon) return;
   absl::Status status = is_free && !was_lost ? absl::OkStatus() : leases_.FailureOf(round);
-  if (status.ok()) report_.ReleaseTook(now - round.sent());
+  if (status.ok()) report_.ReleaseTook(now - round.sent_at());
   report_.Released(round.lease(), status);
   rounds_.Complete(round, std::move(status));
 }

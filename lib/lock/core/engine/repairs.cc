@@ -21,7 +21,7 @@ bool MayBeRepaired(const Lease& lease) {
 // order, but the notification of a grant can overtake the reply to an earlier request (R4).
 bool HadKeyBefore(const Round& round, int node, TimePoint now) {
   const LateGrants& late = round.lease().queue.late_grants;
-  const NodeSet overtaken = (late.awaited & late.notified) - round.notified;
+  const NodeSet overtaken = (late.awaited & late.notified) - round.notified_before;
   return (round.lease().ConfirmedBeyond(now) - overtaken).test(node);
 }
 
@@ -71,7 +71,7 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
   const NodeSet nodes = lacking & nodes_.admission().voters();
   milliseconds ttl = extension.ttl;  // 0 for a downgrade.
   // The repair is sent later than its extension, and must not go beyond max_hold either.
-  if (extension.automatic && lease.extension.hold_until != kNever) {
+  if (extension.is_automatic && lease.extension.hold_until != kNever) {
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
   }
   if (nodes.none() || ttl < kMinTtl || now > extension.deadline || !MayBeRepaired(lease)) return;

@@ -88,8 +88,8 @@ void Report::Refused(const Acquisition& call, Failure::Kind kind, const absl::St
 void Report::Extended(const Round& round, const absl::Status& status, TimePoint now) {
   if (status.ok()) {
     ++counters_.extended;
-    if (round.automatic) ++counters_.auto_extended;
-    extend_times_.Record(now - round.sent());
+    if (round.is_automatic) ++counters_.auto_extended;
+    extend_times_.Record(now - round.sent_at());
   } else {
     ++counters_.extend_failed;
   }
@@ -97,9 +97,9 @@ void Report::Extended(const Round& round, const absl::Status& status, TimePoint 
   const Lease& lease = round.lease();
   const std::string name = lease.keys.Text();
   if (status.ok()) {
-    observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.automatic);
+    observer_->OnExtended(EventOf(name, lease), lease.valid_until() - now, round.is_automatic);
   } else {
-    observer_->OnExtendFailed(EventOf(name, lease), status, round.automatic);
+    observer_->OnExtendFailed(EventOf(name, lease), status, round.is_automatic);
   }
 }
 

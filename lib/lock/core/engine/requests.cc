@@ -33,7 +33,7 @@ constexpr int kSlotOfExclusiveLock = -1;
 
 // Returns for how many ms the nodes keep the fencing counter. The name of a probe is never used
 // again, so its counter may expire at once.
-std::int64_t RetentionOf(const Round& round) { return round.probe ? 1 : kRetention.count(); }
+std::int64_t RetentionOf(const Round& round) { return round.is_probe ? 1 : kRetention.count(); }
 
 std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
 
@@ -290,7 +290,7 @@ void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteWithdraw(rounds, to, call);
   const Round& outcome = *rounds.front();
-  const milliseconds ended_ago = std::chrono::floor<milliseconds>(to.now - outcome.sent());
+  const milliseconds ended_ago = std::chrono::floor<milliseconds>(to.now - outcome.sent_at());
   call.Argument(outcome.lease().job->how_ended);
   call.Argument(ended_ago.count());
 }
@@ -368,12 +368,13 @@ void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 constexpr CallForm kAcquireForm = {
-    .script = &kAcquireScript, .write = WriteAcquire, .reusable = true};
+    .script = &kAcquireScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
 constexpr CallForm kAcquireAllForm = {
-    .script = &kAcquireAllScript, .write = WriteAcquire, .reusable = true};
-constexpr CallForm kExtendForm = {.script = &kExtendScript, .write = WriteExtend, .reusable = true};
+    .script = &kAcquireAllScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
+constexpr CallForm kExtendForm = {
+    .script = &kExtendScript, .write = WriteExtend, .is_same_for_all_nodes = true};
 constexpr CallForm kReleaseForm = {
-    .script = &kReleaseScript, .write = WriteRelease, .reusable = true};
+    .script = &kReleaseScript, .write = WriteRelease, .is_same_for_all_nodes = true};
 constexpr CallForm kWaitForm = {.script = &kWaitScript, .write = WriteWait};
 constexpr CallForm kFinaliseForm = {.script = &kFinaliseScript, .write = WriteFinalise};
 constexpr CallForm kLeaveForm = {.script = &kLeaveScript, .write = WriteLeave};
@@ -401,7 +402,7 @@ constexpr KindRow kKindRows[] = {
         .recipients = KindRow::kVoters,
         .resend = KindRow::kWhileActive,
         .keys = KindRow::kCreates,
-        .joined = true,
+        .is_joinable = true,
     },
     {
         .kind = RequestKind::kWait,
@@ -485,7 +486,7 @@ constexpr KindRow kKindRows[] = {
         .recipients = KindRow::kExtenders,
         .resend = KindRow::kWhileHeld,
         .keys = KindRow::kExtends,
-        .joined = true,
+        .is_joinable = true,
     },
     {
         .kind = RequestKind::kRepair,
@@ -496,7 +497,7 @@ constexpr KindRow kKindRows[] = {
         .recipients = KindRow::kVoters,
         .resend = KindRow::kWhileHeld,
         .keys = KindRow::kExtends,
-        .joined = true,
+        .is_joinable = true,
     },
     {
         .kind = RequestKind::kRelease,
@@ -507,7 +508,7 @@ constexpr KindRow kKindRows[] = {
         .recipients = KindRow::kConnected,
         .resend = KindRow::kUntilConfirmed,
         .keys = KindRow::kDeletes,
-        .joined = true,
+        .is_joinable = true,
     },
     {
         .kind = RequestKind::kDrop,
@@ -557,7 +558,7 @@ bool MayBeJoined(const Round& round) {
   // takes only one request.
   const bool needs_own_call =
       RowOf(round).keys == KindRow::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
-  return RowOf(round).joined && !needs_own_call && !lease.must_withdraw_run() &&
+  return RowOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&
          lease.keys.Written(0).size() <= kLongestJoinedKeys;
 }
 

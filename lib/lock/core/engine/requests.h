@@ -48,7 +48,7 @@ struct CallForm {
   void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
   // Whether the call can be written once for all nodes, because they differ only in the arguments
   // of WriteDeadline().
-  bool reusable = false;
+  bool is_same_for_all_nodes = false;
 };
 
 // The properties of one kind of request: a row of the table kKindRows.
@@ -79,7 +79,7 @@ struct KindRow {
   Recipients recipients;
   Resend resend;
   Keys keys = kUntouched;
-  bool joined = false;  // Whether several such requests can share one script call.
+  bool is_joinable = false;  // Whether several such requests can share one script call.
 
   bool sends_ttl() const { return keys == kCreates || keys == kExtends; }
   bool needs_confirmation() const { return resend == kUntilConfirmed; }

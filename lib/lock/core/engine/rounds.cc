@@ -40,7 +40,7 @@ bool CreatesKeys(const Round& round) {
 
 // Returns when the client stops repeating a request that some node has not confirmed.
 TimePoint RepeatUntil(const Round& round) {
-  if (IsOutcome(round)) return round.sent() + kRunRecordTime;
+  if (IsOutcome(round)) return round.sent_at() + kRunRecordTime;
   const Lease& lease = round.lease();
   if (lease.must_withdraw_run()) return lease.on_nodes.keys_expire_by + kRunRecordTime;
   return lease.on_nodes.keys_expire_by;
@@ -88,7 +88,7 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
   round.deadline = deadline;
   round.state_ = {};
   round.state_.kind = kind;
-  round.state_.active = true;
+  round.state_.is_active = true;
   round.state_.lease = &lease;
   round.confirmations_ = {};
   round.queue = {};
@@ -109,7 +109,7 @@ void Rounds::Start(Round& round, TimePoint now) {
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
   // An automatic extension is retried anyway. Sent late, its ttl would exceed max_hold.
-  if (nodes_.reconnecting().none() || round.automatic) return false;
+  if (nodes_.reconnecting().none() || round.is_automatic) return false;
   // Releases, outcomes and queued attempts wait for a reconnect by other means. kFinalise and
   // kRecordRun continue an attempt, which is repeated as a whole.
   constexpr RequestKind kNeverDelayed[] = {RequestKind::kRelease, RequestKind::kEndRun,
@@ -130,7 +130,7 @@ void Rounds::StartWhenSettled(Round& round, TimePoint now) {
 }
 
 void Rounds::StartInBackground(Round& round, NodeSet nodes, TimePoint now) {
-  round.state_.active = false;
+  round.state_.is_active = false;
   round.skipped = context_.all_nodes() - nodes;
   Launch(round, now);
 }
@@ -162,9 +162,9 @@ void Rounds::StartGated(TimePoint now) {
 void Rounds::Launch(Round& round, TimePoint now) {
   const KindRow::Keys keys = RowOf(round).keys;
   LeaveGate(round);
-  round.state_.sent = now;
+  round.state_.sent_at = now;
   round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
-  round.state_.hasty = nodes_.gate().awaits_nodes(now);
+  round.state_.began_while_connecting = nodes_.gate().awaits_nodes(now);
   round.deadline = std::min(round.deadline, context_.Deadline(now));
   if (keys == KindRow::kCreates) {
     round.deadline =
@@ -190,7 +190,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
   if (RowOf(round).needs_confirmation()) AwaitReturn(round, now);
   // An attempt that is lost already is not sent, because the nodes would have to release it again.
   const bool is_lost_attempt =
-      keys == KindRow::kCreates && !round.probe && round.votes.verdict() == Verdict::kLost;
+      keys == KindRow::kCreates && !round.is_probe && round.votes.verdict() == Verdict::kLost;
   if (reached.any() && !is_lost_attempt) AddRequest(round, reached, /*with_text=*/false, now);
   DecideLater(round);
 }
@@ -216,9 +216,9 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
     round.proposed_fence = nodes_.ProposeFence(now);
   }
   outbox_.Add(round, nodes, with_text);
-  round.state_.pins += nodes.count();
+  round.state_.pin_count += nodes.count();
   // A request that is sent again may need another script, or meet another server.
-  round.state_.given_text.Assign(nodes, with_text);
+  round.state_.given_script_text.Assign(nodes, with_text);
   if (row.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
     if (is_repetition && row.keys == KindRow::kDeletes)
@@ -258,7 +258,7 @@ bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
     for (; entry != repeated_releases_.end() && entry->first == name; ++entry) {
       const Round& release = pool_[entry->second];
       const bool is_relevant =
-          release.sent() <= call.started || release.lease().on_nodes.has_overtaken_release;
+          release.sent_at() <= call.started || release.lease().on_nodes.has_overtaken_release;
       if (is_relevant && release.confirmations_.in_flight.test(node)) return true;
     }
   }
@@ -270,13 +270,13 @@ void Rounds::CutShort(Round& round, TimePoint time) {
 }
 
 void Rounds::End(Round& round) {
-  Assert(round.active(), "a round ends once");
-  round.state_.active = false;
+  Assert(round.is_active(), "a round ends once");
+  round.state_.is_active = false;
   round.acquisition = nullptr;
   LeaveGate(round);
   context_.ClearTimer(Timer::kRound, round.tag);
   // Only Unpin() frees a round, so a round without a pin must pass through the list once more.
-  if (round.state_.pins == 0) DecideLater(round);
+  if (round.state_.pin_count == 0) DecideLater(round);
 }
 
 void Rounds::Complete(Round& round, absl::Status status) {
@@ -298,9 +298,9 @@ Round* Rounds::NextToDecide() {
 }
 
 Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
-  Assert(round.state_.pins > 0, "a round has a pin while it is judged");
-  --round.state_.pins;
-  if (round.state_.pins > 0 || round.active()) return {};
+  Assert(round.state_.pin_count > 0, "a round has a pin while it is judged");
+  --round.state_.pin_count;
+  if (round.state_.pin_count > 0 || round.is_active()) return {};
   Lease& lease = round.lease();
   if (!repeated_releases_.empty()) SetRepeatedRelease(round, /*is_repeated=*/false);
 
@@ -310,7 +310,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   if (outstanding.any() && now >= repeat_until &&
       MayKeepEntry(lease, outstanding & round.confirmations_.refused)) {
     repeat_until += kQueueTime;
-    round.state_.overdue = true;
+    round.state_.is_overdue = true;
   }
   if (outstanding.any() && now < repeat_until) {
     // A node that is down gets the request when it reconnects, and one that has refused it gets it
@@ -328,7 +328,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   round.query = nullptr;
   const bool is_released = IsRelease(round) && outstanding.none();
   pool_.GiveBack(round.tag);
-  return {.lease = &lease, .released = is_released};
+  return {.lease = &lease, .is_released = is_released};
 }
 
 Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
@@ -336,7 +336,7 @@ Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
   nodes_.backlogs().OnAnswer(node, now);
   outbox_.OnTextDone(round, node);
   round.confirmations_.in_flight.reset(node);
-  round.votes.took[node] = now - round.sent();
+  round.votes.round_trips[node] = now - round.sent_at();
   return round;
 }
 
@@ -365,8 +365,8 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
     Launch(round, now);
     return nullptr;
   }
-  if (round.active()) {
-    round.state_.overdue = true;
+  if (round.is_active()) {
+    round.state_.is_overdue = true;
     if (IsRelease(round)) round.lease().on_nodes.is_release_overdue = true;
     CastUnanswered(round, now);
   }
@@ -445,8 +445,8 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   }
   if (IsRefusedForKeys(error)) {
     const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
-    if (row.joined && !round.alone.test(node) && !is_own_denial) {
-      round.alone.set(node);
+    if (row.is_joinable && !round.unjoined.test(node) && !is_own_denial) {
+      round.unjoined.set(node);
       if (may_resend && MaySplit(node, now)) {
         AddRequest(round, this_node, /*with_text=*/false, now);
         return;
@@ -468,12 +468,12 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
 // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
 bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   const KindRow::Resend resend = RowOf(round).resend;
-  if (round.state_.given_text.test(node)) return false;
+  if (round.state_.given_script_text.test(node)) return false;
   if (resend == KindRow::kAlways) return true;
   if (resend == KindRow::kUntilConfirmed) return round.confirmations_.outstanding.test(node);
   const bool serves_held_lock =
       resend == KindRow::kWhileHeld && round.lease().is_held() && now <= round.deadline;
-  return (round.active() || serves_held_lock) && RecipientsOf(round, now).test(node);
+  return (round.is_active() || serves_held_lock) && RecipientsOf(round, now).test(node);
 }
 
 void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
@@ -483,7 +483,7 @@ void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
 
 void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now) {
   // If the request was in time by this host's clock, the node's clock was set forward.
-  if (now <= round.deadline) nodes_.ResetClock(node, node_ms, round.sent());
+  if (now <= round.deadline) nodes_.ResetClock(node, node_ms, round.sent_at());
   round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
 }
 
@@ -576,14 +576,14 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
 // is usually restored soon, and gives the real result. A node that was never connected is not
 // waited for (rule 4).
 bool Rounds::AwaitsReturn(const Round& round, int node) const {
-  return round.active() && (round.confirmations_.outstanding & nodes_.returning()).test(node);
+  return round.is_active() && (round.confirmations_.outstanding & nodes_.returning()).test(node);
 }
 
 // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
 void Rounds::AwaitReturn(Round& round, TimePoint now) {
   const NodeSet disconnected =
       (round.confirmations_.outstanding & nodes_.returning()) - nodes_.connected();
-  if (!round.active() || disconnected.none()) return;
+  if (!round.is_active() || disconnected.none()) return;
   round.deadline = std::min(round.deadline, now + kReturnTime);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   if (nodes_.connected().count() >= context_.quorum()) return;
@@ -595,7 +595,7 @@ Leftover Rounds::leftover() const {
   pool_.ForEach([&](Tag, const Round& round) {
     const NodeSet unconfirmed =
         (round.confirmations_.outstanding & nodes_.returning()) - round.confirmations_.confirmed;
-    const bool is_overdue = round.state_.overdue || round.lease().on_nodes.is_release_overdue;
+    const bool is_overdue = round.state_.is_overdue || round.lease().on_nodes.is_release_overdue;
     if (is_overdue || unconfirmed.none()) return;
     const bool keeps_others_out = context_.node_count() - unconfirmed.count() < context_.quorum();
     worst = std::max(worst, keeps_others_out ? Leftover::kLocks : Leftover::kKeys);
@@ -680,8 +680,8 @@ bool Rounds::SendTo(int node, TimePoint now) {
 
 // Takes back what AddRequest() has recorded for `nodes`, and casts their votes.
 void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
-  round.state_.pins -= nodes.count();
-  round.state_.given_text.Assign(nodes, false);
+  round.state_.pin_count -= nodes.count();
+  round.state_.given_script_text.Assign(nodes, false);
   for (const int node : nodes) outbox_.OnTextDone(round, node);
   round.confirmations_.in_flight.Assign(nodes, false);
   // A node that was sent nothing needs no release. If this request was sent to it before, the node

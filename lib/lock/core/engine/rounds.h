@@ -64,12 +64,12 @@ class Rounds {
   Round* NextToDecide();                   // Null if no round is listed by DecideLater().
   // Keeps the round from being freed until Unpin(). Returns `round`.
   static Round& Pin(Round& round) {
-    ++round.state_.pins;
+    ++round.state_.pin_count;
     return round;
   }
   struct Freed {
-    Lease* lease = nullptr;  // The lease of the freed round; null if the round still exists.
-    bool released = false;   // Whether the round was a release that all nodes have confirmed.
+    Lease* lease = nullptr;    // The lease of the freed round; null if the round still exists.
+    bool is_released = false;  // Whether the round was a release that all nodes have confirmed.
   };
   // Removes a pin. If it was the last, frees an inactive round, or schedules its next repetition.
   Freed Unpin(Round& round, TimePoint now);
@@ -107,7 +107,7 @@ class Rounds {
   template <class Function>
   void ForEachActive(const Function& function) const {
     pool_.ForEach([&](Tag, Round& round) {
-      if (round.active()) function(round);
+      if (round.is_active()) function(round);
     });
   }
   std::size_t in_use() const { return pool_.in_use(); }

@@ -164,7 +164,7 @@ void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
 }
 
 void WaitQueue::CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now) {
-  if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent(), now);
+  if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent_at(), now);
   if (busy.position == 0) return;
   Votes& votes = round.votes;
   // The notification of the grant may have overtaken this answer.
@@ -216,7 +216,7 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   } else if (pending == 0) {
     // The request has refreshed the presence key on each node that has queued it.
     const bool is_queued_everywhere = (nodes_.listening() - round.queue.queued).none();
-    if (is_queued_everywhere) present_at_ = std::max(present_at_, round.sent());
+    if (is_queued_everywhere) present_at_ = std::max(present_at_, round.sent_at());
     SchedulePoll(call, now);
     if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
   } else if (queued >= votes.quorum() && IsFirstHere(call)) {
@@ -247,7 +247,7 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   call.slot.likeliest = 0;
   // The validity counts from the request, so little is left of a late grant. A new attempt takes
   // the lock over from this one, with a full ttl.
-  const bool is_late = now > round.sent() + round.ttl / 4;
+  const bool is_late = now > round.sent_at() + round.ttl / 4;
   if (is_late && !call.waiting.refreshed) {
     call.waiting.refreshed = true;
     return {Next::Step::kRequeue};
@@ -258,7 +258,7 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   entry.queued_on = round.queue.requested - round.votes.nodes_with(Vote::kGranted);
   entry.late_grants = {.awaited = entry.queued_on,
                        .incarnations_seen = round.incarnations_seen(),
-                       .sent = round.sent()};
+                       .sent_at = round.sent_at()};
   entry.waiting_round = nullptr;
   round.deadline = std::min(call.deadline, context_.Deadline(now));
   return {Next::Step::kProceed};
@@ -317,7 +317,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
     return {};
   }
   const bool announces_free_lock =
-      notification->event != Event::kGrant && notification->event != Event::kOut;
+      notification->event != Event::kGrant && notification->event != Event::kNotServed;
   if (!announces_free_lock)
     lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
   const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
@@ -341,9 +341,9 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   if (call.stage == Acquisition::Stage::kRequeuing) return {};
   if (announces_free_lock && MovePoll(call.waiting, *notification, now))
     WakeAt(call, call.waiting.poll_at);
-  if (notification->event == Event::kOut) return {.round = &round, .dropped = true};
+  if (notification->event == Event::kNotServed) return {.round = &round, .must_requeue = true};
   if (!grant) return {};
-  round.queue.notified = true;
+  round.queue.was_notified = true;
   // A client without fencing hands a lock over without a counter.
   const bool lacks_counter = context_.options.fencing && grant->counter == 0;
   if (!persisted || lacks_counter) {

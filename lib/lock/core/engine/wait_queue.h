@@ -59,7 +59,7 @@ class WaitQueue {
     Round* round = nullptr;  // The waiting attempt that it affects; null if nothing is to be done.
     // If true, the node will not serve the attempt, which must be replaced. Otherwise the round has
     // a new grant, and must be decided.
-    bool dropped = false;
+    bool must_requeue = false;
   };
   Notified OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
   void OnError(const Round& round, int node, std::string_view error);

@@ -44,7 +44,7 @@ bool LacksAnswers(Failure::Kind kind) {
 
 // Saves the failure and the votes of an attempt in its call, for the error that the caller may get.
 void KeepResult(Acquisition& call, Round& round, const Next& failure) {
-  call.failed_as = failure.kind;
+  call.failure_kind = failure.kind;
   call.summary = failure.summary;
   std::swap(call.votes, round.votes);
   round.votes.Reset(call.votes.nodes(), call.votes.quorum());  // Late answers still cast votes.
@@ -77,13 +77,13 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.done = std::move(done);
   call.names = names;
   call.options = &options;
-  call.started = now;
+  call.started_at = now;
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
-  call.waiting = {.name = names.size() == 1 ? 0 : -1};
+  call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
   call.slot = {};
   call.job.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
-  if (closed_) {
+  if (is_closed_) {
     Abort(call, Cancellation(), now);
   } else {
     StartAttempt(call, now);
@@ -114,7 +114,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   // must not outlast a connection, because copies of a memory snapshot share them (rule 11).
   if (!nodes_.gate().open() || nodes_.reconnecting().any()) context_.randomness.Discard();
   // A call waits in the queue of one name at a time.
-  const auto names = will_queue ? call.names.subspan(call.waiting.name, 1) : call.names;
+  const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;
   Lease& lease = leases_.New(names, options.ttl);
   Round& round = rounds_.New(kind, lease, call.deadline);
@@ -134,7 +134,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   view.counter = static_cast<std::uint64_t>(busy.counter);
   // If the caller wants several names, the reason is the name that is held.
   const KeySet& keys = round.lease().keys;
-  view.reason = keys.size() > 1 && busy.name >= 0 ? keys.name(busy.name) : "";
+  view.reason = keys.size() > 1 && busy.name_index >= 0 ? keys.name(busy.name_index) : "";
   if (round.acquisition && round.acquisition->names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
@@ -173,7 +173,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
   // This client's own release may have been all that was missing, so try again at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
-    return {.step = Next::Step::kRepeat, .at = now};
+    return {.step = Next::Step::kRepeat, .start_at = now};
   }
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
@@ -225,7 +225,7 @@ void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
       StartAttempt(call, now);
       break;
     case Next::Step::kRepeat:
-      Repeat(call, next.at, now);
+      Repeat(call, next.start_at, now);
       break;
     case Next::Step::kFail:
       if (EarnsRepeat(call, next, now)) {
@@ -298,7 +298,7 @@ void Acquirer::Win(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const LeaseId id = leases_.Open(lease);
   lease.queue.may_pause = options.gives_way;
-  lease.queue.wanted_since = call.started;
+  lease.queue.wanted_since = call.started_at;
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
   rounds_.End(*call.round);
@@ -330,7 +330,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
   if (!queue_.IsListening()) return;
   pool_.ForEach([&](AcquisitionNumber number, Acquisition& call) {
     const bool is_waiting = call.stage == Stage::kBetweenAttempts || call.stage == Stage::kQueued;
-    if (!is_waiting || call.throttle_state == ThrottleState::kPutOff) return;
+    if (!is_waiting || call.throttle_state == ThrottleState::kDeferred) return;
     if (!queue_.MayQueue(call)) return;
     call.waiting.poll_at = now;
     context_.SetTimer(Timer::kAcquisition, number, now);
@@ -347,7 +347,7 @@ void Acquirer::Undo(Acquisition& call, TimePoint now) {
 // whether it did. Each node can cause one, because idle connections are found broken one after
 // another (rule 13).
 bool Acquirer::EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const {
-  if (!LacksAnswers(failure.kind) || failure.final || now >= call.deadline) return false;
+  if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
   if ((broken - call.repeated_for).none()) return false;
   call.repeated_for |= broken;
@@ -366,23 +366,23 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
   // If the subscriptions became ready during this attempt, WakeWaiters() has skipped the call.
-  const bool can_queue_now = call.stage == Stage::kAsking && call.waiting.name >= 0 &&
+  const bool can_queue_now = call.stage == Stage::kAsking && call.waiting.name_index >= 0 &&
                              queue_.IsListening() && queue_.MayQueue(call);
   // A call for several names that has reached the front for one also sets the polling flag, because
   // a pause for pollers frees all names together (Q1).
-  const bool needs_pause = queue_.Polls(call, now) || call.waiting.last_name >= 0;
+  const bool needs_pause = queue_.Polls(call, now) || call.waiting.last_turn_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   Undo(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) WaitForQuarantine(call, now);
 
   // If the end of the wait cut this attempt short, the result of the previous attempt says more.
   const bool is_time_over = now >= call.deadline;
-  const bool is_informative = !is_time_over || has_waited_in_queue || failure.final;
+  const bool is_informative = !is_time_over || has_waited_in_queue || failure.is_final;
   if (is_informative || call.attempts == 1) KeepResult(call, round, failure);
 
-  const bool may_retry = !is_time_over && !failure.final;
+  const bool may_retry = !is_time_over && !failure.is_final;
   if (!may_retry || !ScheduleRetry(call, now)) {
-    Refuse(call, call.failed_as, LastFailureOf(call, failure.final), now);
+    Refuse(call, call.failure_kind, LastFailureOf(call, failure.is_final), now);
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
@@ -393,7 +393,7 @@ absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten
   const std::vector<std::string>& nodes = context_.options.admission.nodes;
   if (call.summary == nullptr) return MakeFailure(Joined(call.names), FailureOf(call.votes, nodes));
   Failure failure = {
-      .kind = call.failed_as, .summary = call.summary, .votes = WithReasons(call.votes, nodes)};
+      .kind = call.failure_kind, .summary = call.summary, .votes = WithReasons(call.votes, nodes)};
   if (has_forgotten_runs) failure.refused_up_to = call.votes.refused_up_to;
   return MakeFailure(Joined(call.names), failure);
 }
@@ -406,7 +406,7 @@ void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
   if (!options.firing || !options.firing->waits_for_quarantine) return;
   // A quarantine after the original wait means another data loss, so the nodes refuse the run
   // anyway.
-  if (options.firing->unknown == Unknown::kSkip && now > call.started + options.wait) return;
+  if (options.firing->unknown == Unknown::kSkip && now > call.started_at + options.wait) return;
   for (const int node : context_.all_nodes()) {
     if (const auto left = nodes_.admission().VotesIn(node, now)) {
       call.deadline = std::max(call.deadline, now + *left + options.wait);
@@ -417,13 +417,13 @@ void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
 // Whether further attempts must fail too, until somebody changes a setting.
 bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   if (call.votes.RefusesLimit()) return true;
-  if (call.failed_as == Failure::Kind::kOther) return true;  // Permission denied.
+  if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
   const AcquireOptions& options = *call.options;
   const NodeTable::Patience patience = {
-      .for_fail_over = now < call.started + kFailOver,
+      .for_fail_over = now < call.started_at + kFailOver,
       .for_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
-  const bool lacks_nodes =
-      call.failed_as == Failure::Kind::kMisconfigured || call.failed_as == Failure::Kind::kNoQuorum;
+  const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
+                           call.failure_kind == Failure::Kind::kNoQuorum;
   return lacks_nodes && call.votes.Blocks(nodes_.CountRefusing(patience));
 }
 
@@ -443,7 +443,7 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
 
   const bool may_queue = queue_.MayQueue(call);
   const bool is_contended =
-      call.failed_as == Failure::Kind::kHeld || call.failed_as == Failure::Kind::kUndecided;
+      call.failure_kind == Failure::Kind::kHeld || call.failure_kind == Failure::Kind::kUndecided;
   if (is_contended && may_queue) nodes_.Subscribe(now);
   // After a first attempt, the client may only just have subscribed, so the call expects to queue.
   const bool will_queue = may_queue && (call.attempts == 1 || queue_.IsListening());
@@ -459,7 +459,7 @@ void Acquirer::Cancel(std::uint64_t call_id, TimePoint now) {
 }
 
 void Acquirer::CancelAll(TimePoint now) {
-  closed_ = true;
+  is_closed_ = true;
   pool_.ForEach([&](AcquisitionNumber, Acquisition& call) { Abort(call, Cancellation(), now); });
 }
 
@@ -499,7 +499,7 @@ void Acquirer::CountWaiting(Stats& stats) const {
     if (!call.waiting.is_listed || call.waiting.position == 0) return;
     ++stats.queued;
     stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.waiting.position);
-    stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.waiting.length);
+    stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.waiting.queue_length);
   });
 }
 

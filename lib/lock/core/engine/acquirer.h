@@ -89,7 +89,7 @@ class Acquirer {
   Throttle throttle_{context_};
   Pool<Acquisition, AcquisitionNumber> pool_;
   absl::flat_hash_map<std::uint64_t, Acquisition*> cancellable_;  // By call id.
-  bool closed_ = false;
+  bool is_closed_ = false;
 };
 
 }  // namespace holdfast::core

@@ -88,7 +88,7 @@ answer::Busy ParseBusy(std::size_t name_count, ReplyView reply) {
   return {.ttl = ttl.count() < 0 ? std::nullopt : std::optional(std::min(ttl, kLongestRemaining)),
           .holder = reply.at(kBusyOwner).text(),
           .counter = std::max<std::int64_t>(reply.at(kBusyCounter).integer(), 0),
-          .name = std::cmp_less_equal(name_from_one, name_count) ? name_from_one - 1 : -1,
+          .name_index = std::cmp_less_equal(name_from_one, name_count) ? name_from_one - 1 : -1,
           .position = CountOf(reply.at(kBusyPosition)),
           .queue_length = CountOf(reply.at(kBusyQueueLength)),
           .holders = is_shared ? std::optional(CountOf(reply.at(kBusyHolders))) : std::nullopt,

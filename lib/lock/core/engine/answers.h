@@ -38,7 +38,7 @@ struct Busy {
   std::optional<milliseconds> ttl;  // Until the holder's key expires; nullopt if it never does.
   std::string_view holder;          // The holder's `owner` text.
   std::int64_t counter;             // The holder's fencing counter; 0 if it has none.
-  int name;                         // The index of the name that is held; -1 if unknown.
+  int name_index;                   // The index of the name that is held; -1 if unknown.
   int position;  // The attempt's position in the queue, from 1; 0 without a queue entry.
   int queue_length;
   std::optional<int> holders;  // The number of readers or permits, if the lock has such holders.

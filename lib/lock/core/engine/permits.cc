@@ -55,7 +55,7 @@ bool Permits::HasSlot(const Round& round) {
 // After their first disagreement, all callers follow the first node, which has given each of them a
 // different slot. After further ones, they choose at random among the best slots.
 void Permits::ChooseNextSlot(Acquisition& call) {
-  const std::uint64_t choice = call.slot.disagreements == 0 ? 0 : context_.Random();
+  const std::uint64_t choice = call.slot.disagreement_count == 0 ? 0 : context_.Random();
   call.slot.likeliest = LikeliestSlot(call.round->slots, choice);
 }
 
@@ -69,12 +69,12 @@ Next Permits::DecideDisagreement(Acquisition& call, TimePoint now) {
     return {};
   }
   const TimePoint retry_at = now + context_.RandomTime(delay);
-  ++call.slot.disagreements;
-  if (call.slot.disagreements > kMostDisagreements || retry_at + delay >= call.deadline) {
+  ++call.slot.disagreement_count;
+  if (call.slot.disagreement_count > kMostDisagreements || retry_at + delay >= call.deadline) {
     return Next::Fail(Failure::Kind::kUndecided, "the nodes granted different permits");
   }
   // A permit is probably free, so even a caller that wants a single attempt gets another one.
-  return {.step = Next::Step::kRepeat, .at = retry_at};
+  return {.step = Next::Step::kRepeat, .start_at = retry_at};
 }
 
 void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
@@ -155,15 +155,15 @@ void Permits::BarReaders(Acquisition& call, bool will_queue, TimePoint next_atte
   // A reader that holds one name may wait for another, so the names must not be blocked for ever.
   const bool is_end_of_cycle = call.attempts % kWantCycle >= kBlockingAttemptsPerCycle;
   if (has_several_names && !will_queue && is_end_of_cycle) return;
-  const nanoseconds expected_wait = will_queue ? now - call.started : next_attempt - now;
+  const nanoseconds expected_wait = will_queue ? now - call.started_at : next_attempt - now;
   const milliseconds block_for =
       std::min(std::chrono::ceil<milliseconds>(expected_wait) + kWantMargin, kLongestWant);
-  call.slot.bars_readers = true;
+  call.slot.has_blocked_readers = true;
   StartWant(call, block_for, now);
 }
 
 void Permits::AdmitReaders(Acquisition& call, TimePoint now) {
-  if (call.slot.bars_readers) StartWant(call, milliseconds(0), now);
+  if (call.slot.has_blocked_readers) StartWant(call, milliseconds(0), now);
 }
 
 // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.

@@ -60,11 +60,11 @@ void RecordPosition(const Votes& votes, WaitProgress& waiting) {
     counter = std::max(counter, votes.views[node].counter);
   }
   if (!has_same_holder && waiting.position > 0) {
-    waiting.overtaken = votes.queue_position >= waiting.position;
+    waiting.was_overtaken = votes.queue_position >= waiting.position;
   }
   waiting.holder_counter = counter;
   waiting.position = votes.queue_position;
-  waiting.length = votes.queue_length;
+  waiting.queue_length = votes.queue_length;
 }
 
 }  // namespace
@@ -75,8 +75,8 @@ bool IsSplit(const Round& round) { return round.queue.was_notified || !IsHeldByO
 // repeat their attempts, and the older ticket gets all nodes.
 TimePoint PlanSplit(Acquisition& call, std::int64_t awaited_names, TimePoint now) {
   const Votes& votes = call.round->votes;
-  nanoseconds delay = SplitDelay(votes, call.waiting.splits);
-  ++call.waiting.splits;
+  nanoseconds delay = SplitDelay(votes, call.waiting.split_count);
+  ++call.waiting.split_count;
   // The other nodes may have a holder that died, so retry no later than when its keys expire.
   if (const auto free_in = FreeIn(votes)) {
     const nanoseconds shortest = SplitDelay(votes, /*earlier_splits=*/0);
@@ -98,8 +98,8 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
   if (has_grant) longest = kLongestSplitDelay;
   // The longer a call has waited, the more rarely it polls. But other libraries and older versions
   // hand nothing over, so such a call would lose the lock to their clients each time.
-  const bool must_compete = IsForeign(votes) || call.waiting.overtaken;
-  const nanoseconds delay_by_age = must_compete ? nanoseconds(0) : (now - call.started) / 4;
+  const bool must_compete = IsForeign(votes) || call.waiting.was_overtaken;
+  const nanoseconds delay_by_age = must_compete ? nanoseconds(0) : (now - call.started_at) / 4;
 
   // This function runs again for further answers to the attempt, which must not postpone its poll.
   TimePoint& poll_at = call.waiting.poll_at;
@@ -124,7 +124,7 @@ bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint
   if (notification.event == Event::kPauseBehindFirst) poll_at += kBehindPause;
   if (notification.event == Event::kExpiry) {
     poll_at = now + notification.expires_in + kExpiryMargin;
-    if (waiting.splitting || poll_at >= waiting.poll_at) return false;
+    if (waiting.is_split || poll_at >= waiting.poll_at) return false;
   }
   waiting.poll_at = poll_at;
   return true;

@@ -411,28 +411,28 @@ class Round : public RoundRequest {
 // by WaitQueue.
 struct WaitProgress {
   // The index of the name that the call waits for; -1 until an attempt shows which name is held.
-  int name = 0;
+  int name_index = 0;
   // The index of the name in whose queue the call last reached the front; -1 if there is none.
-  int last_name = -1;
+  int last_turn_index = -1;
   // The number of attempts in a row in which no single name was held on enough nodes to prevent a
   // quorum.
-  int minorities = 0;
+  int minority_refusals = 0;
   // The number of attempts in a row that some nodes granted, but fewer than a quorum.
-  int splits = 0;
+  int split_count = 0;
   // Whether the current attempt has such a split vote, and its timer is set to replace it.
-  bool splitting = false;
+  bool is_split = false;
   // Whether an attempt was repeated because its grant came late and left little validity. The next
   // grant is accepted even if it is late, too.
-  bool refreshed = false;
+  bool has_repeated_late_grant = false;
   // Whether the call is in WaitQueue's list of this client's waiters for the name.
   bool is_listed = false;
   // Whether the lock got a new holder while the call did not advance, so somebody bypasses the
   // queue.
-  bool overtaken = false;
+  bool was_overtaken = false;
   // The call's position in the queue, from 1, and the queue's length, as the nodes last reported
   // them. Both are 0 if the call has never had a queue entry.
   int position = 0;
-  int length = 0;
+  int queue_length = 0;
   // The holder's fencing counter in that report. A different one reveals a new holder.
   std::uint64_t holder_counter = 0;
   // The sort key of all the call's queue entries; 0 before the first attempt that queues.
@@ -442,17 +442,17 @@ struct WaitProgress {
   // Until this time, the call polls instead of queuing, because nodes have denied it the queue.
   TimePoint polls_until = kLongAgo;
   // The queue entry of the call's latest attempt that queued.
-  std::optional<EntryId> latest = {};
+  std::optional<EntryId> latest_entry = {};
 };
 
 // What an Acquire call remembers between attempts about permits and readers. A permit needs the
 // same slot, a number up to the semaphore's limit, on a quorum. Written by Permits.
 struct SlotChoice {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
-  bool bars_readers = false;
+  bool has_blocked_readers = false;
   // The slot that the next attempt requests, after the nodes have granted different ones; else 0.
   int likeliest = 0;
-  int disagreements = 0;  // How often the nodes have granted different slots.
+  int disagreement_count = 0;  // How often the nodes have granted different slots.
 };
 
 // What an Acquire call for a scheduled run keeps besides its attempt. Written by RunRecords.
@@ -464,7 +464,7 @@ struct JobCheck {
 // Whether Throttle lets a call request a queue entry.
 enum class ThrottleState : std::uint8_t {
   kIdle,      // The call has no such request to send or to wait for.
-  kPutOff,    // The call must wait, because too many requests of other calls are unanswered.
+  kDeferred,  // The call must wait, because too many requests of other calls are unanswered.
   kAdmitted,  // The call counts towards the limit, until a quorum has answered its request.
 };
 
@@ -485,12 +485,12 @@ struct Progress {
   int attempts = 0;           // The number of attempts that count towards max_attempts.
   SlotPtr<Round> round;       // The round of the current stage.
   std::uint64_t call_id = 0;  // For Engine::Cancel(); 0 if the call cannot be cancelled.
-  TimePoint started;
+  TimePoint started_at;
   TimePoint deadline;
   std::span<const std::string> names;       // Owned by the caller.
   const AcquireOptions* options = nullptr;  // Owned by the caller.
   // Why the latest attempt failed. The error message is only built if somebody needs it.
-  Failure::Kind failed_as = Failure::Kind::kOther;
+  Failure::Kind failure_kind = Failure::Kind::kOther;
   const char* summary = nullptr;  // A string literal, or null if the votes give the reason.
 };
 
@@ -524,10 +524,10 @@ struct Next {
 
   Step step = Step::kWait;
   // For kFail: no retry can help, because too many nodes may have lost the job's run records.
-  bool final = false;
+  bool is_final = false;
   Failure::Kind kind = Failure::Kind::kOther;  // For kFail.
   const char* summary = nullptr;  // For kFail: a string literal, or null to describe the votes.
-  TimePoint at = {};              // For kRepeat.
+  TimePoint start_at = {};        // For kRepeat.
 };
 
 }  // namespace holdfast::core

@@ -46,7 +46,7 @@ std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
 }  // namespace
 
 void Report::Acquired(Lease& lease, const Acquisition& acquisition, TimePoint now) {
-  const nanoseconds took = now - acquisition.started;
+  const nanoseconds took = now - acquisition.started_at;
   ++counters_.acquired;
   acquire_times_.Record(took);
   if (acquisition.waiting.position > 0) queue_times_.Record(took);
@@ -76,7 +76,7 @@ void Report::EndHold(Lease& lease, TimePoint end) {
 
 void Report::Refused(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
                      TimePoint now) {
-  const nanoseconds waited = now - call.started;
+  const nanoseconds waited = now - call.started_at;
   RecordDuration(waited, labels_->Of(call.names.front()).wait);
   ++CounterOf(kind, counters_);
   if (kind == Failure::Kind::kAlreadyRun) ++counters_.already_run;

@@ -258,7 +258,7 @@ bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
     for (; entry != repeated_releases_.end() && entry->first == name; ++entry) {
       const Round& release = pool_[entry->second];
       const bool is_relevant =
-          release.sent_at() <= call.started || release.lease().on_nodes.has_overtaken_release;
+          release.sent_at() <= call.started_at || release.lease().on_nodes.has_overtaken_release;
       if (is_relevant && release.confirmations_.in_flight.test(node)) return true;
     }
   }

@@ -102,8 +102,8 @@ Next RunRecords::DecideRecord(const Round& round) {
     next = Next::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
   }
   // A retry cannot help, because a node never recovers run records that it has lost.
-  next.final = is_final;
-  if (next.final) {
+  next.is_final = is_final;
+  if (next.is_final) {
     next.summary =
         "the servers may have forgotten whether the job has run; start it again after the time "
         "that they name, or set its option `unknown` to run, which risks a repeat";

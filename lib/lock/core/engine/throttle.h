@@ -29,9 +29,9 @@ class Throttle {
 
  private:
   Context& context_;
-  int admitted_ = 0;
+  int admitted_count_ = 0;
   // The deferred calls, ordered by when they started.
-  std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> put_off_;
+  std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> deferred_;
 };
 
 }  // namespace holdfast::core

@@ -18,7 +18,7 @@ constexpr milliseconds kDeniedTime{3'000};
 
 // How often in a row a call for several names skips the retry delay although only a minority of the
 // nodes has refused the name that it will wait for.
-constexpr int kMostMinorities = 3;
+constexpr int kMostMinorityRefusals = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
 constexpr milliseconds kStandBy{1'000};
@@ -39,7 +39,9 @@ int RefusalsOf(const Votes& votes, const std::string& name) {
   return refusals;
 }
 
-const std::string& AwaitedName(const Acquisition& call) { return call.names[call.waiting.name]; }
+const std::string& AwaitedName(const Acquisition& call) {
+  return call.names[call.waiting.name_index];
+}
 
 }  // namespace
 
@@ -65,20 +67,20 @@ bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
   if (now >= call.waiting.polls_until) call.waiting.polls_until = kLongAgo;
   const bool is_first_of_client = !has_attempted_;
   has_attempted_ = true;
-  const bool is_subscribing = call.failed_as == Failure::Kind::kHeld && call.names.size() == 1 &&
-                              now < call.started + kSubscribing;
-  if (!MayQueue(call) || call.waiting.name < 0) return false;
+  const bool is_subscribing = call.failure_kind == Failure::Kind::kHeld && call.names.size() == 1 &&
+                              now < call.started_at + kSubscribing;
+  if (!MayQueue(call) || call.waiting.name_index < 0) return false;
   return is_first_of_client || is_subscribing || IsListening();
 }
 
 void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   WaitProgress& waiting = call.waiting;
-  waiting.splitting = false;
+  waiting.is_split = false;
   waiting.poll_at = kNever;
   // The ticket is the start of the wait by the nodes' clocks. It stays 0 until a node is connected.
   if (waiting.ticket == 0) {
     Leave(call);
-    waiting.ticket = nodes_.NodeMicros(call.started);
+    waiting.ticket = nodes_.NodeMicros(call.started_at);
   }
   if (!waiting.is_listed) {
     waiting.is_listed = true;
@@ -93,9 +95,9 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   call.round->expects_pollers = nodes_.any_has_old_clients();
 
   std::optional<EntryId>& previous = lease.queue.previous_entry;
-  previous = std::move(waiting.latest);
-  waiting.latest = EntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
-  lease.nonce().copy(waiting.latest->nonce.data(), kNonceDigits);
+  previous = std::move(waiting.latest_entry);
+  waiting.latest_entry = EntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
+  lease.nonce().copy(waiting.latest_entry->nonce.data(), kNonceDigits);
   if (previous) {
     const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
     if (old != nullptr) previous->subscribers = old->queue.subscribers;
@@ -110,7 +112,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
 }
 
 bool WaitQueue::Polls(const Acquisition& call, TimePoint now) const {
-  return !MayQueue(call) || (!IsListening() && now >= call.started + kSubscribing);
+  return !MayQueue(call) || (!IsListening() && now >= call.started_at + kSubscribing);
 }
 
 std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
@@ -126,21 +128,22 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   // If the failed attempt tried to queue, it got no entry, and the next one needs the retry delay.
   const bool was_queued = waiting.is_listed;
   Leave(call);
-  waiting.name = -1;
-  if (call.failed_as != Failure::Kind::kHeld || !MayQueue(call)) return false;
+  waiting.name_index = -1;
+  if (call.failure_kind != Failure::Kind::kHeld || !MayQueue(call)) return false;
   int most_refusals = 0;
   for (int index = 0; index < std::ssize(call.names); ++index) {
     const int refusals = RefusalsOf(call.votes, call.names[index]);
     // In a tie, the name whose turn the call has just had loses.
-    const bool wins_tie =
-        refusals == most_refusals && most_refusals > 0 && waiting.name == waiting.last_name;
-    if (refusals > most_refusals || wins_tie) waiting.name = index;
+    const bool wins_tie = refusals == most_refusals && most_refusals > 0 &&
+                          waiting.name_index == waiting.last_turn_index;
+    if (refusals > most_refusals || wins_tie) waiting.name_index = index;
     most_refusals = std::max(most_refusals, refusals);
   }
   // A name that only a minority refuses may be granted at once. If the names stay held on
   // different minorities, the caller would spin without a delay.
-  waiting.minorities = call.votes.Blocks(most_refusals) ? 0 : waiting.minorities + 1;
-  return most_refusals > 0 && waiting.minorities <= kMostMinorities && !was_queued && IsListening();
+  waiting.minority_refusals = call.votes.Blocks(most_refusals) ? 0 : waiting.minority_refusals + 1;
+  return most_refusals > 0 && waiting.minority_refusals <= kMostMinorityRefusals && !was_queued &&
+         IsListening();
 }
 
 void WaitQueue::Leave(Acquisition& call) {
@@ -198,10 +201,10 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   if (round.lease().share.pinned) {
     // An attempt that accepts only one slot holds up the queue until that is free, so it is
     // replaced soon.
-    if (call.waiting.splitting) return {};
-    call.waiting.splitting = true;
-    WakeAt(call, now + SplitDelay(votes, call.slot.disagreements));
-    ++call.slot.disagreements;
+    if (call.waiting.is_split) return {};
+    call.waiting.is_split = true;
+    WakeAt(call, now + SplitDelay(votes, call.slot.disagreement_count));
+    ++call.slot.disagreement_count;
     return {};
   }
 
@@ -232,7 +235,7 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
     // The caller releases this name, and requests all its names in the same socket write. If
     // another name is held by now, it queues for that one with its old ticket.
     Leave(call);
-    call.waiting.last_name = std::exchange(call.waiting.name, -1);
+    call.waiting.last_turn_index = std::exchange(call.waiting.name_index, -1);
     round.lease().queue.will_be_retaken = true;
     return {Next::Step::kTakeAll};
   }
@@ -248,8 +251,8 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   // The validity counts from the request, so little is left of a late grant. A new attempt takes
   // the lock over from this one, with a full ttl.
   const bool is_late = now > round.sent_at() + round.ttl / 4;
-  if (is_late && !call.waiting.refreshed) {
-    call.waiting.refreshed = true;
+  if (is_late && !call.waiting.has_repeated_late_grant) {
+    call.waiting.has_repeated_late_grant = true;
     return {Next::Step::kRequeue};
   }
   context_.ClearTimer(Timer::kAcquisition, call.number);
@@ -266,13 +269,13 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
 
 // After a split vote, gives the other nodes some time to grant before the attempt is replaced.
 void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
-  if (call.waiting.splitting) return;
-  call.waiting.splitting = true;
+  if (call.waiting.is_split) return;
+  call.waiting.is_split = true;
   WakeAt(call, PlanSplit(call, std::ssize(waiters_), now));
 }
 
 void WaitQueue::SchedulePoll(Acquisition& call, TimePoint now) {
-  call.waiting.splitting = false;
+  call.waiting.is_split = false;
   WakeAt(call, PlanPoll(call, std::ssize(waiters_), context_, now));
 }
 
@@ -282,7 +285,7 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
     rounds_.CastUnanswered(round, now);
     return Next::Fail(KindOf(round.votes));
   }
-  if (call.waiting.splitting) return {Next::Step::kRequeue};
+  if (call.waiting.is_split) return {Next::Step::kRequeue};
   // This client's first waiter polls for all of them. The others need not, as long as they are
   // queued on every node that can notify them.
   const NodeSet listening = nodes_.listening();
@@ -295,8 +298,8 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   // If a quorum has refused this attempt, earlier split votes and late grants concerned an earlier
   // handover, so their counts start again.
   if (round.votes.count(Vote::kHeld) >= context_.quorum()) {
-    call.waiting.splits = 0;
-    call.waiting.refreshed = false;
+    call.waiting.split_count = 0;
+    call.waiting.has_repeated_late_grant = false;
   }
   return {Next::Step::kRequeue};
 }

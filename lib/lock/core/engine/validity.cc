@@ -29,42 +29,42 @@ nanoseconds LossMargin(milliseconds ttl) {
 void Validity::Reset(int nodes) {
   confirmed_.resize(2 * static_cast<std::size_t>(nodes));
   std::fill_n(confirmed_.begin(), nodes, Confirmed());
-  moved_ = false;
+  has_previous_ = false;
 }
 
 void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
                        std::uint32_t incarnations_seen) {
   Confirmed& current = confirmed_[node];
-  if (incarnation != current.run) {
-    if (current.until != kLongAgo) Move(node);
-    current = {.run = incarnation};
+  if (incarnation != current.incarnation) {
+    if (current.until != kLongAgo) KeepAsPrevious(node);
+    current = {.incarnation = incarnation};
   }
   current.until = std::max(current.until, until);
-  current.seen = std::max(current.seen, incarnations_seen);
+  current.incarnations_seen = std::max(current.incarnations_seen, incarnations_seen);
 }
 
 // Copies the node's confirmation to the second half of `confirmed_`, before another incarnation
 // replaces it.
-void Validity::Move(int node) {
-  if (!moved_) std::fill(confirmed_.begin() + nodes(), confirmed_.end(), Confirmed());
-  moved_ = true;
+void Validity::KeepAsPrevious(int node) {
+  if (!has_previous_) std::fill(confirmed_.begin() + nodes(), confirmed_.end(), Confirmed());
+  has_previous_ = true;
   confirmed_[nodes() + node] = confirmed_[node];
 }
 
 void Validity::Deny(int node) {
   confirmed_[node] = {};
-  if (moved_) confirmed_[nodes() + node] = {};
+  if (has_previous_) confirmed_[nodes() + node] = {};
 }
 
 // If several incarnations ever ran at the same moment, they all ran when the newest of them was
 // first seen. So only those moments are checked.
 TimePoint Validity::Until(int quorum) const {
-  const TimePoint last = Last();
+  const TimePoint last = LatestUntil();
   if (IsConfirmedBy(quorum, last)) return last;
   TimePoint until = kLongAgo;
   for (const Confirmed& latest : All()) {
     if (latest.until <= until) continue;
-    until = std::max(until, UntilOfThoseRunningAt(latest.run, quorum));
+    until = std::max(until, UntilOfThoseRunningAt(latest.incarnation, quorum));
   }
   return until;
 }
@@ -77,7 +77,7 @@ NodeSet Validity::ConfirmedBeyond(TimePoint time) const {
   return found;
 }
 
-TimePoint Validity::Last() const {
+TimePoint Validity::LatestUntil() const {
   TimePoint last = kLongAgo;
   for (const Confirmed& confirmed : All()) last = std::max(last, confirmed.until);
   return last;
@@ -92,11 +92,11 @@ bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
   // One bit for each incarnation. Two that share a bit count as one, which is safe.
   std::uint64_t incarnation_bits = 0;
   int server_count = 0;
-  for (const Confirmed& confirmed : Now()) {
+  for (const Confirmed& confirmed : Current()) {
     if (confirmed.until != until) continue;
-    first_moment = std::max(first_moment, confirmed.run);
-    last_moment = std::min(last_moment, confirmed.seen);
-    const std::uint64_t bit = std::uint64_t{1} << (confirmed.run % 64);
+    first_moment = std::max(first_moment, confirmed.incarnation);
+    last_moment = std::min(last_moment, confirmed.incarnations_seen);
+    const std::uint64_t bit = std::uint64_t{1} << (confirmed.incarnation % 64);
     if ((incarnation_bits & bit) == 0) ++server_count;
     incarnation_bits |= bit;
   }
@@ -111,8 +111,9 @@ TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) cons
   for (std::size_t node = 0; node < nodes(); ++node) {
     const Confirmed vote = RunningAt(moment, node);
     if (vote.until == kLongAgo) continue;
-    const auto same = std::find_if(votes.begin(), end,
-                                   [&](const Confirmed& other) { return other.run == vote.run; });
+    const auto same = std::find_if(votes.begin(), end, [&](const Confirmed& other) {
+      return other.incarnation == vote.incarnation;
+    });
     if (same == end) {
       *end = vote;
       ++end;
@@ -132,7 +133,8 @@ Validity::Confirmed Validity::RunningAt(std::uint32_t moment, std::size_t node) 
   Confirmed latest;
   for (std::size_t i = node; i < All().size(); i += nodes()) {
     const Confirmed& confirmed = confirmed_[i];
-    const bool was_running = confirmed.run <= moment && moment <= confirmed.seen;
+    const bool was_running =
+        confirmed.incarnation <= moment && moment <= confirmed.incarnations_seen;
     if (was_running && confirmed.until > latest.until) latest = confirmed;
   }
   return latest;

@@ -52,23 +52,23 @@ class Validity {
   // seen: the server was running at least from the moment `incarnation` to `incarnations_seen`.
   struct Confirmed {
     TimePoint until = kLongAgo;
-    std::uint32_t run = 0;
-    std::uint32_t seen = 0;
+    std::uint32_t incarnation = 0;
+    std::uint32_t incarnations_seen = 0;
   };
 
   std::size_t nodes() const { return confirmed_.size() / 2; }
-  std::span<const Confirmed> Now() const { return {confirmed_.data(), nodes()}; }
+  std::span<const Confirmed> Current() const { return {confirmed_.data(), nodes()}; }
   std::span<const Confirmed> All() const {
-    return {confirmed_.data(), moved_ ? confirmed_.size() : nodes()};
+    return {confirmed_.data(), has_previous_ ? confirmed_.size() : nodes()};
   }
-  void Move(int node);
-  TimePoint Last() const;
+  void KeepAsPrevious(int node);
+  TimePoint LatestUntil() const;
   bool IsConfirmedBy(int quorum, TimePoint until) const;
   TimePoint UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const;
   Confirmed RunningAt(std::uint32_t moment, std::size_t node) const;
 
   // Whether the second half of `confirmed_` is valid.
-  bool moved_ = false;
+  bool has_previous_ = false;
   // The first half has each node's current confirmation. If a node's incarnation has changed, the
   // second half keeps its previous one, which may form a longer quorum with the other nodes. Up to
   // five nodes need no allocation.

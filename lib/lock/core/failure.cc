@@ -38,7 +38,7 @@ class Reader {
     const bool is_complete =
         colon != std::string_view::npos && size && *size <= in_.size() - colon - 1;
     if (!is_complete) {
-      Bad();
+      Fail();
       return "";
     }
     std::string bytes(in_.substr(colon + 1, *size));
@@ -47,7 +47,7 @@ class Reader {
   }
   std::int64_t Number() {
     const auto number = core::ParseNumber<std::int64_t>(Bytes());
-    if (!number) Bad();
+    if (!number) Fail();
     return number.value_or(0);
   }
   // Reads a value of an enumeration whose last value is `last`.
@@ -55,14 +55,14 @@ class Reader {
   Enum Value(Enum last) {
     const std::int64_t number = Number();
     if (number >= 0 && number <= static_cast<std::int64_t>(last)) return static_cast<Enum>(number);
-    Bad();
+    Fail();
     return {};
   }
   bool ok() const { return ok_; }
   bool done() const { return in_.empty(); }
 
  private:
-  void Bad() {
+  void Fail() {
     ok_ = false;
     in_ = {};
   }

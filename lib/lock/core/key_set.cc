@@ -16,19 +16,19 @@ void KeySet::Assign(std::span<const std::string> names, std::string_view prefix,
                     std::span<const std::string> tags) {
   text_.Clear();
   pairs_.resize(0);  // Unlike clear(), it keeps the memory.
-  names_ = names.size();
-  tagged_ = !tags.empty();
-  name_start_ = prefix.size() + (tagged_ ? tags.front().size() : 0);
-  const std::size_t variants = tagged_ ? tags.size() : 1;
+  name_count_ = names.size();
+  has_tags_ = !tags.empty();
+  name_start_ = prefix.size() + (has_tags_ ? tags.front().size() : 0);
+  const std::size_t variants = has_tags_ ? tags.size() : 1;
   for (std::size_t node = 0; node < variants; ++node) {
-    const std::string_view tag = tagged_ ? std::string_view(tags[node]) : std::string_view();
+    const std::string_view tag = has_tags_ ? std::string_view(tags[node]) : std::string_view();
     for (const std::string& name : names) Append(tag, prefix, name);
   }
 }
 
 void KeySet::Append(std::string_view tag, std::string_view prefix, std::string_view name) {
   const auto range = [](std::size_t start, std::size_t size) {
-    return Place{static_cast<std::uint32_t>(start), static_cast<std::uint32_t>(size)};
+    return Range{static_cast<std::uint32_t>(start), static_cast<std::uint32_t>(size)};
   };
   const std::size_t size = tag.size() + prefix.size() + name.size();
   const std::size_t lock_start = text_.Add(tag, prefix, name);

@@ -55,7 +55,7 @@ class KeySet {
   void Assign(std::span<const std::string> names, std::string_view prefix,
               std::span<const std::string> tags = {});
 
-  std::size_t size() const { return names_; }
+  std::size_t size() const { return name_count_; }
   // The key of a lock: <tag><prefix><name>.
   std::string_view lock(int node, std::size_t i) const { return View(PairOf(node, i).lock); }
   // The key of the lock's fencing counter.
@@ -65,9 +65,9 @@ class KeySet {
   // Returns all keys of a node in RESP encoding: for each name the key of the lock, then the key of
   // the counter.
   std::string_view Written(int node) const {
-    const std::size_t first = tagged_ ? static_cast<std::size_t>(node) * names_ : 0;
+    const std::size_t first = has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0;
     const std::uint32_t start = first == 0 ? 0 : EndOf(pairs_[first - 1]);
-    return View({start, EndOf(pairs_[first + names_ - 1]) - start});
+    return View({start, EndOf(pairs_[first + name_count_ - 1]) - start});
   }
 
   // Returns the names for messages, with ", " between them.
@@ -75,18 +75,18 @@ class KeySet {
 
  private:
   // A substring of `text_`.
-  struct Place {
+  struct Range {
     std::uint32_t start = 0;
     std::uint32_t size = 0;
   };
   struct Pair {
-    Place lock;
-    Place counter;
+    Range lock;
+    Range counter;
   };
 
-  std::string_view View(Place place) const { return text_.text().substr(place.start, place.size); }
+  std::string_view View(Range range) const { return text_.text().substr(range.start, range.size); }
   const Pair& PairOf(int node, std::size_t i) const {
-    return pairs_[(tagged_ ? static_cast<std::size_t>(node) * names_ : 0) + i];
+    return pairs_[(has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0) + i];
   }
   static std::uint32_t EndOf(const Pair& pair) {
     return pair.counter.start + pair.counter.size + static_cast<std::uint32_t>(kLineEndBytes);
@@ -95,8 +95,8 @@ class KeySet {
 
   WrittenArguments text_;
   absl::InlinedVector<Pair, 1> pairs_;  // For each name; with tags, for each node and name.
-  std::size_t names_ = 0;
-  bool tagged_ = false;
+  std::size_t name_count_ = 0;
+  bool has_tags_ = false;
   std::size_t name_start_ = 0;  // Where the name starts in the first node's keys.
 };
 

@@ -30,7 +30,7 @@ absl::Status CheckText(const std::string& what, const std::string& text, std::si
   return absl::OkStatus();
 }
 
-absl::Status CheckFiring(const Firing& firing) {
+absl::Status CheckScheduledRun(const Firing& firing) {
   if (firing.instant.time_since_epoch().count() <= 0) {
     return InvalidArgument("the instant of the job is missing, or before 1970");
   }
@@ -77,7 +77,7 @@ absl::Status CheckClusters(const ClientOptions& options) {
                     std::chrono::minutes(10));
 }
 
-std::string Voters(const ClientOptions& options, std::size_t count) {
+std::string VoterCountText(const ClientOptions& options, std::size_t count) {
   const char* what = " nodes and clusters";
   if (options.clusters.empty()) what = " nodes";
   if (!options.sentinel_groups.empty()) what = " voters";
@@ -99,14 +99,14 @@ absl::Status CheckVoters(const ClientOptions& options) {
   const std::size_t count =
       IsOneCluster(options) ? static_cast<std::size_t>(options.seats) : NamedVoters(options);
   if (count > kMaxNodes) {
-    return InvalidArgument(Voters(options, count) + "; at most " + std::to_string(kMaxNodes) +
-                           " are allowed");
+    return InvalidArgument(VoterCountText(options, count) + "; at most " +
+                           std::to_string(kMaxNodes) + " are allowed");
   }
   const int forgetful = options.tolerate_forgetful;
   if (forgetful < 0 || forgetful >= static_cast<int>(count)) {
     constexpr SettingName kName = {"tolerate_forgetful", "tolerateForgetful", "tolerateForgetful"};
     return InvalidArgument(kName.In(options.setting_style) + " of " + std::to_string(forgetful) +
-                           " is not possible with " + Voters(options, count));
+                           " is not possible with " + VoterCountText(options, count));
   }
   return absl::OkStatus();
 }
@@ -196,7 +196,7 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, S
     RETURN_IF_ERROR(CheckSharing(options));
   }
   if (options.firing) {
-    RETURN_IF_ERROR(CheckFiring(*options.firing));
+    RETURN_IF_ERROR(CheckScheduledRun(*options.firing));
   }
   return CheckMaxHold(options);
 }

@@ -12,7 +12,7 @@ namespace {
 
 // How long a call waits for a node that is a replica. It may be the old master after a failover,
 // whose address will soon lead to the new one. After this time, it counts as misconfigured.
-constexpr std::chrono::seconds kFailOver{30};
+constexpr std::chrono::seconds kLongestFailover{30};
 
 // How long before the end of a wait its last attempt starts.
 constexpr milliseconds kLastChance{20};
@@ -43,7 +43,7 @@ bool LacksAnswers(Failure::Kind kind) {
 }
 
 // Saves the failure and the votes of an attempt in its call, for the error that the caller may get.
-void KeepResult(Acquisition& call, Round& round, const Next& failure) {
+void SaveFailure(Acquisition& call, Round& round, const Next& failure) {
   call.failure_kind = failure.kind;
   call.summary = failure.summary;
   std::swap(call.votes, round.votes);
@@ -120,9 +120,9 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
   SetStage(call, will_queue ? Stage::kQueued : Stage::kAsking, &round);
-  if (Shares(options)) permits_.PrepareAttempt(call);
+  if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
-  if (Shares(options)) lease.queue.ticket = queue_.TicketOf(call, now);
+  if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
   if (options.firing) jobs_.StartCheck(call, now);
   rounds_.Start(round, now);
 }
@@ -177,8 +177,8 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   }
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
-  if (verdict == Verdict::kLost) return Next::Fail(KindOf(round.votes));
-  if (!Permits::HasSlot(round)) return permits_.DecideDisagreement(call, now);
+  if (verdict == Verdict::kLost) return Next::Fail(FailureKindOf(round.votes));
+  if (!Permits::HasAgreedSlot(round)) return permits_.DecideDisagreement(call, now);
   return {Next::Step::kProceed};
 }
 
@@ -228,7 +228,7 @@ void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
       Repeat(call, next.start_at, now);
       break;
     case Next::Step::kFail:
-      if (EarnsRepeat(call, next, now)) {
+      if (GrantExtraAttempt(call, next, now)) {
         Repeat(call, now, now);
       } else {
         FailAttempt(call, next, now);
@@ -303,7 +303,7 @@ void Acquirer::Win(Acquisition& call, TimePoint now) {
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
   rounds_.End(*call.round);
   report_.Acquired(lease, call, now);
-  permits_.AdmitReaders(call, now);
+  permits_.UnblockReaders(call, now);
   if (options.firing) jobs_.OnAcquired(lease, options.max_hold, now);
   Finish(call, id);
 }
@@ -318,8 +318,8 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
     return;
   }
   rounds_.CastUnanswered(old, now);
-  const Failure::Kind kind = KindOf(old.votes);
-  if (!LacksAnswers(kind) || call.attempts == 1) KeepResult(call, old, Next::Fail(kind));
+  const Failure::Kind kind = FailureKindOf(old.votes);
+  if (!LacksAnswers(kind) || call.attempts == 1) SaveFailure(call, old, Next::Fail(kind));
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);
@@ -346,7 +346,7 @@ void Acquirer::Undo(Acquisition& call, TimePoint now) {
 // Grants the call an extra attempt if this one failed because a connection broke, and returns
 // whether it did. Each node can cause one, because idle connections are found broken one after
 // another (rule 13).
-bool Acquirer::EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const {
+bool Acquirer::GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
   if ((broken - call.repeated_for).none()) return false;
@@ -370,7 +370,7 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
                              queue_.IsListening() && queue_.MayQueue(call);
   // A call for several names that has reached the front for one also sets the polling flag, because
   // a pause for pollers frees all names together (Q1).
-  const bool needs_pause = queue_.Polls(call, now) || call.waiting.last_turn_index >= 0;
+  const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_turn_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   Undo(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) WaitForQuarantine(call, now);
@@ -378,7 +378,7 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
   // If the end of the wait cut this attempt short, the result of the previous attempt says more.
   const bool is_time_over = now >= call.deadline;
   const bool is_informative = !is_time_over || has_waited_in_queue || failure.is_final;
-  if (is_informative || call.attempts == 1) KeepResult(call, round, failure);
+  if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);
 
   const bool may_retry = !is_time_over && !failure.is_final;
   if (!may_retry || !ScheduleRetry(call, now)) {
@@ -420,7 +420,7 @@ bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
   const AcquireOptions& options = *call.options;
   const NodeTable::Patience patience = {
-      .for_fail_over = now < call.started_at + kFailOver,
+      .for_fail_over = now < call.started_at + kLongestFailover,
       .for_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
   const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
                            call.failure_kind == Failure::Kind::kNoQuorum;
@@ -447,7 +447,7 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   if (is_contended && may_queue) nodes_.Subscribe(now);
   // After a first attempt, the client may only just have subscribed, so the call expects to queue.
   const bool will_queue = may_queue && (call.attempts == 1 || queue_.IsListening());
-  permits_.BarReaders(call, will_queue, retry_at, now);
+  permits_.BlockReaders(call, will_queue, retry_at, now);
   const bool queues_at_once = queue_.ChooseNameToWaitFor(call);
   context_.SetTimer(Timer::kAcquisition, call.number, queues_at_once ? now : retry_at);
   return true;
@@ -478,7 +478,7 @@ void Acquirer::Finish(Acquisition& call, absl::StatusOr<LeaseId> result) {
   Assert(!call.round || !call.round->is_active(), "a finished call has no active round");
   AcquireDone done = std::move(call.done);
   jobs_.EndCheck(call);
-  queue_.Leave(call);
+  queue_.RemoveWaiter(call);
   throttle_.Dismiss(call);
   if (call.call_id != 0) cancellable_.erase(call.call_id);
   pool_.GiveBack(call.number);

@@ -63,7 +63,7 @@ class Acquirer {
   void Advance(Acquisition& call, Stage stage, Round& round, TimePoint now);
   void Win(Acquisition& call, TimePoint now);
   void Undo(Acquisition& call, TimePoint now);
-  bool EarnsRepeat(Acquisition& call, const Next& failure, TimePoint now) const;
+  bool GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const;
   void Repeat(Acquisition& call, TimePoint at, TimePoint now);
   void FailAttempt(Acquisition& call, const Next& failure, TimePoint now);
   // `has_forgotten_runs`: the attempt failed because nodes may have lost the job's run records.

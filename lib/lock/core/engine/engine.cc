@@ -30,18 +30,18 @@ void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint n
   // Keys that the last connection may have left are released before any new request (rule 4).
   rounds_.ResendUnconfirmedTo(node, now);
   nodes_.Update(node, now);
-  OnAdmission(now);
+  OnVotersChanged(now);
 }
 
 // Must be called whenever the set of nodes that may vote can have changed.
-void Engine::OnAdmission(TimePoint now) {
+void Engine::OnVotersChanged(TimePoint now) {
   rounds_.StartGated(now);
-  repairs_.OnAdmission(now);
+  repairs_.OnVotersChanged(now);
 }
 
 void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
   nodes_.OnDown(node, std::move(problem), now);
-  OnAdmission(now);
+  OnVotersChanged(now);
   queue_.ForgetEntries(node);
 }
 
@@ -49,7 +49,7 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   if (tag >= kGuardTag) {
     const bool was_unknown = nodes_.admission().standing(node) == Admission::Standing::kUnknown;
     nodes_.OnGuardReply(node, tag, reply, now);
-    OnAdmission(now);
+    OnVotersChanged(now);
     // If the subscription began before the node was admitted, the waiters have not queued there
     // yet.
     const NodeSet ready = nodes_.admission().voters() & nodes_.listening();
@@ -79,7 +79,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
       },
       [&](answer::NotOpen) {
         rounds_.OnNotOpen(round, node, now);
-        OnAdmission(now);
+        OnVotersChanged(now);
       },
       [&](answer::Late late) { rounds_.OnLate(round, node, late.node_ms, now); },
       [&](const answer::Granted& granted) {
@@ -87,7 +87,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         round.votes.Cast(node, Vote::kGranted);
       },
       [&](const Grant& grant) {
-        const bool has_wrong_slot = permits_.Align(round.lease(), node, grant, now);
+        const bool has_wrong_slot = permits_.CorrectSlot(round.lease(), node, grant, now);
         if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
       },
       [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
@@ -181,12 +181,12 @@ void Engine::OnTimer(TimePoint now) {
     context_.timers.Settle(now + kSettleAhead);
     if (context_.timers.none_before() > now) return;
     const std::uint32_t id = context_.timers.Pop();
-    Fire(static_cast<Timer>(id % kTimerKinds), id / kTimerKinds, now);
+    DispatchTimer(static_cast<Timer>(id % kTimerKinds), id / kTimerKinds, now);
   }
 }
 
 // `number` identifies the node, round, lease or acquisition to which the timer belongs.
-void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
+void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
   switch (timer) {
     case Timer::kGate:
       nodes_.OnGateTimer(now);
@@ -224,7 +224,7 @@ void Engine::Fire(Timer timer, std::uint32_t number, TimePoint now) {
 
 void Engine::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
   nodes_.SetWitnesses(witnesses, now);
-  OnAdmission(now);
+  OnVotersChanged(now);
 }
 
 Stats Engine::GetStats(TimePoint now) const {
@@ -259,7 +259,7 @@ bool Engine::in_use() const {
 
 void Engine::Stop(TimePoint now) {
   nodes_.Stop();  // From here on, no release waits for a node to reconnect.
-  rounds_.ForEachActive([&](const Round& round) { Fire(Timer::kRound, round.tag, now); });
+  rounds_.ForEachActive([&](const Round& round) { DispatchTimer(Timer::kRound, round.tag, now); });
   DecideListed(now);
 }
 

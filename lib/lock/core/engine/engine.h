@@ -180,11 +180,11 @@ class Engine {
   std::size_t rounds_in_use() const { return rounds_.in_use(); }
 
  private:
-  void OnAdmission(TimePoint now);
+  void OnVotersChanged(TimePoint now);
   void Count(Round& round, int node, const Answer& answer, TimePoint now);
   void Decide(Round& round, TimePoint now);
   void DecideListed(TimePoint now);
-  void Fire(Timer timer, std::uint32_t number, TimePoint now);
+  void DispatchTimer(Timer timer, std::uint32_t number, TimePoint now);
 
   // The parts, from the bottom up: each may only call those that are declared before it.
   Context context_;

@@ -7,7 +7,7 @@ namespace holdfast::core {
 namespace {
 
 // Locks are extended after a third of their ttl, so that a failure can be retried before the loss.
-constexpr int kTries = 3;
+constexpr int kExtensionsPerTtl = 3;
 
 // The times of automatic extensions are rounded down to a step of ttl/200, within these bounds, so
 // that many extensions go to each node in one write.
@@ -60,7 +60,7 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
   // A grant from a queue may have used up much of the ttl already, so its extension comes sooner.
   const TimePoint granted_at = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
   lease.extension.next_at = kNever;
-  lease.extension.regular_at = granted_at + lease.ttl() / kTries;
+  lease.extension.regular_at = granted_at + lease.ttl() / kExtensionsPerTtl;
   ExtendNoLaterThan(lease, lease.extension.regular_at);
   // Some node may not grant the lock. An early extension finds and repairs it (R8).
   ExtendAfterDelay(lease, now);
@@ -124,7 +124,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
     if (lease.is_unconfirmed()) {
       // The confirmations of the quorum came too late to give the lease any validity.
       const char* const why = "its validity ran out while it was extended";
-      Complete(round, leases_.Failed(lease, Failure::Kind::kUndecided, why, &round), now);
+      Complete(round, leases_.ErrorOf(lease, Failure::Kind::kUndecided, why, &round), now);
     } else {
       Complete(round, absl::OkStatus(), now);
     }
@@ -138,7 +138,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
   const bool awaits_reconnect =
       rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;
   const bool may_succeed_later = has_missed_nodes || awaits_reconnect;
-  if (may_succeed_later && round.done && KindOf(round.votes) != Failure::Kind::kLost) {
+  if (may_succeed_later && round.done && FailureKindOf(round.votes) != Failure::Kind::kLost) {
     Round& again = NewRound(lease, round.ttl, round.deadline);
     again.done = std::move(round.done);
     --lease.extension.pending_count;
@@ -172,7 +172,7 @@ void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   if (!IsDowngrade(round) && !is_obsolete) report_.Extended(round, status, now);
   if (round.is_automatic && lease.is_held()) {
     if (status.ok()) {
-      lease.extension.regular_at = round.sent_at() + lease.ttl() / kTries;
+      lease.extension.regular_at = round.sent_at() + lease.ttl() / kExtensionsPerTtl;
       ExtendNoLaterThan(lease, lease.extension.regular_at);
     } else {
       // A failed extension is retried until the lock is lost.

@@ -44,8 +44,8 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
   return lease;
 }
 
-Lease& Leases::NewOfToken(std::span<const std::string> names, std::string_view token,
-                          TimePoint now) {
+Lease& Leases::NewFromToken(std::span<const std::string> names, std::string_view token,
+                            TimePoint now) {
   Lease& lease = New(names, context_.options.admission.max_ttl);
   token.copy(lease.nonce_.data(), lease.nonce_.size());
   lease.share = ShareOfToken(token).value_or(Share());
@@ -58,20 +58,20 @@ Lease& Leases::NewOfToken(std::span<const std::string> names, std::string_view t
 LeaseId Leases::Open(Lease& lease) {
   lease.state_.valid_until = lease.validity_.Until(context_.quorum());
   OnValidityChanged(lease);
-  return HandOut(lease);
+  return GiveToCaller(lease);
 }
 
 LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
   nodes_.OnEarlierUse();  // The token shows that the nodes have granted a lock before.
-  Lease& lease = NewOfToken(names, token, now);
+  Lease& lease = NewFromToken(names, token, now);
   lease.state_.is_by_token = true;
   lease.releaser_id_ = context_.Random();
   lease.queue.may_pause = true;
   Report::Attached(lease, now);
-  return HandOut(lease);
+  return GiveToCaller(lease);
 }
 
-LeaseId Leases::HandOut(Lease& lease) {
+LeaseId Leases::GiveToCaller(Lease& lease) {
   Assert(lease.phase() == Lease::Phase::kAcquiring, "a lease is granted once, before its end");
   lease.state_.phase = Lease::Phase::kHeld;
   lease.state_.is_open = true;
@@ -164,12 +164,12 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
     Deny(lease, node);
   }
   round.votes.Cast(node, has_lock ? Vote::kGranted : Vote::kAbsent);
-  Refresh(lease, now);
+  UpdateValidity(lease, now);
 }
 
 // Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it. A
 // node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
-void Leases::Refresh(Lease& lease, TimePoint now) {
+void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   if (!lease.is_held() || lease.is_unlocked()) return;
   const TimePoint until = lease.validity_.Until(context_.quorum());
   // A lease that is only known by its token has no validity until a quorum has confirmed it in
@@ -287,8 +287,8 @@ absl::Status Leases::FailureOf(const Round& round) const {
                      core::FailureOf(round.votes, context_.options.admission.nodes));
 }
 
-absl::Status Leases::Failed(const Lease& lease, Failure::Kind kind, const char* summary,
-                            const Round* round) const {
+absl::Status Leases::ErrorOf(const Lease& lease, Failure::Kind kind, const char* summary,
+                             const Round* round) const {
   Failure failure = {.kind = kind, .summary = summary};
   if (round != nullptr) failure.votes = WithReasons(round->votes, context_.options.admission.nodes);
   return MakeFailure(lease.keys.Text(), failure);
@@ -296,13 +296,13 @@ absl::Status Leases::Failed(const Lease& lease, Failure::Kind kind, const char* 
 
 absl::Status Leases::LostStatus(const Lease& lease, const Round* round) const {
   if (lease.phase() == Lease::Phase::kEnded) {
-    return Failed(lease, Failure::Kind::kLost, "it was released");
+    return ErrorOf(lease, Failure::Kind::kLost, "it was released");
   }
   if (round == nullptr) {
-    return Failed(lease, Failure::Kind::kLost, "lost: it expired, or its keys are gone");
+    return ErrorOf(lease, Failure::Kind::kLost, "lost: it expired, or its keys are gone");
   }
   if (round->votes.Blocks(round->votes.count(Vote::kAbsent))) return FailureOf(*round);
-  return Failed(lease, Failure::Kind::kLost, "lost: it could not be extended in time", round);
+  return ErrorOf(lease, Failure::Kind::kLost, "lost: it could not be extended in time", round);
 }
 
 absl::Status Leases::ClosedStatus() {

@@ -58,7 +58,7 @@ class Leases {
   Lease& New(std::span<const std::string> names, milliseconds ttl);
   // Returns a lease for a lock of which only the release token is known. Any node may have its
   // keys.
-  Lease& NewOfToken(std::span<const std::string> names, std::string_view token, TimePoint now);
+  Lease& NewFromToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.
   LeaseId Open(Lease& lease);
   // Returns the ID of a new lease for a lock that was acquired elsewhere.
@@ -109,24 +109,24 @@ class Leases {
   // Notes that the caller has given up the lease without a release, so another process may use it.
   void OnDetached(const Lease& lease) { detached_.Add(lease.nonce()); }
   // Whether the lock with this nonce needs no release, or may belong to another process by now.
-  bool IsRetired(std::string_view nonce) const {
+  bool IsReleasedOrDetached(std::string_view nonce) const {
     return released_.Has(nonce) || detached_.Has(nonce);
   }
 
   // Returns the error that follows from the votes of a round.
   absl::Status FailureOf(const Round& round) const;
   // Returns an error about the lease. If `round` is not null, the error lists its votes.
-  absl::Status Failed(const Lease& lease, Failure::Kind kind, const char* summary,
-                      const Round* round = nullptr) const;
+  absl::Status ErrorOf(const Lease& lease, Failure::Kind kind, const char* summary,
+                       const Round* round = nullptr) const;
   // Returns the error for an operation on a lease that is not held any more.
   absl::Status LostStatus(const Lease& lease, const Round* round = nullptr) const;
   // Returns the error for a call with an invalid LeaseId.
   static absl::Status ClosedStatus();
 
  private:
-  LeaseId HandOut(Lease& lease);
+  LeaseId GiveToCaller(Lease& lease);
   void Confirm(const Round& round, int node);
-  void Refresh(Lease& lease, TimePoint now);
+  void UpdateValidity(Lease& lease, TimePoint now);
   void OnValidityChanged(Lease& lease);
   void NotifyHolder(Lease& lease);
   void Lose(Lease& lease, TimePoint lost_at, const char* why);

@@ -21,9 +21,11 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
 bool Outbox::NeedsText(const Round& round, int node) {
   const Script* const script = FormOf(round).script;
   if (script == nullptr || MayBeJoined(round)) return true;
-  const auto is_same = [&](const Text& text) { return text.script == script && text.node == node; };
-  if (std::ranges::any_of(texts_, is_same)) return false;
-  texts_.push_back({script, &round, node});
+  const auto is_same = [&](const ScriptInFlight& text) {
+    return text.script == script && text.node == node;
+  };
+  if (std::ranges::any_of(scripts_in_flight_, is_same)) return false;
+  scripts_in_flight_.push_back({script, &round, node});
   return true;
 }
 
@@ -36,7 +38,7 @@ bool Outbox::Next() {
     next_ = 0;
     return false;
   }
-  terms_ = entries_[next_].terms;
+  properties_ = entries_[next_].properties;
   for (std::size_t count = CountJoined(); count > 0; --count) {
     Round* const round = entries_[next_].round;
     ++next_;
@@ -48,17 +50,18 @@ bool Outbox::Next() {
 
 // Returns how many of the next requests can be sent in one call.
 std::size_t Outbox::CountJoined() const {
-  if (!terms_.is_joinable) return 1;
-  const std::size_t keys_per_request = 2 * terms_.names;  // A lock and a counter for each name.
+  if (!properties_.is_joinable) return 1;
+  const std::size_t keys_per_request =
+      2 * properties_.names;  // A lock and a counter for each name.
   const std::size_t most =
       std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
   std::size_t count = 1;
-  while (count < most && entries_[next_ + count].terms == terms_) ++count;
+  while (count < most && entries_[next_ + count].properties == properties_) ++count;
   return count;
 }
 
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
-  const CallForm& form = *terms_.form;
+  const CallForm& form = *properties_.form;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.one_slot;
   if (form.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
@@ -67,7 +70,7 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
   }
   in_one_slot_ = to.one_slot;
   const Script& script = form.script != nullptr ? *form.script : *first.query->query.script;
-  call_.Clear(script, terms_.with_text);
+  call_.Clear(script, properties_.with_text);
   form.write(rounds_, to, call_);
   return call_;
 }

@@ -26,9 +26,10 @@ class Outbox {
   // the failure.
   bool NeedsText(const Round& round, int node);
   void OnTextDone(const Round& round, int node) {
-    if (texts_.empty()) return;
-    std::erase_if(texts_,
-                  [&](const Text& text) { return text.round == &round && text.node == node; });
+    if (scripts_in_flight_.empty()) return;
+    std::erase_if(scripts_in_flight_, [&](const ScriptInFlight& text) {
+      return text.round == &round && text.node == node;
+    });
   }
   bool empty() const { return entries_.empty(); }
 
@@ -37,13 +38,13 @@ class Outbox {
   // The rounds of the current call, their tags, and the nodes that get the call.
   std::span<Round* const> rounds() const { return rounds_; }
   std::span<const Tag> tags() const { return tags_; }
-  NodeSet nodes() const { return terms_.nodes; }
+  NodeSet nodes() const { return properties_.nodes; }
   // Returns the current call for one of these nodes. The result is valid until the next CallFor().
   const ScriptCall& CallFor(const Recipient& to);
 
  private:
   // Requests can be joined only if all these properties are equal.
-  struct Terms {
+  struct CallProperties {
     bool is_joinable = false;
     bool with_text = false;  // For nodes that do not know the script.
     NodeSet nodes;
@@ -52,15 +53,15 @@ class Outbox {
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;
 
-    friend bool operator==(const Terms&, const Terms&) = default;
+    friend bool operator==(const CallProperties&, const CallProperties&) = default;
   };
   struct Entry {
     Round* round;
-    Terms terms;
+    CallProperties properties;
   };
 
   // An unanswered request that carries the text of a script to a node.
-  struct Text {
+  struct ScriptInFlight {
     const Script* script;
     const Round* round;
     int node;
@@ -69,12 +70,12 @@ class Outbox {
   std::size_t CountJoined() const;
 
   const bool has_seats_;
-  std::vector<Text> texts_;
+  std::vector<ScriptInFlight> scripts_in_flight_;
   std::vector<Entry> entries_;
   std::size_t next_ = 0;  // The index of the next entry to send.
 
   // The current call, which Next() has selected.
-  Terms terms_;
+  CallProperties properties_;
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;
   ScriptCall call_{kAcquireScript, false};

@@ -20,13 +20,15 @@ std::string VotesNeededText(int quorum) {
 }
 
 // Returns the number of nodes that cannot answer questions about the lock.
-int Silent(const Tally& tally) {
+int CountUnavailable(const Tally& tally) {
   return tally.count(Vote::kDown) + tally.count(Vote::kNoAnswer) + tally.count(Vote::kDenied) +
          tally.count(Vote::kError) + tally.count(Vote::kQuarantined) + tally.count(Vote::kRefused);
 }
 
 // Returns the number of nodes that will not vote until somebody changes a setting.
-int Barred(const Tally& tally) { return tally.count(Vote::kRefused) + tally.count(Vote::kDenied); }
+int CountMisconfigured(const Tally& tally) {
+  return tally.count(Vote::kRefused) + tally.count(Vote::kDenied);
+}
 
 // Describes a node's refusal, such as "host:42, 3s left".
 std::string HeldText(const NodeView& view) {
@@ -76,12 +78,12 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
     case Failure::Kind::kOther:
       return "permission denied by " + nodes_text(Vote::kDenied);
     case Failure::Kind::kMisconfigured:
-      return "misconfigured: " + NodeCountText(Barred(tally), nodes) +
+      return "misconfigured: " + NodeCountText(CountMisconfigured(tally), nodes) +
              " must not vote for this client, " + VotesNeededText(tally.quorum());
     case Failure::Kind::kLost:
       return "lost: no longer held under this token on " + nodes_text(Vote::kAbsent);
     case Failure::Kind::kNoQuorum:
-      return "no quorum: " + NodeCountText(Silent(tally), nodes) + " cannot vote, " +
+      return "no quorum: " + NodeCountText(CountUnavailable(tally), nodes) + " cannot vote, " +
              VotesNeededText(tally.quorum());
     default:
       return "undecided: " + nodes_text(Vote::kGranted) + " agreed in time, " +
@@ -91,7 +93,7 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
 
 }  // namespace
 
-std::optional<milliseconds> FreeIn(const Votes& votes) {
+std::optional<milliseconds> TimeUntilFree(const Votes& votes) {
   std::vector<milliseconds> free_in;
   for (int node = 0; node < votes.nodes(); ++node) {
     const Vote vote = votes.vote(node);
@@ -114,11 +116,11 @@ void Votes::Reset(int nodes, int quorum) {
   other_limit.reset();
 }
 
-Failure::Kind KindOf(const Tally& tally) {
+Failure::Kind FailureKindOf(const Tally& tally) {
   if (tally.Blocks(tally.count(Vote::kDenied))) return Failure::Kind::kOther;
-  if (tally.Blocks(Barred(tally))) return Failure::Kind::kMisconfigured;
+  if (tally.Blocks(CountMisconfigured(tally))) return Failure::Kind::kMisconfigured;
   if (tally.Blocks(tally.count(Vote::kAbsent))) return Failure::Kind::kLost;
-  if (tally.Blocks(Silent(tally))) return Failure::Kind::kNoQuorum;
+  if (tally.Blocks(CountUnavailable(tally))) return Failure::Kind::kNoQuorum;
   const int possible_grants =
       tally.count(Vote::kGranted) + tally.count(Vote::kPending) + tally.count(Vote::kNoAnswer);
   if (tally.count(Vote::kHeld) > 0 && possible_grants < tally.quorum()) return Failure::Kind::kHeld;
@@ -141,7 +143,7 @@ std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::strin
 
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   Failure failure;
-  failure.kind = KindOf(votes);
+  failure.kind = FailureKindOf(votes);
   failure.votes = WithReasons(votes, nodes);
   failure.max_holders = votes.max_holders;
   if (votes.RefusesLimit()) {
@@ -157,7 +159,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   }
   failure.holder = HolderOf(votes);
   failure.holders = votes.holders;
-  failure.remaining = FreeIn(votes);
+  failure.remaining = TimeUntilFree(votes);
   failure.queue_position = votes.queue_position;
   failure.queue_length = votes.queue_length;
   failure.summary =

@@ -47,10 +47,10 @@ struct Votes : Tally {
 
 // Returns the time until a quorum of nodes is free, unless the holder extends the lock: the
 // quorum-th smallest time of all nodes. Returns nullopt if too few nodes know a time.
-std::optional<milliseconds> FreeIn(const Votes& votes);
+std::optional<milliseconds> TimeUntilFree(const Votes& votes);
 
 // Returns the kind of failure that follows from these votes.
-Failure::Kind KindOf(const Tally& tally);
+Failure::Kind FailureKindOf(const Tally& tally);
 
 // Returns the votes with their reasons. `nodes` are the names of the nodes.
 std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::string> nodes);

@@ -10,24 +10,24 @@ namespace holdfast::core {
 namespace {
 
 constexpr int kMostDoublings = 7;
-constexpr milliseconds kSplitPause = kLongestSplitDelay / (1 << kMostDoublings);
+constexpr milliseconds kShortestSplitDelay = kLongestSplitDelay / (1 << kMostDoublings);
 
 // How often a call that does not queue tries again because the nodes granted different slots.
 constexpr int kMostDisagreements = 6;
 
 // A waiting writer blocks new readers for this much longer than it expects to need, but never for
-// longer than kLongestWant, because the writer may be gone.
-constexpr milliseconds kWantMargin{100};
-constexpr milliseconds kLongestWant{5'000};
+// longer than kLongestBlock, because the writer may be gone.
+constexpr milliseconds kBlockMargin{100};
+constexpr milliseconds kLongestBlock{5'000};
 
 // A polling writer of several names blocks readers only in the first attempts of each cycle.
-constexpr int kWantCycle = 32;
+constexpr int kAttemptsPerCycle = 32;
 constexpr int kBlockingAttemptsPerCycle = 24;
 
 }  // namespace
 
 nanoseconds SplitDelay(const Votes& votes, int earlier_splits) {
-  nanoseconds delay = kSplitPause * (1 << std::min(earlier_splits, kMostDoublings));
+  nanoseconds delay = kShortestSplitDelay * (1 << std::min(earlier_splits, kMostDoublings));
   for (int node = 0; node < votes.nodes(); ++node) {
     delay = std::max(delay, votes.round_trips[node] * 5 / 4);  // A round trip, and a margin.
   }
@@ -48,7 +48,7 @@ void Permits::PrepareAttempt(Acquisition& call) {
   share.pinned = likeliest > 0 && call.stage == Acquisition::Stage::kQueued;
 }
 
-bool Permits::HasSlot(const Round& round) {
+bool Permits::HasAgreedSlot(const Round& round) {
   return round.lease().share.limit == 0 || AgreedSlot(round.slots, round.votes.quorum()) != 0;
 }
 
@@ -90,21 +90,21 @@ void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
     round.votes.Recast(node, Vote::kAbsent);
     wrong_slot.set(node);
   }
-  if (wrong_slot.any()) StartAlign(lease, wrong_slot, now);
+  if (wrong_slot.any()) StartSlotCorrection(lease, wrong_slot, now);
 }
 
-bool Permits::Align(Lease& lease, int node, const Grant& grant, TimePoint now) {
+bool Permits::CorrectSlot(Lease& lease, int node, const Grant& grant, TimePoint now) {
   const int agreed = lease.share.slot;
   if (agreed == 0 || grant.slots.empty() || grant.slots.front() == agreed) return false;
-  StartAlign(lease, NodeSet().set(node), now);
+  StartSlotCorrection(lease, NodeSet().set(node), now);
   return true;
 }
 
 // Asks the nodes in `wrong_slot` to move the permit to its agreed slot. Without this correction,
 // they would hand the wrong slot to the next holder, too (S5).
-void Permits::StartAlign(Lease& lease, NodeSet wrong_slot, TimePoint now) {
+void Permits::StartSlotCorrection(Lease& lease, NodeSet wrong_slot, TimePoint now) {
   if (lease.phase() == Lease::Phase::kEnded) return;
-  Round& round = rounds_.New(RequestKind::kAlign, lease, context_.Deadline(now));
+  Round& round = rounds_.New(RequestKind::kCorrectSlot, lease, context_.Deadline(now));
   round.ttl = milliseconds(0);
   rounds_.StartInBackground(round, wrong_slot, now);
 }
@@ -144,32 +144,32 @@ void Permits::CountHolders(Round& round, int node, const answer::Busy& busy) {
 
 // A queue entry already keeps new readers and permits out. But a writer that polls has no entry,
 // and a writer of several names has one for only one name.
-void Permits::BarReaders(Acquisition& call, bool will_queue, TimePoint next_attempt,
-                         TimePoint now) {
-  if (call.votes.holders == 0 || Shares(*call.options)) return;
+void Permits::BlockReaders(Acquisition& call, bool will_queue, TimePoint next_attempt,
+                           TimePoint now) {
+  if (call.votes.holders == 0 || WantsSharedLock(*call.options)) return;
   const bool has_several_names = call.names.size() > 1;
   if (will_queue && !has_several_names) return;
   // If the failed attempt had a queue entry, the client has just lost its subscriptions, and queues
   // again as soon as they are back.
   if (call.votes.queue_position > 0) return;
   // A reader that holds one name may wait for another, so the names must not be blocked for ever.
-  const bool is_end_of_cycle = call.attempts % kWantCycle >= kBlockingAttemptsPerCycle;
+  const bool is_end_of_cycle = call.attempts % kAttemptsPerCycle >= kBlockingAttemptsPerCycle;
   if (has_several_names && !will_queue && is_end_of_cycle) return;
   const nanoseconds expected_wait = will_queue ? now - call.started_at : next_attempt - now;
   const milliseconds block_for =
-      std::min(std::chrono::ceil<milliseconds>(expected_wait) + kWantMargin, kLongestWant);
+      std::min(std::chrono::ceil<milliseconds>(expected_wait) + kBlockMargin, kLongestBlock);
   call.slot.has_blocked_readers = true;
-  StartWant(call, block_for, now);
+  SendReaderBlock(call, block_for, now);
 }
 
-void Permits::AdmitReaders(Acquisition& call, TimePoint now) {
-  if (call.slot.has_blocked_readers) StartWant(call, milliseconds(0), now);
+void Permits::UnblockReaders(Acquisition& call, TimePoint now) {
+  if (call.slot.has_blocked_readers) SendReaderBlock(call, milliseconds(0), now);
 }
 
 // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
-void Permits::StartWant(const Acquisition& call, milliseconds block_for, TimePoint now) {
+void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now) {
   Lease& lease = leases_.New(call.names, block_for);
-  Round& round = rounds_.New(RequestKind::kWant, lease, context_.Deadline(now));
+  Round& round = rounds_.New(RequestKind::kBlockReaders, lease, context_.Deadline(now));
   rounds_.StartInBackground(round, context_.all_nodes(), now);
 }
 

@@ -12,7 +12,7 @@
 namespace holdfast::core {
 
 // Whether the call is for a reader or a permit.
-inline bool Shares(const AcquireOptions& options) {
+inline bool WantsSharedLock(const AcquireOptions& options) {
   return options.shared || options.max_holders > 0;
 }
 
@@ -30,7 +30,7 @@ class Permits {
   // Makes the call's new attempt one for a reader or a permit.
   void PrepareAttempt(Acquisition& call);
   // Whether a quorum has granted the same slot. Always true for an exclusive lock or a reader.
-  static bool HasSlot(const Round& round);
+  static bool HasAgreedSlot(const Round& round);
   // Chooses the slot for the next attempt, after a quorum has granted this one different slots.
   void ChooseNextSlot(Acquisition& call);
   // Decides an attempt that does not queue, and that a quorum has granted different slots.
@@ -41,7 +41,7 @@ class Permits {
 
   // If the permit has its slot and `grant` is for another one, asks the node to move it and returns
   // true. Such a grant must not be counted.
-  bool Align(Lease& lease, int node, const Grant& grant, TimePoint now);
+  bool CorrectSlot(Lease& lease, int node, const Grant& grant, TimePoint now);
   // Counts the grant of a single name as the node's vote, even if the node has refused before.
   void CountGrant(Round& round, int node, const Grant& grant);
   static void Count(Round& round, int node, answer::OtherLimit other);
@@ -50,15 +50,15 @@ class Permits {
 
   // After a writer's attempt has failed, asks the nodes to block new readers and permits, which
   // would otherwise starve it. `will_queue`: the writer's next attempt waits in a queue (S3).
-  void BarReaders(Acquisition& call, bool will_queue, TimePoint next_attempt, TimePoint now);
+  void BlockReaders(Acquisition& call, bool will_queue, TimePoint next_attempt, TimePoint now);
   // Lifts that block, if the call has set one.
-  void AdmitReaders(Acquisition& call, TimePoint now);
+  void UnblockReaders(Acquisition& call, TimePoint now);
   // Turns an exclusive lock into a read lock, for Engine::Downgrade().
   void Downgrade(LeaseId id, StatusDone done, TimePoint now);
 
  private:
-  void StartAlign(Lease& lease, NodeSet wrong_slot, TimePoint now);
-  void StartWant(const Acquisition& call, milliseconds block_for, TimePoint now);
+  void StartSlotCorrection(Lease& lease, NodeSet wrong_slot, TimePoint now);
+  void SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now);
 
   Context& context_;
   Rounds& rounds_;

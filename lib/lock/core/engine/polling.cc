@@ -12,8 +12,8 @@ constexpr milliseconds kTurnSpread{20};
 constexpr milliseconds kLongestSpread{1'000};
 
 // Waiters also poll before that, because a holder may release the lock without a handover. They
-// share the work: at position n, a waiter polls within kShortestPoll + n * kPoll.
-constexpr milliseconds kPoll{200};
+// share the work: at position n, a waiter polls within kShortestPoll + n * kPollPerPosition.
+constexpr milliseconds kPollPerPosition{200};
 constexpr milliseconds kShortestPoll{50};
 constexpr milliseconds kLongestPollOfFirst{1'800};
 constexpr milliseconds kLongestPoll{10'000};  // The scripts rely on this bound to expire queues.
@@ -29,7 +29,7 @@ constexpr milliseconds kLongestLag{1'000};
 
 // After a pause for polling clients, later waiters retry this much after the first one, in case
 // the first one is gone.
-constexpr milliseconds kBehindPause{30};
+constexpr milliseconds kDelayBehindFirst{30};
 
 // Whether another library holds the lock, which shows in a key without a fencing counter.
 bool IsForeign(const Votes& votes) {
@@ -78,7 +78,7 @@ TimePoint PlanSplit(Acquisition& call, std::int64_t awaited_names, TimePoint now
   nanoseconds delay = SplitDelay(votes, call.waiting.split_count);
   ++call.waiting.split_count;
   // The other nodes may have a holder that died, so retry no later than when its keys expire.
-  if (const auto free_in = FreeIn(votes)) {
+  if (const auto free_in = TimeUntilFree(votes)) {
     const nanoseconds shortest = SplitDelay(votes, /*earlier_splits=*/0);
     delay = std::clamp<nanoseconds>(*free_in + kExpiryMargin, shortest, delay);
   }
@@ -90,7 +90,8 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
   const Votes& votes = call.round->votes;
   RecordPosition(votes, call.waiting);
   const int position = std::clamp(votes.queue_position, 1, kLargestPosition);
-  const nanoseconds delay_by_position = kShortestPoll + context.RandomTime(position * kPoll);
+  const nanoseconds delay_by_position =
+      kShortestPoll + context.RandomTime(position * kPollPerPosition);
   nanoseconds longest = position == 1 ? kLongestPollOfFirst : kLongestPoll;
   // The holder may want to repair its lock on a node that has granted this attempt, and only a poll
   // gives that grant up (R6).
@@ -109,7 +110,7 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
     const nanoseconds delay_by_load = load_interval - context.RandomTime(load_interval / 2);
     poll_at = now + std::max(delay, delay_by_load);
   }
-  if (const auto free_in = FreeIn(votes)) {
+  if (const auto free_in = TimeUntilFree(votes)) {
     const nanoseconds spread =
         std::clamp<nanoseconds>(kTurnSpread * (position - 1), nanoseconds(1), kLongestSpread);
     const TimePoint after_expiry = now + *free_in + kExpiryMargin + context.RandomTime(spread);
@@ -121,7 +122,7 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
 bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
   using Event = Notification::Event;
   TimePoint poll_at = now + kPollerPause;
-  if (notification.event == Event::kPauseBehindFirst) poll_at += kBehindPause;
+  if (notification.event == Event::kPauseBehindFirst) poll_at += kDelayBehindFirst;
   if (notification.event == Event::kExpiry) {
     poll_at = now + notification.expires_in + kExpiryMargin;
     if (waiting.is_split || poll_at >= waiting.poll_at) return false;

@@ -59,7 +59,7 @@ void Releases::Forget(LeaseId id, TimePoint now) {
   // The process that takes over a detached lock does not know its queue entries. If a node handed
   // the lock to such an entry, nobody would release it there.
   if (lease->queue.queued_on.any()) {
-    Round& drop = rounds_.New(RequestKind::kDrop, *lease, context_.Deadline(now));
+    Round& drop = rounds_.New(RequestKind::kDequeue, *lease, context_.Deadline(now));
     rounds_.StartInBackground(drop, lease->queue.queued_on, now);
   }
   leases_.End(*lease);

@@ -9,7 +9,7 @@ namespace {
 
 // The interval between the early extensions of different leases. If very many were sent at once,
 // they would exceed command_timeout, which closes the connections to healthy nodes, too.
-constexpr std::chrono::microseconds kSpacing{200};
+constexpr std::chrono::microseconds kEarlyExtensionSpacing{200};
 
 // Only the client that acquired a lock repairs it. One that attached it by its release token lacks
 // the fencing tokens, and could undo a release by the original holder (R1).
@@ -85,7 +85,7 @@ void Repairs::Start(const Round& extension, NodeSet lacking, TimePoint now) {
 
 // When a node begins to vote, the locks that it lacks are extended early, which repairs them. In a
 // rolling restart, the next node may go down long before the next regular extension (R8).
-void Repairs::OnAdmission(TimePoint now) {
+void Repairs::OnVotersChanged(TimePoint now) {
   const NodeSet voters = nodes_.admission().voters();
   const NodeSet new_voters = voters - voters_;
   voters_ = voters;
@@ -96,7 +96,7 @@ void Repairs::OnAdmission(TimePoint now) {
         MayBeRepaired(lease) && (new_voters - lease.ConfirmedBeyond(now)).any();
     if (!needs_repair) return;
     extensions_.ExtendNoLaterThan(lease, extend_at);
-    extend_at += kSpacing;
+    extend_at += kEarlyExtensionSpacing;
   });
 }
 

@@ -1,6 +1,6 @@
 // Repairs: puts the keys of a held lock on voting nodes that lack them, for example after a
 // restart, so that the lock survives the failure of another node (docs/internals/locks.md, Repair).
-// Owns: each lease's RepairState, and the set of voting nodes at the last OnAdmission().
+// Owns: each lease's RepairState, and the set of voting nodes at the last OnVotersChanged().
 // Calls: Extensions, Leases, Rounds, NodeTable.
 // Invariant: a repair follows an extension that a quorum has confirmed, and runs in the background.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_REPAIRS_H_
@@ -26,7 +26,7 @@ class Repairs {
   // Counts the answer to an extension or to a repair.
   void Count(Round& round, int node, answer::Extended answer, TimePoint now);
   // Must be called whenever the set of voting nodes can have changed.
-  void OnAdmission(TimePoint now);
+  void OnVotersChanged(TimePoint now);
   // Returns how many held locks would be lost if one more node stopped.
   std::uint64_t CountWithoutSpare() const;
 

@@ -15,11 +15,11 @@ namespace {
 // How long a node keeps the fencing counter of a name that is not used. After that, the name
 // continues above the node's largest counter. This costs an extra round trip at most, and no
 // safety.
-constexpr milliseconds kRetention = std::chrono::hours(1);
+constexpr milliseconds kCounterRetention = std::chrono::hours(1);
 
 // For this long, a permit reports when a quorum accepted its number of permits. Clocks drift apart,
 // so an older time cannot be converted to a node's clock (S6).
-constexpr milliseconds kLongestWitness = std::chrono::minutes(1);
+constexpr milliseconds kLongestLimitReport = std::chrono::minutes(1);
 
 // Arguments with a special meaning for the scripts.
 constexpr std::string_view kNoHandover = "";        // Instead of the pass.
@@ -33,7 +33,9 @@ constexpr int kSlotOfExclusiveLock = -1;
 
 // Returns for how many ms the nodes keep the fencing counter. The name of a probe is never used
 // again, so its counter may expire at once.
-std::int64_t RetentionOf(const Round& round) { return round.is_probe ? 1 : kRetention.count(); }
+std::int64_t RetentionOf(const Round& round) {
+  return round.is_probe ? 1 : kCounterRetention.count();
+}
 
 std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
 
@@ -107,7 +109,7 @@ void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
   }
 }
 
-void DeclareWaits(const Recipient& to, ScriptCall& call) {
+void DeclareWaitsKey(const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key, kWaitsKey.substr(kGuardKey.size()));
 }
 
@@ -199,7 +201,7 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
       WriteFences(lease, call);
     }
   }
-  DeclareWaits(to, call);
+  DeclareWaitsKey(to, call);
   if (std::ranges::none_of(rounds, UsesTombstone)) return;
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
@@ -217,7 +219,7 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteHead(rounds, to, call);
-  DeclareWaits(to, call);
+  DeclareWaitsKey(to, call);
   DeclareQueues(lease, to, call);
   call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);
@@ -225,7 +227,7 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   // Even without an entry, the node needs the client ID, to notify this client's waiters in its
   // reply.
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
-  if (round.kind() == RequestKind::kDrop) {
+  if (round.kind() == RequestKind::kDequeue) {
     call.Argument(kKeepLock);
     return;
   }
@@ -297,7 +299,7 @@ void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 
 // Returns the time argument that WriteShares() sends for each lease. Its meaning depends on the
 // script.
-std::int64_t TimeOfShare(const Round& round, const Recipient& to) {
+std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
   // An attempt sends its ticket, which orders the queue.
   if (RowOf(round).keys == KindRow::kCreates) return lease.queue.ticket;
@@ -308,7 +310,8 @@ std::int64_t TimeOfShare(const Round& round, const Recipient& to) {
   }
   // Other requests send when a quorum accepted the number of permits, or 0. The newer number wins
   // on a node (S6).
-  const bool is_recent = lease.share.asked > to.now - kLongestWitness && to.now <= round.deadline;
+  const bool is_recent =
+      lease.share.asked > to.now - kLongestLimitReport && to.now <= round.deadline;
   return is_recent ? FloorMs(lease.share.asked) + to.clock_offset_ms : 0;
 }
 
@@ -327,7 +330,7 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(DeadlineOnNode(first, to));
   call.Argument(HandoverPassOf(first.lease(), to));
   call.Argument(to.config);
-  call.Argument(kRetention.count());
+  call.Argument(kCounterRetention.count());
   call.Argument(to.owner);
   call.Argument(names_per_lease);
   for (const Round* round : rounds) {
@@ -340,7 +343,7 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     call.Argument(lease.share.limit);
     call.Argument(SlotArgumentOf(lease.share, is_attempt));
     call.Argument(sends_entry ? EntryText(lease, to) : "");
-    call.Argument(TimeOfShare(*round, to));
+    call.Argument(TimeArgumentOf(*round, to));
     // An attempt has no fencing token yet, so that argument can carry the entry that it replaces.
     if (is_attempt && lease.queue.previous_entry) {
       call.Argument(PreviousEntryText(lease, to));
@@ -451,7 +454,7 @@ constexpr KindRow kKindRows[] = {
         .resend = KindRow::kUntilConfirmed,
     },
     {
-        .kind = RequestKind::kAlign,
+        .kind = RequestKind::kCorrectSlot,
         .form = kShareExtendForm,
         .shared_form = kShareExtendForm,
         .parse = ParseNothing,
@@ -460,7 +463,7 @@ constexpr KindRow kKindRows[] = {
         .resend = KindRow::kAlways,
     },
     {
-        .kind = RequestKind::kWant,
+        .kind = RequestKind::kBlockReaders,
         .form = kWantForm,
         .shared_form = kWantForm,
         .parse = ParseNothing,
@@ -469,7 +472,7 @@ constexpr KindRow kKindRows[] = {
         .resend = KindRow::kAlways,
     },
     {
-        .kind = RequestKind::kPresent,
+        .kind = RequestKind::kRefreshPresence,
         .form = kPresentForm,
         .shared_form = kPresentForm,
         .parse = ParseNothing,
@@ -511,7 +514,7 @@ constexpr KindRow kKindRows[] = {
         .is_joinable = true,
     },
     {
-        .kind = RequestKind::kDrop,
+        .kind = RequestKind::kDequeue,
         .form = kLeaveForm,
         .shared_form = kLeaveForm,
         .parse = ParseConfirmation,

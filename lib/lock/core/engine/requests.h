@@ -18,20 +18,20 @@ namespace holdfast::core {
 // In the order of the rows of kKindRows.
 enum class RequestKind : std::uint8_t {
   kAcquire,
-  kWait,       // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
-  kFinalise,   // Raises the nodes' fencing counters to the holder's fencing token.
-  kCheckRun,   // Checks whether a scheduled run of a job has a run record.
-  kRecordRun,  // Writes that run record, so that nobody else starts the run.
-  kEndRun,     // Adds the outcome to the run record.
-  kAlign,      // Moves a permit to the slot that its quorum agreed on.
-  kWant,       // Blocks new readers and permits, for a writer that has no queue entry.
-  kPresent,    // Shows the nodes that a waiting client is still alive.
+  kWait,             // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
+  kFinalise,         // Raises the nodes' fencing counters to the holder's fencing token.
+  kCheckRun,         // Checks whether a scheduled run of a job has a run record.
+  kRecordRun,        // Writes that run record, so that nobody else starts the run.
+  kEndRun,           // Adds the outcome to the run record.
+  kCorrectSlot,      // Moves a permit to the slot that its quorum agreed on.
+  kBlockReaders,     // Blocks new readers and permits, for a writer that has no queue entry.
+  kRefreshPresence,  // Shows the nodes that a waiting client is still alive.
   kExtend,
   kRepair,  // Puts the keys of a held lock on nodes that lack them.
   kRelease,
-  kDrop,    // Removes the queue entries of a lock that the caller has detached, but not its keys.
-  kResize,  // Sets the number of permits of a semaphore.
-  kQuery,   // Runs any script, for Engine::Run().
+  kDequeue,  // Removes the queue entries of a lock that the caller has detached, but not its keys.
+  kResize,   // Sets the number of permits of a semaphore.
+  kQuery,    // Runs any script, for Engine::Run().
 };
 
 // Clients that poll would never find a lock with a queue free. So in each period of kPausePeriodUs,

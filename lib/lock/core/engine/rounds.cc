@@ -17,17 +17,17 @@ constexpr milliseconds kRepeatInterval{500};
 constexpr milliseconds kDeadlineTolerance{500};
 
 // The scripts let a queue expire at most this long after it got its last entry.
-constexpr milliseconds kQueueTime{610'000};
+constexpr milliseconds kQueueLifetime{610'000};
 
 // A node that seems to deny everything gets a joined call in pieces only once in this time.
 constexpr milliseconds kSplitInterval{1'000};
 
 // How long the caller of a release waits for nodes whose connections broke.
-constexpr milliseconds kReturnTime{1'000};
+constexpr milliseconds kReconnectWait{1'000};
 
 // The run record of a job outlives its lock. For this long, the client tries to add the outcome to
 // it, or to withdraw it.
-constexpr milliseconds kRunRecordTime = std::chrono::hours(1);
+constexpr milliseconds kRunRecordRepeatTime = std::chrono::hours(1);
 
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
 
@@ -40,9 +40,9 @@ bool CreatesKeys(const Round& round) {
 
 // Returns when the client stops repeating a request that some node has not confirmed.
 TimePoint RepeatUntil(const Round& round) {
-  if (IsOutcome(round)) return round.sent_at() + kRunRecordTime;
+  if (IsOutcome(round)) return round.sent_at() + kRunRecordRepeatTime;
   const Lease& lease = round.lease();
-  if (lease.must_withdraw_run()) return lease.on_nodes.keys_expire_by + kRunRecordTime;
+  if (lease.must_withdraw_run()) return lease.on_nodes.keys_expire_by + kRunRecordRepeatTime;
   return lease.on_nodes.keys_expire_by;
 }
 
@@ -183,11 +183,11 @@ void Rounds::Launch(Round& round, TimePoint now) {
   for (const int node : wanted - reached) {
     if (!needed.test(node)) {
       round.votes.Cast(node, Vote::kAbsent);
-    } else if (!AwaitsReturn(round, node)) {
+    } else if (!AwaitsReconnect(round, node)) {
       CastProblem(round, node, now);
     }
   }
-  if (RowOf(round).needs_confirmation()) AwaitReturn(round, now);
+  if (RowOf(round).needs_confirmation()) AwaitReconnect(round, now);
   // An attempt that is lost already is not sent, because the nodes would have to release it again.
   const bool is_lost_attempt =
       keys == KindRow::kCreates && !round.is_probe && round.votes.verdict() == Verdict::kLost;
@@ -309,7 +309,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   // A node that refuses to remove a queue entry is asked until that queue can have expired (Q4).
   if (outstanding.any() && now >= repeat_until &&
       MayKeepEntry(lease, outstanding & round.confirmations_.refused)) {
-    repeat_until += kQueueTime;
+    repeat_until += kQueueLifetime;
     round.state_.is_overdue = true;
   }
   if (outstanding.any() && now < repeat_until) {
@@ -349,8 +349,8 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   on_nodes.lost_answer.set(node);
   if (CreatesKeys(round)) on_nodes.may_get_keys.set(node);
-  if (AwaitsReturn(round, node)) {
-    AwaitReturn(round, now);
+  if (AwaitsReconnect(round, node)) {
+    AwaitReconnect(round, now);
   } else {
     const NodeProblem& problem = nodes_.last_problem(node);
     round.votes.Cast(node, problem.vote, problem.reason, problem.cause);
@@ -460,7 +460,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   }
   if (row.needs_confirmation()) OnConfirmationRefused(round, node, now);
   // A replica's error is no vote yet: the client reconnects, perhaps to the master with the lock.
-  if (AwaitsReturn(round, node) && ShowsReplica(error)) return;
+  if (AwaitsReconnect(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
@@ -575,16 +575,16 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
 // Whether the caller waits for the node to reconnect and confirm the request. A broken connection
 // is usually restored soon, and gives the real result. A node that was never connected is not
 // waited for (rule 4).
-bool Rounds::AwaitsReturn(const Round& round, int node) const {
+bool Rounds::AwaitsReconnect(const Round& round, int node) const {
   return round.is_active() && (round.confirmations_.outstanding & nodes_.returning()).test(node);
 }
 
 // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
-void Rounds::AwaitReturn(Round& round, TimePoint now) {
+void Rounds::AwaitReconnect(Round& round, TimePoint now) {
   const NodeSet disconnected =
       (round.confirmations_.outstanding & nodes_.returning()) - nodes_.connected();
   if (!round.is_active() || disconnected.none()) return;
-  round.deadline = std::min(round.deadline, now + kReturnTime);
+  round.deadline = std::min(round.deadline, now + kReconnectWait);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   if (nodes_.connected().count() >= context_.quorum()) return;
   for (const int node : disconnected) nodes_.Hurry(node, round.deadline);

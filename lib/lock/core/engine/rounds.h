@@ -127,8 +127,8 @@ class Rounds {
   void OnConfirmationRefused(Round& round, int node, TimePoint now);
   bool MaySplit(int node, TimePoint now);
   bool MayResend(const Round& round, int node, TimePoint now) const;
-  bool AwaitsReturn(const Round& round, int node) const;
-  void AwaitReturn(Round& round, TimePoint now);
+  bool AwaitsReconnect(const Round& round, int node) const;
+  void AwaitReconnect(Round& round, TimePoint now);
   bool NeedsLastRelease(const Round& round) const;
   bool IsAcquireUnderWay(const Round& round) const;
   bool SendTo(int node, TimePoint now);

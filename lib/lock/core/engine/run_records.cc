@@ -10,10 +10,10 @@ namespace holdfast::core {
 namespace {
 
 // How long a run that holds no lock stays valid if it has no max_hold: in effect for ever.
-constexpr milliseconds kNoLimit = std::chrono::hours(24 * 365 * 100);
+constexpr milliseconds kUnlimitedRun = std::chrono::hours(24 * 365 * 100);
 
 // Returns why a job must not run. `who` has run, paused or resumed it.
-std::string WhyNot(RunRefusal refusal, const std::string& who) {
+std::string RefusalText(RunRefusal refusal, const std::string& who) {
   if (refusal == RunRefusal::kPaused) return "the job is paused by " + who;
   if (refusal == RunRefusal::kResumed)
     return "the job was paused at that time, until " + who + " resumed it";
@@ -97,7 +97,7 @@ Next RunRecords::DecideRecord(const Round& round) {
                       votes.count(Vote::kLate) + votes.count(Vote::kQuarantined) +
                       votes.count(Vote::kDenied);
   round.lease().job->must_withdraw = refused < votes.nodes();
-  Next next = Next::Fail(KindOf(votes));
+  Next next = Next::Fail(FailureKindOf(votes));
   if (next.kind == Failure::Kind::kHeld || next.kind == Failure::Kind::kLost) {
     next = Next::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
   }
@@ -126,7 +126,7 @@ Failure RunRecords::RefusalOf(const Round& round) const {
   if (is_running) {
     failure.summary = "the previous run is still in progress, by " + who + " " + view.reason;
   } else {
-    failure.summary = WhyNot(refusal, who);
+    failure.summary = RefusalText(refusal, who);
   }
   return failure;
 }
@@ -136,7 +136,7 @@ void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) 
   if (lease.job->scheduled_run.overlap != Overlap::kAllow) return;
   // The lock is free for the next run. The lease stays open, because the caller will report how the
   // job ended.
-  leases_.Unlock(lease, now + (max_hold.count() > 0 ? max_hold : kNoLimit));
+  leases_.Unlock(lease, now + (max_hold.count() > 0 ? max_hold : kUnlimitedRun));
   releases_.Start(lease, nullptr, now);
 }
 

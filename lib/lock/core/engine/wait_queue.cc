@@ -11,17 +11,17 @@ namespace {
 
 // For this long, a call expects its client's subscriptions to become ready, and overtakes no queue.
 // If they are still missing then, it polls.
-constexpr milliseconds kSubscribing{1'000};
+constexpr milliseconds kSubscribeTime{1'000};
 
 // If the nodes deny a call the queue, it polls for this long, and then tries the queue again.
-constexpr milliseconds kDeniedTime{3'000};
+constexpr milliseconds kPollTimeAfterDenial{3'000};
 
 // How often in a row a call for several names skips the retry delay although only a minority of the
 // nodes has refused the name that it will wait for.
 constexpr int kMostMinorityRefusals = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
-constexpr milliseconds kStandBy{1'000};
+constexpr milliseconds kFirstWaiterCheck{1'000};
 
 // A node drops the queue entries of a client whose presence key has expired, which takes 5 s. The
 // client refreshes the key at this interval. Each request for a queue entry refreshes it, too.
@@ -68,7 +68,7 @@ bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
   const bool is_first_of_client = !has_attempted_;
   has_attempted_ = true;
   const bool is_subscribing = call.failure_kind == Failure::Kind::kHeld && call.names.size() == 1 &&
-                              now < call.started_at + kSubscribing;
+                              now < call.started_at + kSubscribeTime;
   if (!MayQueue(call) || call.waiting.name_index < 0) return false;
   return is_first_of_client || is_subscribing || IsListening();
 }
@@ -79,7 +79,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   waiting.poll_at = kNever;
   // The ticket is the start of the wait by the nodes' clocks. It stays 0 until a node is connected.
   if (waiting.ticket == 0) {
-    Leave(call);
+    RemoveWaiter(call);
     waiting.ticket = nodes_.NodeMicros(call.started_at);
   }
   if (!waiting.is_listed) {
@@ -106,17 +106,17 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   // Repeats the subscription on nodes that have refused it.
   if (nodes_.has_subscribed()) nodes_.Subscribe(now);
   context_.SetTimer(Timer::kAcquisition, call.number, std::max(call.deadline, now));
-  if (present_at_ != kLongAgo) return;
-  present_at_ = now;
+  if (presence_refreshed_at_ != kLongAgo) return;
+  presence_refreshed_at_ = now;
   context_.SetTimer(Timer::kPresence, 0, now + kPresenceInterval);
 }
 
-bool WaitQueue::Polls(const Acquisition& call, TimePoint now) const {
-  return !MayQueue(call) || (!IsListening() && now >= call.started_at + kSubscribing);
+bool WaitQueue::IsPolling(const Acquisition& call, TimePoint now) const {
+  return !MayQueue(call) || (!IsListening() && now >= call.started_at + kSubscribeTime);
 }
 
 std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
-  if (Polls(call, now)) return 0;
+  if (IsPolling(call, now)) return 0;
   return call.waiting.ticket != 0 ? call.waiting.ticket : kCounterBound;
 }
 
@@ -127,7 +127,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   WaitProgress& waiting = call.waiting;
   // If the failed attempt tried to queue, it got no entry, and the next one needs the retry delay.
   const bool was_queued = waiting.is_listed;
-  Leave(call);
+  RemoveWaiter(call);
   waiting.name_index = -1;
   if (call.failure_kind != Failure::Kind::kHeld || !MayQueue(call)) return false;
   int most_refusals = 0;
@@ -146,19 +146,19 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
          IsListening();
 }
 
-void WaitQueue::Leave(Acquisition& call) {
+void WaitQueue::RemoveWaiter(Acquisition& call) {
   if (!call.waiting.is_listed) return;
   call.waiting.is_listed = false;
   context_.ClearTimer(Timer::kAcquisition, call.number);
-  const auto line = waiters_.find(AwaitedName(call));
+  const auto of_name = waiters_.find(AwaitedName(call));
   const bool found =
-      line != waiters_.end() && line->second.erase({call.waiting.ticket, call.number}) > 0;
+      of_name != waiters_.end() && of_name->second.erase({call.waiting.ticket, call.number}) > 0;
   Assert(found, "a call keeps its name and ticket while it is in a line");
-  if (line->second.empty()) waiters_.erase(line);
+  if (of_name->second.empty()) waiters_.erase(of_name);
 }
 
 // Whether the call has the oldest ticket among this client's waiters for its name.
-bool WaitQueue::IsFirstHere(const Acquisition& call) const {
+bool WaitQueue::IsFirstOfClient(const Acquisition& call) const {
   return waiters_.at(AwaitedName(call)).begin()->second == &call;
 }
 
@@ -190,12 +190,12 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
 
   const bool is_quorum_possible = granted + pending + queued >= votes.quorum();
   if (!is_quorum_possible) {
-    const Failure::Kind kind = KindOf(votes);
+    const Failure::Kind kind = FailureKindOf(votes);
     const bool is_contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
     if (round.queue.denied.none() || is_contended) return Next::Fail(kind);
     // Nodes deny the queue. That may concern one name or end soon, so only this call polls (rule
     // 12).
-    call.waiting.polls_until = now + kDeniedTime;
+    call.waiting.polls_until = now + kPollTimeAfterDenial;
     return {Next::Step::kRequeue};
   }
   if (round.lease().share.pinned) {
@@ -219,10 +219,11 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   } else if (pending == 0) {
     // The request has refreshed the presence key on each node that has queued it.
     const bool is_queued_everywhere = (nodes_.listening() - round.queue.queued).none();
-    if (is_queued_everywhere) present_at_ = std::max(present_at_, round.sent_at());
+    if (is_queued_everywhere)
+      presence_refreshed_at_ = std::max(presence_refreshed_at_, round.sent_at());
     SchedulePoll(call, now);
     if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
-  } else if (queued >= votes.quorum() && IsFirstHere(call)) {
+  } else if (queued >= votes.quorum() && IsFirstOfClient(call)) {
     SchedulePoll(call, now);  // A silent node must not keep the client from polling.
   }
   return {};
@@ -234,12 +235,12 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   if (call.names.size() > 1) {
     // The caller releases this name, and requests all its names in the same socket write. If
     // another name is held by now, it queues for that one with its old ticket.
-    Leave(call);
+    RemoveWaiter(call);
     call.waiting.last_turn_index = std::exchange(call.waiting.name_index, -1);
     round.lease().queue.will_be_retaken = true;
     return {Next::Step::kTakeAll};
   }
-  if (!Permits::HasSlot(round)) {
+  if (!Permits::HasAgreedSlot(round)) {
     permits_.ChooseNextSlot(call);
     const bool expects_more_grants =
         round.votes.count(Vote::kPending) > 0 || round.queue.queued.any();
@@ -283,7 +284,7 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (now >= call.deadline) {
     rounds_.CastUnanswered(round, now);
-    return Next::Fail(KindOf(round.votes));
+    return Next::Fail(FailureKindOf(round.votes));
   }
   if (call.waiting.is_split) return {Next::Step::kRequeue};
   // This client's first waiter polls for all of them. The others need not, as long as they are
@@ -291,8 +292,8 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   const NodeSet listening = nodes_.listening();
   const bool is_queued_everywhere =
       (round.queue.queued & listening) == (rounds_.RecipientsOf(round, now) & listening);
-  if (is_queued_everywhere && !IsFirstHere(call)) {
-    WakeAt(call, now + kStandBy);
+  if (is_queued_everywhere && !IsFirstOfClient(call)) {
+    WakeAt(call, now + kFirstWaiterCheck);
     return {};
   }
   // If a quorum has refused this attempt, earlier split votes and late grants concerned an earlier
@@ -324,7 +325,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   if (!announces_free_lock)
     lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
   const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
-  if (grant && permits_.Align(*lease, node, *grant, now)) return {};
+  if (grant && permits_.CorrectSlot(*lease, node, *grant, now)) return {};
   // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
   // won, one more node makes the lock safer.
   if (!lease->queue.waiting_round) {
@@ -363,7 +364,7 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
   const std::vector<std::string>& tags = context_.options.admission.tags;
   const std::size_t name_start =
       context_.options.key_prefix.size() + (tags.empty() ? 0 : tags[node].size());
-  if (leases_.IsRetired(notification.nonce)) return;
+  if (leases_.IsReleasedOrDetached(notification.nonce)) return;
   const bool is_malformed =
       notification.nonce.size() != kNonceDigits || notification.key.size() <= name_start;
   if (is_malformed) return;
@@ -371,7 +372,7 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
   // The grant of a reader or a permit lists slots. Its release works with any slot, so 0 will do.
   const bool is_shared = notification.grant.find(',') != std::string_view::npos;
   const std::string token = std::string(notification.nonce) + (is_shared ? TokenSuffix(0) : "");
-  Lease& stray = leases_.NewOfToken(std::span(&name, 1), token, now);
+  Lease& stray = leases_.NewFromToken(std::span(&name, 1), token, now);
   // The release goes only to this node, and is not repeated on a later connection. Only the present
   // one proves that the grant is not for a copy of this process from a memory snapshot (rule 11).
   stray.on_nodes = {.may_have_keys = NodeSet().set(node)};
@@ -380,7 +381,8 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
 
 // A node that refuses to refresh the presence key will soon drop this client's queue entries.
 void WaitQueue::OnError(const Round& round, int node, std::string_view error) {
-  if (round.kind() == RequestKind::kPresent && !error.starts_with("NOSCRIPT")) ForgetEntries(node);
+  if (round.kind() == RequestKind::kRefreshPresence && !error.starts_with("NOSCRIPT"))
+    ForgetEntries(node);
 }
 
 void WaitQueue::ForgetEntries(int node) {
@@ -393,23 +395,23 @@ void WaitQueue::ForgetEntries(int node) {
 }
 
 bool WaitQueue::ForgetStaleEntries(TimePoint now) {
-  if (now < present_at_ + kPresenceStale) return false;
+  if (now < presence_refreshed_at_ + kPresenceStale) return false;
   for (const int node : nodes_.listening()) ForgetEntries(node);
   return true;
 }
 
 void WaitQueue::OnPresenceTimer(TimePoint now) {
-  const TimePoint due = present_at_ + kPresenceInterval;
+  const TimePoint due = presence_refreshed_at_ + kPresenceInterval;
   if (now < due) {
     context_.SetTimer(Timer::kPresence, 0, due);
     return;
   }
-  present_at_ = kLongAgo;
+  presence_refreshed_at_ = kLongAgo;
   Lease* const waiting = leases_.FindWaiting();
   if (waiting == nullptr) return;
-  present_at_ = now;
+  presence_refreshed_at_ = now;
   context_.SetTimer(Timer::kPresence, 0, now + kPresenceInterval);
-  Round& round = rounds_.New(RequestKind::kPresent, *waiting, context_.Deadline(now));
+  Round& round = rounds_.New(RequestKind::kRefreshPresence, *waiting, context_.Deadline(now));
   rounds_.StartInBackground(round, nodes_.listening(), now);
 }
 

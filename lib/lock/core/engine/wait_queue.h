@@ -31,7 +31,7 @@ class WaitQueue {
   bool IsListening() const { return nodes_.listening().count() >= context_.quorum(); }
 
   // Whether the call retries on a timer, because it has no queue entry and expects none.
-  bool Polls(const Acquisition& call, TimePoint now) const;
+  bool IsPolling(const Acquisition& call, TimePoint now) const;
 
   // Returns whether the attempt that starts now uses the queue. Call it once for each attempt.
   bool NextAttemptQueues(Acquisition& call, TimePoint now);
@@ -46,7 +46,7 @@ class WaitQueue {
   // Returns whether it should queue at once, without the retry delay.
   bool ChooseNameToWaitFor(Acquisition& call);
   // Removes the call from this client's list of waiters. Sends nothing to the nodes.
-  void Leave(Acquisition& call);
+  void RemoveWaiter(Acquisition& call);
 
   // Records the queue position, and the node's time, that a refusal reports.
   void CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now);
@@ -73,9 +73,9 @@ class WaitQueue {
 
  private:
   // This client's calls that wait for one name, ordered by ticket.
-  using Line = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
+  using Waiters = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
-  bool IsFirstHere(const Acquisition& call) const;
+  bool IsFirstOfClient(const Acquisition& call) const;
   void WakeAt(const Acquisition& call, TimePoint time);
   Next DecideGrants(Acquisition& call, TimePoint now);
   void AwaitOtherNodes(Acquisition& call, TimePoint now);
@@ -89,9 +89,9 @@ class WaitQueue {
   Leases& leases_;
   Releases& releases_;
   Permits& permits_;
-  absl::flat_hash_map<std::string, Line> waiters_;  // By name.
+  absl::flat_hash_map<std::string, Waiters> waiters_;  // By name.
   // When the presence key was last refreshed; kLongAgo while the presence timer is not set.
-  TimePoint present_at_ = kLongAgo;
+  TimePoint presence_refreshed_at_ = kLongAgo;
   bool has_attempted_ = false;  // Whether this client has made any attempt.
 };
 

@@ -17,8 +17,8 @@ namespace holdfast::core {
 std::string QueueText(const Failure& failure);
 
 // Returns an error whose code follows from the kind of `failure`; for kOther it is
-// kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; …)". It
-// omits pending votes, and has no unprintable characters.
+// kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; ...)".
+// It omits pending votes, and has no unprintable characters.
 absl::Status MakeFailure(std::string_view name, const Failure& failure);
 
 // Servers that Holdfast has never used begin in quarantine, and all give the same reason, which

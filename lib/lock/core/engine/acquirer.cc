@@ -171,7 +171,8 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   }
   if (call.stage == Stage::kFinalising) return DecideFinalise(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
-  // This client's own release may have been all that was missing, so try again at once (rule 16).
+  // A node has refused the attempt while this client's own release of the name was still under way
+  // there. A new attempt follows that release, so it starts at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
     return {.step = Next::Step::kRepeat, .start_at = now};
   }

@@ -118,8 +118,9 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
     return ParseCounters(name_count, has_fencing, reply);
   }
   const std::string_view word = reply.at(kWordField).text();
-  if (permits == 0 && (word == "OK" || word == "OWN"))
+  if (permits == 0 && (word == "OK" || word == "OWN")) {
     return ParseCounters(name_count, has_fencing, reply);
+  }
   if (permits > 0 && word == "SLOT") {
     std::optional<Grant> grant = ReadGrantText(reply.at(kSlotGrantField).text(), permits);
     if (!grant || (grant->counter > 0) != has_fencing) return kUnknown;
@@ -186,8 +187,9 @@ Answer ParseExtend(const Round&, ReplyView reply) {
 Answer ParseRelease(const Round&, ReplyView reply) {
   const std::int64_t code = reply.integer();
   if (code == kDeleted) return answer::Confirmation{.had_lock = true};
-  if (code == kAwaited || code == kAwaitedInPart)
+  if (code == kAwaited || code == kAwaitedInPart) {
     return answer::Confirmation{.had_lock = code == kAwaited, .others_wait = true};
+  }
   const std::string_view text = reply.text();
   if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
   if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .is_revoked = true};

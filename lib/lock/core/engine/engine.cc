@@ -95,8 +95,9 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
       [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
         releases_.Count(round, node, confirmation, now);
-        if (!confirmation.notification.empty())
+        if (!confirmation.notification.empty()) {
           OnNotification(node, confirmation.notification, now);
+        }
       },
       [&](const answer::EarlierRun& run) { RunRecords::Count(round, node, run); },
       [&](ReplyView reply) { Queries::Count(round, node, reply); }};

@@ -36,8 +36,8 @@ class Engine {
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
 
-  // Reports which step a node has yet to complete while it connects for the first time. Until then,
-  // `missing` is the reason in the node's votes. At the start, all nodes are connecting.
+  // Reports which step a node has yet to complete while it connects for the first time. `missing`
+  // becomes the reason in the node's votes. At the start, all nodes are connecting.
   void OnNodeConnecting(int node, NodeProblem missing) {
     nodes_.OnConnecting(node, std::move(missing));
   }

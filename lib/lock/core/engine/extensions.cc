@@ -156,8 +156,9 @@ void Extensions::Cancel(Lease& lease, TimePoint now) {
     Complete(round, leases_.LostStatus(lease, &round), now);
   };
   // Many locks may be lost at the same time, so the usual case of a single extension must be fast.
-  if (lease.extension.pending_count == 1 && lease.extension.latest_round)
+  if (lease.extension.pending_count == 1 && lease.extension.latest_round) {
     cancel(*lease.extension.latest_round);
+  }
   if (lease.extension.pending_count > 0) rounds_.ForEachActive(cancel);
 }
 

@@ -174,8 +174,9 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   const TimePoint until = lease.validity_.Until(context_.quorum());
   // A lease that is only known by its token has no validity until a quorum has confirmed it in
   // time.
-  if (lease.is_unconfirmed() && (until == kLongAgo || now >= until - lease.state_.loss_margin))
+  if (lease.is_unconfirmed() && (until == kLongAgo || now >= until - lease.state_.loss_margin)) {
     return;
+  }
   if (now >= until) {
     Lose(lease, now, "its keys are gone");
     return;
@@ -198,8 +199,9 @@ void Leases::SetLossMargin(Lease& lease, milliseconds ttl) {
 }
 
 void Leases::CheckExpiry(Lease& lease, TimePoint now) {
-  if (!lease.is_unconfirmed() && now >= lease.valid_until() - lease.state_.loss_margin)
+  if (!lease.is_unconfirmed() && now >= lease.valid_until() - lease.state_.loss_margin) {
     Expire(lease);
+  }
 }
 
 void Leases::Observe(LeaseId id, LeaseObserver* observer) {

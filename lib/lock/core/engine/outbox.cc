@@ -51,8 +51,8 @@ bool Outbox::Next() {
 // Returns how many of the next requests can be sent in one call.
 std::size_t Outbox::CountJoined() const {
   if (!properties_.is_joinable) return 1;
-  const std::size_t keys_per_request =
-      2 * properties_.names;  // A lock and a counter for each name.
+  // Each name has the key of its lock and that of its fencing counter.
+  const std::size_t keys_per_request = 2 * properties_.names;
   const std::size_t most =
       std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
   std::size_t count = 1;

@@ -145,7 +145,7 @@ struct EntryId {
 struct LateGrants {
   // Nodes whose grant would still count. A node is removed when it answers an extension.
   NodeSet awaited;
-  // Round::incarnations_seen() and Round::sent() of the attempt, whose round may be freed.
+  // Round::incarnations_seen() and Round::sent_at() of the attempt, whose round may be freed.
   std::uint32_t incarnations_seen = 0;
   TimePoint sent_at;
   NodeSet notified = {};  // Nodes whose late grant has arrived.

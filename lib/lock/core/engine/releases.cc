@@ -17,8 +17,9 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   LeaseOnNodes& on_nodes = lease.on_nodes;
   // LossWatch, on its own thread, may have reported the loss to the holder already.
   leases_.CheckExpiry(lease, now);
-  if (lease.is_unconfirmed())
+  if (lease.is_unconfirmed()) {
     on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, now + lease.ttl());
+  }
   const bool is_lost = !lease.is_held();
   if (!is_lost) Report::EndHold(lease, now);
   absl::Status status = is_lost ? leases_.LostStatus(lease) : absl::OkStatus();
@@ -67,8 +68,8 @@ void Releases::Forget(LeaseId id, TimePoint now) {
 }
 
 // A failed attempt is released on all nodes that were sent it, even if they refused or did not
-// answer. The release follows the acquire on the same connection, so it cannot overtake it (rule
-// 4).
+// answer. The release follows the acquire on the same connection, so it cannot overtake it
+// (rule 4).
 void Releases::Undo(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   rounds_.End(round);
@@ -116,7 +117,8 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   if (!entry.may_pause || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
   const std::int64_t period_start_us = nodes_.NodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
-  // A holder that asked for the lock within this period names none, which saves the nodes work.
+  // If the holder asked for the lock only within this period, the release sends no period. That
+  // saves the nodes work in most releases.
   if (entry.wanted_since == kNever || nodes_.NodeMicros(entry.wanted_since) < period_start_us) {
     release.pause_period_us = period_start_us;
   }

@@ -33,8 +33,9 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   // lacks one, somebody has deleted it, and repairs must not undo that (R4).
   const bool was_removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
-  if ((was_removed || answer.is_revoked) && MayBeRepaired(lease))
+  if ((was_removed || answer.is_revoked) && MayBeRepaired(lease)) {
     lease.repair.removed_on_node = node;
+  }
   const bool is_repair = round.kind() == RequestKind::kRepair;
   // Two extensions in flight may each find the key missing, and each cause a repair.
   const bool is_second_repair = is_repair && lease.ConfirmedBeyond(now).test(node);

@@ -1,4 +1,6 @@
-// The comment at the top of each Lua script lists the keys and arguments that are written here.
+// Writes the script calls of all requests. The comment at the top of each Lua script lists its keys
+// and arguments. Two of them recur: the guard is the key with a node's metadata, and the pass is
+// what the guard gave this client on admission. A node grants no lock without the current pass.
 #include "lock/core/engine/requests.h"
 
 #include <algorithm>
@@ -556,9 +558,8 @@ const CallForm& FormOf(const Round& round) {
 
 bool MayBeJoined(const Round& round) {
   const Lease& lease = round.lease();
-  // An unconfirmed lease avoids nodes in quarantine, and may be confirmed before the call is sent,
-  // so its extension has recipients of its own. A lease that uses the queue needs a script that
-  // takes only one request.
+  // The recipients of an extension depend on is_unconfirmed(), which may change before the call is
+  // sent. And the scripts that use a queue take only one request.
   const bool needs_own_call =
       RowOf(round).keys == KindRow::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
   return RowOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&

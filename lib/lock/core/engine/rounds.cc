@@ -221,8 +221,9 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   round.state_.given_script_text.Assign(nodes, with_text);
   if (row.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
-    if (is_repetition && row.keys == KindRow::kDeletes)
+    if (is_repetition && row.keys == KindRow::kDeletes) {
       SetRepeatedRelease(round, /*is_repeated=*/true);
+    }
     round.confirmations_.in_flight |= nodes;
     round.confirmations_.sent_without_pass.Assign(nodes, false);
     round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_get_keys_until);
@@ -239,7 +240,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
 // Adds the names of a release to `repeated_releases_`, or removes them.
 void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
-  // The release of a failed attempt counts only if that attempt overtook a release itself.
+  // The release of a failed attempt is listed only if that attempt has itself overtaken a release.
+  // A failed attempt is recognised by a lease that was never valid (rule 16).
   const bool was_never_valid = lease.valid_until() == kLongAgo;
   if (was_never_valid && !lease.on_nodes.has_overtaken_release) return;
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
@@ -371,14 +373,16 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
     CastUnanswered(round, now);
   }
   ResendUnconfirmed(round, now);
-  return &Pin(round);
+  Pin(round);
+  return &round;
 }
 
 void Rounds::ResendUnconfirmedTo(int node, TimePoint now) {
   // Outcomes go first, because a run that has neither an end nor its lock is reported as unknown.
   pool_.ForEach([&](Tag, Round& round) {
-    if (IsOutcome(round) && round.confirmations_.outstanding.test(node))
+    if (IsOutcome(round) && round.confirmations_.outstanding.test(node)) {
       ResendUnconfirmed(round, now);
+    }
   });
   pool_.ForEach([&](Tag, Round& round) {
     round.confirmations_.refused.reset(node);
@@ -392,8 +396,9 @@ void Rounds::OnRetryTimer(int node, TimePoint now) {
   Round* oldest = nullptr;
   pool_.ForEach([&](Tag, Round& round) {
     if (!round.confirmations_.refused.test(node)) return;
-    if (oldest == nullptr || round.confirmations_.refused_at < oldest->confirmations_.refused_at)
+    if (oldest == nullptr || round.confirmations_.refused_at < oldest->confirmations_.refused_at) {
       oldest = &round;
+    }
   });
   if (oldest == nullptr || !nodes_.connected().test(node)) {
     retrying_.reset(node);
@@ -514,8 +519,8 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   }
 
   // If a repeated release finds the lock gone, an earlier one whose answer was lost may have
-  // deleted it. That counts as success, unless a tombstone or an earlier answer proves a loss (rule
-  // 17).
+  // deleted it. That counts as success, unless a tombstone or an earlier answer proves a loss
+  // (rule 17).
   const bool is_loss_proven = confirmation.is_revoked || confirmations.lacked_key.test(node);
   const bool may_have_deleted = confirmations.lost_answer.test(node) && !is_loss_proven;
   const bool was_held = confirmations.had_lock.test(node) || may_have_deleted;
@@ -606,8 +611,8 @@ Leftover Rounds::leftover() const {
 // Whether the round is a release that must be repeated on a reachable node, because a request from
 // a broken connection may still create the keys there.
 bool Rounds::NeedsLastRelease(const Round& round) const {
-  // A node that has confirmed once, and is reconnecting again, does not count as down yet (rule
-  // 13).
+  // A node that has confirmed once, and is reconnecting again, does not count as down yet
+  // (rule 13).
   const NodeSet reachable =
       nodes_.connected() | (nodes_.reconnecting() & round.confirmations_.confirmed);
   return (round.confirmations_.outstanding & round.lease().on_nodes.may_get_keys & reachable).any();

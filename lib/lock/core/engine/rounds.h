@@ -62,11 +62,8 @@ class Rounds {
   Round& OnNoReply(int node, Tag tag, TimePoint now);
   Round* OnTimer(Tag tag, TimePoint now);  // Null if the timer has only started a gated round.
   Round* NextToDecide();                   // Null if no round is listed by DecideLater().
-  // Keeps the round from being freed until Unpin(). Returns `round`.
-  static Round& Pin(Round& round) {
-    ++round.state_.pin_count;
-    return round;
-  }
+  // Keeps the round from being freed until Unpin().
+  static void Pin(Round& round) { ++round.state_.pin_count; }
   struct Freed {
     Lease* lease = nullptr;    // The lease of the freed round; null if the round still exists.
     bool is_released = false;  // Whether the round was a release that all nodes have confirmed.

@@ -15,8 +15,9 @@ constexpr milliseconds kUnlimitedRun = std::chrono::hours(24 * 365 * 100);
 // Returns why a job must not run. `who` has run, paused or resumed it.
 std::string RefusalText(RunRefusal refusal, const std::string& who) {
   if (refusal == RunRefusal::kPaused) return "the job is paused by " + who;
-  if (refusal == RunRefusal::kResumed)
+  if (refusal == RunRefusal::kResumed) {
     return "the job was paused at that time, until " + who + " resumed it";
+  }
   if (refusal == RunRefusal::kNewJob) return "the job is new, so nothing is caught up";
   if (refusal == RunRefusal::kClosed) return "that time or a later one has an outcome already";
   return "already run by " + who;

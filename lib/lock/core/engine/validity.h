@@ -67,7 +67,8 @@ class Validity {
   TimePoint UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const;
   Confirmed RunningAt(std::uint32_t moment, std::size_t node) const;
 
-  // Whether the second half of `confirmed_` is valid.
+  // Whether the second half of `confirmed_`, with the confirmations of previous incarnations, is
+  // valid.
   bool has_previous_ = false;
   // The first half has each node's current confirmation. If a node's incarnation has changed, the
   // second half keeps its previous one, which may form a longer quorum with the other nodes. Up to

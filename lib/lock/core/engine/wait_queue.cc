@@ -150,11 +150,12 @@ void WaitQueue::RemoveWaiter(Acquisition& call) {
   if (!call.waiting.is_listed) return;
   call.waiting.is_listed = false;
   context_.ClearTimer(Timer::kAcquisition, call.number);
-  const auto of_name = waiters_.find(AwaitedName(call));
-  const bool found =
-      of_name != waiters_.end() && of_name->second.erase({call.waiting.ticket, call.number}) > 0;
-  Assert(found, "a call keeps its name and ticket while it is in a line");
-  if (of_name->second.empty()) waiters_.erase(of_name);
+  const auto found = waiters_.find(AwaitedName(call));
+  Assert(found != waiters_.end(), "a call keeps its name and ticket while it is in a line");
+  Waiters& waiters = found->second;
+  const std::size_t erased = waiters.erase({call.waiting.ticket, call.number});
+  Assert(erased > 0, "a call keeps its name and ticket while it is in a line");
+  if (waiters.empty()) waiters_.erase(found);
 }
 
 // Whether the call has the oldest ticket among this client's waiters for its name.
@@ -193,8 +194,8 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
     const Failure::Kind kind = FailureKindOf(votes);
     const bool is_contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
     if (round.queue.denied.none() || is_contended) return Next::Fail(kind);
-    // Nodes deny the queue. That may concern one name or end soon, so only this call polls (rule
-    // 12).
+    // Nodes deny the queue. That may concern one name or end soon, so only this call polls
+    // (rule 12).
     call.waiting.polls_until = now + kPollTimeAfterDenial;
     return {Next::Step::kRequeue};
   }
@@ -219,8 +220,9 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   } else if (pending == 0) {
     // The request has refreshed the presence key on each node that has queued it.
     const bool is_queued_everywhere = (nodes_.listening() - round.queue.queued).none();
-    if (is_queued_everywhere)
+    if (is_queued_everywhere) {
       presence_refreshed_at_ = std::max(presence_refreshed_at_, round.sent_at());
+    }
     SchedulePoll(call, now);
     if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
   } else if (queued >= votes.quorum() && IsFirstOfClient(call)) {
@@ -322,8 +324,9 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   }
   const bool announces_free_lock =
       notification->event != Event::kGrant && notification->event != Event::kNotServed;
-  if (!announces_free_lock)
+  if (!announces_free_lock) {
     lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
+  }
   const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
   if (grant && permits_.CorrectSlot(*lease, node, *grant, now)) return {};
   // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
@@ -343,8 +346,9 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   Acquisition& call = *round.acquisition;
   // A call that is about to replace its attempt must keep its timer.
   if (call.stage == Acquisition::Stage::kRequeuing) return {};
-  if (announces_free_lock && MovePoll(call.waiting, *notification, now))
+  if (announces_free_lock && MovePoll(call.waiting, *notification, now)) {
     WakeAt(call, call.waiting.poll_at);
+  }
   if (notification->event == Event::kNotServed) return {.round = &round, .must_requeue = true};
   if (!grant) return {};
   round.queue.was_notified = true;
@@ -381,8 +385,9 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
 
 // A node that refuses to refresh the presence key will soon drop this client's queue entries.
 void WaitQueue::OnError(const Round& round, int node, std::string_view error) {
-  if (round.kind() == RequestKind::kRefreshPresence && !error.starts_with("NOSCRIPT"))
+  if (round.kind() == RequestKind::kRefreshPresence && !error.starts_with("NOSCRIPT")) {
     ForgetEntries(node);
+  }
 }
 
 void WaitQueue::ForgetEntries(int node) {

@@ -2,7 +2,7 @@
 
 namespace holdfast::core {
 
-std::string RunsKeyOf(std::string_view counter) {
+std::string RunRecordsKeyOf(std::string_view counter) {
   std::string key(counter);
   return key.replace(key.find(kCounterPrefix), kCounterPrefix.size(), kRunsPrefix);
 }

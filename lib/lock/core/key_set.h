@@ -43,7 +43,7 @@ inline constexpr std::string_view kWantedPrefix = "holdfast:wanted:";
 
 // These derive the key of a job's run records, and that of a lock's queue, from `counter`, the key
 // of the lock's fencing counter.
-std::string RunsKeyOf(std::string_view counter);
+std::string RunRecordsKeyOf(std::string_view counter);
 std::string QueueKeyOf(std::string_view counter);
 
 // The keys of the lock and of the fencing counter for each name of a lease, already encoded as

@@ -17,16 +17,16 @@ namespace holdfast::core {
 
 // The part of a lease that readers and permits have. An exclusive lease keeps the defaults.
 struct Share {
-  bool shares = false;      // The lease is a reader or a permit.
-  bool downgraded = false;  // The lease was acquired as an exclusive lock.
-  bool pinned = false;      // The attempt accepts no slot but `preferred_slot`.
+  bool shares = false;          // The lease is a reader or a permit.
+  bool was_downgraded = false;  // The lease was acquired as an exclusive lock.
+  bool is_pinned = false;       // The attempt accepts no slot but `preferred_slot`.
   int limit = 0;  // The number of permits. 0 for a reader, and if only the release token is known.
-  int preferred_slot = 0;      // The slot at which nodes begin to search for a free one.
-  int slot = 0;                // The slot that a quorum has granted; 0 before, and for a reader.
-  TimePoint asked = kLongAgo;  // When the request that this quorum granted was sent.
+  int preferred_slot = 0;  // The slot at which nodes begin to search for a free one.
+  int slot = 0;            // The slot that a quorum has granted; 0 before, and for a reader.
+  TimePoint requested_at = kLongAgo;  // When the request that this quorum granted was sent.
 
   // The preferred slot as the scripts expect it: negative if no other slot is acceptable.
-  int slot_argument() const { return pinned ? -preferred_slot : preferred_slot; }
+  int slot_argument() const { return is_pinned ? -preferred_slot : preferred_slot; }
 };
 
 // The slot that a node has granted, followed by further slots that were free there.

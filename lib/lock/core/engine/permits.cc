@@ -45,7 +45,7 @@ void Permits::PrepareAttempt(Acquisition& call) {
   const int likeliest = std::exchange(call.slot.likeliest, 0);
   share.preferred_slot =
       likeliest > 0 ? likeliest : 1 + static_cast<int>(context_.Random() % share.limit);
-  share.pinned = likeliest > 0 && call.stage == Acquisition::Stage::kQueued;
+  share.is_pinned = likeliest > 0 && call.stage == Acquisition::Stage::kQueued;
 }
 
 bool Permits::HasAgreedSlot(const Round& round) {
@@ -81,7 +81,7 @@ void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   if (lease.share.limit == 0) return;
   lease.share.slot = AgreedSlot(round.slots, context_.quorum());
-  lease.share.asked = round.sent_at();
+  lease.share.requested_at = round.sent_at();
   Assert(lease.share.slot != 0, "a quorum has granted the same slot");
   NodeSet wrong_slot;
   for (const int node : context_.all_nodes()) {
@@ -177,7 +177,8 @@ void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, T
 // validity does not change (S7).
 void Permits::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
   Lease* const lease = leases_.FindOpen(id);
-  if (lease != nullptr && !lease->share.shares) lease->share = {.shares = true, .downgraded = true};
+  if (lease != nullptr && !lease->share.shares)
+    lease->share = {.shares = true, .was_downgraded = true};
   extensions_.Extend(id, milliseconds(0), std::move(done), now);
 }
 

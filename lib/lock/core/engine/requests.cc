@@ -59,7 +59,7 @@ std::string EntryText(const Lease& lease, const Recipient& to, const Subscribers
   std::string entry = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
                                    ToAbsl(to.queue_pass));
   const Share& share = lease.share;
-  if (share.shares && !share.downgraded) {
+  if (share.shares && !share.was_downgraded) {
     absl::StrAppend(&entry, "/", share.limit, "/", preferred_slot);
   }
   return entry;
@@ -257,7 +257,7 @@ void WriteWant(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Key(SlotTagOf(to), lease.keys.lock(to.node, 0));
-  call.Key(SlotTagOf(to), RunsKeyOf(lease.keys.counter(to.node, 0)));
+  call.Key(SlotTagOf(to), RunRecordsKeyOf(lease.keys.counter(to.node, 0)));
   call.Argument(lease.nonce());
 }
 
@@ -313,8 +313,8 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   // Other requests send when a quorum accepted the number of permits, or 0. The newer number wins
   // on a node (S6).
   const bool is_recent =
-      lease.share.asked > to.now - kLongestLimitReport && to.now <= round.deadline;
-  return is_recent ? FloorMs(lease.share.asked) + to.clock_offset_ms : 0;
+      lease.share.requested_at > to.now - kLongestLimitReport && to.now <= round.deadline;
+  return is_recent ? FloorMs(lease.share.requested_at) + to.clock_offset_ms : 0;
 }
 
 std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {

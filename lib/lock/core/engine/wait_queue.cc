@@ -199,7 +199,7 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
     call.waiting.polls_until = now + kPollTimeAfterDenial;
     return {Next::Step::kRequeue};
   }
-  if (round.lease().share.pinned) {
+  if (round.lease().share.is_pinned) {
     // An attempt that accepts only one slot holds up the queue until that is free, so it is
     // replaced soon.
     if (call.waiting.is_split) return {};

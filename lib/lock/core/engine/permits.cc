@@ -177,8 +177,9 @@ void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, T
 // validity does not change (S7).
 void Permits::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
   Lease* const lease = leases_.FindOpen(id);
-  if (lease != nullptr && !lease->share.shares)
+  if (lease != nullptr && !lease->share.shares) {
     lease->share = {.shares = true, .was_downgraded = true};
+  }
   extensions_.Extend(id, milliseconds(0), std::move(done), now);
 }
 

@@ -168,7 +168,7 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
   admission.max_ttl = options.max_ttl;
   admission.trust_persistence = options.trust_persistence;
   admission.new_installation = options.new_installation;
-  admission.sets_up = !options.read_only || options.new_installation;
+  admission.writes_missing_guards = !options.read_only || options.new_installation;
   return admission;
 }
 
@@ -200,7 +200,7 @@ core::AdmissionOptions AdmissionOfWholeVoters(const ClientOptions& options, cons
 core::AdmissionOptions AdmissionOfSeats(const ClientOptions& options, const Voters& voters,
                                         std::vector<std::string> tags) {
   core::AdmissionOptions admission = CommonAdmission(options);
-  admission.one_cluster = true;
+  admission.is_single_cluster = true;
   admission.quorum = core::QuorumSize(options.seats, options.tolerate_forgetful);
   admission.fingerprint =
       core::MakeClusterFingerprint(options.seats, options.groups, admission.quorum, options.max_ttl,

@@ -23,7 +23,7 @@ EngineOptions OptionsFor(int nodes, int forgetful, World::Kind kind) {
   }
   const int quorum = core::QuorumSize(nodes, forgetful);
   options.admission.quorum = quorum <= nodes ? quorum : core::QuorumSize(nodes, 0);
-  options.admission.one_cluster = seats;
+  options.admission.is_single_cluster = seats;
   if (kind == World::Kind::kWitnesses) options.admission.witnesses = core::Witnesses::kHere;
   if (kind == World::Kind::kWitnessed) options.admission.witnesses = core::Witnesses::kElsewhere;
   options.admission.fingerprint = "fingerprint";

@@ -209,7 +209,7 @@ EngineOptions Schedule::Options() {
   options.admission = {
       .nodes = names_,
       .tags = tags_,
-      .one_cluster = shape_.seats,
+      .is_single_cluster = shape_.seats,
       .cluster_node_timeout = shape_.node_timeout,
       .quorum = shape_.quorum,
       .max_ttl = max_ttl_,

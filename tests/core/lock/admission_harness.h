@@ -6,7 +6,7 @@
 
 namespace holdfast::core {
 
-using Standing = Admission::Standing;
+using VotingState = Admission::VotingState;
 
 // What a node's guard says, and how the node behaves.
 struct Guard {
@@ -45,10 +45,10 @@ class AdmissionHarness {
     for (std::size_t node = 0; node < guards.size(); ++node) Connect(static_cast<int>(node));
   }
 
-  Admission::Request Next(int node) { return admission.Next(node, now); }
+  Admission::Request Next(int node) { return admission.TakeNextRequest(node, now); }
   std::vector<std::string> ArgumentsOf(int node, Admission::Request request) const {
     ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, false);
-    admission.Write(node, request, unix_ms, now, call);
+    admission.WriteRequest(node, request, unix_ms, now, call);
     return Separate(call, 1).at(0).arguments;
   }
   void Answer(int node, std::initializer_list<std::string_view> texts) {

@@ -25,7 +25,7 @@ TEST_F(OpeningTest, ComesAfterTheQuarantineOnTheWordOfGrownNodes) {
   five_.guards[3].mark = 900;
   five_.RunUntil(till_ + 5s);
   EXPECT_THAT(five_.opened, ElementsAre("0 900 0")) << "by counters read after the end";
-  EXPECT_EQ(five_.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(five_.admission.voting_state(0), VotingState::kVoting);
   EXPECT_EQ(five_.admission.next_timer(), kNever);
 }
 
@@ -167,7 +167,7 @@ TEST_F(OpeningTest, RefusedNodesAreNeitherAskedNorWaitedFor) {
 TEST_F(OpeningTest, NodeThatLostItsGuardOverItIsSaidToBeWiped) {
   five_.ConnectAll();
   five_.RunUntil(till_ - 1ms);
-  ASSERT_EQ(five_.admission.standing(0), Standing::kQuarantined);
+  ASSERT_EQ(five_.admission.voting_state(0), VotingState::kQuarantined);
   five_.guards[0].silent = true;  // The test gives this node's answers.
   while (five_.opened.empty() && five_.now < till_ + 5s) {
     five_.RunUntil(five_.now + 10ms);
@@ -175,7 +175,7 @@ TEST_F(OpeningTest, NodeThatLostItsGuardOverItIsSaidToBeWiped) {
   }
   ASSERT_THAT(five_.opened, ElementsAre("0 50 0"));
   five_.Answer(0, {"SHUT"});
-  EXPECT_EQ(five_.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(five_.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(five_.Next(0), Admission::Request::kNone)
       << "a node that says so again and again is no reason to spin";
   five_.now += 500ms;

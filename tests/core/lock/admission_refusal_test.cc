@@ -22,7 +22,7 @@ void Mismatch(AdmissionHarness& h, int node, std::string_view theirs = kTheirs) 
 TEST(RefusalTest, NodeOfAnotherConfigurationSaysHowItDiffers) {
   AdmissionHarness h = WithFingerprint();
   Mismatch(h, 0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
   EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kRefused);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("for quorum 3, not 2"));
 }
@@ -35,9 +35,9 @@ TEST(RefusalTest, NodeOfAnotherConfigurationIsAskedAgainAfterFiveSeconds) {
   EXPECT_EQ(h.admission.next_timer(), h.now + 1ms);
   h.now += 1ms;
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.admission.standing(0), Standing::kRefused) << "until it answers otherwise";
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused) << "until it answers otherwise";
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
 }
 
 // Clients of this configuration need only one node and would not ask the two added nodes.
@@ -51,7 +51,7 @@ TEST(RefusalTest, NobodyVotesWhileAnotherConfigurationHasAQuorum) {
   Mismatch(h, 0, kOfOneNode);
   EXPECT_EQ(h.admission.voters().count(), 0U);
   EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kRefused);
-  EXPECT_EQ(h.admission.extenders(h.now).count(), 2U) << "leases that are held are kept";
+  EXPECT_EQ(h.admission.extending_nodes(h.now).count(), 2U) << "leases that are held are kept";
   h.admission.OnDisconnected(0);
   EXPECT_EQ(h.admission.voters().count(), 0U) << "other clients may still reach it";
   h.Admit(0);
@@ -83,7 +83,7 @@ TEST(RefusalTest, ReplicaIsNeverAsked) {
   HandshakeResult replica = AdmissionHarness::GreetingOf(0);
   replica.info.replica = true;
   h.Connect(0, replica);
-  EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("replica"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever) << "nothing of it changes with time";
@@ -93,12 +93,12 @@ TEST(RefusalTest, ServerBehindTwoAddressesHasOneVote) {
   AdmissionHarness h(3, 2);
   h.Admit(2);
   h.Admit(1);
-  EXPECT_EQ(h.admission.standing(2), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(2), VotingState::kVoting);
   h.Connect(1, AdmissionHarness::GreetingOf(2));
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
-  EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
-  EXPECT_EQ(h.admission.standing(2), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
+  EXPECT_EQ(h.admission.voting_state(2), VotingState::kRefused);
   EXPECT_THAT(h.admission.Problem(2, h.now).reason, HasSubstr("the same server as n1"));
   EXPECT_EQ(h.Next(2), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
@@ -108,15 +108,15 @@ TEST(RefusalTest, SecondAddressVotesWhileTheFirstIsAwayOrLeadsElsewhere) {
   AdmissionHarness h(3, 2);
   h.Admit(0);
   h.Connect(1, AdmissionHarness::GreetingOf(0));
-  EXPECT_EQ(h.admission.standing(1), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kRefused);
   h.admission.OnDisconnected(0);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
-  EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
   h.Connect(0, AdmissionHarness::GreetingOf(0));
-  EXPECT_EQ(h.admission.standing(1), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kRefused);
   h.Connect(0, {.info = {.run_id = "another"}});
-  EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
 }
 
 TEST(RefusalTest, RunsAreNumberedAsTheyAreSeen) {
@@ -142,12 +142,12 @@ TEST(WipedTest, NodeIsAskedAgainAndSaidToBeWiped) {
   AdmissionHarness h(3, 2);
   h.Admit(0);
   h.admission.OnNotOpen(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
   h.guards[0] = {.open = false, .till = h.now + 30s};
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kQuarantined);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
   EXPECT_EQ(h.admission.pass(0), "");
 }
 
@@ -158,7 +158,7 @@ TEST(WipedTest, AnswerThatWasUnderWayIsNotBelieved) {
   h.admission.OnNotOpen(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(6), "1");
 }
@@ -167,17 +167,18 @@ TEST(InstallTest, AsksAllConnectedNodesToTakeOurConfiguration) {
   AdmissionHarness h = WithFingerprint();
   h.Admit(0);
   Mismatch(h, 1);
-  EXPECT_FALSE(h.admission.installing());
-  h.admission.Install();
-  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
-  EXPECT_EQ(h.Next(1), Admission::Request::kInstall) << "without waiting for the next look at it";
+  EXPECT_FALSE(h.admission.is_reconfiguring());
+  h.admission.StartReconfiguration();
+  EXPECT_EQ(h.Next(0), Admission::Request::kReconfigure);
+  EXPECT_EQ(h.Next(1), Admission::Request::kReconfigure)
+      << "without waiting for the next look at it";
   EXPECT_EQ(h.Next(2), Admission::Request::kNone) << "down";
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kInstall).at(7), "1");
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(7), "1");
   h.AnswerState(0);
-  EXPECT_TRUE(h.admission.installing());
+  EXPECT_TRUE(h.admission.is_reconfiguring());
   h.AnswerState(1);
-  EXPECT_FALSE(h.admission.installing());
-  EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
+  EXPECT_FALSE(h.admission.is_reconfiguring());
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
 }
 
 // A new node knows no leases of the old configuration, but must also wait for them to expire.
@@ -185,12 +186,12 @@ TEST(InstallTest, TellsEachNodeOfTheLeasesOfTheOldQuorum) {
   AdmissionHarness h = WithFingerprint();
   h.Admit(1);
   Mismatch(h, 0);
-  h.admission.Install();
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kInstall).at(12), "0")
+  h.admission.StartReconfiguration();
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(12), "0")
       << "one of three was no quorum";
   Mismatch(h, 0, kOfOneNode);
-  h.admission.Install();
-  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kInstall).at(12), "60000");
+  h.admission.StartReconfiguration();
+  EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kReconfigure).at(12), "60000");
   EXPECT_EQ(h.ArgumentsOf(1, Admission::Request::kAdmit).at(12), "0");
 }
 
@@ -198,24 +199,24 @@ TEST(InstallTest, ComesBehindAQuestionThatIsUnderWay) {
   AdmissionHarness h(1, 1);
   h.Connect(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  h.admission.Install();
+  h.admission.StartReconfiguration();
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.AnswerState(0);
-  EXPECT_TRUE(h.admission.installing());
-  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
+  EXPECT_TRUE(h.admission.is_reconfiguring());
+  EXPECT_EQ(h.Next(0), Admission::Request::kReconfigure);
 }
 
 TEST(InstallTest, EndsWithErrorsAndLostConnections) {
   AdmissionHarness h(2, 2);
   h.Admit(0);
   h.Admit(1);
-  h.admission.Install();
-  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
-  EXPECT_EQ(h.Next(1), Admission::Request::kInstall);
+  h.admission.StartReconfiguration();
+  EXPECT_EQ(h.Next(0), Admission::Request::kReconfigure);
+  EXPECT_EQ(h.Next(1), Admission::Request::kReconfigure);
   h.admission.OnNoAnswer(0, {Vote::kError, "OOM"}, h.now);
-  EXPECT_TRUE(h.admission.installing());
+  EXPECT_TRUE(h.admission.is_reconfiguring());
   h.admission.OnDisconnected(1);
-  EXPECT_FALSE(h.admission.installing());
+  EXPECT_FALSE(h.admission.is_reconfiguring());
 }
 
 TEST(InstallTest, DoesNotWaitForNodesThatAreNeverAsked) {
@@ -223,9 +224,9 @@ TEST(InstallTest, DoesNotWaitForNodesThatAreNeverAsked) {
   HandshakeResult replica = AdmissionHarness::GreetingOf(0);
   replica.info.replica = true;
   h.Connect(0, replica);
-  h.admission.Install();
+  h.admission.StartReconfiguration();
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
-  EXPECT_FALSE(h.admission.installing());
+  EXPECT_FALSE(h.admission.is_reconfiguring());
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ TEST(SeatAdmissionTest, HasAGuardOfItsOwn) {
   EXPECT_EQ(h.admission.guard_key(1), "{fjl}holdfast:guard");
   for (const Admission::Request request : {Admission::Request::kAdmit, Admission::Request::kOpen}) {
     ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, false);
-    h.admission.Write(1, request, h.unix_ms, h.now, call);
+    h.admission.WriteRequest(1, request, h.unix_ms, h.now, call);
     EXPECT_THAT(Separate(call, 1).at(0).keys, ElementsAre("{fjl}holdfast:guard"));
   }
   AdmissionHarness voters(OneOfThreeVoters());
@@ -114,7 +114,7 @@ TEST(SeatAdmissionTest, ForgetsWhyItWasShutOnceItVotes) {
   h.Connect(1, SeatGreeting(5));
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);
-  ASSERT_EQ(h.admission.standing(1), Standing::kVoting);
+  ASSERT_EQ(h.admission.voting_state(1), VotingState::kVoting);
   h.admission.OnNotOpen(1);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.guards[1] = {.open = false, .till = h.now + 31s};
@@ -129,7 +129,7 @@ TEST(SeatAdmissionTest, SeatsOfOneClusterMayShareAServer) {
     h.Connect(node, SeatGreeting(0));
     EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.AnswerState(node);
-    EXPECT_EQ(h.admission.standing(node), Standing::kVoting);
+    EXPECT_EQ(h.admission.voting_state(node), VotingState::kVoting);
   }
   EXPECT_THAT(
       h.admission.Warning(0),
@@ -158,14 +158,14 @@ TEST(SeatAdmissionTest, ServerOfTwoVotersHasOneVote) {
   AdmissionHarness h(OneOfThreeVoters());
   AdmitSeat(h, 1);
   h.Connect(2, SeatGreeting(1));
-  EXPECT_EQ(h.admission.standing(2), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(2), VotingState::kRefused);
   EXPECT_THAT(h.admission.Problem(2, h.now).reason, HasSubstr("the same server as n1"));
 }
 
 TEST(SeatAdmissionTest, NodeOfAClusterIsNoIndependentNode) {
   AdmissionHarness h(3, 2);
   h.Connect(0, SeatGreeting(0));
-  EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("name its cluster in `clusters`"));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
 }
@@ -173,7 +173,7 @@ TEST(SeatAdmissionTest, NodeOfAClusterIsNoIndependentNode) {
 TEST(SeatAdmissionTest, IndependentNodeIsNoSeat) {
   AdmissionHarness h(SeatOptions());
   h.Connect(1, AdmissionHarness::GreetingOf(1));
-  EXPECT_EQ(h.admission.standing(1), Standing::kRefused);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kRefused);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("name it in `nodes`"));
   EXPECT_EQ(h.Next(1), Admission::Request::kNone);
 }

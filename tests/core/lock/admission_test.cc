@@ -17,16 +17,16 @@ std::string Flags(const AdmissionHarness& h, int node,
 TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   AdmissionHarness h(3, 2);
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
-  EXPECT_EQ(h.admission.standing(0), Standing::kDown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kDown);
   h.Connect(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   ASSERT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_THAT(h.ArgumentsOf(0, Admission::Request::kAdmit),
               ElementsAre("run0", "ours", "30000", "99", "0", "0", "0", "0", "0", "0", "5000", "",
                           "0", "0", "0", "", "0", "", "", "0", ""));
   EXPECT_EQ(h.Next(0), Admission::Request::kNone) << "one request at a time";
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
   EXPECT_EQ(h.admission.pass(0), "4711");
   EXPECT_EQ(h.admission.config(0), "42");
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
@@ -111,9 +111,9 @@ TEST(AdmissionTest, ReconnectedNodeIsAskedAnew) {
   AdmissionHarness h(3, 2);
   h.Admit(0);
   h.admission.OnDisconnected(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kDown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kDown);
   h.Connect(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
 }
 
@@ -173,7 +173,7 @@ TEST(AdmissionTest, ShutNodeIsQuarantinedAndTellsForHowLong) {
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.guards[0] = {.open = false, .till = h.now + 29s};
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kQuarantined);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
   h.now += 2s;
   EXPECT_EQ(h.admission.VotesIn(0, h.now), 27s);
   const NodeProblem problem = h.admission.Problem(0, h.now);
@@ -204,7 +204,7 @@ TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
   h.Connect(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.admission.OnNoAnswer(0, {Vote::kDenied, "NOPERM no permission"}, h.now);
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kDenied);
   EXPECT_EQ(h.admission.Problem(0, h.now).reason, "NOPERM no permission");
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
@@ -212,7 +212,7 @@ TEST(AdmissionTest, ErrorIsShownAndAskedAgainAfterAWhile) {
   h.now += 500ms;
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
 }
 
 TEST(AdmissionTest, AnswerOfUnknownFormIsAnError) {
@@ -223,7 +223,7 @@ TEST(AdmissionTest, AnswerOfUnknownFormIsAnError) {
     h.Connect(0);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, answer);
-    EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+    EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
     EXPECT_EQ(h.admission.Problem(0, h.now).vote, Vote::kError);
   }
 }
@@ -234,7 +234,7 @@ TEST(AdmissionTest, TimeBeyondAllMeasureIsALongOne) {
     h.Connect(0);
     EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
     h.Answer(0, {"STATE", "", left, ":5", "0", ":0", "42", "0", ""});
-    EXPECT_EQ(h.admission.standing(0), Standing::kQuarantined);
+    EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
     EXPECT_GE(h.admission.next_timer(), h.now);
   }
 }
@@ -277,7 +277,7 @@ TEST(AdmissionTest, NodeThatForgetsNothingIsAskedAgainEachMinute) {
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   h.now += 60s;
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
 }
 
 // A server whose counter has fallen has lost data or has another server's data.
@@ -286,8 +286,8 @@ TEST(AdmissionTest, LargestCounterIsRememberedWhileANodeIsAway) {
   h.guards[0].mark = 70;
   h.Admit(0);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "70");
-  h.admission.OnCounter(0, 90);
-  h.admission.OnCounter(0, 80);
+  h.admission.OnCounterWritten(0, 90);
+  h.admission.OnCounterWritten(0, 80);
   h.admission.OnDisconnected(0);
   h.Connect(0);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(9), "90");
@@ -396,10 +396,10 @@ TEST(AdmissionTest, OneServerIsAskedAgainWithItsStoredAddress) {
   h.Connect(0);
   h.Next(0);
   h.Answer(0, {"MISMATCH", stored, ":30000"});
-  EXPECT_FALSE(h.admission.settled(0));
+  EXPECT_FALSE(h.admission.is_check_complete(0));
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(1), stored);
-  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kInstall).at(1), options.fingerprint);
+  EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kReconfigure).at(1), options.fingerprint);
   h.Answer(0, {"MISMATCH", MakeFingerprint(1, 1, 20s, "b:2"), ":20000"});
   EXPECT_EQ(h.admission.Problem(0, h.now).cause, NodeCause::kOtherSettings);
 }
@@ -459,7 +459,7 @@ TEST_F(MovedAddressTest, AHandshakeWithAnotherServerIsReportedUntilTheScriptHasA
 
 TEST_F(MovedAddressTest, AServerThatStartedAfterTheLastGrantMayBeARestart) {
   h_.Admit(0);
-  h_.admission.OnHeard(0, h_.now + 60s);
+  h_.admission.OnVoted(0, h_.now + 60s);
   h_.now += 63s;
   EXPECT_THAT(Reach(7, /*uptime_s=*/4), ElementsAre("47000", "0"));
   EXPECT_THAT(Reach(7, /*uptime_s=*/5), ElementsAre("47000", "1"));

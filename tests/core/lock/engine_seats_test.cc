@@ -12,7 +12,7 @@ std::string Message(const absl::Status& status) { return std::string(status.mess
 EngineOptions SeatedOptions(Witnesses witnesses = Witnesses::kNone) {
   EngineOptions options = EngineHarness::OptionsFor(3);
   options.admission.nodes = options.admission.tags = {"{54h}", "{fjl}", "{1x3}"};
-  options.admission.one_cluster = true;
+  options.admission.is_single_cluster = true;
   options.admission.witnesses = witnesses;
   return options;
 }

@@ -12,7 +12,7 @@ inline const std::string kFiveSeats = MakeClusterFingerprint(5, 1, 3, 30s, "clus
 inline AdmissionOptions SeatOptions(Witnesses witnesses = Witnesses::kNone) {
   AdmissionOptions options = AdmissionHarness::OptionsFor(3, 2);
   options.nodes = options.tags = {"{54h}", "{fjl}", "{1x3}"};
-  options.one_cluster = true;
+  options.is_single_cluster = true;
   options.witnesses = witnesses;
   options.fingerprint = kSeats;
   return options;

@@ -32,8 +32,8 @@ TEST(WitnessesTest, OneThatDiffersIsOutvoted) {
   for (const int node : {1, 2}) AdmitSeat(h, node);
   EXPECT_TRUE(h.admission.witnesses().agreed);
   EXPECT_EQ(h.admission.witnesses().refusal, "");
-  EXPECT_EQ(h.admission.standing(0), Standing::kRefused);
-  EXPECT_EQ(h.admission.standing(1), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
 }
 
 TEST(WitnessesTest, TwoThatDifferRefuse) {
@@ -54,7 +54,7 @@ TEST(WitnessesTest, WhatTheySaidStandsWhileTheyAreAway) {
   AdmissionHarness h = TheWitnesses();
   for (const int node : {0, 1}) AdmitSeat(h, node);
   for (const int node : {0, 1}) h.admission.OnDisconnected(node);
-  h.admission.OnTried(0);
+  h.admission.OnFirstCheckEnded(0);
   EXPECT_TRUE(h.admission.witnesses().agreed);
 }
 
@@ -108,8 +108,8 @@ TEST(WitnessesTest, WithoutLocksAreNotOpened) {
       AdmitSeat(h, node);
     }
     h.RunUntil(h.now + 20s);
-    EXPECT_EQ(h.admission.standing(0),
-              witnesses == Witnesses::kOnly ? Standing::kQuarantined : Standing::kVoting);
+    EXPECT_EQ(h.admission.voting_state(0),
+              witnesses == Witnesses::kOnly ? VotingState::kQuarantined : VotingState::kVoting);
   }
 }
 
@@ -123,9 +123,9 @@ TEST(WitnessesTest, OnlyWitnessesAreReadAgain) {
 
 TEST(WitnessesTest, HaveBeenTriedOnceAllHave) {
   AdmissionHarness h = TheWitnesses();
-  for (const int node : {0, 1}) h.admission.OnTried(node);
+  for (const int node : {0, 1}) h.admission.OnFirstCheckEnded(node);
   EXPECT_FALSE(h.admission.witnesses().tried);
-  h.admission.OnTried(2);
+  h.admission.OnFirstCheckEnded(2);
   EXPECT_TRUE(h.admission.witnesses().tried);
   EXPECT_FALSE(h.admission.witnesses().agreed);
 }
@@ -134,16 +134,16 @@ TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {
   AdmissionHarness h = Others();
   for (const int node : {0, 1, 2}) h.Connect(node, SeatGreeting(node));
   EXPECT_EQ(h.Next(1), Admission::Request::kNone);
-  EXPECT_EQ(h.admission.standing(1), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(1), VotingState::kUnknown);
   EXPECT_EQ(h.admission.Problem(1, h.now).vote, Vote::kQuarantined);
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("waits for two of"));
   EXPECT_EQ(h.admission.next_timer(), kNever);
-  EXPECT_FALSE(h.admission.settled(1));
+  EXPECT_FALSE(h.admission.is_check_complete(1));
   h.admission.SetWitnesses({.tried = true});
-  EXPECT_TRUE(h.admission.settled(1));
+  EXPECT_TRUE(h.admission.is_check_complete(1));
   EXPECT_EQ(h.Next(1), Admission::Request::kNone);
   h.admission.SetWitnesses({.tried = true, .agreed = true});
-  EXPECT_FALSE(h.admission.settled(1));
+  EXPECT_FALSE(h.admission.is_check_complete(1));
   for (const int node : {0, 1, 2}) EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
 }
 
@@ -154,7 +154,7 @@ TEST(WitnessesTest, RefusalIsThatOfAllSeats) {
   h.Connect(2, SeatGreeting(2));
   h.admission.SetWitnesses({.tried = true, .refusal = "it is configured for 5 seats, not 3"});
   for (const int node : {0, 1, 2}) {
-    EXPECT_EQ(h.admission.standing(node), Standing::kRefused) << node;
+    EXPECT_EQ(h.admission.voting_state(node), VotingState::kRefused) << node;
     EXPECT_EQ(h.admission.Problem(node, h.now).vote, Vote::kRefused);
     EXPECT_EQ(h.admission.Problem(node, h.now).reason,
               "by its witnesses, it is configured for 5 seats, not 3");
@@ -167,12 +167,13 @@ TEST(WitnessesTest, ThatAgreeAgainHaveAllAskedAnew) {
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   for (const int node : {0, 1}) AdmitSeat(h, node);
   h.admission.SetWitnesses({.tried = true});
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   h.admission.SetWitnesses({.tried = true, .agreed = true});
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown) << "what it said before may be over";
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown)
+      << "what it said before may be over";
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
 }
 
 TEST(WitnessesTest, AnswerFromBeforeTheyRefusedIsNotBelieved) {
@@ -183,7 +184,7 @@ TEST(WitnessesTest, AnswerFromBeforeTheyRefusedIsNotBelieved) {
   h.admission.SetWitnesses({.tried = true, .refusal = "theirs"});
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   h.AnswerState(0);
-  EXPECT_EQ(h.admission.standing(0), Standing::kUnknown);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
 }
 
@@ -198,12 +199,12 @@ TEST(WitnessesTest, SeatThatIsNoneNamesItsOwnGuard) {
 TEST(WitnessesTest, MustHaveTakenAConfigurationBeforeOtherSeats) {
   AdmissionHarness h = Others();
   for (const int node : {0, 1, 2}) h.Connect(node, SeatGreeting(node));
-  h.admission.Install();
-  EXPECT_FALSE(h.admission.installing());
+  h.admission.StartReconfiguration();
+  EXPECT_FALSE(h.admission.is_reconfiguring());
   h.admission.SetWitnesses({.tried = true, .agreed = true});
-  h.admission.Install();
-  EXPECT_TRUE(h.admission.installing());
-  EXPECT_EQ(h.Next(0), Admission::Request::kInstall);
+  h.admission.StartReconfiguration();
+  EXPECT_TRUE(h.admission.is_reconfiguring());
+  EXPECT_EQ(h.Next(0), Admission::Request::kReconfigure);
   h.admission.SetWitnesses({.tried = true});
   EXPECT_EQ(h.Next(1), Admission::Request::kNone) << "not any more";
 }
@@ -213,7 +214,7 @@ TEST(WitnessesTest, ThatStillAgreeHaveNobodyAskedAnew) {
   h.admission.SetWitnesses({.tried = true, .agreed = true});
   for (const int node : {0, 1}) AdmitSeat(h, node);
   h.admission.SetWitnesses({.tried = true, .agreed = true});
-  EXPECT_EQ(h.admission.standing(0), Standing::kVoting);
+  EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
 }
 

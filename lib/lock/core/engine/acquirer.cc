@@ -143,7 +143,7 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
     round.lease().on_nodes.has_overtaken_release = true;
   }
   nodes_.ObserveCounter(busy.counter);
-  nodes_.OnHeard(node, round.sent_at());
+  nodes_.OnVoted(node, round.sent_at());
   Permits::CountHolders(round, node, busy);
   queue_.CountEntry(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);

@@ -47,7 +47,8 @@ void Engine::OnNodeDown(int node, NodeProblem problem, TimePoint now) {
 
 void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   if (tag >= kGuardTag) {
-    const bool was_unknown = nodes_.admission().standing(node) == Admission::Standing::kUnknown;
+    const bool was_unknown =
+        nodes_.admission().voting_state(node) == Admission::VotingState::kUnknown;
     nodes_.OnGuardReply(node, tag, reply, now);
     OnVotersChanged(now);
     // If the subscription began before the node was admitted, the waiters have not queued there

@@ -62,7 +62,7 @@ LeaseId Leases::Open(Lease& lease) {
 }
 
 LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
-  nodes_.OnEarlierUse();  // The token shows that the nodes have granted a lock before.
+  nodes_.OnEvidenceOfUse();  // The token shows that the nodes have granted a lock before.
   Lease& lease = NewFromToken(names, token, now);
   lease.state_.is_by_token = true;
   lease.releaser_id_ = context_.Random();
@@ -138,7 +138,7 @@ void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> co
 
 // Records that the node has the lease's keys for the round's ttl, counted from the request.
 void Leases::Confirm(const Round& round, int node) {
-  nodes_.OnHeard(node, round.sent_at());
+  nodes_.OnVoted(node, round.sent_at());
   const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
   round.lease().validity_.Confirm(node, until, nodes_.admission().incarnation(node),
                                   round.incarnations_seen());

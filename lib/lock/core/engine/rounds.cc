@@ -203,7 +203,7 @@ NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   if (recipients == KindRow::kVoters || round.lease().is_unconfirmed()) {
     return nodes_.admission().voters();
   }
-  return nodes_.admission().extenders(now);
+  return nodes_.admission().extending_nodes(now);
 }
 
 // Puts the request into the outbox. It counts as sent and unanswered from here on, because later
@@ -528,7 +528,8 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
 
   if (confirmations.sent_without_pass.test(node)) {
     // Without a pass, the node has handed nothing over. Repeat the release once it is admitted.
-    if (nodes_.admission().settled(node)) AddRequest(round, this_node, /*with_text=*/false, now);
+    if (nodes_.admission().is_check_complete(node))
+      AddRequest(round, this_node, /*with_text=*/false, now);
     return;
   }
   // Requests of a broken connection may still be executed after this release. So the confirmation
@@ -672,7 +673,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
   }
   // Right after a new connection, the node has not admitted this client and given it a pass, so it
   // hands no lock over. A release that should hand over is repeated after the admission.
-  if (IsRelease(first) && to.pass.empty() && !nodes_.admission().settled(node)) {
+  if (IsRelease(first) && to.pass.empty() && !nodes_.admission().is_check_complete(node)) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();
       const bool hands_over =

@@ -141,7 +141,7 @@ Admission::Admission(AdmissionOptions options)
   for (int i = 0; i < node_count(); ++i) {
     guard_keys_.push_back(GuardKeyOf(IsSeat(i) ? options_.tags[i] : ""));
   }
-  if (options_.one_cluster) incarnations_seen_ = node_count();
+  if (options_.is_single_cluster) incarnations_seen_ = node_count();
 }
 
 // --- Connections --------------------------------------------------------------------------------
@@ -180,7 +180,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 // Returns the number of the server process with this run_id, which is new if no node has it yet.
 // Each seat of a single cluster has a fixed number, because it votes even if it shares a server.
 std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id) {
-  if (options_.one_cluster) return index + 1;
+  if (options_.is_single_cluster) return index + 1;
   for (const Node& node : nodes_) {
     if (node.incarnation != 0 && node.run_id == run_id) return node.incarnation;
   }
@@ -254,7 +254,7 @@ void Admission::OnNotOpen(int index) {
 
 // --- Witnesses and reconfiguration --------------------------------------------------------------
 
-void Admission::OnTried(int index) {
+void Admission::OnFirstCheckEnded(int index) {
   nodes_[index].has_first_check_ended = true;
   UpdateWitnessState();
 }
@@ -301,7 +301,7 @@ void Admission::SetWitnesses(const WitnessState& witnesses) {
   UpdateRefusals();
 }
 
-void Admission::Install() {
+void Admission::StartReconfiguration() {
   replaced_max_ttl_ = milliseconds(0);
   if (has_conflicting_quorum_) {
     for (const Node& node : nodes_) {
@@ -314,16 +314,16 @@ void Admission::Install() {
   }
 }
 
-bool Admission::installing() const {
+bool Admission::is_reconfiguring() const {
   for (const Node& node : nodes_) {
-    if (node.needs_reconfiguration || node.pending_request == Request::kInstall) return true;
+    if (node.needs_reconfiguration || node.pending_request == Request::kReconfigure) return true;
   }
   return false;
 }
 
 // --- Requests -----------------------------------------------------------------------------------
 
-Admission::Request Admission::Next(int index, TimePoint now) {
+Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   opening_policy_.StartRereadIfDue(now);
   if (!MayGetRequest(index)) return Request::kNone;
   const Request request = ChooseRequest(index, now);
@@ -345,7 +345,7 @@ bool Admission::MayGetRequest(int index) const {
 
 Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   const Node& node = nodes_[index];
-  if (node.needs_reconfiguration) return Request::kInstall;
+  if (node.needs_reconfiguration) return Request::kReconfigure;
   if (now < node.retry_at) return Request::kNone;
   if (!node.has_usable_answer()) return Request::kAdmit;
   if (node.request_sent_at < opening_policy_.reread_started_at()) return Request::kAdmit;
@@ -380,9 +380,9 @@ TimePoint Admission::next_timer() const {
   return next;
 }
 
-void Admission::Write(int index, Request request, std::int64_t unix_ms, TimePoint now,
-                      ScriptCall& call) const {
-  const bool reconfigures = request == Request::kInstall;
+void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, TimePoint now,
+                             ScriptCall& call) const {
+  const bool reconfigures = request == Request::kReconfigure;
   // admit.lua and open.lua have the same key, and the same first two arguments.
   call.Key(guard_keys_[index]);
   call.Argument(nodes_[index].server_identity);
@@ -449,7 +449,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.overlap = handshake.overlap;
   arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.was_guard_read;
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
-  arguments.is_read_only = !options_.sets_up;
+  arguments.is_read_only = !options_.writes_missing_guards;
   arguments.quarantine_end_when_open = node.quarantine_end_when_open;
   DescribePreviousServer(node, arguments);
   if (RecordsPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
@@ -561,7 +561,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
   if (node.quarantine_cause == QuarantineCause::kUnused) node.had_guard = false;
   if (has_pass) node.server_change.clear();
-  if (has_pass || node.largest_counter > 0) OnEarlierUse();
+  if (has_pass || node.largest_counter > 0) OnEvidenceOfUse();
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
@@ -595,7 +595,7 @@ void Admission::UpdateVoters() {
   has_conflicting_quorum_ = HasConflictingQuorum();
   voters_.reset();
   for (int i = 0; i < node_count(); ++i) {
-    if (standing(i) == Standing::kVoting) voters_.set(i);
+    if (voting_state(i) == VotingState::kVoting) voters_.set(i);
   }
 }
 
@@ -609,7 +609,7 @@ bool Admission::HasConflictingQuorum() const {
   });
 }
 
-NodeSet Admission::extenders(TimePoint now) const {
+NodeSet Admission::extending_nodes(TimePoint now) const {
   NodeSet found = voters_;
   for (int i = 0; i < node_count(); ++i) {
     if (MayExtendInQuarantine(i, now)) found.set(i);
@@ -622,12 +622,12 @@ NodeSet Admission::extenders(TimePoint now) const {
 // locks again for as long as it accepts writes. A quarantine exceeds max_ttl by just that time, so
 // extensions count once at most max_ttl of it is left (F3).
 bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
-  if (standing(index) != Standing::kQuarantined) return false;
+  if (voting_state(index) != VotingState::kQuarantined) return false;
   return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;
 }
 
-bool Admission::settled(int index) const {
-  if (standing(index) != Standing::kUnknown) return true;
+bool Admission::is_check_complete(int index) const {
+  if (voting_state(index) != VotingState::kUnknown) return true;
   if (WaitsForWitnesses()) return witnesses_.tried;
   return nodes_[index].has_request_failed();
 }

@@ -51,7 +51,7 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
 // these requests, one at a time for each node, and reports their answers.
 class Admission {
  public:
-  enum class Standing {
+  enum class VotingState {
     kDown,         // The node is not connected.
     kUnknown,      // The node is connected, but its admission check has no result yet.
     kVoting,       // The node may grant locks.
@@ -70,32 +70,32 @@ class Admission {
   // gone, or another client has changed its guard.
   void OnNotOpen(int node);
   // Records that the first admission check of `node` has ended, with or without success.
-  void OnTried(int node);
+  void OnFirstCheckEnded(int node);
   // What the cluster's witnesses say about our configuration. It is computed from the nodes if
   // they are the witnesses, and otherwise comes from SetWitnesses().
   const WitnessState& witnesses() const { return witnesses_; }
   void SetWitnesses(const WitnessState& witnesses);
   // Starts to replace the configuration in the guards of all connected nodes with this client's.
-  void Install();
-  // Whether a request of Install() is still to be sent or answered.
-  bool installing() const;
+  void StartReconfiguration();
+  // Whether a request of StartReconfiguration() is still to be sent or answered.
+  bool is_reconfiguring() const;
 
   // Returns the next request to `node`, or kNone. The request counts as sent from now on.
-  Request Next(int node, TimePoint now);
+  Request TakeNextRequest(int node, TimePoint now);
   // Writes the key and the arguments of `request`. `unix_ms` is this machine's wall clock.
-  void Write(int node, Request request, std::int64_t unix_ms, TimePoint now,
-             ScriptCall& call) const;
+  void WriteRequest(int node, Request request, std::int64_t unix_ms, TimePoint now,
+                    ScriptCall& call) const;
   void OnAnswer(int node, ReplyView answer, TimePoint now);
   // Records that the node answered with an error, or not at all. The request is repeated after a
   // while if the node is still connected.
   void OnNoAnswer(int node, NodeProblem problem, TimePoint now);
   // Records a fencing counter that the node has written. If a later guard has only smaller ones,
   // the node has lost data.
-  void OnCounter(int node, std::int64_t counter) {
+  void OnCounterWritten(int node, std::int64_t counter) {
     nodes_[node].largest_counter_seen = std::max(nodes_[node].largest_counter_seen, counter);
   }
   // Records that the node has granted, refused or extended a lock, for a request sent at `sent_at`.
-  void OnHeard(int node, TimePoint sent_at) {
+  void OnVoted(int node, TimePoint sent_at) {
     nodes_[node].last_served_at = std::max(nodes_[node].last_served_at, sent_at);
   }
   // Corrects the time of the node's last vote, because the client's clock has stood still for
@@ -104,22 +104,22 @@ class Admission {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
   // Records evidence that the nodes have been used, so that messages do not call them new.
-  void OnEarlierUse() { were_nodes_used_ = true; }
-  // Returns the earliest time at which Next() may have another request.
+  void OnEvidenceOfUse() { were_nodes_used_ = true; }
+  // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
 
-  Standing standing(int index) const {
+  VotingState voting_state(int index) const {
     const Node& node = nodes_[index];
-    if (!node.connected) return Standing::kDown;
-    if (node.is_refused()) return Standing::kRefused;
-    if (!node.is_answer_current || WaitsForWitnesses()) return Standing::kUnknown;
-    if (node.pass.empty() || has_conflicting_quorum_) return Standing::kQuarantined;
-    return Standing::kVoting;
+    if (!node.connected) return VotingState::kDown;
+    if (node.is_refused()) return VotingState::kRefused;
+    if (!node.is_answer_current || WaitsForWitnesses()) return VotingState::kUnknown;
+    if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
+    return VotingState::kVoting;
   }
   // The nodes that may grant locks.
   NodeSet voters() const { return voters_; }
   // Whether the node's admission check has a result or has failed. Also true if the node is down.
-  bool settled(int node) const;
+  bool is_check_complete(int node) const;
   // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
   // could not be opened.
   bool is_about_to_open(int node) const {
@@ -140,7 +140,7 @@ class Admission {
   std::string_view config(int node) const { return nodes_[node].config; }
   // Returns the nodes whose extensions count. These are the voters, and quarantined nodes unless
   // the master that they have replaced may still grant locks.
-  NodeSet extenders(TimePoint now) const;
+  NodeSet extending_nodes(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
@@ -214,7 +214,8 @@ class Admission {
   // grant locks to this client, not even one that has our configuration.
   bool has_conflicting_quorum_ = false;
   bool were_nodes_used_ = false;
-  // The longest lease under a configuration that had a quorum when Install() began to replace it.
+  // The longest lease under a configuration that had a quorum when StartReconfiguration() began to
+  // replace it.
   milliseconds replaced_max_ttl_{0};
   std::uint32_t incarnations_seen_ = 0;
   OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};

@@ -133,7 +133,7 @@ std::string Admission::HandshakeRefusal(int index) const {
            ", not in " + kNodesName.In(style);
   }
   // Each seat of a single cluster has its own vote, even if several are on one server.
-  if (options_.one_cluster) return "";
+  if (options_.is_single_cluster) return "";
   for (int other = 0; other < index; ++other) {
     if (nodes_[other].connected && nodes_[other].run_id == node.run_id) {
       return "it is the same server as " + options_.nodes[other] + ", and has one vote only";
@@ -339,7 +339,7 @@ std::string Admission::PrefixWarning(int index) const {
 // Warns if other seats of the cluster are on the same master, because they would fail together.
 std::string Admission::SharedMasterWarning(int index) const {
   const Node& node = nodes_[index];
-  if (!options_.one_cluster || !node.connected) return "";
+  if (!options_.is_single_cluster || !node.connected) return "";
   std::vector<std::string> others;
   for (int i = 0; i < node_count(); ++i) {
     const Node& other = nodes_[i];

@@ -42,7 +42,7 @@ struct AdmissionOptions {
   // Redis Cluster that votes as one node. Other nodes have an empty tag. The list may be empty if
   // no node is a seat.
   std::vector<std::string> tags = {};
-  bool one_cluster = false;  // All nodes are seats of one cluster, so they may share servers.
+  bool is_single_cluster = false;  // All nodes are seats of one cluster, so they may share servers.
   Witnesses witnesses = Witnesses::kNone;
   // The time after which a cluster declares a silent server dead. If the server reports a longer
   // cluster-node-timeout, or if this is 0, the server's value applies.
@@ -52,7 +52,7 @@ struct AdmissionOptions {
   std::string fingerprint;
   bool trust_persistence = true;
   bool new_installation = false;
-  bool sets_up = true;  // Whether this client writes a guard to a node that has none.
+  bool writes_missing_guards = true;  // Whether this client writes a guard to a node that has none.
   std::vector<std::string> acknowledged_warnings = {};
   // The client's key prefix, to compare with the other clients' prefixes that the guards list. It
   // is nullopt if another engine of this client makes that comparison.
@@ -110,9 +110,9 @@ enum class QuarantineCause {
 struct GuardState {
   enum class Request {
     kNone,
-    kAdmit,    // admit.lua checks the guard, and starts a quarantine if one is needed.
-    kInstall,  // admit.lua also replaces the stored configuration with this client's.
-    kOpen,     // open.lua ends a quarantine whose time is over.
+    kAdmit,        // admit.lua checks the guard, and starts a quarantine if one is needed.
+    kReconfigure,  // admit.lua also replaces the stored configuration with this client's.
+    kOpen,         // open.lua ends a quarantine whose time is over.
   };
 
   bool has_pending_request() const { return pending_request != Request::kNone; }

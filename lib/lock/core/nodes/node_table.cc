@@ -12,7 +12,7 @@
 namespace holdfast::core {
 namespace {
 
-using Standing = Admission::Standing;
+using VotingState = Admission::VotingState;
 
 // The tag of a request to a guard is kGuardTag plus its Admission::Request. This bit is added if
 // the request is an EVAL with the script's text.
@@ -140,10 +140,10 @@ void NodeTable::Update(int node, TimePoint now) {
   for (int i = 0; i < context_.node_count(); ++i) {
     // Other nodes are not reported as down here, because they may still be making their first
     // attempt to connect.
-    if (i == node || admission_.standing(i) != Standing::kDown) ReportStateChange(i, now);
+    if (i == node || admission_.voting_state(i) != VotingState::kDown) ReportStateChange(i, now);
   }
-  if (admission_.settled(node)) {
-    admission_.OnTried(node);
+  if (admission_.is_check_complete(node)) {
+    admission_.OnFirstCheckEnded(node);
     if (!admission_.is_about_to_open(node)) RecordFirstCheck(node, now);
   }
   RecordCompletedChecks(now);
@@ -154,7 +154,7 @@ void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
   admission_.SetWitnesses(witnesses);
   SendGuardRequests(now);
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (admission_.standing(node) != Standing::kDown) ReportStateChange(node, now);
+    if (admission_.voting_state(node) != VotingState::kDown) ReportStateChange(node, now);
   }
   RecordCompletedChecks(now);
   FinishReconfigureIfDone(now);
@@ -162,7 +162,7 @@ void NodeTable::SetWitnesses(const WitnessState& witnesses, TimePoint now) {
 
 void NodeTable::SendGuardRequests(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
-    const Admission::Request request = admission_.Next(node, now);
+    const Admission::Request request = admission_.TakeNextRequest(node, now);
     if (request == Admission::Request::kNone) continue;
     SendGuardRequest(node, request, /*with_text=*/false, now);
   }
@@ -172,7 +172,7 @@ void NodeTable::SendGuardRequests(TimePoint now) {
 void NodeTable::SendGuardRequest(int node, Admission::Request request, bool with_text,
                                  TimePoint now) {
   ScriptCall call(request == Admission::Request::kOpen ? kOpenScript : kAdmitScript, with_text);
-  admission_.Write(node, request, wall_clock_.UnixMicros() / 1000, now, call);
+  admission_.WriteRequest(node, request, wall_clock_.UnixMicros() / 1000, now, call);
   nodes_[node].guard_request_sent_at = now;
   const Tag tag = kGuardTag + static_cast<Tag>(request) + (with_text ? kWithScriptTextBit : 0);
   transport_.Send(node, std::span(&tag, 1), call, /*urgent=*/true, now);
@@ -212,26 +212,26 @@ void NodeTable::WarnAboutPrefixes(int node) {
 }
 
 void NodeTable::ReportStateChange(int node, TimePoint now) {
-  const Standing standing = admission_.standing(node);
-  if (standing == nodes_[node].reported_state || standing == Standing::kUnknown) return;
-  if (standing == Standing::kDown && reconnecting_.test(node)) return;
-  nodes_[node].reported_state = standing;
-  if (standing == Standing::kDown) ++nodes_[node].event_counts.downs;
-  if (standing == Standing::kQuarantined) ++nodes_[node].event_counts.quarantines;
-  if (standing == Standing::kVoting) ++nodes_[node].event_counts.ups;
+  const VotingState voting_state = admission_.voting_state(node);
+  if (voting_state == nodes_[node].reported_state || voting_state == VotingState::kUnknown) return;
+  if (voting_state == VotingState::kDown && reconnecting_.test(node)) return;
+  nodes_[node].reported_state = voting_state;
+  if (voting_state == VotingState::kDown) ++nodes_[node].event_counts.downs;
+  if (voting_state == VotingState::kQuarantined) ++nodes_[node].event_counts.quarantines;
+  if (voting_state == VotingState::kVoting) ++nodes_[node].event_counts.ups;
   Observer* const observer = context_.options.observer;
   if (observer == nullptr) return;
   const std::string& name = context_.options.admission.nodes[node];
-  if (standing == Standing::kVoting) {
+  if (voting_state == VotingState::kVoting) {
     observer->OnNodeUp(name);
     const std::string warning = admission_.Warning(node);
     if (!warning.empty()) observer->OnNodeWarning(name, warning);
     return;
   }
   const std::string why = ProblemOf(node, now).reason;
-  if (standing == Standing::kDown) {
+  if (voting_state == VotingState::kDown) {
     observer->OnNodeDown(name, why);
-  } else if (standing == Standing::kRefused) {
+  } else if (voting_state == VotingState::kRefused) {
     observer->OnNodeRefused(name, why);
   } else {
     observer->OnNodeQuarantined(name, why, admission_.VotesIn(node, now).value_or(milliseconds(0)));
@@ -242,7 +242,8 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
 // complete the check of another, which may have waited for its counters or for its configuration.
 void NodeTable::RecordCompletedChecks(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (connected_.test(node) && admission_.settled(node) && !admission_.is_about_to_open(node)) {
+    if (connected_.test(node) && admission_.is_check_complete(node) &&
+        !admission_.is_about_to_open(node)) {
       EndReconnect(node);
       RecordFirstCheck(node, now);
     }
@@ -275,7 +276,7 @@ void NodeTable::EndStartup(TimePoint now) {
   gate_.EndStartup();
   OpenGate();
   CompleteWaiters(startup_waiters_, now);
-  if (!reconfigure_waiters_.empty()) Install(now);
+  if (!reconfigure_waiters_.empty()) StartReconfiguration(now);
 }
 
 // Empties the list before it calls the callbacks, because they may add new ones.
@@ -294,17 +295,18 @@ void NodeTable::WhenSettled(StatusesDone done, TimePoint now) {
 
 void NodeTable::Reconfigure(StatusesDone done, TimePoint now) {
   reconfigure_waiters_.push_back(std::move(done));
-  if (gate_.is_startup_over()) Install(now);
+  if (gate_.is_startup_over()) StartReconfiguration(now);
 }
 
-void NodeTable::Install(TimePoint now) {
-  admission_.Install();
+void NodeTable::StartReconfiguration(TimePoint now) {
+  admission_.StartReconfiguration();
   SendGuardRequests(now);
   FinishReconfigureIfDone(now);
 }
 
 void NodeTable::FinishReconfigureIfDone(TimePoint now) {
-  if (reconfigure_waiters_.empty() || !gate_.is_startup_over() || admission_.installing()) return;
+  if (reconfigure_waiters_.empty() || !gate_.is_startup_over() || admission_.is_reconfiguring())
+    return;
   CompleteWaiters(reconfigure_waiters_, now);
 }
 
@@ -335,7 +337,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
     NodeStatus& status = statuses.emplace_back();
     status.node = context_.options.admission.nodes[node];
     status.server = admission_.server(node);
-    status.ready = admission_.standing(node) == Standing::kVoting;
+    status.ready = admission_.voting_state(node) == VotingState::kVoting;
     status.vote = Vote::kGranted;
     if (!status.ready) {
       NodeProblem problem = ProblemOf(node, now);
@@ -377,7 +379,7 @@ int NodeTable::CountRefusing(Patience patience) const {
 
 bool NodeTable::IsRefusing(int node, Patience patience) const {
   if (connected_.test(node)) {
-    return admission_.standing(node) == Standing::kRefused || lacking_command_.test(node);
+    return admission_.voting_state(node) == VotingState::kRefused || lacking_command_.test(node);
   }
   const NodeProblem& problem = nodes_[node].problem;
   // If a connection has worked before, the certificates are probably just being rotated.
@@ -482,7 +484,7 @@ void NodeTable::ObserveCounter(std::int64_t counter) {
 
 void NodeTable::OnCounterWritten(int node, std::int64_t counter) {
   ObserveCounter(counter);
-  admission_.OnCounter(node, counter);
+  admission_.OnCounterWritten(node, counter);
 }
 
 }  // namespace holdfast::core

@@ -150,8 +150,8 @@ class NodeTable {
   void OnDown(int node, NodeProblem problem, TimePoint now);
   void OnNotOpen(int node, TimePoint now);
   void OnLackOfCommand(int node) { lacking_command_.set(node); }
-  void OnHeard(int node, TimePoint sent_at) { admission_.OnHeard(node, sent_at); }
-  void OnEarlierUse() { admission_.OnEarlierUse(); }
+  void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
+  void OnEvidenceOfUse() { admission_.OnEvidenceOfUse(); }
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   void OnGateTimer(TimePoint now);
   void OnReconnectTimer(int node, TimePoint now);
@@ -256,7 +256,7 @@ class NodeTable {
     std::string channel;           // The Pub/Sub channel on which the node notifies this client.
     TimePoint guard_request_sent_at;
     // The state of the node that the observer was last notified of.
-    Admission::Standing reported_state = Admission::Standing::kUnknown;
+    Admission::VotingState reported_state = Admission::VotingState::kUnknown;
     NodeStats event_counts;  // Only `ups`, `downs` and `quarantines` are set.
     NodeProblem problem{Vote::kDown,
                         "still connecting: no connection, or no answer to the handshake"};
@@ -273,7 +273,7 @@ class NodeTable {
   void OpenGate();
   void EndReconnect(int node);
   void CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now);
-  void Install(TimePoint now);
+  void StartReconfiguration(TimePoint now);
   void FinishReconfigureIfDone(TimePoint now);
 
   Context& context_;

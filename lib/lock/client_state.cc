@@ -165,7 +165,7 @@ void ClientState::MakeGroups(const Voters& voters, const ConnectionOptions& conn
   }
   const auto labels = std::make_shared<core::LabelTable>(options_.metric_label);
   const auto make_group = [&](core::AdmissionOptions admission, Observer* observer) {
-    const bool has_witnesses = core::AreHere(admission.witnesses);
+    const bool has_witnesses = core::AreNodesWitnesses(admission.witnesses);
     auto routes = RoutesOf(voters, admission.tags, connection);
     auto group = std::make_unique<LockGroup>(
         *this, *poll_set_, MakeEngineOptions(options_, std::move(admission), observer, labels),

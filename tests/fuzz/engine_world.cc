@@ -24,8 +24,10 @@ EngineOptions OptionsFor(int nodes, int forgetful, World::Kind kind) {
   const int quorum = core::QuorumSize(nodes, forgetful);
   options.admission.quorum = quorum <= nodes ? quorum : core::QuorumSize(nodes, 0);
   options.admission.is_single_cluster = seats;
-  if (kind == World::Kind::kWitnesses) options.admission.witnesses = core::Witnesses::kHere;
-  if (kind == World::Kind::kWitnessed) options.admission.witnesses = core::Witnesses::kElsewhere;
+  if (kind == World::Kind::kWitnesses)
+    options.admission.witnesses = core::WitnessRole::kLocksOnWitnesses;
+  if (kind == World::Kind::kWitnessed)
+    options.admission.witnesses = core::WitnessRole::kReliesOnOtherEngine;
   options.admission.fingerprint = "fingerprint";
   options.key_prefix = "lock:";
   options.owner = "me:1";
@@ -145,8 +147,8 @@ void World::AnswerAll() {
 }
 
 void World::SetWitnesses(bool agreed) {
-  if (options_.admission.witnesses != core::Witnesses::kElsewhere) return;
-  engine_.SetWitnesses({.tried = true, .agreed = agreed}, now_);
+  if (options_.admission.witnesses != core::WitnessRole::kReliesOnOtherEngine) return;
+  engine_.SetWitnesses({.is_check_complete = true, .has_agreed = agreed}, now_);
 }
 
 void World::EndTurn() {

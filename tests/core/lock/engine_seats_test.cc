@@ -9,7 +9,7 @@ constexpr char kMoved[] = "MOVED 2730 10.0.0.7:7003";
 
 std::string Message(const absl::Status& status) { return std::string(status.message()); }
 
-EngineOptions SeatedOptions(Witnesses witnesses = Witnesses::kNone) {
+EngineOptions SeatedOptions(WitnessRole witnesses = WitnessRole::kNone) {
   EngineOptions options = EngineHarness::OptionsFor(3);
   options.admission.nodes = options.admission.tags = {"{54h}", "{fjl}", "{1x3}"};
   options.admission.is_single_cluster = true;
@@ -87,60 +87,60 @@ TEST(EngineSeatsTest, IndependentNodeIsItsOwnServer) {
 }
 
 TEST(EngineWitnessesTest, SayWhatTheyKnowOnceTwoWereRead) {
-  SeatHarness h(SeatedOptions(Witnesses::kHere));
+  SeatHarness h(SeatedOptions(WitnessRole::kLocksOnWitnesses));
   h.Up(0);
-  EXPECT_FALSE(h.engine()->witnesses().tried);
+  EXPECT_FALSE(h.engine()->witnesses().is_check_complete);
   h.Up(1);
-  EXPECT_TRUE(h.engine()->witnesses().agreed);
+  EXPECT_TRUE(h.engine()->witnesses().has_agreed);
 }
 
 TEST(EngineWitnessesTest, ThatAreDownHaveBeenTried) {
-  SeatHarness h(SeatedOptions(Witnesses::kHere));
+  SeatHarness h(SeatedOptions(WitnessRole::kLocksOnWitnesses));
   h.Up(0);
   h.Down(1);
-  EXPECT_FALSE(h.engine()->witnesses().tried);
+  EXPECT_FALSE(h.engine()->witnesses().is_check_complete);
   h.Down(2);
-  EXPECT_TRUE(h.engine()->witnesses().tried);
-  EXPECT_FALSE(h.engine()->witnesses().agreed);
+  EXPECT_TRUE(h.engine()->witnesses().is_check_complete);
+  EXPECT_FALSE(h.engine()->witnesses().has_agreed);
 }
 
 TEST(EngineWitnessesTest, OtherGroupsAreToldWhatTheySay) {
-  SeatHarness h(SeatedOptions(Witnesses::kElsewhere));
+  SeatHarness h(SeatedOptions(WitnessRole::kReliesOnOtherEngine));
   for (const int node : {0, 1, 2}) h.Connect(node);
   h.Acquire();
   EXPECT_EQ(h.Waiting(1), "");
-  h.engine()->SetWitnesses({.tried = true, .agreed = true}, h.now());
+  h.engine()->SetWitnesses({.is_check_complete = true, .has_agreed = true}, h.now());
   EXPECT_FALSE(h.done());
   for (const int node : {0, 1, 2}) h.Admit(node);
   EXPECT_EQ(h.Waiting(1), "acquire");
 }
 
 TEST(EngineWitnessesTest, OtherGroupsDoNotWaitForThoseThatAreDown) {
-  SeatHarness h(SeatedOptions(Witnesses::kElsewhere));
+  SeatHarness h(SeatedOptions(WitnessRole::kReliesOnOtherEngine));
   for (const int node : {0, 1, 2}) h.Connect(node);
   h.Acquire();
-  h.engine()->SetWitnesses({.tried = true}, h.now());
+  h.engine()->SetWitnesses({.is_check_complete = true}, h.now());
   ASSERT_TRUE(h.done());
   EXPECT_TRUE(IsNoQuorum(h.status())) << h.status();
   EXPECT_THAT(Message(h.status()), HasSubstr("{54h} quarantined: it waits for two of"));
 }
 
 TEST(EngineWitnessesTest, ThatRefuseMakeTheClientMisconfigured) {
-  SeatHarness h(SeatedOptions(Witnesses::kElsewhere));
+  SeatHarness h(SeatedOptions(WitnessRole::kReliesOnOtherEngine));
   for (const int node : {0, 1, 2}) h.Connect(node);
   h.Acquire();
-  h.engine()->SetWitnesses({.tried = true, .refusal = "theirs"}, h.now());
+  h.engine()->SetWitnesses({.is_check_complete = true, .refusal = "theirs"}, h.now());
   ASSERT_TRUE(h.done());
   EXPECT_TRUE(IsMisconfigured(h.status())) << h.status();
   EXPECT_THAT(Message(h.status()), HasSubstr("{54h} refused: by its witnesses, theirs"));
 }
 
 TEST(EngineWitnessesTest, ThatRefuseLaterEndExtensionsEverywhere) {
-  SeatHarness h(SeatedOptions(Witnesses::kElsewhere));
-  h.engine()->SetWitnesses({.tried = true, .agreed = true}, h.now());
+  SeatHarness h(SeatedOptions(WitnessRole::kReliesOnOtherEngine));
+  h.engine()->SetWitnesses({.is_check_complete = true, .has_agreed = true}, h.now());
   h.UpAll();
   const LeaseId id = h.Hold();
-  h.engine()->SetWitnesses({.tried = true, .refusal = "theirs"}, h.now());
+  h.engine()->SetWitnesses({.is_check_complete = true, .refusal = "theirs"}, h.now());
   h.Extend(id, 10s);
   ASSERT_TRUE(h.extended());
   EXPECT_TRUE(IsMisconfigured(*h.extended())) << *h.extended();
@@ -149,10 +149,10 @@ TEST(EngineWitnessesTest, ThatRefuseLaterEndExtensionsEverywhere) {
 }
 
 TEST(EngineWitnessesTest, ReconfigureEndsWhereTheyRefuse) {
-  SeatHarness h(SeatedOptions(Witnesses::kElsewhere));
-  h.engine()->SetWitnesses({.tried = true, .agreed = true}, h.now());
+  SeatHarness h(SeatedOptions(WitnessRole::kReliesOnOtherEngine));
+  h.engine()->SetWitnesses({.is_check_complete = true, .has_agreed = true}, h.now());
   h.UpAll();
-  h.engine()->SetWitnesses({.tried = true, .refusal = "theirs"}, h.now());
+  h.engine()->SetWitnesses({.is_check_complete = true, .refusal = "theirs"}, h.now());
   bool done = false;
   h.engine()->Reconfigure([&](const std::vector<NodeStatus>&) { done = true; }, h.now());
   EXPECT_TRUE(done);

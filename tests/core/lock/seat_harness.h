@@ -9,7 +9,7 @@ namespace holdfast::core {
 inline const std::string kSeats = MakeClusterFingerprint(3, 1, 2, 30s, "cluster");
 inline const std::string kFiveSeats = MakeClusterFingerprint(5, 1, 3, 30s, "cluster");
 
-inline AdmissionOptions SeatOptions(Witnesses witnesses = Witnesses::kNone) {
+inline AdmissionOptions SeatOptions(WitnessRole witnesses = WitnessRole::kNone) {
   AdmissionOptions options = AdmissionHarness::OptionsFor(3, 2);
   options.nodes = options.tags = {"{54h}", "{fjl}", "{1x3}"};
   options.is_single_cluster = true;

@@ -5,16 +5,20 @@
 namespace holdfast::core::witnesses_test {
 namespace {
 
-AdmissionHarness TheWitnesses() { return AdmissionHarness(SeatOptions(Witnesses::kHere)); }
-AdmissionHarness Others() { return AdmissionHarness(SeatOptions(Witnesses::kElsewhere)); }
+AdmissionHarness TheWitnesses() {
+  return AdmissionHarness(SeatOptions(WitnessRole::kLocksOnWitnesses));
+}
+AdmissionHarness Others() {
+  return AdmissionHarness(SeatOptions(WitnessRole::kReliesOnOtherEngine));
+}
 
 TEST(WitnessesTest, TwoOfThemAgree) {
   AdmissionHarness h = TheWitnesses();
   AdmitSeat(h, 0);
-  EXPECT_FALSE(h.admission.witnesses().agreed);
+  EXPECT_FALSE(h.admission.witnesses().has_agreed);
   AdmitSeat(h, 2);
-  EXPECT_TRUE(h.admission.witnesses().agreed);
-  EXPECT_TRUE(h.admission.witnesses().tried);
+  EXPECT_TRUE(h.admission.witnesses().has_agreed);
+  EXPECT_TRUE(h.admission.witnesses().is_check_complete);
 }
 
 TEST(WitnessesTest, MayBeInQuarantine) {
@@ -23,14 +27,14 @@ TEST(WitnessesTest, MayBeInQuarantine) {
     h.guards[node] = {.open = false, .till = h.now + 31s};
     AdmitSeat(h, node);
   }
-  EXPECT_TRUE(h.admission.witnesses().agreed);
+  EXPECT_TRUE(h.admission.witnesses().has_agreed);
 }
 
 TEST(WitnessesTest, OneThatDiffersIsOutvoted) {
   AdmissionHarness h = TheWitnesses();
   RefuseSeat(h, 0, kFiveSeats);
   for (const int node : {1, 2}) AdmitSeat(h, node);
-  EXPECT_TRUE(h.admission.witnesses().agreed);
+  EXPECT_TRUE(h.admission.witnesses().has_agreed);
   EXPECT_EQ(h.admission.witnesses().refusal, "");
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kRefused);
   EXPECT_EQ(h.admission.voting_state(1), VotingState::kVoting);
@@ -42,7 +46,7 @@ TEST(WitnessesTest, TwoThatDifferRefuse) {
   EXPECT_EQ(h.admission.witnesses().refusal, "");
   AdmitSeat(h, 1);
   RefuseSeat(h, 2, kFiveSeats);
-  EXPECT_FALSE(h.admission.witnesses().agreed);
+  EXPECT_FALSE(h.admission.witnesses().has_agreed);
   EXPECT_THAT(h.admission.witnesses().refusal, StartsWith("it is configured for 5 seats, not 3"));
   EXPECT_THAT(h.admission.witnesses().refusal,
               HasSubstr("stop all clients and delete {54h}holdfast:guard, "
@@ -55,7 +59,7 @@ TEST(WitnessesTest, WhatTheySaidStandsWhileTheyAreAway) {
   for (const int node : {0, 1}) AdmitSeat(h, node);
   for (const int node : {0, 1}) h.admission.OnDisconnected(node);
   h.admission.OnFirstCheckEnded(0);
-  EXPECT_TRUE(h.admission.witnesses().agreed);
+  EXPECT_TRUE(h.admission.witnesses().has_agreed);
 }
 
 TEST(WitnessesTest, AreReadAgainFromTimeToTime) {
@@ -68,14 +72,14 @@ TEST(WitnessesTest, AreReadAgainFromTimeToTime) {
     EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.Answer(node, {"MISMATCH", kFiveSeats});
   }
-  EXPECT_FALSE(h.admission.witnesses().agreed);
+  EXPECT_FALSE(h.admission.witnesses().has_agreed);
   EXPECT_NE(h.admission.witnesses().refusal, "");
   h.now += 5s;
   for (const int node : {0, 1}) {
     EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
     h.AnswerState(node);
   }
-  EXPECT_TRUE(h.admission.witnesses().agreed);
+  EXPECT_TRUE(h.admission.witnesses().has_agreed);
   EXPECT_EQ(h.admission.witnesses().refusal, "");
 }
 
@@ -94,22 +98,24 @@ TEST(WitnessesTest, ThatAgreedDoSoUntilTwoDiffer) {
   AdmissionHarness h = TheWitnesses();
   for (const int node : {0, 1}) AdmitSeat(h, node);
   RefuseSeat(h, 0, kFiveSeats);
-  EXPECT_TRUE(h.admission.witnesses().agreed) << "of the third nothing is known";
+  EXPECT_TRUE(h.admission.witnesses().has_agreed) << "of the third nothing is known";
   RefuseSeat(h, 2, kFiveSeats);
-  EXPECT_FALSE(h.admission.witnesses().agreed);
+  EXPECT_FALSE(h.admission.witnesses().has_agreed);
 }
 
 // The witnesses' counters do not belong to the locks that may be on those seats.
 TEST(WitnessesTest, WithoutLocksAreNotOpened) {
-  for (const Witnesses witnesses : {Witnesses::kHere, Witnesses::kOnly}) {
+  for (const WitnessRole witnesses :
+       {WitnessRole::kLocksOnWitnesses, WitnessRole::kOnlyReadsWitnesses}) {
     AdmissionHarness h(SeatOptions(witnesses));
     for (const int node : {0, 1, 2}) {
       h.guards[node] = {.open = false, .till = h.now};
       AdmitSeat(h, node);
     }
     h.RunUntil(h.now + 20s);
-    EXPECT_EQ(h.admission.voting_state(0),
-              witnesses == Witnesses::kOnly ? VotingState::kQuarantined : VotingState::kVoting);
+    EXPECT_EQ(h.admission.voting_state(0), witnesses == WitnessRole::kOnlyReadsWitnesses
+                                               ? VotingState::kQuarantined
+                                               : VotingState::kVoting);
   }
 }
 
@@ -124,10 +130,10 @@ TEST(WitnessesTest, OnlyWitnessesAreReadAgain) {
 TEST(WitnessesTest, HaveBeenTriedOnceAllHave) {
   AdmissionHarness h = TheWitnesses();
   for (const int node : {0, 1}) h.admission.OnFirstCheckEnded(node);
-  EXPECT_FALSE(h.admission.witnesses().tried);
+  EXPECT_FALSE(h.admission.witnesses().is_check_complete);
   h.admission.OnFirstCheckEnded(2);
-  EXPECT_TRUE(h.admission.witnesses().tried);
-  EXPECT_FALSE(h.admission.witnesses().agreed);
+  EXPECT_TRUE(h.admission.witnesses().is_check_complete);
+  EXPECT_FALSE(h.admission.witnesses().has_agreed);
 }
 
 TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {
@@ -139,20 +145,21 @@ TEST(WitnessesTest, AreAskedBeforeAllOtherSeats) {
   EXPECT_THAT(h.admission.Problem(1, h.now).reason, HasSubstr("waits for two of"));
   EXPECT_EQ(h.admission.next_timer(), kNever);
   EXPECT_FALSE(h.admission.is_check_complete(1));
-  h.admission.SetWitnesses({.tried = true});
+  h.admission.SetWitnesses({.is_check_complete = true});
   EXPECT_TRUE(h.admission.is_check_complete(1));
   EXPECT_EQ(h.Next(1), Admission::Request::kNone);
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   EXPECT_FALSE(h.admission.is_check_complete(1));
   for (const int node : {0, 1, 2}) EXPECT_EQ(h.Next(node), Admission::Request::kAdmit);
 }
 
 TEST(WitnessesTest, RefusalIsThatOfAllSeats) {
   AdmissionHarness h = Others();
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   for (const int node : {0, 1}) AdmitSeat(h, node);
   h.Connect(2, SeatGreeting(2));
-  h.admission.SetWitnesses({.tried = true, .refusal = "it is configured for 5 seats, not 3"});
+  h.admission.SetWitnesses(
+      {.is_check_complete = true, .refusal = "it is configured for 5 seats, not 3"});
   for (const int node : {0, 1, 2}) {
     EXPECT_EQ(h.admission.voting_state(node), VotingState::kRefused) << node;
     EXPECT_EQ(h.admission.Problem(node, h.now).vote, Vote::kRefused);
@@ -164,11 +171,11 @@ TEST(WitnessesTest, RefusalIsThatOfAllSeats) {
 
 TEST(WitnessesTest, ThatAgreeAgainHaveAllAskedAnew) {
   AdmissionHarness h = Others();
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   for (const int node : {0, 1}) AdmitSeat(h, node);
-  h.admission.SetWitnesses({.tried = true});
+  h.admission.SetWitnesses({.is_check_complete = true});
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown)
       << "what it said before may be over";
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
@@ -178,11 +185,11 @@ TEST(WitnessesTest, ThatAgreeAgainHaveAllAskedAnew) {
 
 TEST(WitnessesTest, AnswerFromBeforeTheyRefusedIsNotBelieved) {
   AdmissionHarness h = Others();
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   h.Connect(0, SeatGreeting(0));
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
-  h.admission.SetWitnesses({.tried = true, .refusal = "theirs"});
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .refusal = "theirs"});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kUnknown);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
@@ -201,19 +208,19 @@ TEST(WitnessesTest, MustHaveTakenAConfigurationBeforeOtherSeats) {
   for (const int node : {0, 1, 2}) h.Connect(node, SeatGreeting(node));
   h.admission.StartReconfiguration();
   EXPECT_FALSE(h.admission.is_reconfiguring());
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   h.admission.StartReconfiguration();
   EXPECT_TRUE(h.admission.is_reconfiguring());
   EXPECT_EQ(h.Next(0), Admission::Request::kReconfigure);
-  h.admission.SetWitnesses({.tried = true});
+  h.admission.SetWitnesses({.is_check_complete = true});
   EXPECT_EQ(h.Next(1), Admission::Request::kNone) << "not any more";
 }
 
 TEST(WitnessesTest, ThatStillAgreeHaveNobodyAskedAnew) {
   AdmissionHarness h = Others();
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   for (const int node : {0, 1}) AdmitSeat(h, node);
-  h.admission.SetWitnesses({.tried = true, .agreed = true});
+  h.admission.SetWitnesses({.is_check_complete = true, .has_agreed = true});
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
 }

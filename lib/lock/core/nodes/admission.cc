@@ -275,16 +275,17 @@ void Admission::UpdateWitnessState() {
     state.refusal = witness.last_mismatch;
     state.cause = MismatchCause(witness.other_fingerprint, options_.fingerprint);
   } else {
-    state.agreed = witnesses_.agreed || is_true_of_majority(&Node::had_our_fingerprint);
+    state.has_agreed = witnesses_.has_agreed || is_true_of_majority(&Node::had_our_fingerprint);
   }
   const bool were_all_checked = std::ranges::all_of(nodes_, &Node::has_first_check_ended);
-  state.tried = witnesses_.tried || state.agreed || is_refused || were_all_checked;
+  state.is_check_complete =
+      witnesses_.is_check_complete || state.has_agreed || is_refused || were_all_checked;
   witnesses_ = std::move(state);
 }
 
 void Admission::SetWitnesses(const WitnessState& witnesses) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
-  const bool is_new_agreement = witnesses.agreed && !witnesses_.agreed;
+  const bool is_new_agreement = witnesses.has_agreed && !witnesses_.has_agreed;
   witnesses_ = witnesses;
   if (is_new_agreement) {
     // All nodes repeat their admission check at once.
@@ -628,7 +629,7 @@ bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
 
 bool Admission::is_check_complete(int index) const {
   if (voting_state(index) != VotingState::kUnknown) return true;
-  if (WaitsForWitnesses()) return witnesses_.tried;
+  if (WaitsForWitnesses()) return witnesses_.is_check_complete;
   return nodes_[index].has_request_failed();
 }
 

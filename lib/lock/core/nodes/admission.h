@@ -28,8 +28,8 @@ namespace holdfast::core {
 // about this client's configuration.
 struct WitnessState {
   // The witnesses have a majority for or against it, or the first check of each has ended.
-  bool tried = false;
-  bool agreed = false;                  // The majority stores this client's configuration.
+  bool is_check_complete = false;
+  bool has_agreed = false;              // The majority stores this client's configuration.
   std::string refusal = {};             // If the majority stores another one, how that differs.
   NodeCause cause = NodeCause::kOther;  // The kind of difference that `refusal` describes.
 
@@ -161,9 +161,9 @@ class Admission {
 
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
-  bool HasWitnesses() const { return AreHere(options_.witnesses); }
+  bool HasWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
   bool WaitsForWitnesses() const {
-    return options_.witnesses == Witnesses::kElsewhere && !witnesses_.agreed;
+    return options_.witnesses == WitnessRole::kReliesOnOtherEngine && !witnesses_.has_agreed;
   }
 
   // Connections.

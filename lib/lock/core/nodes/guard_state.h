@@ -24,16 +24,19 @@ inline constexpr milliseconds kGuardPollInterval{500};
 // The *witnesses* are three fixed hash slots of a Redis Cluster. A configuration is valid only if
 // two of them store it, so that clients that vote on different slots still notice each other
 // (docs/internals/failover.md, Witnesses). This enum says how an engine relates to them.
-enum class Witnesses {
-  kNone,       // The client needs no witnesses besides the nodes on which it locks.
-  kHere,       // This engine locks on the witnesses, and reads them for the client's other engines.
-  kOnly,       // This engine only reads the witnesses for the other engines, and takes no locks.
-  kElsewhere,  // Another engine reads them. This one sends nothing until they accept our settings.
+enum class WitnessRole {
+  kNone,                // The client needs no witnesses besides the nodes on which it locks.
+  kLocksOnWitnesses,    // This engine locks on the witnesses, and reads them for the client's other
+                        // engines.
+  kOnlyReadsWitnesses,  // This engine only reads the witnesses for the other engines, and takes no
+                        // locks.
+  kReliesOnOtherEngine,  // Another engine reads them. This one sends nothing until they accept our
+                         // settings.
 };
 
 // Whether the nodes of an engine with this role are the cluster's witness slots.
-constexpr bool AreHere(Witnesses role) {
-  return role == Witnesses::kHere || role == Witnesses::kOnly;
+constexpr bool AreNodesWitnesses(WitnessRole role) {
+  return role == WitnessRole::kLocksOnWitnesses || role == WitnessRole::kOnlyReadsWitnesses;
 }
 
 struct AdmissionOptions {
@@ -43,7 +46,7 @@ struct AdmissionOptions {
   // no node is a seat.
   std::vector<std::string> tags = {};
   bool is_single_cluster = false;  // All nodes are seats of one cluster, so they may share servers.
-  Witnesses witnesses = Witnesses::kNone;
+  WitnessRole witnesses = WitnessRole::kNone;
   // The time after which a cluster declares a silent server dead. If the server reports a longer
   // cluster-node-timeout, or if this is 0, the server's value applies.
   milliseconds cluster_node_timeout{0};

@@ -45,7 +45,7 @@ class OpeningPolicy {
   int node_count() const { return static_cast<int>(nodes_.size()); }
   // An engine that only reads a cluster's configuration from these nodes, and takes no locks on
   // them, cannot compute a safe floor for them.
-  bool MayOpenNodes() const { return options_.witnesses != Witnesses::kOnly; }
+  bool MayOpenNodes() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
   bool IsAnyRequestPending() const;
   bool IsRereadComplete() const;
   bool HasEnoughAnswers(int node) const;

@@ -190,7 +190,7 @@ void Client::StartNodes(detail::Completion<absl::StatusOr<std::vector<NodeStatus
     done(std::move(status));
     return;
   }
-  handle_->state().WhenSettled(std::move(done));
+  handle_->state().AfterStartup(std::move(done));
 }
 
 void Client::StartProbe(detail::Completion<absl::StatusOr<std::vector<NodeVote>>> done) const {

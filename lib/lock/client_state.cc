@@ -265,7 +265,8 @@ void ClientState::Shutdown() {
     self->poll_set_->Call([self] {
       const core::TimePoint now = net::Now();
       if (self->WorstLeftover() != core::Leftover::kNothing) {
-        for (const auto& group : self->groups_) group->Hurry(now + kMaxWaitForLeftoverLocks);
+        for (const auto& group : self->groups_)
+          group->ShortenBackoff(now + kMaxWaitForLeftoverLocks);
       }
       self->CloseAfterReleases(now);
     });
@@ -348,17 +349,17 @@ absl::StatusOr<int> ClientState::GroupOf(std::span<const std::string> names) con
   return group;
 }
 
-void ClientState::WhenSettled(StatusesDone done) {
+void ClientState::AfterStartup(StatusesDone done) {
   if (group_count() == 1) {
     Run(0, [done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
-      engine.WhenSettled(std::move(done), now);
+      engine.AfterStartup(std::move(done), now);
     });
     return;
   }
   const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
   for (int group = 0; group < group_count(); ++group) {
     Run(group, [collected, group](core::Engine& engine, core::TimePoint now) {
-      engine.WhenSettled(collected->CallbackFor(group), now);
+      engine.AfterStartup(collected->CallbackFor(group), now);
     });
   }
 }

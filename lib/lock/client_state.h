@@ -111,7 +111,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
   // Thread-safe. These call the engine's function of the same name in every group, and pass the
   // combined results to `done`.
   using StatusesDone = core::StatusesDone;
-  void WhenSettled(StatusesDone done);
+  void AfterStartup(StatusesDone done);
   void Reconfigure(StatusesDone done);
   void Probe(core::VotesDone done);
   void GetStats(absl::AnyInvocable<void(Stats)> done);

@@ -47,7 +47,7 @@ void LockGroup::Start() {
   for (const auto& connection : connections_) connection->Start();
 }
 
-void LockGroup::Hurry(core::TimePoint until) {
+void LockGroup::ShortenBackoff(core::TimePoint until) {
   for (const auto& connection : connections_) connection->ShortenBackoff(until);
 }
 
@@ -108,7 +108,7 @@ bool LockGroup::Send(int node, std::span<const core::Tag> tags, const core::Scri
   return true;
 }
 
-void LockGroup::Hurry(int node, core::TimePoint until) {
+void LockGroup::ShortenBackoff(int node, core::TimePoint until) {
   connections_[node]->ShortenBackoff(until);
 }
 

@@ -91,7 +91,7 @@ class LockGroup final : public core::Transport,
 
   void Start();
   // Keeps the delays between attempts to reconnect short, until the time `until`.
-  void Hurry(core::TimePoint until);
+  void ShortenBackoff(core::TimePoint until);
   // Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();
   void Close();
@@ -112,7 +112,7 @@ class LockGroup final : public core::Transport,
   // Implements core::Transport, through which the engine reaches the nodes.
   bool Send(int node, std::span<const core::Tag> tags, const core::ScriptCall& call, bool urgent,
             core::TimePoint now) override;
-  void Hurry(int node, core::TimePoint until) override;
+  void ShortenBackoff(int node, core::TimePoint until) override;
   void Listen(int node, const std::string& channel) override;
 
   // Implements Notifications::Owner.

@@ -59,7 +59,7 @@ void SchedulerIo::UseClient(Client client) {
   // The scheduler waits until the client has tried all nodes. Otherwise it would log those that are
   // still connecting as unavailable.
   if (state.CheckOpen().ok()) {
-    state.WhenSettled(std::move(on_connected));
+    state.AfterStartup(std::move(on_connected));
   } else {
     on_connected(nullptr);
   }

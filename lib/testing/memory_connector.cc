@@ -22,7 +22,7 @@ absl::Status AwaitNotice(ClientState& client, std::span<const Endpoint> changed,
   while (client.CheckOpen().ok()) {
     std::promise<std::vector<NodeStatus>> promise;
     auto statuses = promise.get_future();
-    client.WhenSettled([promise = std::move(promise)](std::vector<NodeStatus> nodes) mutable {
+    client.AfterStartup([promise = std::move(promise)](std::vector<NodeStatus> nodes) mutable {
       promise.set_value(std::move(nodes));
     });
     if (statuses.wait_until(deadline) != std::future_status::ready ||

@@ -140,7 +140,7 @@ void StepOfUser(World& world, char what, std::string_view& rest) {
     case 'i':
       return world.Inspect();
     case 's':
-      return world.WhenSettled();
+      return world.AfterStartup();
     case 'R':
       return world.Reconfigure();
     default:

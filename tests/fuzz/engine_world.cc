@@ -250,13 +250,13 @@ void World::Inspect() {
               std::move(done), now_);
 }
 
-void World::WhenSettled() {
+void World::AfterStartup() {
   Call& call = NewCall(kConnectTimeout);
   auto done = [this, &call](std::vector<NodeStatus> statuses) {
     Check(statuses.size() == nodes_.size(), "each node has a status");
     End(call, absl::OkStatus());
   };
-  engine_.WhenSettled(std::move(done), now_);
+  engine_.AfterStartup(std::move(done), now_);
 }
 
 // Ends when all have answered, however long that takes.

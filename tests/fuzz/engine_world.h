@@ -134,7 +134,7 @@ class World final : core::Transport, core::Randomness, core::WallClock {
   void Release(bool told);
   void Forget();
   void Inspect();
-  void WhenSettled();
+  void AfterStartup();
   void Reconfigure();
 
   void set_full(bool full) { full_ = full; }

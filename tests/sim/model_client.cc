@@ -193,7 +193,7 @@ void ModelClient::ExpectRest() {
   expect(calls_.empty(), "a call never ended");
   expect(engine_.GetStats().held == 0, "the statistics say that a lock is held");
   expect(engine_.GetStats().waiting == 0, "the statistics say that somebody waits");
-  engine_.WhenSettled(
+  engine_.AfterStartup(
       [this](const std::vector<NodeStatus>& nodes) {
         for (const NodeStatus& node : nodes) {
           const bool left_out = links_[&node - nodes.data()]->left_out();

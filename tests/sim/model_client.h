@@ -128,7 +128,7 @@ class ModelClient final : public Transport,
 
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
             TimePoint now) override;
-  void Hurry(int node, TimePoint until) override {
+  void ShortenBackoff(int node, TimePoint until) override {
     Record("hurry", node, until.time_since_epoch());
   }
   void Listen(int node, const std::string& channel) override;

@@ -174,8 +174,8 @@ bool RepairScene::Votes(int node) {
   if (!NodeAt(node).up() || NodeAt(node).is_shut()) return false;
   return std::ranges::all_of(clients_, [node](const auto& client) {
     const auto ready = std::make_shared<bool>(false);
-    client->engine().WhenSettled([ready, node](const auto& nodes) { *ready = nodes[node].ready; },
-                                 client->now());
+    client->engine().AfterStartup([ready, node](const auto& nodes) { *ready = nodes[node].ready; },
+                                  client->now());
     return *ready && !client->link(node).IsStale();
   });
 }

@@ -246,7 +246,7 @@ class EngineHarness : public Transport, public Randomness, public WallClock, pub
     return true;
   }
 
-  void Hurry(int node, TimePoint until) override { hurried_until_[node] = until; }
+  void ShortenBackoff(int node, TimePoint until) override { hurried_until_[node] = until; }
   void Listen(int node, const std::string& channel) override {
     channels_[node] = channel;
     subscribed_.push_back(node);

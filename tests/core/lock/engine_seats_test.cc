@@ -36,7 +36,8 @@ class SeatHarness : public EngineHarness {
   }
   std::vector<NodeStatus> Statuses() {
     std::vector<NodeStatus> statuses;
-    engine()->WhenSettled([&](std::vector<NodeStatus> seen) { statuses = std::move(seen); }, now());
+    engine()->AfterStartup([&](std::vector<NodeStatus> seen) { statuses = std::move(seen); },
+                           now());
     return statuses;
   }
 };
@@ -80,8 +81,8 @@ TEST(EngineSeatsTest, IndependentNodeIsItsOwnServer) {
   EngineHarness h(1);
   std::vector<NodeStatus> statuses;
   h.Down(0);
-  h.engine()->WhenSettled([&](std::vector<NodeStatus> seen) { statuses = std::move(seen); },
-                          h.now());
+  h.engine()->AfterStartup([&](std::vector<NodeStatus> seen) { statuses = std::move(seen); },
+                           h.now());
   ASSERT_EQ(statuses.size(), 1U);
   EXPECT_EQ(statuses[0].server, "n0");
 }

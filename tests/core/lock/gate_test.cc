@@ -89,8 +89,8 @@ TEST(GateTest, WaitThatEndsBeforeTheFirstConnectionsSaysWhatIsMissing) {
 }
 
 // Each time that the wait for the first connections ended, one character for each node.
-void WhenSettled(EngineHarness& h, std::vector<std::string>& told) {
-  h.engine()->WhenSettled(
+void AfterStartup(EngineHarness& h, std::vector<std::string>& told) {
+  h.engine()->AfterStartup(
       [&told](std::vector<NodeStatus> statuses) {
         std::string& ready = told.emplace_back();
         for (const NodeStatus& status : statuses) ready += status.ready ? "+" : "-";
@@ -101,7 +101,7 @@ void WhenSettled(EngineHarness& h, std::vector<std::string>& told) {
 TEST(GateTest, WhoWaitsForTheFirstConnectionsIsToldWhatBecameOfThem) {
   EngineHarness h(3);
   std::vector<std::string> told;
-  const auto wait = [&] { WhenSettled(h, told); };
+  const auto wait = [&] { AfterStartup(h, told); };
   wait();
   h.Up(0);
   h.Up(1);
@@ -117,7 +117,7 @@ TEST(GateTest, WhoWaitsForTheFirstConnectionsIsToldWhatBecameOfThem) {
 TEST(GateTest, WhoAsksAboutTheNodesHearsOfThoseThatAcquisitionsDoNotWaitFor) {
   EngineHarness h(3);
   std::vector<std::string> told;
-  WhenSettled(h, told);
+  AfterStartup(h, told);
   h.Acquire();
   h.Up(0);
   h.Up(1);
@@ -131,7 +131,7 @@ TEST(GateTest, WhoAsksAboutTheNodesHearsOfThoseThatAcquisitionsDoNotWaitFor) {
 TEST(GateTest, WhoAsksAboutTheNodesDoesNotWaitForASilentOneForever) {
   EngineHarness h(3);
   std::vector<std::string> told;
-  WhenSettled(h, told);
+  AfterStartup(h, told);
   h.Up(0);
   h.Up(1);
   h.Advance(1499ms);

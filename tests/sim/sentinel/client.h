@@ -38,7 +38,7 @@ class GroupClient final : public NodeConnection::Listener,
 
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
             TimePoint now) override;
-  void Hurry(int, TimePoint until) override { connection_->ShortenBackoff(until); }
+  void ShortenBackoff(int, TimePoint until) override { connection_->ShortenBackoff(until); }
   void OnReady(int node, const HandshakeResult& greeting) override;
   void OnDown(int node, NodeProblem problem) override;
   void OnReply(int node, Tag tag, ReplyView reply) override;

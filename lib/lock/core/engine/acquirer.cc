@@ -112,7 +112,8 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   ++context_.counters.attempts;
   // The attempt may have to wait, and send its nonce on a new connection. Buffered random bytes
   // must not outlast a connection, because copies of a memory snapshot share them (rule 11).
-  if (!nodes_.gate().open() || nodes_.reconnecting().any()) context_.randomness.Discard();
+  if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any())
+    context_.randomness.Discard();
   // A call waits in the queue of one name at a time.
   const auto names = will_queue ? call.names.subspan(call.waiting.name_index, 1) : call.names;
   const RequestKind kind = will_queue ? RequestKind::kWait : RequestKind::kAcquire;

@@ -29,7 +29,7 @@ void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint n
   nodes_.OnReady(node, handshake, now);
   // Keys that the last connection may have left are released before any new request (rule 4).
   rounds_.ResendUnconfirmedTo(node, now);
-  nodes_.Update(node, now);
+  nodes_.AdvanceAdmission(node, now);
   OnVotersChanged(now);
 }
 
@@ -190,8 +190,8 @@ void Engine::OnTimer(TimePoint now) {
 // `number` identifies the node, round, lease or acquisition to which the timer belongs.
 void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
   switch (timer) {
-    case Timer::kGate:
-      nodes_.OnGateTimer(now);
+    case Timer::kStartupGate:
+      nodes_.OnStartupGateTimer(now);
       rounds_.StartGated(now);
       break;
     case Timer::kReconnect:
@@ -237,7 +237,7 @@ Stats Engine::GetStats(TimePoint now) const {
 
 void Engine::AddTo(StatsSum& sum, TimePoint now) const {
   Stats stats = context_.counters;
-  nodes_.CountNodes(stats, now);
+  nodes_.FillNodeStats(stats, now);
   acquirer_.CountWaiting(stats);
   stats.held_without_spare = repairs_.CountWithoutSpare();
   leases_.ForEach([now](Lease& lease) {

@@ -141,7 +141,7 @@ class Engine {
 
   // Calls back when each node's first connection has succeeded, failed or taken too long (see
   // Gate).
-  void WhenSettled(StatusesDone done, TimePoint now) { nodes_.WhenSettled(std::move(done), now); }
+  void AfterStartup(StatusesDone done, TimePoint now) { nodes_.AfterStartup(std::move(done), now); }
   // Makes all connected nodes take this client's configuration, and calls back when they have done
   // so or failed. If there are several engines, the one with the witnesses must come first, because
   // the others wait until the witnesses agree. A configuration with other seats or groups is not

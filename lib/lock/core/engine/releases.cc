@@ -116,10 +116,10 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   const PauseForPollers pause = context_.options.pause_for_pollers;
   if (!entry.may_pause || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
-  const std::int64_t period_start_us = nodes_.NodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
+  const std::int64_t period_start_us = nodes_.ToNodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
   // If the holder asked for the lock only within this period, the release sends no period. That
   // saves the nodes work in most releases.
-  if (entry.wanted_since == kNever || nodes_.NodeMicros(entry.wanted_since) < period_start_us) {
+  if (entry.wanted_since == kNever || nodes_.ToNodeMicros(entry.wanted_since) < period_start_us) {
     release.pause_period_us = period_start_us;
   }
 }

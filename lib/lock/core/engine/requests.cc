@@ -151,7 +151,7 @@ void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteAcquire(rounds, to, call);
   DeclareQueues(lease, to, call);
   // Without a client ID, the node creates no queue entry.
-  const std::string client_id = to.notifies ? SubscriberText(to.subscriber) : "";
+  const std::string client_id = to.can_be_notified ? SubscriberText(to.subscriber) : "";
   call.Argument(client_id);
   call.Argument(lease.queue.ticket);
   call.Argument(PreviousEntryText(lease, to));
@@ -339,7 +339,7 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     const Lease& lease = round->lease();
     const bool removes_entry =
         round->kind() == RequestKind::kRelease || round->kind() == RequestKind::kRepair;
-    const bool sends_entry = to.notifies || removes_entry;
+    const bool sends_entry = to.can_be_notified || removes_entry;
     call.Argument(lease.nonce());
     call.Argument(round->proposed_fence);
     call.Argument(lease.share.limit);

@@ -100,7 +100,7 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
 }
 
 void Rounds::Start(Round& round, TimePoint now) {
-  if (nodes_.gate().open() && !NeedsReconnect(round, now)) {
+  if (nodes_.startup_gate().is_open() && !NeedsReconnect(round, now)) {
     Launch(round, now);
   } else {
     AwaitGate(round);
@@ -122,7 +122,7 @@ bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
 }
 
 void Rounds::StartWhenSettled(Round& round, TimePoint now) {
-  if (nodes_.gate().awaits_nodes(now)) {
+  if (nodes_.startup_gate().is_starting_up(now)) {
     AwaitGate(round);
   } else {
     Start(round, now);
@@ -164,7 +164,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
   LeaveGate(round);
   round.state_.sent_at = now;
   round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
-  round.state_.began_while_connecting = nodes_.gate().awaits_nodes(now);
+  round.state_.began_while_connecting = nodes_.startup_gate().is_starting_up(now);
   round.deadline = std::min(round.deadline, context_.Deadline(now));
   if (keys == KindRow::kCreates) {
     round.deadline =
@@ -445,8 +445,8 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     // The error may concern only the commands or keys of queues, so polling may still work.
     if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
   } else if (lacks_command && row.decider == KindRow::kAcquirer) {
-    nodes_.OnLackOfCommand(node);
-    problem = LackOf(error);
+    nodes_.OnMissingCommand(node);
+    problem = MissingCommandProblem(error);
   }
   if (IsRefusedForKeys(error)) {
     const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
@@ -582,25 +582,26 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
 // is usually restored soon, and gives the real result. A node that was never connected is not
 // waited for (rule 4).
 bool Rounds::AwaitsReconnect(const Round& round, int node) const {
-  return round.is_active() && (round.confirmations_.outstanding & nodes_.returning()).test(node);
+  return round.is_active() &&
+         (round.confirmations_.outstanding & nodes_.expected_back()).test(node);
 }
 
 // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
 void Rounds::AwaitReconnect(Round& round, TimePoint now) {
   const NodeSet disconnected =
-      (round.confirmations_.outstanding & nodes_.returning()) - nodes_.connected();
+      (round.confirmations_.outstanding & nodes_.expected_back()) - nodes_.connected();
   if (!round.is_active() || disconnected.none()) return;
   round.deadline = std::min(round.deadline, now + kReconnectWait);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   if (nodes_.connected().count() >= context_.quorum()) return;
-  for (const int node : disconnected) nodes_.Hurry(node, round.deadline);
+  for (const int node : disconnected) nodes_.ShortenBackoff(node, round.deadline);
 }
 
 Leftover Rounds::leftover() const {
   Leftover worst = Leftover::kNothing;
   pool_.ForEach([&](Tag, const Round& round) {
-    const NodeSet unconfirmed =
-        (round.confirmations_.outstanding & nodes_.returning()) - round.confirmations_.confirmed;
+    const NodeSet unconfirmed = (round.confirmations_.outstanding & nodes_.expected_back()) -
+                                round.confirmations_.confirmed;
     const bool is_overdue = round.state_.is_overdue || round.lease().on_nodes.is_release_overdue;
     if (is_overdue || unconfirmed.none()) return;
     const bool keeps_others_out = context_.node_count() - unconfirmed.count() < context_.quorum();
@@ -666,7 +667,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
   }
   const bool wants_queue_entry = first.kind() == RequestKind::kWait;
   const Recipient to = nodes_.PrepareRequest(node, wants_queue_entry, now);
-  if (to.notifies) {
+  if (to.can_be_notified) {
     first.queue.requested.set(node);
     first.lease().queue.subscribers.resize(context_.node_count());
     first.lease().queue.subscribers[node] = to.subscriber;

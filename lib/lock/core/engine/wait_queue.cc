@@ -80,7 +80,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   // The ticket is the start of the wait by the nodes' clocks. It stays 0 until a node is connected.
   if (waiting.ticket == 0) {
     RemoveWaiter(call);
-    waiting.ticket = nodes_.NodeMicros(call.started_at);
+    waiting.ticket = nodes_.ToNodeMicros(call.started_at);
   }
   if (!waiting.is_listed) {
     waiting.is_listed = true;

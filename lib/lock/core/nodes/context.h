@@ -36,7 +36,7 @@ struct EngineOptions {
 
 // The kinds of timers. Engine::OnTimer() passes each kind to the part of the engine that sets it.
 enum class Timer {
-  kGate,
+  kStartupGate,
   kAdmission,
   kRound,
   kLoss,

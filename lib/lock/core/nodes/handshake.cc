@@ -93,7 +93,7 @@ void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline) {
   PushCommand(pipeline, tag, deadline, {"EVAL", "return 0", "3", keys[0], keys[1], keys[2]});
 }
 
-NodeProblem LackOf(std::string_view error_reply) {
+NodeProblem MissingCommandProblem(std::string_view error_reply) {
   // The arguments that the server quotes are cut off: they may be a script, or a lock's token.
   const std::string_view words = error_reply.substr(0, error_reply.find(", with args beginning"));
   return {Vote::kRefused,
@@ -164,7 +164,7 @@ NodeProblem Handshake::ProblemOfStep(Tag tag, std::string_view error) const {
     return {Vote::kRefused,
             "it cannot name connections, so remove the client name: " + problem.reason};
   }
-  return LackOf(error);
+  return MissingCommandProblem(error);
 }
 
 void Handshake::ReadReply(Tag tag, ReplyView reply) {

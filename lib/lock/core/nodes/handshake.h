@@ -65,7 +65,7 @@ struct HandshakeResult {
 };
 
 // Returns the problem to report for an error reply for which LacksCommand() is true.
-NodeProblem LackOf(std::string_view error_reply);
+NodeProblem MissingCommandProblem(std::string_view error_reply);
 
 // Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO and CONFIG GET in one round trip, and loads
 // kHandshakeScripts in a second one if the server lacks them. Servers execute commands in order,

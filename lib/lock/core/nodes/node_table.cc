@@ -63,11 +63,11 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
       transport_(transport),
       wall_clock_(wall_clock),
       admission_(context.options.admission),
-      gate_(context.node_count(), VotersNeededToStart(context.options.admission), now,
-            MaxConnectWait(context.options)),
+      startup_gate_(context.node_count(), VotersNeededToStart(context.options.admission), now,
+                    MaxConnectWait(context.options)),
       nodes_(context.node_count()),
       backlogs_(nodes_.size()) {
-  context_.SetTimer(Timer::kGate, 0, gate_.opens_at());
+  context_.SetTimer(Timer::kStartupGate, 0, startup_gate_.opens_at());
 }
 
 void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint now) {
@@ -98,7 +98,7 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
 
 void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   EndReconnect(node);
-  if (problem.reconnects && gate_.open() && admission_.voters().test(node)) {
+  if (problem.reconnects && startup_gate_.is_open() && admission_.voters().test(node)) {
     reconnecting_.set(node);
     context_.SetTimer(Timer::kReconnect, node, now + MaxConnectWait(context_.options));
   }
@@ -112,7 +112,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   nodes_[node].problem = std::move(problem);
   admission_.OnDisconnected(node);
   RecordFirstCheck(node, now);
-  Update(node, now);
+  AdvanceAdmission(node, now);
 }
 
 // Stops waiting for `node` to reconnect. Waiting requests are reconsidered even if another node is
@@ -131,10 +131,10 @@ void NodeTable::OnReconnectTimer(int node, TimePoint now) {
 
 void NodeTable::OnNotOpen(int node, TimePoint now) {
   admission_.OnNotOpen(node);
-  Update(node, now);
+  AdvanceAdmission(node, now);
 }
 
-void NodeTable::Update(int node, TimePoint now) {
+void NodeTable::AdvanceAdmission(int node, TimePoint now) {
   Assert((admission_.voters() - connected_).none(), "voters are connected");
   SendGuardRequests(now);
   for (int i = 0; i < context_.node_count(); ++i) {
@@ -193,12 +193,12 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
     SendGuardRequest(node, request, /*with_text=*/true, now);
     return;
   } else if (LacksCommand(reply.text())) {
-    OnLackOfCommand(node);
-    admission_.OnNoAnswer(node, LackOf(reply.text()), now);
+    OnMissingCommand(node);
+    admission_.OnNoAnswer(node, MissingCommandProblem(reply.text()), now);
   } else {
     admission_.OnNoAnswer(node, core::ProblemOf(reply.text()), now);
   }
-  Update(node, now);
+  AdvanceAdmission(node, now);
   WarnAboutPrefixes(node);
 }
 
@@ -251,29 +251,31 @@ void NodeTable::RecordCompletedChecks(TimePoint now) {
 }
 
 void NodeTable::RecordFirstCheck(int node, TimePoint now) {
-  if (gate_.is_startup_over()) return;
-  gate_.OnNodeChecked(node, admission_.voters().count(), now);
-  OnGateTimer(now);
+  if (startup_gate_.is_startup_over()) return;
+  startup_gate_.OnNodeChecked(node, admission_.voters().count(), now);
+  OnStartupGateTimer(now);
 }
 
-void NodeTable::OnGateTimer(TimePoint now) {
-  if (!gate_.open() && gate_.opens_at() <= now) OpenGate();
-  if (gate_.startup_ends_at() <= now) {
+void NodeTable::OnStartupGateTimer(TimePoint now) {
+  if (!startup_gate_.is_open() && startup_gate_.opens_at() <= now) OpenGate();
+  if (startup_gate_.startup_ends_at() <= now) {
     EndStartup(now);
     return;
   }
-  context_.SetTimer(Timer::kGate, 0, gate_.open() ? gate_.startup_ends_at() : gate_.opens_at());
+  context_.SetTimer(
+      Timer::kStartupGate, 0,
+      startup_gate_.is_open() ? startup_gate_.startup_ends_at() : startup_gate_.opens_at());
 }
 
 void NodeTable::OpenGate() {
-  gate_.Open();
+  startup_gate_.Open();
   has_gate_event_ = true;
 }
 
 void NodeTable::EndStartup(TimePoint now) {
-  if (gate_.is_startup_over()) return;
-  context_.ClearTimer(Timer::kGate, 0);
-  gate_.EndStartup();
+  if (startup_gate_.is_startup_over()) return;
+  context_.ClearTimer(Timer::kStartupGate, 0);
+  startup_gate_.EndStartup();
   OpenGate();
   CompleteWaiters(startup_waiters_, now);
   if (!reconfigure_waiters_.empty()) StartReconfiguration(now);
@@ -285,8 +287,8 @@ void NodeTable::CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint no
   for (StatusesDone& done : callbacks) done(Statuses(now));
 }
 
-void NodeTable::WhenSettled(StatusesDone done, TimePoint now) {
-  if (gate_.is_startup_over()) {
+void NodeTable::AfterStartup(StatusesDone done, TimePoint now) {
+  if (startup_gate_.is_startup_over()) {
     done(Statuses(now));
   } else {
     startup_waiters_.push_back(std::move(done));
@@ -295,7 +297,7 @@ void NodeTable::WhenSettled(StatusesDone done, TimePoint now) {
 
 void NodeTable::Reconfigure(StatusesDone done, TimePoint now) {
   reconfigure_waiters_.push_back(std::move(done));
-  if (gate_.is_startup_over()) StartReconfiguration(now);
+  if (startup_gate_.is_startup_over()) StartReconfiguration(now);
 }
 
 void NodeTable::StartReconfiguration(TimePoint now) {
@@ -305,7 +307,8 @@ void NodeTable::StartReconfiguration(TimePoint now) {
 }
 
 void NodeTable::FinishReconfigureIfDone(TimePoint now) {
-  if (reconfigure_waiters_.empty() || !gate_.is_startup_over() || admission_.is_reconfiguring())
+  if (reconfigure_waiters_.empty() || !startup_gate_.is_startup_over() ||
+      admission_.is_reconfiguring())
     return;
   CompleteWaiters(reconfigure_waiters_, now);
 }
@@ -352,7 +355,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
   return statuses;
 }
 
-void NodeTable::CountNodes(Stats& stats, TimePoint now) const {
+void NodeTable::FillNodeStats(Stats& stats, TimePoint now) const {
   stats.nodes = nodes_.size();
   stats.nodes_voting = static_cast<std::uint64_t>(admission_.voters().count());
   stats.quorum = static_cast<std::uint64_t>(context_.quorum());
@@ -391,8 +394,8 @@ bool NodeTable::IsRefusing(int node, Patience patience) const {
 }
 
 Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
-  const bool notifies = joins_queue && listening_.test(node);
-  if (notifies) nodes_[node].queue_pass = admission_.pass(node);
+  const bool can_be_notified = joins_queue && listening_.test(node);
+  if (can_be_notified) nodes_[node].queue_pass = admission_.pass(node);
   return {.node = node,
           .guard_key = admission_.guard_key(node),
           // A release needs the pass, too: it may grant the lock to the next in the queue.
@@ -404,7 +407,7 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,
           .now = now,
-          .notifies = notifies};
+          .can_be_notified = can_be_notified};
 }
 
 bool NodeTable::Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
@@ -432,7 +435,7 @@ void NodeTable::SetSubscriberId(Node& node, std::uint64_t subscriber) {
   node.channel = kChannelPrefix + SubscriberText(subscriber);
 }
 
-std::int64_t NodeTable::NodeMicros(TimePoint time) const {
+std::int64_t NodeTable::ToNodeMicros(TimePoint time) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
   for (int node = 0; node < context_.node_count(); ++node) {
     if (!expected_back_.test(node)) continue;

@@ -40,7 +40,7 @@ class Transport {
 
   // Keeps the pauses between attempts to connect to `node` short until `until`, because a caller
   // waits for the node.
-  virtual void Hurry(int /*node*/, TimePoint /*until*/) {}
+  virtual void ShortenBackoff(int /*node*/, TimePoint /*until*/) {}
 
   // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
   // broken connections, but ends if the server refuses it. Until then, a repeated call has no
@@ -64,9 +64,9 @@ class Transport {
 //
 // Operations that report on the nodes need an answer for each one. They wait for the end of the
 // *startup*, which is when the first check of all nodes has ended, or `max_wait` has passed.
-class Gate {
+class StartupGate {
  public:
-  Gate(int nodes, int quorum, TimePoint now, milliseconds max_wait)
+  StartupGate(int nodes, int quorum, TimePoint now, milliseconds max_wait)
       : nodes_(nodes),
         quorum_(quorum),
         started_at_(now),
@@ -87,13 +87,13 @@ class Gate {
   }
 
   TimePoint opens_at() const { return opens_at_; }
-  bool open() const { return is_open_; }
+  bool is_open() const { return is_open_; }
   void Open() { is_open_ = true; }
 
   TimePoint startup_ends_at() const { return startup_ends_at_; }
   bool is_startup_over() const { return is_startup_over_; }
   // Whether the client still waits for some node's first connection and admission check.
-  bool awaits_nodes(TimePoint now) const { return !is_startup_over_ && now < startup_ends_at_; }
+  bool is_starting_up(TimePoint now) const { return !is_startup_over_ && now < startup_ends_at_; }
   void EndStartup() { is_startup_over_ = true; }
 
  private:
@@ -134,7 +134,7 @@ struct Recipient {
   std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
   std::string_view queue_pass;       // The `pass` with which this client last joined a queue there.
   TimePoint now;
-  bool notifies = false;  // The request joins a queue, and the node can notify this client.
+  bool can_be_notified = false;  // The request joins a queue, and the node can notify this client.
 };
 
 class NodeTable {
@@ -146,14 +146,14 @@ class NodeTable {
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Sends the admission requests that are due, and reports changes to the observer. The caller of
   // OnReady() must call this next, once it has queued the releases that it still owes the node.
-  void Update(int node, TimePoint now);
+  void AdvanceAdmission(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
   void OnNotOpen(int node, TimePoint now);
-  void OnLackOfCommand(int node) { lacking_command_.set(node); }
+  void OnMissingCommand(int node) { lacking_command_.set(node); }
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
   void OnEvidenceOfUse() { admission_.OnEvidenceOfUse(); }
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
-  void OnGateTimer(TimePoint now);
+  void OnStartupGateTimer(TimePoint now);
   void OnReconnectTimer(int node, TimePoint now);
   void SendGuardRequests(TimePoint now);
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
@@ -164,7 +164,7 @@ class NodeTable {
   // Passes on what another engine has read about the cluster's configuration.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
   // Calls `done` once each node's first connection and admission check have ended or timed out.
-  void WhenSettled(StatusesDone done, TimePoint now);
+  void AfterStartup(StatusesDone done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.
   void Reconfigure(StatusesDone done, TimePoint now);
   // Stops waiting for connections, and calls all waiting callbacks with the present statuses.
@@ -175,12 +175,12 @@ class NodeTable {
   void Abandon();
 
   const Admission& admission() const { return admission_; }
-  const Gate& gate() const { return gate_; }
+  const StartupGate& startup_gate() const { return startup_gate_; }
   Backlogs& backlogs() { return backlogs_; }
   std::optional<int> DecidingNode() const;
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
-  NodeSet returning() const { return expected_back_; }
+  NodeSet expected_back() const { return expected_back_; }
   // The voters that have lost their connection, and are making their first attempt to reconnect.
   // Calls that need them for a quorum wait for that attempt (rule 13).
   NodeSet reconnecting() const { return reconnecting_; }
@@ -191,7 +191,7 @@ class NodeTable {
   const NodeProblem& last_problem(int node) const { return nodes_[node].problem; }
   std::vector<NodeStatus> Statuses(TimePoint now) const;
   // Sets the members of `stats` that are about nodes.
-  void CountNodes(Stats& stats, TimePoint now) const;
+  void FillNodeStats(Stats& stats, TimePoint now) const;
   // The problems of a node that a caller is willing to wait out.
   struct Patience {
     bool for_fail_over = false;    // The server is a replica, which may become a master.
@@ -206,7 +206,7 @@ class NodeTable {
   // Calls Transport::Send(), and adds the requests to the node's backlog if they were accepted.
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
             TimePoint now);
-  void Hurry(int node, TimePoint until) { transport_.Hurry(node, until); }
+  void ShortenBackoff(int node, TimePoint until) { transport_.ShortenBackoff(node, until); }
 
   // Subscribes to this client's notifications on all nodes. Later calls try again, from time to
   // time, where a server has refused.
@@ -226,7 +226,7 @@ class NodeTable {
 
   // Converts `time` to Unix microseconds by the median of the nodes' clocks, on which all clients
   // agree. Returns 0 before the first connection.
-  std::int64_t NodeMicros(TimePoint time) const;
+  std::int64_t ToNodeMicros(TimePoint time) const;
   // Replaces the estimate of the node's clock, which showed `node_ms` at `sent_at` or later.
   void ResetClock(int node, std::int64_t node_ms, TimePoint sent_at);
   // Improves the estimate of the node's clock, which showed `node_us` between `sent_at` and `now`.
@@ -280,7 +280,7 @@ class NodeTable {
   Transport& transport_;
   WallClock& wall_clock_;
   Admission admission_;
-  Gate gate_;
+  StartupGate startup_gate_;
   bool has_gate_event_ = false;
   std::vector<Node> nodes_;
   Backlogs backlogs_;

@@ -10,8 +10,9 @@ using core::ServerInfo;
 
 bool IsSame(const ServerInfo& a, const ServerInfo& b) {
   return a.run_id == b.run_id && a.uptime_s == b.uptime_s && a.replica == b.replica &&
-         a.promoted == b.promoted && a.aof == b.aof && a.maxmemory_policy == b.maxmemory_policy &&
-         a.cluster == b.cluster && a.flushed == b.flushed && a.evicted == b.evicted;
+         a.promotion_offset == b.promotion_offset && a.aof == b.aof &&
+         a.maxmemory_policy == b.maxmemory_policy && a.cluster == b.cluster &&
+         a.flushed == b.flushed && a.evicted == b.evicted;
 }
 
 bool IsHex(char c) {
@@ -23,7 +24,8 @@ void CheckFields(const ServerInfo& info) {
                                 std::all_of(info.run_id.begin(), info.run_id.end(), IsHex)),
         "a run id is 40 hexadecimal digits, or none", info.run_id);
   Check(info.uptime_s >= 0 && info.uptime_s <= 100'000'000'000, "an uptime can be computed with");
-  Check(IsPrintable(info.promoted) && info.promoted.size() <= 100, "a history fits into a key");
+  Check(IsPrintable(info.promotion_offset) && info.promotion_offset.size() <= 100,
+        "a history fits into a key");
   Check(IsPrintable(info.maxmemory_policy) && info.maxmemory_policy.size() <= 200,
         "a policy can be shown");
 }

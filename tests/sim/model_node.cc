@@ -112,7 +112,7 @@ HandshakeResult ModelNode::Greet(TimePoint sent, unsigned life) {
   greeting.info.flushed = server.redis().flushed();
   greeting.info.evicted = server.redis().evicted();
   greeting.info.cluster = !tag_.empty();
-  if (&server == &node_) greeting.info.promoted = promoted_;
+  if (&server == &node_) greeting.info.promotion_offset = promoted_;
   greeting.info.replica = replica_;
   greeting.durable = durable_;
   greeting.min_replicas = 1;

@@ -62,7 +62,7 @@ std::vector<std::string> OtherKeyPrefixes(const BlockingClient& client) {
 }
 
 std::string PrefixNote(const std::string& own, const std::vector<std::string>& others) {
-  return "note: " + core::PrefixSplitText(own, others) + " (--key-prefix)";
+  return "note: " + core::PrefixConflictText(own, others) + " (--key-prefix)";
 }
 
 JobRefusal FindJobRefusal(const BlockingClient& client, std::vector<JobRecord> jobs) {

@@ -144,7 +144,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   void Examine() {
     if (servers_.empty()) {
-      OnExamined({.state = Proof::State::kDoubted,
+      OnExamined({.state = Proof::State::kMayHaveBeenUsed,
                   .obstacle = "only servers outside clusters and Sentinel groups can prove "
                               "to be unused",
                   .unavailable = {}});

@@ -95,7 +95,7 @@ TEST(SeatAdmissionTest, SaysNoMoreThanItKnowsOfWhyItIsShut) {
   AdmitSeat(h, 1);
   EXPECT_EQ(h.admission.Problem(1, h.now).reason, "it may have lost its locks, votes in 31 s");
   HandshakeResult promoted = SeatGreeting(1);
-  promoted.info.promoted = "672";
+  promoted.info.promotion_offset = "672";
   h.Connect(1, promoted);
   EXPECT_EQ(h.Next(1), Admission::Request::kAdmit);
   h.AnswerState(1);

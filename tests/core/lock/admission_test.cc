@@ -52,7 +52,7 @@ TEST(AdmissionTest, DurableNodeWhoseClockWasSetBackIsNotTrusted) {
   durable.durable = true;
   h.Connect(0, durable);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "1");
-  durable.info.started_later = true;
+  durable.info.was_clock_set_back = true;
   h.Connect(0, durable);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(4), "0");
 }
@@ -332,7 +332,7 @@ TEST(AdmissionTest, ServerThatWasAReplicaIsAnother) {
   promoted.durable = true;
   promoted.info.uptime_s = 1000;
   const std::string run_id = promoted.info.run_id;
-  promoted.info.promoted = "672";
+  promoted.info.promotion_offset = "672";
   h.Connect(0, promoted);
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(0), run_id + ":672");
   EXPECT_EQ(h.ArgumentsOf(0, Admission::Request::kAdmit).at(3), "0");

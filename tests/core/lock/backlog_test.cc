@@ -45,9 +45,9 @@ class BacklogTest : public ::testing::Test {
 };
 
 TEST_F(BacklogTest, StuckNodeIsLeftAloneUntilItAnswers) {
-  Acquire(Backlog::kMany);
+  Acquire(Backlog::kMinStalledRequests);
   Grant(0, kSilent - 1);
-  h_.Advance(Backlog::kWhile - 1ms);
+  h_.Advance(Backlog::kMinStalledSilence - 1ms);
   HearOf(kSilent - 1);
   EXPECT_TRUE(IsAsked(kSilent)) << "it may be busy";
   h_.Advance(1ms);
@@ -61,32 +61,32 @@ TEST_F(BacklogTest, StuckNodeIsLeftAloneUntilItAnswers) {
 }
 
 TEST_F(BacklogTest, FewQuestionsAreNoBacklog) {
-  Acquire(Backlog::kMany - 2);
+  Acquire(Backlog::kMinStalledRequests - 2);
   Grant(0, kSilent - 1);
-  h_.Advance(Backlog::kWhile);
+  h_.Advance(Backlog::kMinStalledSilence);
   HearOf(kSilent - 1);
   EXPECT_TRUE(IsAsked(kSilent));
 }
 
 TEST_F(BacklogTest, StuckNodesAreAskedWhereNoQuorumCouldDoWithoutThem) {
-  Acquire(Backlog::kMany);
+  Acquire(Backlog::kMinStalledRequests);
   Grant(0, 1);
-  h_.Advance(Backlog::kWhile);
+  h_.Advance(Backlog::kMinStalledSilence);
   HearOf(1);
   for (int node = 0; node < kNodes; ++node) EXPECT_TRUE(IsAsked(node)) << node;
 }
 
 TEST_F(BacklogTest, ManyQuestionsAfterALongSilenceAreNoBacklog) {
-  h_.Advance(Backlog::kWhile);
-  Acquire(Backlog::kMany);
+  h_.Advance(Backlog::kMinStalledSilence);
+  Acquire(Backlog::kMinStalledRequests);
   Grant(0, kSilent - 1);
   EXPECT_TRUE(IsAsked(kSilent));
 }
 
 TEST_F(BacklogTest, BacklogGoesWithItsConnection) {
-  Acquire(Backlog::kMany);
+  Acquire(Backlog::kMinStalledRequests);
   Grant(0, kSilent - 1);
-  h_.Advance(Backlog::kWhile);
+  h_.Advance(Backlog::kMinStalledSilence);
   HearOf(kSilent - 1);
   EXPECT_FALSE(IsAsked(kSilent));
   h_.Down(kSilent);
@@ -96,9 +96,9 @@ TEST_F(BacklogTest, BacklogGoesWithItsConnection) {
 
 TEST_F(BacklogTest, WhatIsHeldGoesToStuckNodesAsWell) {
   const LeaseId held = h_.Hold({.ttl = 10s}, {"held"});
-  Acquire(Backlog::kMany);
+  Acquire(Backlog::kMinStalledRequests);
   Grant(0, kSilent - 1);
-  h_.Advance(Backlog::kWhile);
+  h_.Advance(Backlog::kMinStalledSilence);
   HearOf(kSilent - 1);
   h_.Extend(held, 10s);
   EXPECT_EQ(h_.sent().back().script, "extend");

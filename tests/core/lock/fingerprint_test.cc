@@ -101,15 +101,15 @@ TEST(ClusterFingerprintTest, TellsSeatsOfOneClusterFromIndependentNodes) {
 }
 
 TEST(ClusterFingerprintTest, OtherSeatsAreOtherKeys) {
-  EXPECT_FALSE(AreOfOtherSeats(kSeats, kSeats));
-  EXPECT_FALSE(AreOfOtherSeats(MakeClusterFingerprint(3, 1, 3, 9s, "x"), kSeats));
-  EXPECT_TRUE(AreOfOtherSeats(MakeClusterFingerprint(5, 1, 2, 30s, "cluster"), kSeats));
-  EXPECT_TRUE(AreOfOtherSeats(MakeClusterFingerprint(3, 2, 2, 30s, "cluster"), kSeats));
-  EXPECT_TRUE(AreOfOtherSeats(kOurs, kSeats));
-  EXPECT_TRUE(AreOfOtherSeats(kSeats, kOurs));
-  EXPECT_TRUE(AreOfOtherSeats("rubbish", kSeats));
-  EXPECT_FALSE(AreOfOtherSeats(MakeFingerprint(3, 2, 30s, "a"), kOurs));
-  EXPECT_FALSE(AreOfOtherSeats("rubbish", kOurs));
+  EXPECT_FALSE(HaveDifferentSeats(kSeats, kSeats));
+  EXPECT_FALSE(HaveDifferentSeats(MakeClusterFingerprint(3, 1, 3, 9s, "x"), kSeats));
+  EXPECT_TRUE(HaveDifferentSeats(MakeClusterFingerprint(5, 1, 2, 30s, "cluster"), kSeats));
+  EXPECT_TRUE(HaveDifferentSeats(MakeClusterFingerprint(3, 2, 2, 30s, "cluster"), kSeats));
+  EXPECT_TRUE(HaveDifferentSeats(kOurs, kSeats));
+  EXPECT_TRUE(HaveDifferentSeats(kSeats, kOurs));
+  EXPECT_TRUE(HaveDifferentSeats("rubbish", kSeats));
+  EXPECT_FALSE(HaveDifferentSeats(MakeFingerprint(3, 2, 30s, "a"), kOurs));
+  EXPECT_FALSE(HaveDifferentSeats("rubbish", kOurs));
 }
 
 TEST(FingerprintDifferenceTest, OursThatIsNotUnderstoodIsNotTakenApart) {

@@ -153,7 +153,7 @@ TEST_F(HandshakeTest, FailsIfALoadIsRefused) {
 }
 
 TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {
-  for (const auto& [answer, one_slot] : std::map<std::string, bool>{
+  for (const auto& [answer, needs_one_slot] : std::map<std::string, bool>{
            {":0\r\n", false},
            {"-NOPERM this user has no permissions to run the 'eval' command\r\n", false},
            {"-CROSSSLOT Keys in request don't hash to the same slot\r\n", true},
@@ -164,7 +164,7 @@ TEST_F(HandshakeTest, NoticesThatAllKeysOfAScriptMustBeInOneSlot) {
     Receive(kTime);
     ReceiveInfo();
     EXPECT_EQ(ReceiveHashes(), State::kDone) << answer;
-    EXPECT_EQ(handshake_.result().one_slot, one_slot) << answer;
+    EXPECT_EQ(handshake_.result().needs_one_slot, needs_one_slot) << answer;
     pipeline_.FinishWrite();
     handshake_ = {};
   }
@@ -379,7 +379,7 @@ TEST_F(HandshakeTest, Redis8WithThreadsIsNotDurable) {
     ReceiveInfo(std::string(kInfo) + info);
     EXPECT_EQ(ReceiveHashes(), State::kDone) << info;
     EXPECT_EQ(handshake_.result().durable, durable) << info;
-    EXPECT_EQ(handshake_.result().answers_early, !durable) << info;
+    EXPECT_EQ(handshake_.result().acknowledges_before_fsync, !durable) << info;
   }
 }
 

@@ -14,19 +14,19 @@ void Exchange(Heartbeat& heartbeat, TimePoint sent) {
 
 TEST(HeartbeatTest, IsDueAQuarterOfTheNodeTimeoutAfterTheLatestCommand) {
   Heartbeat heartbeat(8s, kStart);
-  EXPECT_EQ(heartbeat.due(), kStart + 2s);
+  EXPECT_EQ(heartbeat.next_due_at(), kStart + 2s);
   heartbeat.OnSent(kStart + 1500ms, 1);
-  EXPECT_EQ(heartbeat.due(), kStart + 3500ms);
+  EXPECT_EQ(heartbeat.next_due_at(), kStart + 3500ms);
 }
 
 TEST(HeartbeatTest, IsNeverTooOftenAndNeverTooRare) {
-  EXPECT_EQ(Heartbeat(1ms, kStart).due(), kStart + 20ms);
-  EXPECT_EQ(Heartbeat(10min, kStart).due(), kStart + 5s);
+  EXPECT_EQ(Heartbeat(1ms, kStart).next_due_at(), kStart + 20ms);
+  EXPECT_EQ(Heartbeat(10min, kStart).next_due_at(), kStart + 5s);
 }
 
 TEST(HeartbeatTest, ServerThatDoesNotTellItsTimeoutHasTheDefault) {
   Heartbeat heartbeat(0ms, kStart);
-  EXPECT_EQ(heartbeat.due(), kStart + 3750ms);
+  EXPECT_EQ(heartbeat.next_due_at(), kStart + 3750ms);
   EXPECT_FALSE(heartbeat.IsStale(kStart + 7500ms));
   EXPECT_TRUE(heartbeat.IsStale(kStart + 7501ms));
 }
@@ -81,7 +81,7 @@ TEST(HeartbeatTest, StaysFreshAsLongAsItIsAnswered) {
   Heartbeat heartbeat(8s, kStart);
   TimePoint now = kStart;
   for (int i = 0; i < 100; ++i) {
-    now = heartbeat.due();
+    now = heartbeat.next_due_at();
     ASSERT_FALSE(heartbeat.IsStale(now));
     Exchange(heartbeat, now);
   }

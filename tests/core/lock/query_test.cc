@@ -53,7 +53,7 @@ TEST_F(QueryTest, AsksOnlyTheChosenNodes) {
 TEST_F(QueryTest, AsksANodeThatDoesNotVoteWithItsHashTag) {
   h_.Down(0);
   HandshakeResult greeting = h_.GreetingOf(0);
-  greeting.one_slot = true;
+  greeting.needs_one_slot = true;
   h_.engine()->OnNodeReady(0, greeting, h_.now());
   h_.AnswerState(0, "", ":5000");
   Start(NodeSet().set(0));

@@ -89,8 +89,8 @@ TEST(ServerInfoTest, AnUptimeInDoubtCountsAsNone) {
 }
 
 TEST(ServerInfoTest, AStartLaterThanNowIsNoticed) {
-  EXPECT_TRUE(Read("uptime_in_seconds:-3599\r\n").started_later);
-  EXPECT_FALSE(Read("uptime_in_seconds:0\r\n").started_later);
+  EXPECT_TRUE(Read("uptime_in_seconds:-3599\r\n").was_clock_set_back);
+  EXPECT_FALSE(Read("uptime_in_seconds:0\r\n").was_clock_set_back);
 }
 
 TEST(ServerInfoTest, APolicyIsFitToBeShown) {
@@ -149,9 +149,10 @@ TEST(ServerInfoTest, SurvivesRandomText) {
 
 // A promoted replica has another server's data.
 TEST(ServerInfoTest, KnowsAMasterThatWasAReplica) {
-  EXPECT_EQ(Read("second_repl_offset:-1\r\n").promoted, "");
-  EXPECT_EQ(Read("second_repl_offset:4711\r\n").promoted, "4711");
-  const std::string promoted = Read("second_repl_offset:\x1b" + std::string(1000, '1')).promoted;
+  EXPECT_EQ(Read("second_repl_offset:-1\r\n").promotion_offset, "");
+  EXPECT_EQ(Read("second_repl_offset:4711\r\n").promotion_offset, "4711");
+  const std::string promoted =
+      Read("second_repl_offset:\x1b" + std::string(1000, '1')).promotion_offset;
   EXPECT_EQ(promoted.find('\x1b'), std::string::npos);
   EXPECT_LT(promoted.size(), 100U);
 }

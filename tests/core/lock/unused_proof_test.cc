@@ -86,7 +86,7 @@ TEST(UnusedProofTest, TheFirstDoubtEndsTheProof) {
   proof.OnUnavailable(0, "down");
   Answer(proof, 1, "*2\r\n+DOUBT\r\n+it is old\r\n");
   proof.OnRefused(2, "NOPERM");
-  EXPECT_EQ(proof.state(), State::kDoubted);
+  EXPECT_EQ(proof.state(), State::kMayHaveBeenUsed);
   EXPECT_EQ(proof.obstacle(), "b: it is old");
   EXPECT_EQ(Next(proof, 3), "nothing");
 }
@@ -95,7 +95,7 @@ TEST(UnusedProofTest, AnUnknownAnswerProvesNothing) {
   UnusedProof proof({"a"}, Purpose::kUse);
   Next(proof, 0);
   Answer(proof, 0, "+OK\r\n");
-  EXPECT_EQ(proof.state(), State::kDoubted);
+  EXPECT_EQ(proof.state(), State::kMayHaveBeenUsed);
 }
 
 }  // namespace

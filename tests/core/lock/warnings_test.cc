@@ -26,7 +26,8 @@ TEST(WarningsTest, LongKeyPrefixesAreShortenedButKeptApart) {
       OtherPrefixes(PrefixEntry(common + "a") + " " + PrefixEntry(common + "b"), common);
   ASSERT_EQ(others.size(), 2U);
   EXPECT_NE(others[0], others[1]);
-  EXPECT_THAT(PrefixSplitText("", others), HasSubstr("prefixes \"" + common.substr(0, 64) + "..."));
+  EXPECT_THAT(PrefixConflictText("", others),
+              HasSubstr("prefixes \"" + common.substr(0, 64) + "..."));
 }
 
 TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
@@ -35,7 +36,7 @@ TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
     options.trust_persistence = risky;
     AdmissionHarness h(options);
     HandshakeResult greeting = AdmissionHarness::GreetingOf(0);
-    greeting.answers_early = true;
+    greeting.acknowledges_before_fsync = true;
     greeting.group.emplace().sentinels = 3;
     greeting.group->named_sentinels = risky ? 2 : 3;
     h.Connect(0, greeting);

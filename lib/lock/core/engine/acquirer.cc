@@ -426,7 +426,7 @@ bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
       .for_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
   const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
                            call.failure_kind == Failure::Kind::kNoQuorum;
-  return lacks_nodes && call.votes.Blocks(nodes_.CountRefusing(patience));
+  return lacks_nodes && call.votes.PreventsQuorum(nodes_.CountRefusing(patience));
 }
 
 // Sets the timer for the call's next attempt. Returns false if there must be no further attempt.

@@ -303,7 +303,7 @@ absl::Status Leases::LostStatus(const Lease& lease, const Round* round) const {
   if (round == nullptr) {
     return ErrorOf(lease, Failure::Kind::kLost, "lost: it expired, or its keys are gone");
   }
-  if (round->votes.Blocks(round->votes.count(Vote::kAbsent))) return FailureOf(*round);
+  if (round->votes.PreventsQuorum(round->votes.count(Vote::kAbsent))) return FailureOf(*round);
   return ErrorOf(lease, Failure::Kind::kLost, "lost: it could not be extended in time", round);
 }
 

@@ -63,12 +63,12 @@ std::size_t Outbox::CountJoined() const {
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
   const CallForm& form = *properties_.form;
   const Round& first = *rounds_.front();
-  const bool has_same_keys = !has_seats_ && in_one_slot_ == to.one_slot;
+  const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
   if (form.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
     WriteDeadline(first, to, call_);
     return call_;
   }
-  in_one_slot_ = to.one_slot;
+  in_one_slot_ = to.needs_one_slot;
   const Script& script = form.script != nullptr ? *form.script : *first.query->query.script;
   call_.Clear(script, properties_.with_text);
   form.write(rounds_, to, call_);

@@ -117,10 +117,10 @@ void Votes::Reset(int nodes, int quorum) {
 }
 
 Failure::Kind FailureKindOf(const Tally& tally) {
-  if (tally.Blocks(tally.count(Vote::kDenied))) return Failure::Kind::kOther;
-  if (tally.Blocks(CountMisconfigured(tally))) return Failure::Kind::kMisconfigured;
-  if (tally.Blocks(tally.count(Vote::kAbsent))) return Failure::Kind::kLost;
-  if (tally.Blocks(CountUnavailable(tally))) return Failure::Kind::kNoQuorum;
+  if (tally.PreventsQuorum(tally.count(Vote::kDenied))) return Failure::Kind::kOther;
+  if (tally.PreventsQuorum(CountMisconfigured(tally))) return Failure::Kind::kMisconfigured;
+  if (tally.PreventsQuorum(tally.count(Vote::kAbsent))) return Failure::Kind::kLost;
+  if (tally.PreventsQuorum(CountUnavailable(tally))) return Failure::Kind::kNoQuorum;
   const int possible_grants =
       tally.count(Vote::kGranted) + tally.count(Vote::kPending) + tally.count(Vote::kNoAnswer);
   if (tally.count(Vote::kHeld) > 0 && possible_grants < tally.quorum()) return Failure::Kind::kHeld;

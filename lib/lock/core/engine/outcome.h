@@ -38,7 +38,7 @@ struct Votes : Tally {
   std::chrono::sys_time<milliseconds> refused_up_to = {};
 
   // Whether so many nodes refuse the caller's number of permits that no quorum is left.
-  bool RefusesLimit() const { return Blocks(other_limit.count()); }
+  bool RefusesLimit() const { return PreventsQuorum(other_limit.count()); }
   NodeView& ViewOf(int node) {
     views.resize(nodes());
     return views[node];

@@ -142,7 +142,7 @@ void Releases::Decide(Round& round, TimePoint now) {
     return;
   }
   const Tally& tally = round.votes;
-  const bool was_lost = tally.Blocks(tally.count(Vote::kAbsent));
+  const bool was_lost = tally.PreventsQuorum(tally.count(Vote::kAbsent));
   const bool is_free = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent) >= tally.quorum();
   const bool needs_more_answers =
       tally.count(Vote::kPending) > 0 && (!is_free || round.awaits_confirmation());

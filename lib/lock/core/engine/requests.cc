@@ -39,7 +39,7 @@ std::int64_t RetentionOf(const Round& round) {
   return round.is_probe ? 1 : kCounterRetention.count();
 }
 
-std::string_view SlotTagOf(const Recipient& to) { return to.one_slot ? kOneSlotTag : ""; }
+std::string_view SlotTagOf(const Recipient& to) { return to.needs_one_slot ? kOneSlotTag : ""; }
 
 // Returns the round's deadline in Unix milliseconds by the node's clock, rounded up.
 std::int64_t DeadlineOnNode(const Round& round, const Recipient& to) {
@@ -87,7 +87,7 @@ void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
   call.Key(to.guard_key);
   for (const Round* round : rounds) {
     const KeySet& keys = round->lease().keys;
-    if (with_counters && !to.one_slot) {
+    if (with_counters && !to.needs_one_slot) {
       call.Keys(2 * keys.size(), keys.Written(to.node));
       continue;
     }

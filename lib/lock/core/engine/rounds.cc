@@ -629,7 +629,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
   for (const int node : (on_nodes.may_have_keys & nodes_.connected()) - on_nodes.lost_answer) {
     if (!round.votes.has_answered(node)) ++silent;
   }
-  return round.votes.Blocks(silent);
+  return round.votes.PreventsQuorum(silent);
 }
 
 TimePoint Rounds::last_release_due() const {

@@ -89,8 +89,9 @@ Next RunRecords::DecideRecord(const Round& round) {
   // since only they can show that no retry will help. But a node for which the run is not due yet
   // (kLate) will accept a later attempt.
   const int forgot = round.job.forgot.count();
-  const bool is_final = votes.Blocks(forgot);
-  const bool may_be_final = forgot > 0 && votes.Blocks(forgot + votes.count(Vote::kPending));
+  const bool is_final = votes.PreventsQuorum(forgot);
+  const bool may_be_final =
+      forgot > 0 && votes.PreventsQuorum(forgot + votes.count(Vote::kPending));
   if (!is_final && may_be_final && votes.count(Vote::kLate) == 0) return {};
   // A node that refused has written no run record. If all refused, a plain release is enough, which
   // needs fewer ACL permissions than a withdrawal.

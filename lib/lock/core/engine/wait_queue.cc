@@ -141,7 +141,8 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   }
   // A name that only a minority refuses may be granted at once. If the names stay held on
   // different minorities, the caller would spin without a delay.
-  waiting.minority_refusals = call.votes.Blocks(most_refusals) ? 0 : waiting.minority_refusals + 1;
+  waiting.minority_refusals =
+      call.votes.PreventsQuorum(most_refusals) ? 0 : waiting.minority_refusals + 1;
   return most_refusals > 0 && waiting.minority_refusals <= kMostMinorityRefusals && !was_queued &&
          IsListening();
 }

@@ -153,7 +153,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   if (IsSeat(index)) {
     RecordSeatServerChange(node, handshake);
   } else {
-    guard_keys_[index] = GuardKeyOf(handshake.one_slot ? kOneSlotTag : "");
+    guard_keys_[index] = GuardKeyOf(handshake.needs_one_slot ? kOneSlotTag : "");
     RecordAddressMove(index, handshake, now);
   }
   node.connected = true;
@@ -171,8 +171,8 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   node.server_identity = node.run_id;
   // A server that became a replica and then a master again has the data of another server, but
   // still its own run_id. The replication offset makes it count as a different server.
-  if (!handshake.info.promoted.empty()) {
-    node.server_identity += ":" + handshake.info.promoted;
+  if (!handshake.info.promotion_offset.empty()) {
+    node.server_identity += ":" + handshake.info.promotion_offset;
   }
   UpdateRefusals();
 }
@@ -426,7 +426,8 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   // A server's uptime and persistence prove nothing about data that came from another server. That
   // is possible in a cluster, on a promoted replica, and if a guard that was already read on this
   // connection turns out to have been replaced.
-  const bool may_have_foreign_data = IsSeat(index) || node.was_guard_read || !info.promoted.empty();
+  const bool may_have_foreign_data =
+      IsSeat(index) || node.was_guard_read || !info.promotion_offset.empty();
   // A server reports whole seconds, which can be up to a second more than its real uptime.
   const std::int64_t least_uptime_s = std::max<std::int64_t>(info.uptime_s - 1, 0);
 
@@ -436,7 +437,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   // If the server's clock was set back, it was ahead while the server loaded its data, and so valid
   // locks may have been dropped as expired.
   arguments.trusts_persistence = options_.trust_persistence && handshake.durable &&
-                                 !may_have_foreign_data && !info.started_later;
+                                 !may_have_foreign_data && !info.was_clock_set_back;
   arguments.is_new_installation = options_.new_installation;
   arguments.was_wiped = node.had_guard || info.flushed || info.evicted;
   arguments.reconfigures = reconfigures;

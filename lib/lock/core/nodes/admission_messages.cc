@@ -162,7 +162,7 @@ NodeCause Admission::RefusalCause(int index) const {
 
 std::string Admission::MismatchText(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, fingerprint_);
-  if (!AreOfOtherSeats(stored, options_.fingerprint)) return difference;
+  if (!HaveDifferentSeats(stored, options_.fingerprint)) return difference;
   // No reconfiguration can change a cluster's seats, so the message names the guards to delete:
   // those of all three witness slots if this node is one of them, and otherwise its own.
   std::vector<std::string> guards;
@@ -274,7 +274,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   if (cause == QuarantineCause::kForced) return kForcedQuarantine;
   if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
   // A restarted master that had replicas looks the same as a promoted replica.
-  if (cause == QuarantineCause::kCopiedData || !info.promoted.empty()) {
+  if (cause == QuarantineCause::kCopiedData || !info.promotion_offset.empty()) {
     return "it may have the data of a replica, and lack locks";
   }
   if (cause == QuarantineCause::kMoved) {
@@ -319,7 +319,7 @@ std::string Admission::Warning(int index) const {
   if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
   if (nodes_[index].is_info_hidden) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
   if (handshake.group) add(WarningKind::kFewSentinels, SentinelsWarning(*handshake.group));
-  if (handshake.answers_early && options_.trust_persistence) {
+  if (handshake.acknowledges_before_fsync && options_.trust_persistence) {
     add(WarningKind::kIoThreads, kIoThreadsWarning);
   }
   add(WarningKind::kSharedMaster, SharedMasterWarning(index));
@@ -331,7 +331,7 @@ std::string Admission::PrefixWarning(int index) const {
   const std::optional<std::string>& own = options_.key_prefix;
   if (others.empty() || !own || own != options_.prefix_check.implied) return "";
   return NamedWarning(WarningKind::kKeyPrefix,
-                      PrefixSplitText(*own, others) + ": to choose this client's prefix, set " +
+                      PrefixConflictText(*own, others) + ": to choose this client's prefix, set " +
                           options_.prefix_check.setting,
                       options_.acknowledged_warnings);
 }

@@ -32,14 +32,15 @@ class Backlog {
   // measured only up to `last_answer_at`, the latest answer of any node, because the client may not
   // have read its sockets since then.
   bool IsStalled(TimePoint last_answer_at) const {
-    return requests_ >= kMany && last_answer_at - progressed_at_ >= kWhile;
+    return requests_ >= kMinStalledRequests &&
+           last_answer_at - progressed_at_ >= kMinStalledSilence;
   }
 
   // A node with fewer unanswered requests than this never counts as stalled.
-  static constexpr std::size_t kMany = 1024;
+  static constexpr std::size_t kMinStalledRequests = 1024;
   // Nor does a node that has been silent for less than this. A busy node answers every few
   // milliseconds, but the first answers of a distant node take a round trip.
-  static constexpr milliseconds kWhile{50};
+  static constexpr milliseconds kMinStalledSilence{50};
 
  private:
   std::size_t requests_ = 0;

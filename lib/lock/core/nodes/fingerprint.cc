@@ -148,7 +148,7 @@ int QuorumInFingerprint(std::string_view fingerprint) {
   return ParseNumber<int>(fingerprint.substr(0, fingerprint.find(' '))).value_or(1);
 }
 
-bool AreOfOtherSeats(std::string_view stored, std::string_view ours) {
+bool HaveDifferentSeats(std::string_view stored, std::string_view ours) {
   const Values theirs = ParseFieldValues(stored, kClusterFields);
   const Values wanted = ParseFieldValues(ours, kClusterFields);
   if (theirs.empty() || wanted.empty()) return theirs.empty() != wanted.empty();
@@ -157,7 +157,7 @@ bool AreOfOtherSeats(std::string_view stored, std::string_view ours) {
 }
 
 NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
-  if (AreOfOtherSeats(stored, ours)) return NodeCause::kOther;
+  if (HaveDifferentSeats(stored, ours)) return NodeCause::kOther;
   const auto membership_of = [](std::string_view text) {
     return text.substr(text.find(kMembership.key));
   };

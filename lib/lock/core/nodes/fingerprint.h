@@ -36,7 +36,7 @@ int QuorumInFingerprint(std::string_view fingerprint);
 
 // Whether the fingerprints have different numbers of seats or groups, or only one of them has
 // seats. Their locks are then under different keys, so neither configuration may replace the other.
-bool AreOfOtherSeats(std::string_view stored, std::string_view ours);
+bool HaveDifferentSeats(std::string_view stored, std::string_view ours);
 
 // Returns how a node's fingerprint differs from ours, for people: "it is configured for quorum 2,
 // not 3; for other members (a:1,b:2), not (a:1,c:3)". The result is empty if they are equal.

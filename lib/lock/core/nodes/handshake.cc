@@ -182,7 +182,7 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
   } else if (tag == HandshakeStep::kNodeTimeout) {
     ReadNodeTimeout(reply);
   } else if (tag == HandshakeStep::kCrossSlotTest) {
-    result_.one_slot = reply.is_error() && IsCrossSlot(reply.text());
+    result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
   } else if (tag == HandshakeStep::kReceipt) {
     has_scripts_ = reply.integer() == 1;
   } else if (tag >= HandshakeStep::kMarker && reply.text() != ScriptLoadedBy(tag).sha1) {
@@ -210,8 +210,9 @@ void Handshake::ReadMinReplicas(ReplyView reply) {
 void Handshake::ReadThreads(ReplyView reply) {
   ServerInfo& info = result_.info;
   if (ParseNumber<int>(ConfigValue(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
-  result_.answers_early = result_.durable && info.is_redis_8_or_later() && info.io_threads;
-  if (result_.answers_early) result_.durable = false;
+  result_.acknowledges_before_fsync =
+      result_.durable && info.is_redis_8_or_later() && info.io_threads;
+  if (result_.acknowledges_before_fsync) result_.durable = false;
 }
 
 void Handshake::ReadNodeTimeout(ReplyView reply) {

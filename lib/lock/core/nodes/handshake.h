@@ -47,13 +47,13 @@ struct HandshakeResult {
   // and at most one round trip too large, so that deadlines are late rather than early.
   std::int64_t clock_offset_ms = 0;
   ServerInfo info = {};
-  bool durable = false;     // The server persists each write, and so survives a restart.
-  bool one_slot = false;    // The server requires all keys of a script to be in one hash slot.
-  std::string server = {};  // The server's host:port, which NodeConnection fills in.
+  bool durable = false;         // The server persists each write, and so survives a restart.
+  bool needs_one_slot = false;  // The server requires all keys of a script to be in one hash slot.
+  std::string server = {};      // The server's host:port, which NodeConnection fills in.
   // The time after which a cluster declares a silent server dead, or 0 if that is not reported.
   milliseconds cluster_node_timeout{0};
   // The server would be durable, but its I/O threads acknowledge writes before their fsync.
-  bool answers_early = false;
+  bool acknowledges_before_fsync = false;
   // The value of min-replicas-to-write, or nullopt if the server does not show its configuration.
   std::optional<int> min_replicas = {};
   // How long the server still accepts writes after losing its replicas, and so may overlap with a

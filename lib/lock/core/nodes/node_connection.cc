@@ -272,7 +272,7 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     consecutive_failures_ = quick_server_changes_;
   }
   CheckInvariants();
-  ScheduleCheck(heartbeat_ ? heartbeat_->due() : opened_at_ + policy_.identity_interval);
+  ScheduleCheck(heartbeat_ ? heartbeat_->next_due_at() : opened_at_ + policy_.identity_interval);
   const milliseconds timeout = link_->command_timeout();
   link_->SetReady(heartbeat_ ? heartbeat_->CapCommandTimeout(timeout) : timeout);
   listener_.OnReady(node_, handshake);
@@ -388,7 +388,7 @@ void NodeConnection::CheckServer() {
     ScheduleCheck(now + policy_.identity_interval);
     return;
   }
-  if (now >= heartbeat_->due()) {
+  if (now >= heartbeat_->next_due_at()) {
     if (EndIfStale()) return;
     if (is_seat()) {
       // A command with a key also shows whether the server still owns the seat's slot.
@@ -397,7 +397,7 @@ void NodeConnection::CheckServer() {
       SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
     }
   }
-  ScheduleCheck(heartbeat_->due());
+  ScheduleCheck(heartbeat_->next_due_at());
 }
 
 // Reads the clock itself, because the process may have been suspended since the caller read it.
@@ -419,7 +419,8 @@ void NodeConnection::OnIdentityReply(ReplyView reply) {
     change = "it has become a replica";
   } else if (info.run_id != at_handshake.run_id) {
     change = "it is another server than before, or was restarted";
-  } else if (!info.promoted.empty() && info.promoted != at_handshake.promoted) {
+  } else if (!info.promotion_offset.empty() &&
+             info.promotion_offset != at_handshake.promotion_offset) {
     change = "it was a replica meanwhile";
   } else {
     return;

@@ -41,7 +41,7 @@ class Heartbeat {
   void OnReply();
 
   // Returns when the next heartbeat is due, unless another command is sent before then.
-  TimePoint due() const { return last_sent_at_ + interval_; }
+  TimePoint next_due_at() const { return last_sent_at_ + interval_; }
 
   // Whether the server has been silent for so long that its answers no longer count. OnSent() does
   // not assert the opposite, because urgent commands, such as releases, are still sent to it.

@@ -81,7 +81,7 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   connected_.set(node);
   expected_back_.set(node);
   lacking_command_.reset(node);
-  needing_one_slot_.Assign(NodeSet().set(node), handshake.one_slot);
+  needing_one_slot_.Assign(NodeSet().set(node), handshake.needs_one_slot);
   // This machine's boot clock may stand still in a memory snapshot. The node's last vote would then
   // seem too recent, and a restart of its server would look like a move of its address. Such a gap
   // counts only if both our wall clock and the node's show it, because either may have been set.
@@ -402,7 +402,7 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           .pass = admission_.voters().test(node) ? admission_.pass(node) : std::string_view(),
           .config = admission_.config(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
-          .one_slot = needing_one_slot_.test(node),
+          .needs_one_slot = needing_one_slot_.test(node),
           .owner = context_.options.owner,
           .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,

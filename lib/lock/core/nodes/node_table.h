@@ -129,7 +129,7 @@ struct Recipient {
   std::string_view pass;  // Empty if the node does not vote.
   std::string_view config;
   std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's clock.
-  bool one_slot = false;             // The node needs all keys in one hash slot.
+  bool needs_one_slot = false;       // The node needs all keys in one hash slot.
   std::string_view owner;            // The text that others see as the holder of a lock.
   std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
   std::string_view queue_pass;       // The `pass` with which this client last joined a queue there.

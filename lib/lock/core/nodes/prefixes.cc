@@ -56,7 +56,7 @@ std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view o
   return others;
 }
 
-std::string PrefixSplitText(std::string_view own, std::span<const std::string> others) {
+std::string PrefixConflictText(std::string_view own, std::span<const std::string> others) {
   std::vector<std::string> quoted;
   for (const std::string& other : others) quoted.push_back(QuotedPrefix(other));
   return absl::StrCat("other clients use the key prefix", others.size() == 1 ? " " : "es ",

@@ -18,7 +18,7 @@ std::string PrefixEntry(std::string_view prefix);
 std::vector<std::string> OtherPrefixes(std::string_view list, std::string_view own);
 
 // Returns the warning that clients with the prefixes `others` do not see this client's locks.
-std::string PrefixSplitText(std::string_view own, std::span<const std::string> others);
+std::string PrefixConflictText(std::string_view own, std::span<const std::string> others);
 
 }  // namespace holdfast::core
 

@@ -16,7 +16,7 @@
 namespace holdfast::core {
 
 inline constexpr int kMaxNodes = 15;
-inline constexpr std::size_t kVotes = static_cast<std::size_t>(Vote::kRefused) + 1;
+inline constexpr std::size_t kVoteKinds = static_cast<std::size_t>(Vote::kRefused) + 1;
 
 // Returns how many of `nodes` a holder needs. This is a majority, or more if `forgetful` nodes may
 // lose their data within one TTL: any two quorums must share a node that has not lost its data.
@@ -125,7 +125,7 @@ class Tally {
     return found;
   }
   // Whether a quorum is impossible if `count` nodes do not grant.
-  bool Blocks(int count) const { return nodes_ - count < quorum_; }
+  bool PreventsQuorum(int count) const { return nodes_ - count < quorum_; }
 
  private:
   struct Reason {
@@ -146,7 +146,7 @@ class Tally {
   std::uint8_t quorum_ = 0;
   std::uint8_t nodes_ = 0;
   std::array<Vote, kMaxNodes> votes_ = {};
-  std::array<std::uint8_t, kVotes> counts_ = {};  // How many nodes have each kind of vote.
+  std::array<std::uint8_t, kVoteKinds> counts_ = {};  // How many nodes have each kind of vote.
 };
 
 }  // namespace holdfast::core

@@ -86,11 +86,11 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.run_id = ParseRunId(line.value);
   } else if (line.key == "uptime_in_seconds") {
     into.uptime_s = ParseUptime(line.value);
-    into.started_later = line.value.starts_with('-');
+    into.was_clock_set_back = line.value.starts_with('-');
   } else if (line.key == "role") {
     into.replica = line.value == "slave" || line.value == "replica";
   } else if (line.key == "second_repl_offset") {
-    into.promoted = line.value == "-1" ? "" : Printable(line.value, kMaxOffsetBytes);
+    into.promotion_offset = line.value == "-1" ? "" : Printable(line.value, kMaxOffsetBytes);
   } else if (line.key == "aof_enabled") {
     into.aof = line.value == "1";
   } else if (line.key == "cluster_enabled") {

@@ -17,11 +17,12 @@ struct ServerInfo {
   // 40 hexadecimal digits, which are new at each start. Empty if the server does not show them.
   std::string run_id = {};
   std::int64_t uptime_s = 0;
-  bool started_later = false;  // The uptime is negative, so the clock was set back since the start.
+  bool was_clock_set_back =
+      false;  // The uptime is negative, so the clock was set back since the start.
   bool replica = false;
   // The replication offset at which the server was promoted, or empty if it never was a replica.
   // The data of a promoted replica may lack writes that the old master has acknowledged.
-  std::string promoted = {};
+  std::string promotion_offset = {};
   bool aof = false;                   // The server writes an append-only file.
   std::string maxmemory_policy = {};  // What the server does when memory runs out.
   bool cluster = false;               // The server is a node of a Redis Cluster.

@@ -106,7 +106,7 @@ void UnusedProof::FailProof(const Server& server, const std::string& why) {
 }
 
 UnusedProof::State UnusedProof::state() const {
-  if (has_failed_) return State::kDoubted;
+  if (has_failed_) return State::kMayHaveBeenUsed;
   const bool awaits_reply = std::ranges::any_of(servers_, &Server::awaits_reply);
   const bool has_to_write = IsAnyServerAt(Step::kWrite) && MayWrite();
   if (awaits_reply || IsExamining() || has_to_write) return State::kUnderWay;

@@ -31,8 +31,8 @@ class UnusedProof {
   enum class State {
     kUnderWay,
     kProven,
-    kDoubted,      // A server may have been used.
-    kInterrupted,  // A server was unavailable, so another attempt may succeed.
+    kMayHaveBeenUsed,  // A server may have been used.
+    kInterrupted,      // A server was unavailable, so another attempt may succeed.
   };
   using CommandWords = std::vector<std::string>;
 
@@ -50,7 +50,7 @@ class UnusedProof {
   void OnRefused(int server, const std::string& why);
 
   State state() const;
-  // Why the state is kDoubted or kInterrupted, with the name of the server.
+  // Why the state is kMayHaveBeenUsed or kInterrupted, with the name of the server.
   const std::string& obstacle() const { return obstacle_; }
 
  private:

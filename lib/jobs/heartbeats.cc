@@ -71,7 +71,7 @@ Heartbeats::Heartbeats(const QueryResult& result) {
   std::sort(copies.rbegin(), copies.rend());
   read_at_ = copies[quorum - 1].first;  // The latest time that a quorum's clocks have reached.
   const auto recency = [](const SchedulerHeartbeat& heartbeat) {
-    return std::tie(heartbeat.stopped, heartbeat.loaded, heartbeat.scheduler.seen);
+    return std::tie(heartbeat.stopped, heartbeat.loaded_at, heartbeat.scheduler.seen);
   };
   for (const auto& [node_clock, text] : copies) {
     for (const absl::string_view line : absl::StrSplit(text, '\n')) {
@@ -111,11 +111,11 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   JobTime& last_seen_at = latest.scheduler.seen;
   last_seen_at = std::max(last_seen_at, responsible.scheduler.seen);
   // After a reload that included the job, the scheduler would have updated the job record.
-  const bool has_job = latest.loaded <= responsible.loaded;
+  const bool has_job = latest.loaded_at <= responsible.loaded_at;
   if (has_job && IsAlive(latest)) return std::nullopt;
 
-  SchedulerAbsence absence = {.since =
-                                  has_job ? last_seen_at : std::min(last_seen_at, latest.loaded)};
+  SchedulerAbsence absence = {.since = has_job ? last_seen_at
+                                               : std::min(last_seen_at, latest.loaded_at)};
   const auto job_count = static_cast<std::int64_t>(responsible.scheduler.jobs);
   absence.unattended =
       absence.since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob <= read_at_;
@@ -123,9 +123,9 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   // stopped cleanly or reloaded, too. They do not count after its crash.
   const bool may_be_deployment = latest.stopped || !has_job;
   const JobTime dropped_at =
-      LoadThatDroppedJob(responsible, state.listed(), absence, may_be_deployment);
-  absence.certain =
-      LoadThatDroppedJob(responsible, state.listed(), absence, /*any_host=*/false) != JobTime();
+      LoadThatDroppedJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
+  absence.certain = LoadThatDroppedJob(responsible, state.last_loaded_at(), absence,
+                                       /*any_host=*/false) != JobTime();
   absence.dropped = dropped_at != JobTime();
   // If the nodes no longer keep the scheduler's heartbeat, it may have run the job until the drop.
   if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
@@ -135,7 +135,7 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
 bool Heartbeats::StillHasJob(const ResponsibleScheduler& responsible) const {
   const auto found = heartbeats_.find(responsible.heartbeat.id);
   if (found == heartbeats_.end()) return false;
-  return IsAlive(found->second) && found->second.loaded <= responsible.heartbeat.loaded;
+  return IsAlive(found->second) && found->second.loaded_at <= responsible.heartbeat.loaded_at;
 }
 
 std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) const {
@@ -153,8 +153,8 @@ JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
                                        bool any_host) const {
   JobTime dropped_at{};
   for (const auto& [id, other] : heartbeats_) {
-    if (other.loaded == JobTime() || !HasSameFile(responsible, other)) continue;
-    const bool may_have_job = other.loaded <= last_load_with_job;
+    if (other.loaded_at == JobTime() || !HasSameFile(responsible, other)) continue;
+    const bool may_have_job = other.loaded_at <= last_load_with_job;
     if (may_have_job) {
       // Such a scheduler may yet take the job over, and until then the job is not dropped.
       if (IsAlive(other) && !absence.unattended) return {};
@@ -163,9 +163,10 @@ JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
     // A scheduler that ended before the responsible one, such as an aborted canary, does not count.
     if (other.scheduler.seen < absence.since) continue;
     const bool is_on_same_host = other.scheduler.host == responsible.scheduler.host;
-    const bool is_same_deployment = std::chrono::abs(other.loaded - absence.since) < kLongestDeploy;
+    const bool is_same_deployment =
+        std::chrono::abs(other.loaded_at - absence.since) < kLongestDeploy;
     if (is_on_same_host || (any_host && is_same_deployment)) {
-      dropped_at = std::max(dropped_at, other.loaded);
+      dropped_at = std::max(dropped_at, other.loaded_at);
     }
   }
   return dropped_at;

@@ -226,7 +226,7 @@ void JobNodes::MergeInto(JobState& state) const {
     JobState facts = node.state;
     // A run record without an end may still be withdrawn, so it does not prove a run (J2).
     for (const RunEntry& line : node.entries.lines()) {
-      if (line.is_run_record() && !line.ended.empty()) facts.Note(line.AsRun());
+      if (line.is_run_record() && !line.ended.empty()) facts.MergeFact(line.AsRun());
     }
     state.Merge(std::move(facts));
   }
@@ -234,9 +234,9 @@ void JobNodes::MergeInto(JobState& state) const {
   // That time may have been later than the one in `state`, so the present time takes its place
   // (J17).
   const auto lacks_load_time = [](const JobNode& node) {
-    return node.state.schedule().number > 0 && node.state.listed() == JobTime();
+    return node.state.schedule().number > 0 && node.state.last_loaded_at() == JobTime();
   };
-  if (state.listed() != JobTime() && Quorum(lacks_load_time)) state.List(Clock());
+  if (state.last_loaded_at() != JobTime() && Quorum(lacks_load_time)) state.NoteLoadAt(Clock());
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = PauseByOlderVersion(node);
     if (!command) continue;
@@ -246,7 +246,7 @@ void JobNodes::MergeInto(JobState& state) const {
       command = JobPause{command->version + 1, /*paused=*/false, command->at};
     }
     if (answered()) command->at = std::min(command->at, Clock());
-    state.Note(*command);
+    state.MergeFact(*command);
   }
 }
 

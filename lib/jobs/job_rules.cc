@@ -54,10 +54,10 @@ bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, J
 
 }  // namespace
 
-JobTime FirstOpenTime(JobState& state, const NextJobTime& next_time_after) {
+JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after) {
   while (true) {
-    const JobTime time = next_time_after(state.settled());
-    const JobTime outcome_end = state.OutcomeEnd(time);
+    const JobTime time = next_time_after(state.settled_up_to());
+    const JobTime outcome_end = state.LastTimeOfOutcome(time);
     if (outcome_end == JobTime() && !HasTimerRunFor(state, next_time_after, time)) return time;
     state.SettleUpTo(std::max(time, outcome_end));
   }
@@ -93,7 +93,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
     return GiveUp(std::min(refused_up_to, due_up_to), GapReason::kOvertaken);
   }
 
-  const bool is_next_run_due = situation_.after(situation_.time) <= due_up_to;
+  const bool is_next_run_due = situation_.next_time_after(situation_.time) <= due_up_to;
   if (is_previous_running) return WaitFor(StillRunningText(running->run));
   // The run in progress is for this time or a later one. Older Holdfast versions do not report the
   // start of a run, and later scheduled times must not wait for its end.
@@ -132,7 +132,7 @@ std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime n
   const JobRecord::Run& last_run = situation_.state.runs().rbegin()->second.run;
   const JobTime ended = std::min(last_run.ended.value_or(JobTime()), now);
   if (ended < due_at) return std::nullopt;
-  const milliseconds interval = situation_.after(last_run.planned) - last_run.planned;
+  const milliseconds interval = situation_.next_time_after(last_run.planned) - last_run.planned;
   if (ended - last_run.began < interval) return std::nullopt;
   return GiveUp(ended - spec.delay, GapReason::kOverlap);
 }
@@ -150,7 +150,7 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
   const std::vector<JobGap>& gaps = situation_.state.gaps();
   const bool was_previous_superseded = !gaps.empty() &&
                                        gaps.back().reason == GapReason::kSuperseded &&
-                                       gaps.back().last == situation_.state.settled();
+                                       gaps.back().last == situation_.state.settled_up_to();
   const bool gets_more_time =
       was_previous_superseded && due_up_to - situation_.time < kSupersededAgainAfter;
   if (situation_.time <= superseded_up_to && !gets_more_time) {
@@ -216,11 +216,12 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   JobTime last = std::max(situation_.time, LatestScheduledTime(end));
   // A time that a host's own timer may have run must not count as missed. So it is left out of the
   // gap, or gets an unknown outcome if it is the gap's only time (J18).
-  if (HasTimerRunFor(situation_.state, situation_.after, last) || HasVoteForTimerRun(last)) {
+  if (HasTimerRunFor(situation_.state, situation_.next_time_after, last) ||
+      HasVoteForTimerRun(last)) {
     if (last == situation_.time) reason = GapReason::kUnreported;
     last = std::max(situation_.time, LatestScheduledTime(last - kSmallestTimeStep));
   }
-  return DetermineOutcome({situation_.state.settled(), situation_.time, last, reason});
+  return DetermineOutcome({situation_.state.settled_up_to(), situation_.time, last, reason});
 }
 
 // Whether some node has voted for a run that a host's own timer started just after the scheduled
@@ -228,7 +229,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
 bool JobRules::HasVoteForTimerRun(JobTime time) const {
   const auto serves_time = [&](const RunEntry& line) {
     return line.is_run_record() && CountsAsRunFor(line.scheduled_time, time) &&
-           line.scheduled_time < situation_.after(time);
+           line.scheduled_time < situation_.next_time_after(time);
   };
   const auto has_such_run = [&](const JobNode& node) {
     return std::ranges::any_of(node.entries.lines(), serves_time);
@@ -267,7 +268,8 @@ JobTime JobRules::LatestScheduledTime(JobTime end, std::size_t n) const {
   for (milliseconds window = kFirstWindow;; window *= kWindowGrowth) {
     const JobTime from = std::max(before_pending, end - window);
     std::deque<JobTime> latest_times;
-    for (JobTime time = situation_.after(from); time <= end; time = situation_.after(time)) {
+    for (JobTime time = situation_.next_time_after(from); time <= end;
+         time = situation_.next_time_after(time)) {
       latest_times.push_back(time);
       if (latest_times.size() > n) latest_times.pop_front();
     }

@@ -25,8 +25,8 @@ inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 struct JobSpec {
   std::string name = {};
   std::string times = {};  // The schedule as it is stored: "<zone> <times>". Empty if disabled.
-  NextJobTime after = {};  // Computes the scheduled times. Null if the job is disabled.
-  milliseconds delay{0};   // A run is due this long after its scheduled time.
+  NextJobTime next_time_after = {};  // Computes the scheduled times. Null if the job is disabled.
+  milliseconds delay{0};             // A run is due this long after its scheduled time.
   Overlap overlap = Overlap::kSkip;
   Missed missed = Missed::kLatest;
   Unknown unknown = Unknown::kSkip;
@@ -36,7 +36,7 @@ struct JobSpec {
 
 // Returns the first scheduled time that has no outcome, and notes in `state` that all earlier ones
 // have one.
-JobTime FirstOpenTime(JobState& state, const NextJobTime& next_time_after);
+JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after);
 
 // What a scheduler does about a job's pending time.
 struct JobVerdict {
@@ -62,7 +62,7 @@ class JobRules {
   struct Situation {
     const JobState& state;
     const JobNodes& nodes;
-    const NextJobTime& after;
+    const NextJobTime& next_time_after;
     JobTime time;  // The oldest scheduled time without an outcome.
     // The scheduled times that the last sync has asked the nodes to refuse.
     std::optional<JobGap> gap_being_closed;

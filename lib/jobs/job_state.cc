@@ -180,7 +180,7 @@ std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view lin
                                           .jobs = count_in(kBeatJobs),
                                           .standing_by = count_in(kBeatJobsStandingBy),
                                           .seen = ParseJobTime(fields[kBeatTime])},
-                            .loaded = ParseJobTime(fields[kBeatLoadTime]),
+                            .loaded_at = ParseJobTime(fields[kBeatLoadTime]),
                             .job_name_sample = fields[kBeatSample],
                             .stopped = fields[kBeatStopped] == "1",
                             .conflicts = ParseConflicts(conflicts)};
@@ -189,7 +189,7 @@ std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view lin
 std::string SchedulerHeartbeat::Text() const {
   return absl::StrCat(UnixMs(scheduler.seen), "\t", id, "\t", scheduler.host, "\t", scheduler.pid,
                       "\t", scheduler.version, "\t", scheduler.file, "\t", scheduler.jobs, "\t",
-                      scheduler.standing_by, "\t", UnixMs(loaded), "\t", job_name_sample, "\t",
+                      scheduler.standing_by, "\t", UnixMs(loaded_at), "\t", job_name_sample, "\t",
                       stopped ? 1 : 0, conflicts.empty() ? "" : "\t",
                       absl::StrJoin(conflicts, ":", absl::PairFormatter("=")));
 }
@@ -212,7 +212,7 @@ bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view jo
 }
 
 bool CountsAsRunFor(JobTime planned, JobTime time) {
-  return IsClockReading(planned) && time < planned && planned < time + std::chrono::minutes(1);
+  return IsTimerOrManualRun(planned) && time < planned && planned < time + std::chrono::minutes(1);
 }
 
 JobState JobState::Parse(std::string_view text) {
@@ -232,14 +232,14 @@ void JobState::ParseLine(std::string_view text) {
     const JobTime settled = line.NextTime();
     schedule.delay = milliseconds(line.NextNumber());
     schedule.times = line.NextText();
-    Note(schedule, settled);
+    MergeFact(schedule, settled);
   } else if (line.Matches("pause:", /*field_count=*/4)) {
     JobPause pause;
     pause.version = line.NextNumber();
     pause.paused = line.NextFlag();
     pause.at = line.NextTime();
     pause.by = line.NextText();
-    Note(std::move(pause));
+    MergeFact(std::move(pause));
   } else if (line.Matches("reset:", /*field_count=*/2)) {
     reset_.number = line.NextNumber();
     reset_.at = line.NextTime();
@@ -249,7 +249,7 @@ void JobState::ParseLine(std::string_view text) {
     trimmed_failure_ = line.NextTime();
     trimmed_unknown_ = line.NextTime();
   } else if (line.Matches("listed:", /*field_count=*/1)) {
-    listed_ = line.NextTime();
+    last_loaded_at_ = line.NextTime();
   } else if (line.Matches("sponsor:", /*field_count=*/3)) {
     // This line names the job's responsible scheduler.
     const std::int64_t number = line.NextNumber();
@@ -262,7 +262,7 @@ void JobState::ParseLine(std::string_view text) {
   } else if (line.Matches("owner:", /*field_count=*/1)) {
     responsible_.recorded_user = line.NextText();
   } else if (line.Matches("run:", /*field_count=*/8)) {
-    Note(ReadRunLine(line));
+    MergeFact(ReadRunLine(line));
   } else if (line.Matches("repeat:", /*field_count=*/1)) {
     const auto run = runs_.find(line.NextTime());
     if (run != runs_.end()) run->second.run.may_repeat = true;
@@ -272,7 +272,7 @@ void JobState::ParseLine(std::string_view text) {
     gap.first = line.NextTime();
     gap.last = line.NextTime();
     gap.reason = ParseGapWord(line.NextText()).value_or(GapReason::kForgotten);
-    Note(gap);
+    MergeFact(gap);
   }
 }
 
@@ -280,7 +280,8 @@ std::string JobState::Text() const {
   std::string text;
   if (schedule_.number > 0) {
     absl::StrAppend(&text, "schedule:", schedule_.number, ":", UnixMs(schedule_.since), ":",
-                    UnixMs(settled_), ":", schedule_.delay.count(), ":", schedule_.times, "\n");
+                    UnixMs(settled_up_to_), ":", schedule_.delay.count(), ":", schedule_.times,
+                    "\n");
   }
   if (pause_.version > 0) {
     absl::StrAppend(&text, "pause:", pause_.version, ":", pause_.paused ? 1 : 0, ":",
@@ -294,7 +295,8 @@ std::string JobState::Text() const {
     absl::StrAppend(&text, "trimmed:", UnixMs(trimmed_failure_), ":", UnixMs(trimmed_unknown_),
                     "\n");
   }
-  if (listed_ != JobTime()) absl::StrAppend(&text, "listed:", UnixMs(listed_), "\n");
+  if (last_loaded_at_ != JobTime())
+    absl::StrAppend(&text, "listed:", UnixMs(last_loaded_at_), "\n");
   if (responsible_.number > 0) {
     absl::StrAppend(&text, "sponsor:", responsible_.number, ":", UnixMs(responsible_.since), ":",
                     responsible_.origin, "\t", responsible_.heartbeat.Text(), "\n");
@@ -316,18 +318,18 @@ std::string JobState::Text() const {
 }
 
 void JobState::Merge(JobState other) {
-  Note(other.reset_);
-  other.Note(reset_);
-  Note(other.schedule_, other.settled_);
-  Note(other.pause_);
+  MergeFact(other.reset_);
+  other.MergeFact(reset_);
+  MergeFact(other.schedule_, other.settled_up_to_);
+  MergeFact(other.pause_);
   last_success_ = std::max(last_success_, other.last_success_);
   trimmed_failure_ = std::max(trimmed_failure_, other.trimmed_failure_);
   // The runs and gaps that this merge trims must not count as unknown outcomes. They may come from
   // an outdated copy, and be known by now. So this value is restored at the end.
   const JobTime trimmed_unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
-  List(other.listed_);
+  NoteLoadAt(other.last_loaded_at_);
   if (other.responsible_.rank() > responsible_.rank()) responsible_ = other.responsible_;
-  for (const auto& [planned, run] : other.runs_) Note(run);
+  for (const auto& [planned, run] : other.runs_) MergeFact(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   TidyGaps();
   trimmed_unknown_ = trimmed_unknown;
@@ -340,7 +342,7 @@ void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std:
                   heartbeat, std::move(user)};
 }
 
-void JobState::Note(StartedRun started) {
+void JobState::MergeFact(StartedRun started) {
   JobRecord::Run& run = started.run;
   FitIntoField(started.nonce, "\n:");
   FitIntoField(run.outcome, "\n:");
@@ -353,7 +355,7 @@ void JobState::Note(StartedRun started) {
   stored.run.may_repeat = run.may_repeat;
   if (!is_new && RankOfRun(started) > RankOfRun(stored)) stored = started;
   std::erase_if(gaps_, [this](const JobGap& gap) { return HasRunFor(gap); });
-  if (runs_.size() > kKept) TrimOldestRun();
+  if (runs_.size() > kMostRunsOrGaps) TrimOldestRun();
 }
 
 // Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
@@ -377,7 +379,7 @@ bool JobState::HasRunFor(const JobGap& gap) const {
   return run->first == gap.first || (was_claimed && CountsAsRunFor(run->first, gap.first));
 }
 
-void JobState::Note(const JobGap& gap) {
+void JobState::MergeFact(const JobGap& gap) {
   gaps_.push_back(gap);
   TidyGaps();
 }
@@ -390,7 +392,7 @@ bool JobState::CanJoin(const JobGap& earlier, const JobGap& later) const {
   if (later.reason == GapReason::kUnreported) return false;
   // A run of another schedule may lie between the gaps. If they are older than all runs that the
   // record still has, that cannot be ruled out.
-  if (runs_.size() >= kKept && earlier.last < runs_.begin()->first) return false;
+  if (runs_.size() >= kMostRunsOrGaps && earlier.last < runs_.begin()->first) return false;
   const bool has_run_between = runs_.upper_bound(earlier.last) != runs_.lower_bound(later.first);
   return !has_run_between;
 }
@@ -418,7 +420,7 @@ void JobState::TidyGaps() {
   }
   std::stable_sort(gaps_.begin(), gaps_.end(),
                    [](const JobGap& a, const JobGap& b) { return a.last < b.last; });
-  while (gaps_.size() > kKept) {
+  while (gaps_.size() > kMostRunsOrGaps) {
     const JobGap& oldest = gaps_.front();
     if (RowOfGap(oldest.reason).kind == GapKind::kUnknown) {
       trimmed_unknown_ = std::max(trimmed_unknown_, oldest.last);
@@ -427,24 +429,24 @@ void JobState::TidyGaps() {
   }
 }
 
-void JobState::Note(JobPause pause) {
+void JobState::MergeFact(JobPause pause) {
   FitIntoField(pause.by);
   if (pause.rank() > pause_.rank()) pause_ = std::move(pause);
 }
 
-void JobState::Note(const JobSchedule& schedule, JobTime settled) {
+void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
   if (schedule.rank() < schedule_.rank()) return;
   const bool is_same_schedule = schedule.rank() == schedule_.rank();
-  settled_ = is_same_schedule ? std::max(settled_, settled) : settled;
+  settled_up_to_ = is_same_schedule ? std::max(settled_up_to_, settled) : settled;
   schedule_ = schedule;
 }
 
 // A reset removes all that is dated after it. Merge() applies it to both copies, so that a copy
 // that has missed the reset does not bring those facts back (J11).
-void JobState::Note(const JobReset& reset) {
+void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;
-  for (JobTime* const time : {&settled_, &schedule_.since, &pause_.at, &last_success_,
+  for (JobTime* const time : {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_,
                               &trimmed_failure_, &trimmed_unknown_}) {
     *time = std::min(*time, reset.at);
   }
@@ -457,7 +459,7 @@ void JobState::Note(const JobReset& reset) {
   TidyGaps();
 }
 
-JobTime JobState::OutcomeEnd(JobTime time) const {
+JobTime JobState::LastTimeOfOutcome(JobTime time) const {
   JobTime end = runs_.contains(time) ? time : JobTime();
   for (const JobGap& gap : gaps_) {
     if (gap.first <= time && time <= gap.last) end = std::max(end, gap.last);
@@ -475,7 +477,7 @@ JobTime JobState::NextTimeWithOutcome(JobTime time) const {
 }
 
 JobTime JobState::LatestDecidedTime() const {
-  return std::max(settled_, runs_.empty() ? JobTime() : runs_.rbegin()->first);
+  return std::max(settled_up_to_, runs_.empty() ? JobTime() : runs_.rbegin()->first);
 }
 
 }  // namespace holdfast::core

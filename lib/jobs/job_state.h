@@ -108,7 +108,7 @@ struct SchedulerHeartbeat {
   std::string id = {};
   SchedulerRecord scheduler = {};
   // The scheduler's last start or reload that the records of all its jobs show. Zero if none yet.
-  JobTime loaded{};
+  JobTime loaded_at{};
   std::string job_name_sample = {};  // Hashes of some of its jobs' names, separated by blanks.
   bool stopped = false;
   // The users who have a job whose name belongs to somebody else, by the hash of that name (J19).
@@ -136,14 +136,16 @@ struct ResponsibleScheduler {
 
   // A merge keeps the copy with the higher rank.
   auto rank() const {
-    return std::tie(number, heartbeat.id, heartbeat.loaded, since, recorded_user);
+    return std::tie(number, heartbeat.id, heartbeat.loaded_at, since, recorded_user);
   }
 };
 
 // Whether a run for `time` was started by hand or by a host's own timer, such as cron, rather than
 // by a scheduler. Scheduled times are whole seconds, while such a run takes its time from the
 // clock.
-inline bool IsClockReading(JobTime time) { return time.time_since_epoch().count() % 1'000 != 0; }
+inline bool IsTimerOrManualRun(JobTime time) {
+  return time.time_since_epoch().count() % 1'000 != 0;
+}
 
 // Whether a run for `planned`, which a host's own timer has started, counts as the run for the
 // scheduled `time` (J18). The caller checks that no other scheduled time lies between the two.
@@ -153,7 +155,7 @@ bool CountsAsRunFor(JobTime planned, JobTime time);
 class JobState {
  public:
   // The number of runs, and of gaps, that a job record keeps. Older ones are trimmed.
-  static constexpr std::size_t kKept = 20;
+  static constexpr std::size_t kMostRunsOrGaps = 20;
 
   // Parses a stored job record. Ignores lines that it does not understand.
   static JobState Parse(std::string_view text);
@@ -165,22 +167,22 @@ class JobState {
 
   // Each overload merges one fact into the record. It has no effect if the record already has a
   // newer or more precise one.
-  void Note(StartedRun started);
-  void Note(const JobGap& gap);
-  void Note(JobPause pause);
-  void Note(const JobSchedule& schedule, JobTime settled);
-  void Note(const JobReset& reset);
+  void MergeFact(StartedRun started);
+  void MergeFact(const JobGap& gap);
+  void MergeFact(JobPause pause);
+  void MergeFact(const JobSchedule& schedule, JobTime settled);
+  void MergeFact(const JobReset& reset);
   // Makes the scheduler with this heartbeat responsible for the present schedule.
   void SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
                                std::string user = "");
   // Notes that a scheduler had the job when it started or reloaded at `time`.
-  void List(JobTime time) { listed_ = std::max(listed_, time); }
+  void NoteLoadAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }
   // Notes that all scheduled times up to `time` have an outcome.
-  void SettleUpTo(JobTime time) { settled_ = std::max(settled_, time); }
+  void SettleUpTo(JobTime time) { settled_up_to_ = std::max(settled_up_to_, time); }
 
   const JobSchedule& schedule() const { return schedule_; }
   // All times of the schedule up to this one have an outcome.
-  JobTime settled() const { return settled_; }
+  JobTime settled_up_to() const { return settled_up_to_; }
   const JobPause& pause() const { return pause_; }
   const JobReset& reset() const { return reset_; }
   JobTime last_success() const { return last_success_; }
@@ -193,13 +195,13 @@ class JobState {
                                                                             : nullptr;
   }
   // The latest start or reload of any scheduler that included the job (J17).
-  JobTime listed() const { return listed_; }
+  JobTime last_loaded_at() const { return last_loaded_at_; }
   const std::map<JobTime, StartedRun>& runs() const { return runs_; }  // By scheduled time.
   const std::vector<JobGap>& gaps() const { return gaps_; }            // Sorted by `last`.
 
   // If the scheduled `time` has a run, returns `time`. If it is in a gap, returns the gap's last
   // time. Returns zero if it has no outcome.
-  JobTime OutcomeEnd(JobTime time) const;
+  JobTime LastTimeOfOutcome(JobTime time) const;
   // Returns the first scheduled time after `time` at which a run is recorded or a gap begins, or
   // JobTime::max().
   JobTime NextTimeWithOutcome(JobTime time) const;
@@ -214,14 +216,14 @@ class JobState {
   bool HasRunFor(const JobGap& gap) const;
 
   JobSchedule schedule_;
-  JobTime settled_{};
+  JobTime settled_up_to_{};
   JobPause pause_;
   JobReset reset_;
   JobTime last_success_{};
   JobTime trimmed_failure_{};
   JobTime trimmed_unknown_{};
   ResponsibleScheduler responsible_;
-  JobTime listed_{};
+  JobTime last_loaded_at_{};
   std::map<JobTime, StartedRun> runs_;
   std::vector<JobGap> gaps_;
 };

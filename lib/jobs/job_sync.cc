@@ -26,7 +26,8 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
   entries.ShowPause(pause);
   // The earlier cutoff is added first, because on an empty node it could not be inserted below the
   // later one.
-  if (state.settled() <= latest_allowed) entries.AddSettledCutoff(state.settled(), node.now);
+  if (state.settled_up_to() <= latest_allowed)
+    entries.AddSettledCutoff(state.settled_up_to(), node.now);
   if (state.LatestDecidedTime() <= latest_allowed)
     entries.AddSettledCutoff(state.LatestDecidedTime(), node.now);
   const bool has_missed_resume = !pause.paused && pause.rank() != node.state.pause().rank();
@@ -120,7 +121,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
   const JobTime now = nodes.Clock();
   if (change == JobChange::kReset) {
     if (!nodes.BlockedUntil(state)) return false;
-    state.Note(JobReset{state.reset().number + 1, now});
+    state.MergeFact(JobReset{state.reset().number + 1, now});
   } else if (change == JobChange::kRetire) {
     const JobSchedule& schedule = state.schedule();
     // A retired job can be retired again if it has run since.
@@ -128,7 +129,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
     const bool has_nothing_to_retire =
         is_retired ? state.LatestDecidedTime() <= schedule.since : state.Text().empty();
     if (has_nothing_to_retire) return false;
-    state.Note(JobSchedule{schedule.number + 1, now}, state.settled());
+    state.MergeFact(JobSchedule{schedule.number + 1, now}, state.settled_up_to());
   } else {
     const bool paused = change == JobChange::kPause;
     if (paused == state.pause().paused) return false;
@@ -136,7 +137,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
     // resume that these nodes have lost in a restart (J8).
     const auto version =
         std::max<std::int64_t>(state.pause().version + 1, now.time_since_epoch().count());
-    state.Note(JobPause{version, paused, now, by});
+    state.MergeFact(JobPause{version, paused, now, by});
   }
   return true;
 }

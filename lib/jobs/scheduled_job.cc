@@ -54,7 +54,7 @@ bool Outranks(const std::string& user, const std::string& other) {
 void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals) {
   const bool is_first_definition = spec_.name.empty();
   if (is_first_definition) {
-    was_added_by_reload_ = schedulers_.self.loaded != JobTime();
+    was_added_by_reload_ = schedulers_.self.loaded_at != JobTime();
   } else {
     Assert(spec.name == spec_.name, "a job keeps its name");
   }
@@ -127,7 +127,7 @@ void ScheduledJob::AdjustToClockSetBack(JobTime now) {
 // Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
 bool ScheduledJob::IsOwnScheduleStored() const {
   const JobSchedule& stored = state_.schedule();
-  return stored.times == spec_.times && (!spec_.after || stored.delay == spec_.delay);
+  return stored.times == spec_.times && (!spec_.next_time_after || stored.delay == spec_.delay);
 }
 
 // Only the schedulers' heartbeats show whether a job had been removed from its file. So a newly
@@ -219,8 +219,8 @@ ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
 // of this scheduler's last reload would hide that the owner has removed the job (J17).
 ScheduledJob::NextStep ScheduledJob::LeaveRecordAlone() {
   is_standing_by_ = true;
-  recorded_load_ = schedulers_.self.loaded;
-  reported_up_to_ = state_.settled();
+  recorded_load_ = schedulers_.self.loaded_at;
+  reported_up_to_ = state_.settled_up_to();
   gap_to_close_.reset();
   return kNothingToDo;
 }
@@ -252,7 +252,7 @@ void ScheduledJob::TakeNameIfGivenUp(JobTime now) {
 void ScheduledJob::RetireStoredSchedule() {
   const JobSchedule empty_schedule = {.number = state_.schedule().number + 1,
                                       .since = effective_from_ - milliseconds(1)};
-  state_.Note(empty_schedule, state_.settled());
+  state_.MergeFact(empty_schedule, state_.settled_up_to());
 }
 
 std::string ScheduledJob::ConflictingUser() const {
@@ -266,10 +266,10 @@ std::string ScheduledJob::ConflictingUser() const {
 // Notes in the job record that this scheduler had the job at its last start or reload (J17), and
 // makes it the job's responsible scheduler if necessary (J15). Returns whether the record changed.
 bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
-  const JobTime loaded_at = schedulers_.self.loaded;
+  const JobTime loaded_at = schedulers_.self.loaded_at;
   if (state_.schedule().number == 0) {
     // A job that has never been enabled gets no record, so there is no write to wait for.
-    if (!spec_.after) recorded_load_ = loaded_at;
+    if (!spec_.next_time_after) recorded_load_ = loaded_at;
     return false;
   }
   const bool becomes_responsible = MustBecomeResponsible();
@@ -278,9 +278,11 @@ bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
     self.scheduler.seen = nodes.Clock();
     state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
   }
-  const bool has_changed = becomes_responsible || state_.listed() < loaded_at;
-  state_.List(loaded_at);
-  const auto shows_load = [&](const JobNode& node) { return node.state.listed() >= loaded_at; };
+  const bool has_changed = becomes_responsible || state_.last_loaded_at() < loaded_at;
+  state_.NoteLoadAt(loaded_at);
+  const auto shows_load = [&](const JobNode& node) {
+    return node.state.last_loaded_at() >= loaded_at;
+  };
   if (!has_changed && nodes.Quorum(shows_load)) recorded_load_ = loaded_at;
   return has_changed;
 }
@@ -291,7 +293,7 @@ bool ScheduledJob::MustBecomeResponsible() const {
   if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
   if (responsible == nullptr || HasOtherOwner()) return true;
-  if (responsible->heartbeat.loaded < schedulers_.self.loaded) return true;
+  if (responsible->heartbeat.loaded_at < schedulers_.self.loaded_at) return true;
   const bool is_another_scheduler = responsible->heartbeat.id != schedulers_.self.id;
   return is_another_scheduler && schedulers_.heartbeats.AbsenceOf(state_).has_value();
 }
@@ -307,7 +309,7 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
   const NextJobTime stored_times = host_.ParseTimes(state_.schedule().times);
   if (!stored_times || nodes.Running(state_) || !nodes.Quorum(&JobNode::open)) return false;
-  const JobTime pending_time = FirstOpenTime(state_, stored_times);
+  const JobTime pending_time = AdvanceToPendingTime(state_, stored_times);
   return pending_time + state_.schedule().delay + kTakeoverTime < nodes.Clock();
 }
 
@@ -317,16 +319,16 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   Assert(nodes.answered(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_close_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
-  if (!reported_up_to_ && stored.number > 0) reported_up_to_ = state_.settled();
+  if (!reported_up_to_ && stored.number > 0) reported_up_to_ = state_.settled_up_to();
   const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
-  if (blocked_until && spec_.after) return WaitWhileBlocked(nodes, *blocked_until);
+  if (blocked_until && spec_.next_time_after) return WaitWhileBlocked(nodes, *blocked_until);
   if (!IsOwnScheduleStored()) {
     gap_to_close_ = synced_gap;
     return RegisterSchedule(nodes);
   }
-  if (!spec_.after) return kNothingToDo;
+  if (!spec_.next_time_after) return kNothingToDo;
 
-  const JobTime time = FirstOpenTime(state_, spec_.after);
+  const JobTime time = AdvanceToPendingTime(state_, spec_.next_time_after);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) {
     last_log_hash_ = 0;
@@ -338,7 +340,7 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   behind_since_ = std::min(behind_since_, now);
   std::optional<StartedRun> own_run;
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
-  const JobRules rules({state_, nodes, spec_.after, time, synced_gap, behind_since_,
+  const JobRules rules({state_, nodes, spec_.next_time_after, time, synced_gap, behind_since_,
                         pending_.failed_attempts_duration});
   if (due_at < missed_before_)
     return ApplyVerdict(rules.GiveUp(missed_before_ - spec_.delay, GapReasonForScheduleChange()));
@@ -375,9 +377,9 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
 
   // If the times stay the same and only the delay changes, the pending runs stay, too.
   const bool has_same_times = stored.times == spec_.times;
-  JobTime settled = has_same_times ? state_.settled() : effective_from_;
+  JobTime settled = has_same_times ? state_.settled_up_to() : effective_from_;
   const NextJobTime old_times = has_same_times ? nullptr : host_.ParseTimes(stored.times);
-  const JobTime old_pending_time = old_times ? FirstOpenTime(state_, old_times) : kJobNever;
+  const JobTime old_pending_time = old_times ? AdvanceToPendingTime(state_, old_times) : kJobNever;
   if (old_pending_time <= effective_from_) {
     SetPendingTime(old_pending_time);
     const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
@@ -387,16 +389,19 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   if (displaces_owner) {
     // A scheduler of an older Holdfast version may have replaced this job's schedule with the
     // user's. The runs that were due since then are still caught up.
-    settled = std::max(settled, state_.settled());
+    settled = std::max(settled, state_.settled_up_to());
     // Such a scheduler stands by only for a schedule that is newer than its own.
     effective_from_ = std::max(effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
-  state_.Note(JobSchedule{stored.number + 1, effective_from_, spec_.delay, spec_.times}, settled);
+  state_.MergeFact(JobSchedule{stored.number + 1, effective_from_, spec_.delay, spec_.times},
+                   settled);
   reported_up_to_ = settled;
   Log(absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
                    ScheduleText(spec_.times),
-                   spec_.after ? ", from " + JobTimeText(spec_.after(settled)) + " on" : ""),
+                   spec_.next_time_after
+                       ? ", from " + JobTimeText(spec_.next_time_after(settled)) + " on"
+                       : ""),
       Repeat::kNever);
   return kSyncAtOnce;
 }
@@ -406,7 +411,7 @@ ScheduledJob::NextStep ScheduledJob::StandBy() {
   const JobSchedule& stored = state_.schedule();
   is_standing_by_ = true;
   was_retired_ = stored.times.empty();
-  reported_up_to_ = state_.settled();
+  reported_up_to_ = state_.settled_up_to();
   Log(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
                    " (", ScheduleText(stored.times),
                    "). If the schedule of this host should apply, reload or restart it"),
@@ -419,7 +424,7 @@ JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
   // Older Holdfast versions store no schedule. A run for a scheduled time shows that the job had
   // one, so the job catches up from there.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.RecordedUpTo());
-  if (last_run != JobTime() && !IsClockReading(last_run))
+  if (last_run != JobTime() && !IsTimerOrManualRun(last_run))
     return std::min(last_run, effective_from_);
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
   return std::max(effective_from_, nodes.AcceptedAfter(spec_.unknown));
@@ -449,7 +454,7 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
     gap.last = gap.first;
   }
   if (verdict.kind == JobVerdict::Kind::kClosed) {
-    state_.Note(gap);
+    state_.MergeFact(gap);
     state_.SettleUpTo(gap.last);
     ReportOutcomes();
   } else {
@@ -461,10 +466,10 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
 // Waits for enough nodes to be available. The job polls only while a run is due, because the
 // scheduler syncs all jobs when the nodes return.
 ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
-  if (!spec_.after) return kNothingToDo;
+  if (!spec_.next_time_after) return kNothingToDo;
   const bool has_same_times = state_.schedule().times == spec_.times;
-  const JobTime time =
-      has_same_times ? FirstOpenTime(state_, spec_.after) : spec_.after(effective_from_);
+  const JobTime time = has_same_times ? AdvanceToPendingTime(state_, spec_.next_time_after)
+                                      : spec_.next_time_after(effective_from_);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) return {.sync_at = due_at};
   SetPendingTime(time);
@@ -510,7 +515,7 @@ ScheduledJob::NextStep ScheduledJob::AwaitSlot(bool is_at_max_running) {
 
 void ScheduledJob::BeginAttempt(std::uint64_t id) {
   Assert(!attempt_.has_value(), "a job has one current attempt at most");
-  Assert(spec_.after != nullptr, "a disabled job is not attempted");
+  Assert(spec_.next_time_after != nullptr, "a disabled job is not attempted");
   const JobTime now = host_.Now();
   const JobTime due_at = pending_.time + spec_.delay;
   const milliseconds until_next_run = NextDueAfter(due_at) - now;
@@ -529,12 +534,12 @@ bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
 // While the attempt waited for the lock, the job may have been disabled, or the run may have become
 // too late (J4).
 bool ScheduledJob::MayStart(std::uint64_t id) {
-  return IsCurrentAttempt(id) && spec_.after && host_.Now() <= pending_.start_by;
+  return IsCurrentAttempt(id) && spec_.next_time_after && host_.Now() <= pending_.start_by;
 }
 
 void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
   if (IsCurrentAttempt(id)) attempt_.reset();
-  state_.Note(run);
+  state_.MergeFact(run);
   if (run.run.ended) {
     own_runs_.erase(id);
     return;
@@ -563,7 +568,7 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
 void ScheduledJob::ReportOutcomes() {
   if (!reported_up_to_) return;
   const JobTime after = *reported_up_to_;
-  const JobTime up_to = state_.settled();
+  const JobTime up_to = state_.settled_up_to();
   reported_up_to_ = up_to;
   if (after >= up_to) return;
   for (const auto& [planned, run] : state_.runs()) {
@@ -576,7 +581,8 @@ void ScheduledJob::ReportOutcomes() {
   for (JobGap gap : state_.gaps()) {
     if (gap.last <= after || gap.first > up_to) continue;
     // Of a gap that has grown since it was reported, only the new part is reported.
-    if (gap.first <= after) gap.first = spec_.after ? spec_.after(after) : gap.last;
+    if (gap.first <= after)
+      gap.first = spec_.next_time_after ? spec_.next_time_after(after) : gap.last;
     gap.first = std::min(gap.first, gap.last);
     const bool has_waited_for_it = gap.first <= pending_.time && pending_.time <= gap.last;
     listener_.OnGap(spec_.name, gap, has_waited_for_it ? pending_.wait_reason : "");
@@ -607,7 +613,8 @@ JobTime ScheduledJob::NextLogRepeatAt() const {
 
 // Returns the first moment after `time` at which a run is due, including the job's delay.
 JobTime ScheduledJob::NextDueAfter(JobTime time) const {
-  return spec_.after ? spec_.after(time - spec_.delay) + spec_.delay : kJobNever;
+  return spec_.next_time_after ? spec_.next_time_after(time - spec_.delay) + spec_.delay
+                               : kJobNever;
 }
 
 }  // namespace holdfast::core

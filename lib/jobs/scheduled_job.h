@@ -56,7 +56,7 @@ class ScheduledJob {
   // Returns a user who has a job of this name without owning the name, or "" (J19).
   std::string ConflictingUser() const;
   // Whether the job record on a quorum shows the scheduler's last start or reload.
-  bool is_last_load_recorded() const { return recorded_load_ == schedulers_.self.loaded; }
+  bool is_last_load_recorded() const { return recorded_load_ == schedulers_.self.loaded_at; }
 
   // This scheduler's copy of the job record, which a sync updates.
   JobState& state() { return state_; }

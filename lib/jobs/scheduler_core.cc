@@ -202,7 +202,7 @@ void SchedulerCore::NoteLoad() {
   SchedulerHeartbeat& self = schedulers_.self;
   self.scheduler.jobs = names.size();
   self.job_name_sample = SampleOfJobs(names);
-  self.loaded = std::max(host_.Now(), self.loaded + milliseconds(1));
+  self.loaded_at = std::max(host_.Now(), self.loaded_at + milliseconds(1));
 }
 
 // Sends a heartbeat if one is due (J14). Returns when the next one is due, or kJobNever while one
@@ -219,10 +219,10 @@ JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
     const Entry& entry = name_and_entry.second;
     return entry.is_removed || entry.job.is_last_load_recorded();
   };
-  const bool has_load_to_publish = !is_incomplete_ && published_load_ != schedulers_.self.loaded;
+  const bool has_load_to_publish = !is_incomplete_ && published_load_ != schedulers_.self.loaded_at;
   const bool publishes_load = has_load_to_publish && (is_due || syncs_in_progress_ == 0) &&
                               std::ranges::all_of(entries_, shows_load);
-  if (publishes_load) published_load_ = schedulers_.self.loaded;
+  if (publishes_load) published_load_ = schedulers_.self.loaded_at;
   if (!is_due && !publishes_load) return last_heartbeat_at_ + interval;
   last_heartbeat_at_ = now;
   schedulers_.self.stopped = is_stopped_;
@@ -233,7 +233,7 @@ JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
 void SchedulerCore::SendHeartbeat() {
   Assert(!is_sending_heartbeat_, "one heartbeat is in progress at most");
   SchedulerHeartbeat heartbeat = schedulers_.self;
-  heartbeat.loaded = published_load_;
+  heartbeat.loaded_at = published_load_;
   for (const auto& [name, entry] : entries_) {
     if (entry.job.is_standing_by()) ++heartbeat.scheduler.standing_by;
   }

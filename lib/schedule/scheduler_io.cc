@@ -30,7 +30,7 @@ core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& ti
                      const JobOptions& options, const std::string& origin) {
   return {.name = name,
           .times = times ? admin::StoredTimes(*times) : "",
-          .after = times ? admin::NextTimeOf(*times) : nullptr,
+          .next_time_after = times ? admin::NextTimeOf(*times) : nullptr,
           .delay = DelayOf(name, options.spread),
           .overlap = options.overlap,
           .missed = options.missed,

@@ -116,7 +116,7 @@ std::optional<JobOrder> InheritFromParent(CommonOptions& options) {
 
 JobMessage JobMessage::Of(const core::StartedRun& run) {
   core::JobState record;
-  record.Note(run);
+  record.MergeFact(run);
   return {Kind::kRun, record.Text()};
 }
 

@@ -29,7 +29,7 @@ void SetFiring(const RunCommand& run, AcquireOptions& options) {
   } else {
     firing.instant = std::chrono::floor<milliseconds>(std::chrono::system_clock::now());
     // J18: a whole second would pass for a scheduled time.
-    if (!core::IsClockReading(firing.instant)) firing.instant += milliseconds(1);
+    if (!core::IsTimerOrManualRun(firing.instant)) firing.instant += milliseconds(1);
     firing.apart = *run.once_per / 2;
   }
   if (run.catch_up_to) firing.catch_up_to = in_ms(*run.catch_up_to);

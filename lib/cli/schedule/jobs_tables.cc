@@ -336,10 +336,11 @@ std::vector<std::string> HistoryRow(const JobRecord& job, const JobOutcome& outc
 bool HasHole(const JobRecord& job, const JobOutcome& older, const JobOutcome& newer) {
   using std::chrono::milliseconds;
   if (!job.schedule) {
-    return job.runs.size() >= core::JobState::kKept && older.last < job.runs.back().planned;
+    return job.runs.size() >= core::JobState::kMostRunsOrGaps &&
+           older.last < job.runs.back().planned;
   }
   // J18: a run from a host's own timer stands for a time shortly before it.
-  const bool is_timed = core::IsClockReading(newer.first);
+  const bool is_timed = core::IsTimerOrManualRun(newer.first);
   return detail::CountJobTimes(job, older.last, newer.first - milliseconds(1), 2) >
          (is_timed ? 1 : 0);
 }

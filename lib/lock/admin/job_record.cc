@@ -32,10 +32,11 @@ void AddRunsFromRunRecords(const core::JobNodes& nodes, core::JobState& state) {
       };
       // If the time has another outcome already, it was closed by a cutoff, and a node with that
       // cutoff never voted for the run. Then the silent nodes do not count in favor of the run.
-      const bool has_outcome = state.OutcomeEnd(run_record.scheduled_time) != core::JobTime();
+      const bool has_outcome =
+          state.LastTimeOfOutcome(run_record.scheduled_time) != core::JobTime();
       const bool may_have_run = !has_outcome || nodes.Quorum(has_run_record);
       if (may_have_run && nodes.Count(has_run_record) + silent_nodes >= nodes.quorum()) {
-        state.Note(run_record.AsRun());
+        state.MergeFact(run_record.AsRun());
       }
     }
   }
@@ -55,7 +56,7 @@ JobRecord::Schedule ScheduleOf(core::JobState state) {
                                   std::chrono::floor<std::chrono::seconds>(stored.delay),
                                   stored.since};
   if (const core::NextJobTime next_time = ParseStoredTimes(stored.times)) {
-    const core::JobTime time = core::FirstOpenTime(state, next_time);
+    const core::JobTime time = core::AdvanceToPendingTime(state, next_time);
     if (time < core::kJobNever) schedule.due = time + stored.delay;
   }
   if (state.responsible_scheduler() != nullptr) {
@@ -72,7 +73,7 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
     const JobRecord::Run& last_run = job.runs.front();
     if (last_run.began < absence.since + kMaxSchedulerSilence) {
       absence.since = std::max(absence.since, last_run.began);
-    } else if (!core::IsClockReading(last_run.planned)) {
+    } else if (!core::IsTimerOrManualRun(last_run.planned)) {
       // The job has run for a scheduled time well after its scheduler went away. So another
       // scheduler has the job, one that writes no heartbeats (J15).
       absence = {};

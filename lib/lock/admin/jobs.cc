@@ -184,7 +184,7 @@ void AdminCalls::SyncJob(const Client& client, const std::string& name,
   // that has not seen the job's last reset would lose the run in the merge (J11).
   sync([sync, state, run = core::StartedRun{*ran, token},
         finish = std::move(finish)](auto&&) mutable {
-    state->Note(run);
+    state->MergeFact(run);
     sync(std::move(finish));
   });
 }

@@ -11,9 +11,9 @@ class HeartbeatsTest : public ::testing::Test {
   HeartbeatsTest() {
     world_.AddServers(3, true);
     world_.servers[0].skew = 1h;
-    job_.Note(JobSchedule{1, kEpoch, {}, "UTC all"}, kEpoch);
+    job_.MergeFact(JobSchedule{1, kEpoch, {}, "UTC all"}, kEpoch);
     job_.SetResponsibleScheduler(sponsor_, "file:1");
-    job_.List(kEpoch);
+    job_.NoteLoadAt(kEpoch);
     Send(&sponsor_);
   }
 
@@ -60,7 +60,7 @@ TEST_F(HeartbeatsTest, OnlySchedulersOfTheSameFileDropAJob) {
   const SchedulerHeartbeat successor = Loaded("d", {"1", "2"});
   EXPECT_TRUE(After(successor).dropped);
   SchedulerHeartbeat slow = Loaded("e", {"1", "2"});
-  slow.loaded = kEpoch;
+  slow.loaded_at = kEpoch;
   EXPECT_FALSE(After(slow).dropped) << "it may still have the job";
   world_.RunUntil(kEpoch + 1min);
   EXPECT_TRUE(After(slow).dropped) << "it would be the sponsor by now";
@@ -99,7 +99,7 @@ TEST_F(HeartbeatsTest, SchedulersThatAreGoneGetLittleRoom) {
   EXPECT_FALSE(After(Loaded("b", {"1", "2"})).dropped) << "the sponsor may have crashed";
   SchedulerHeartbeat successor = Loaded("a", {"1", "2"});
   successor.id = "restarted";
-  EXPECT_EQ(After(successor).since, successor.loaded) << "the job stays dropped";
+  EXPECT_EQ(After(successor).since, successor.loaded_at) << "the job stays dropped";
 }
 
 TEST_F(HeartbeatsTest, RefusedNodesDoNotCount) {

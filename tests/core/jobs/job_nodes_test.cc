@@ -156,7 +156,8 @@ TEST(JobRulesTest, GapEndsBeforeTheNextOutcome) {
              55'000);
   EXPECT_EQ(verdict.kind, Kind::kClosed);
   EXPECT_EQ(verdict.gap.last, At(30'000));
-  EXPECT_EQ(Merged({{"", "gap:30000:40000:40000:late\n"}}).OutcomeEnd(At(30'000)), JobTime());
+  EXPECT_EQ(Merged({{"", "gap:30000:40000:40000:late\n"}}).LastTimeOfOutcome(At(30'000)),
+            JobTime());
 }
 
 TEST(JobRulesTest, NodeWhoseClockIsBehindIsNotWaitedFor) {
@@ -193,14 +194,14 @@ class JobSyncTest : public ::testing::Test {
 };
 
 TEST_F(JobSyncTest, GivesUpOnANodeThatOthersKeepChanging) {
-  state_.Note(JobPause{1, true});
+  state_.MergeFact(JobPause{1, true});
   Sync();
   EXPECT_EQ(AnswerAll(Answers({{}})), 6);
   EXPECT_EQ(complete_, false);
 }
 
 TEST_F(JobSyncTest, EndsIfTheEngineIsAbandoned) {
-  state_.Note(JobPause{1, true});
+  state_.MergeFact(JobPause{1, true});
   Sync();
   AnswerOne(Answers({{}}));
   EXPECT_EQ(AnswerAll({}), 1);

@@ -12,15 +12,19 @@ JobTime At(std::int64_t ms) { return JobTime(milliseconds(ms)); }
 JobState DrawState(Random& random) {
   JobState state;
   const auto time = [&] { return At(10 * (1 + random.Below(60))); };
-  if (random.Chance(20)) state.Note(JobReset{1 + random.Below(2), time()});
-  if (random.Chance(70)) state.Note(JobSchedule{1 + random.Below(2), time(), {}, "UTC x"}, time());
-  if (random.Chance(50)) state.Note(JobPause{1 + random.Below(2), random.Chance(50), time(), "me"});
+  if (random.Chance(20)) state.MergeFact(JobReset{1 + random.Below(2), time()});
+  if (random.Chance(70))
+    state.MergeFact(JobSchedule{1 + random.Below(2), time(), {}, "UTC x"}, time());
+  if (random.Chance(50))
+    state.MergeFact(JobPause{1 + random.Below(2), random.Chance(50), time(), "me"});
   for (int i = random.Below(25); i > 0; --i) {
     const auto ended = random.Chance(50) ? std::optional(time()) : std::nullopt;
-    state.Note(StartedRun{{time(), time(), ended, ended ? "ok" : "", "a:1", 7, i % 2 == 0}, "ab"});
+    state.MergeFact(
+        StartedRun{{time(), time(), ended, ended ? "ok" : "", "a:1", 7, i % 2 == 0}, "ab"});
     const JobTime first = time();
-    state.Note(JobGap{first - milliseconds(10), first, first + milliseconds(10 * random.Below(3)),
-                      static_cast<GapReason>(random.Below(9))});
+    state.MergeFact(JobGap{first - milliseconds(10), first,
+                           first + milliseconds(10 * random.Below(3)),
+                           static_cast<GapReason>(random.Below(9))});
   }
   return state;
 }
@@ -57,16 +61,16 @@ TEST(JobStateTest, CopiesConvergeInWhateverOrderTheyMerge) {
 
 TEST(JobStateTest, FailuresAndUnknownOutcomesOutlastTheHistory) {
   JobState state;
-  state.Note(StartedRun{{At(1), At(1), At(2), "exit 1"}, "ab"});
-  state.Note(StartedRun{{At(3), At(3)}, "ab"});
+  state.MergeFact(StartedRun{{At(1), At(1), At(2), "exit 1"}, "ab"});
+  state.MergeFact(StartedRun{{At(3), At(3)}, "ab"});
   JobState stale;
-  stale.Note(StartedRun{{At(10), At(10)}, "ab"});
-  for (int i = 10; i < 40; ++i) state.Note(StartedRun{{At(i), At(i), At(i), "ok"}, "ab"});
+  stale.MergeFact(StartedRun{{At(10), At(10)}, "ab"});
+  for (int i = 10; i < 40; ++i) state.MergeFact(StartedRun{{At(i), At(i), At(i), "ok"}, "ab"});
   stale.Merge(JobState::Parse(state.Text()));
   EXPECT_EQ(stale.trimmed_failure(), At(2));
   EXPECT_EQ(stale.trimmed_unknown(), At(3));
   for (int i = 100; i < 350; i += 10) {
-    state.Note(
+    state.MergeFact(
         JobGap{At(i - 1), At(i), At(i), i == 110 ? GapReason::kForgotten : GapReason::kPaused});
   }
   EXPECT_EQ(state.trimmed_unknown(), At(110));
@@ -75,23 +79,23 @@ TEST(JobStateTest, FailuresAndUnknownOutcomesOutlastTheHistory) {
 
 TEST(JobStateTest, OutcomesAreOnlyRefined) {
   JobState state;
-  state.Note(JobGap{At(0), At(10), At(10), GapReason::kPaused});
-  state.Note(JobGap{At(0), At(10), At(10), GapReason::kForgotten});
-  state.Note(JobGap{At(10), At(20), At(20), GapReason::kUnreported});
-  state.Note(StartedRun{{At(20), At(21), At(22), "ok", "me"}, "ab"});
-  state.Note(StartedRun{{At(20), At(21), std::nullopt, "", "me"}, "ab"});
+  state.MergeFact(JobGap{At(0), At(10), At(10), GapReason::kPaused});
+  state.MergeFact(JobGap{At(0), At(10), At(10), GapReason::kForgotten});
+  state.MergeFact(JobGap{At(10), At(20), At(20), GapReason::kUnreported});
+  state.MergeFact(StartedRun{{At(20), At(21), At(22), "ok", "me"}, "ab"});
+  state.MergeFact(StartedRun{{At(20), At(21), std::nullopt, "", "me"}, "ab"});
   EXPECT_EQ(state.Text(), "success:22\nrun:20:ab:0:21:22:0:ok:me\ngap:0:10:10:paused\n");
 }
 
 TEST(JobStateTest, GapsAreNotJoinedAcrossARun) {
   JobState state = JobState::Parse("gap:0:10:10:late\ngap:10:20:20:late\nrun:25:ab:0:25:0:0::me\n");
-  state.Note(JobGap{At(20), At(30), At(30), GapReason::kTooLate});
+  state.MergeFact(JobGap{At(20), At(30), At(30), GapReason::kTooLate});
   EXPECT_EQ(state.Text(), "run:25:ab:0:25:0:0::me\ngap:0:10:20:late\ngap:20:30:30:late\n");
 }
 
 TEST(JobStateTest, GapsStayApartWhenTheRunBetweenThemIsTrimmed) {
   JobState state = JobState::Parse("run:25:ab:0:25:0:0::me\ngap:10:20:20:late\ngap:20:30:30:late");
-  for (int time = 100; time < 130; ++time) state.Note(StartedRun{{At(time)}, "ab"});
+  for (int time = 100; time < 130; ++time) state.MergeFact(StartedRun{{At(time)}, "ab"});
   EXPECT_EQ(JobState::Parse(state.Text()).gaps().size(), 2U);
 }
 
@@ -106,7 +110,7 @@ TEST(JobStateTest, ResetDropsTheFutureFromCopiesThatHaveMissedIt) {
 
 TEST(JobStateTest, ResetLeavesNoSuccessInTheFuture) {
   JobState state = JobState::Parse("run:10:ab:0:10:900:0:ok:me\n");
-  state.Note(JobReset{1, At(50)});
+  state.MergeFact(JobReset{1, At(50)});
   EXPECT_EQ(JobState::Parse(state.Text()).last_success(), At(50));
   RunEntries list = RunEntries::Parse("10:ab:1:10:900:ok:me");
   list.DropAfter(At(50));
@@ -126,8 +130,8 @@ TEST(JobStateTest, GarbageIsIgnored) {
 
 TEST(JobStateTest, TextOfUsersAddsNoLinesOrFields) {
   JobState state;
-  state.Note(JobPause{1, true, At(5), "me\nreset:9:9"});
-  state.Note(StartedRun{{At(1), At(2), At(3), "a:b\n", "host:1\npause:9:0:0:"}, "ab"});
+  state.MergeFact(JobPause{1, true, At(5), "me\nreset:9:9"});
+  state.MergeFact(StartedRun{{At(1), At(2), At(3), "a:b\n", "host:1\npause:9:0:0:"}, "ab"});
   EXPECT_EQ(state.Text(), "pause:1:1:5:me reset:9:9\nrun:1:ab:0:2:3:0:a b :host:1 pause:9:0:0:\n");
 }
 
@@ -135,12 +139,12 @@ TEST(JobStateTest, SizeIsBounded) {
   const std::string long_text(5'000, 'x');
   JobState state;
   for (std::int64_t t = 1'800'000'000'000, i = 0; i < 30; ++i, t += 30) {
-    state.Note(StartedRun{{At(t), At(t), At(t), long_text, long_text}, long_text});
-    state.Note(JobGap{At(t), At(t + 10), At(t + 20), GapReason::kFailedStart});
+    state.MergeFact(StartedRun{{At(t), At(t), At(t), long_text, long_text}, long_text});
+    state.MergeFact(JobGap{At(t), At(t + 10), At(t + 20), GapReason::kFailedStart});
   }
-  state.Note(JobPause{1, true, At(1), long_text});
-  EXPECT_EQ(state.runs().size(), JobState::kKept);
-  EXPECT_EQ(state.gaps().size(), JobState::kKept);
+  state.MergeFact(JobPause{1, true, At(1), long_text});
+  EXPECT_EQ(state.runs().size(), JobState::kMostRunsOrGaps);
+  EXPECT_EQ(state.gaps().size(), JobState::kMostRunsOrGaps);
   EXPECT_EQ(state.gaps().back().last, At(1'800'000'000'890)) << "the latest are kept";
   EXPECT_LT(state.Text().size(), 20'000U) << "job.lua reads 24,000 bytes";
 }
@@ -166,7 +170,7 @@ TEST(MarkListTest, ResetKeepsThePause) {
 
 TEST(JobOwnerTest, TheOwnerSurvivesAReleaseThatRemovesItsLine) {
   JobState state;
-  state.Note(JobSchedule{1, JobTime(1s), 0ms, "UTC @daily"}, JobTime(1s));
+  state.MergeFact(JobSchedule{1, JobTime(1s), 0ms, "UTC @daily"}, JobTime(1s));
   state.SetResponsibleScheduler({.id = "a"}, "/etc/link-to-a-crontab:3", "alice");
   const std::string text = state.Text();
   EXPECT_EQ(JobState::Parse(text).responsible_scheduler()->User(), "alice");

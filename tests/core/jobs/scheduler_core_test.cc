@@ -77,7 +77,7 @@ TEST_F(SchedulerCoreTest, CatchUpIsLimitedToTheLast100Times) {
 
 TEST_F(SchedulerCoreTest, CatchUpIsLimitedTo31Days) {
   stage_.period = 20 * 24h;
-  const JobTime first = AddJob(Missed::kAll).spec.after(world_.now());
+  const JobTime first = AddJob(Missed::kAll).spec.next_time_after(world_.now());
   Register();
   Until(first + 32 * 24h);
   stage_.StartHost();
@@ -89,7 +89,7 @@ TEST_F(SchedulerCoreTest, CatchUpIsLimitedTo31Days) {
 
 TEST_F(SchedulerCoreTest, The31DaysCountByTheClocksOfTheServers) {
   stage_.period = 20 * 24h;
-  const JobTime first = AddJob(Missed::kAll).spec.after(world_.now());
+  const JobTime first = AddJob(Missed::kAll).spec.next_time_after(world_.now());
   Register();
   Until(first + 31 * 24h + 1s);
   Host& host = stage_.hosts.emplace_back(stage_, stage_.NewProcess("host"));
@@ -156,7 +156,7 @@ TEST_F(SchedulerCoreTest, QueuedRunIsNotLateWhileThePreviousRunLasts) {
   stage_.Call(stage_.job(), {T(1)});
   Until(T(1) + 2s);
   JobState record = Record();
-  record.Note(StartedRun{{.planned = T(1) + 1s, .began = T(1) + 1s, .owner = "slow"}, "ab"});
+  record.MergeFact(StartedRun{{.planned = T(1) + 1s, .began = T(1) + 1s, .owner = "slow"}, "ab"});
   SetOnAll("job0", "ab:1:slow");
   SetOnAll("holdfast:job:job0", record.Text());
   stage_.job().Started(stage_.NewProcess("call"), T(1) + 1s, T(1), 0ms, false);
@@ -326,7 +326,8 @@ TEST_F(SchedulerCoreTest, ScheduleWithoutAHeartbeatIsReplacedOnceItsRunIsNeglect
   SetOnAll("holdfast:job:job0", absl::StrCat("schedule:2:", now, ":", now, ":0:UTC odd\n"));
   Until(T(6) + 5s);
   EXPECT_EQ(Record().schedule().times, "UTC odd");
-  EXPECT_GE(Record().listed(), T(1)) << "the line that was removed may have had a later time";
+  EXPECT_GE(Record().last_loaded_at(), T(1))
+      << "the line that was removed may have had a later time";
   Until(T(9) + 2s);
   EXPECT_TRUE(stage_.job().HasRun(T(9)));
   Order(JobChange::kRetire);
@@ -355,7 +356,7 @@ TEST_F(SchedulerCoreTest, ReloadThatRestoresAJobTriggersNoRun) {
     Until(T(time) + 4s);
     // An earlier release removes the sponsor.
     JobState bare;
-    bare.Note(Record().schedule(), Record().settled());
+    bare.MergeFact(Record().schedule(), Record().settled_up_to());
     if (time == 1) SetOnAll("holdfast:job:job0", bare.Text());
     host.Load();
     Until(T(time) + 6s);
@@ -413,7 +414,7 @@ TEST_F(SchedulerCoreTest, TimeThatACronHostHasClaimedIsNotMissed) {
   Until(T(3) + 6s);
   EXPECT_EQ(Gaps(), "10-10 superseded 20-20 unreported");
   JobState record = Record();
-  record.Note(StartedRun{{T(2) + 300ms}, "ab"});
+  record.MergeFact(StartedRun{{T(2) + 300ms}, "ab"});
   EXPECT_EQ(record.gaps().size(), 1U);
 }
 
@@ -510,8 +511,8 @@ TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser)
   stage_.StartHost();
   Until(T(2) - 100ms);
   JobState record = Record();
-  record.Note(JobSchedule{record.schedule().number + 1, world_.now()}, world_.now());
-  record.SetResponsibleScheduler({.id = "old", .loaded = world_.now()},
+  record.MergeFact(JobSchedule{record.schedule().number + 1, world_.now()}, world_.now());
+  record.SetResponsibleScheduler({.id = "old", .loaded_at = world_.now()},
                                  "/var/spool/cron/crontabs/alice:2");
   SetOnAll("holdfast:job:job0", record.Text());
   Until(T(3) + 4s);

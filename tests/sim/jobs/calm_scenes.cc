@@ -120,9 +120,9 @@ void Director::Rolling() {
   }
   if (job().paused == false) job().Owe(Owed::kRun, from, world.now());
   Until(world.now() + 3s);
-  if (period < 90s) Until(job().spec.after(world.now()) + 2s);
+  if (period < 90s) Until(job().spec.next_time_after(world.now()) + 2s);
   KillAll();
-  Until(job().spec.after(world.now()) + Below(2) * period + 3s);
+  Until(job().spec.next_time_after(world.now()) + Below(2) * period + 3s);
   StartHost();
   Finish();
 }
@@ -194,7 +194,7 @@ void Director::Dropped() {
   Host& back = is_canary ? StartHost() : without;
   back.Load();
   Finish();
-  if (!is_canary && world.Record("job0").OutcomeEnd(T(3)) != JobTime()) {
+  if (!is_canary && world.Record("job0").LastTimeOfOutcome(T(3)) != JobTime()) {
     world.Fail("a time gets an outcome although the job was dropped");
   }
 }
@@ -240,7 +240,7 @@ void Director::CronHost() {
   Wait(500ms, 15s);
   StartHosts(2);
   Finish();
-  if (world.Record("job0").OutcomeEnd(served) != JobTime()) {
+  if (world.Record("job0").LastTimeOfOutcome(served) != JobTime()) {
     world.Fail("a time that a cron host has served gets another outcome");
   }
 }

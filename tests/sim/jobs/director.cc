@@ -108,7 +108,7 @@ void Director::Finish(milliseconds rest) {
   }
   Until(calm_from);
   for (Host& host : hosts) host.calm_syncs = 0;
-  const NextJobTime& after = job().spec.after;
+  const NextJobTime& after = job().spec.next_time_after;
   Until(after(after(calm_from)) + 4s);
   CheckRunsSince(calm_from);
   for (Ledger& ledger : jobs) ledger.CheckEnd();

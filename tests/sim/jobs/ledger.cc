@@ -47,7 +47,7 @@ void Ledger::Started(const Process& by, JobTime planned, JobTime attempt_began, 
   if (planned + spec.delay < deployed - kLeeway) {
     Fail("a time from before the deploy runs", planned);
   }
-  if (spec.after(planned - 1ms) != planned) Fail("two schedules are in force", planned);
+  if (spec.next_time_after(planned - 1ms) != planned) Fail("two schedules are in force", planned);
 }
 
 void Ledger::OnRunElsewhere(const Process& host, JobTime planned) {
@@ -103,7 +103,7 @@ bool Ledger::WasBusy(JobTime planned) const {
 }
 
 void Ledger::Owe(Owed owed, JobTime from, JobTime to) {
-  debts_.push_back({owed, spec.after, from, to});
+  debts_.push_back({owed, spec.next_time_after, from, to});
 }
 
 void Ledger::OweNothingAfter(JobTime time) {
@@ -138,8 +138,9 @@ void Ledger::CheckDebt(const JobState& record, Owed owed, JobTime planned) {
   }
   const auto& runs = record.runs();
   const bool trimmed =
-      HasRun(planned) ? runs.size() == JobState::kKept && planned < runs.begin()->first
-                      : record.gaps().size() == JobState::kKept && planned < record.gaps()[0].last;
+      HasRun(planned)
+          ? runs.size() == JobState::kMostRunsOrGaps && planned < runs.begin()->first
+          : record.gaps().size() == JobState::kMostRunsOrGaps && planned < record.gaps()[0].last;
   const bool shown_as_run = runs.contains(planned);
   if (!shown_as_run && gap == nullptr && !trimmed) return Fail("a time has no outcome", planned);
   if (owed >= Owed::kKnownOutcome && !shown_as_run && gap != nullptr && IsUnknown(*gap)) {
@@ -154,7 +155,8 @@ void Ledger::CheckDebt(const JobState& record, Owed owed, JobTime planned) {
 }
 
 void Ledger::CheckReports(const Process& host, JobTime from, JobTime to) {
-  for (JobTime t = spec.after(from - spec.delay); t + spec.delay <= to; t = spec.after(t)) {
+  for (JobTime t = spec.next_time_after(from - spec.delay); t + spec.delay <= to;
+       t = spec.next_time_after(t)) {
     if (!known_.contains({&host, t})) Fail(host.name + " does not report an outcome", t);
   }
 }

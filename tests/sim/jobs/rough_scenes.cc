@@ -208,7 +208,8 @@ void Director::Refusals() {
     if (Chance(25)) {
       Command(std::exchange(pauses, !pauses) ? JobChange::kPause : JobChange::kResume);
     }
-    if (Chance(60)) Call(job(), {job().spec.after(world.now() - (1 + Below(2)) * period), 1s});
+    if (Chance(60))
+      Call(job(), {job().spec.next_time_after(world.now() - (1 + Below(2)) * period), 1s});
   }
   Finish(25s);
 }

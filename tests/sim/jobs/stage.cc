@@ -25,7 +25,7 @@ void Host::LoadCrontab(const std::string& user, const std::string& times) {
   world_.Say(process.name, "loads the crontab of ", user, ": ", times);
   JobSpec spec = stage_.job().spec;
   spec.times = times;
-  spec.after = TimesOf(times, stage_.period);
+  spec.next_time_after = TimesOf(times, stage_.period);
   spec.origin = absl::StrCat("/var/spool/cron/", user, ":1");
   spec.user = user;
   scheduler_.Put(std::move(spec), Now());
@@ -152,7 +152,7 @@ Ledger& Stage::job(const std::string& name) {
 void Stage::Deploy(const std::string& times) {
   job().deploys = true;
   job().spec.times = times;
-  job().spec.after = TimesOf(times, period);
+  job().spec.next_time_after = TimesOf(times, period);
 }
 
 Process& Stage::NewProcess(const std::string& role, bool released) {
@@ -188,9 +188,9 @@ Process& Stage::StartReleasedHost() {
   const JobSpec& spec = job().spec;
   world.Say(process.name, "loads ", spec.times);
   const JobTime now = world.now() + process.skew - spec.delay;
-  JobTime latest = spec.after(now - 2 * period);
-  if (spec.after(latest) <= now) latest = spec.after(latest);
-  RunReleased(process, spec.after, latest, latest);
+  JobTime latest = spec.next_time_after(now - 2 * period);
+  if (spec.next_time_after(latest) <= now) latest = spec.next_time_after(latest);
+  RunReleased(process, spec.next_time_after, latest, latest);
   return process;
 }
 

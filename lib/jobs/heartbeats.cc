@@ -13,7 +13,7 @@ namespace holdfast::core {
 namespace {
 
 // A scheduler counts as gone when its last heartbeat is this old.
-constexpr milliseconds kSilentAfter = 3 * kHeartbeatPause;
+constexpr milliseconds kSilentAfter = 3 * kHeartbeatInterval;
 // How long a silent scheduler remains in the list of schedulers.
 constexpr milliseconds kSilentSchedulerListedFor = std::chrono::hours(1);
 // Reloads on different hosts count as one deployment if they are less than this time apart.
@@ -117,16 +117,16 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   SchedulerAbsence absence = {.since = has_job ? last_seen_at
                                                : std::min(last_seen_at, latest.loaded_at)};
   const auto job_count = static_cast<std::int64_t>(responsible.scheduler.jobs);
-  absence.unattended =
+  absence.is_unattended =
       absence.since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob <= read_at_;
   // Reloads on other hosts count only during a deployment, in which the responsible scheduler has
   // stopped cleanly or reloaded, too. They do not count after its crash.
   const bool may_be_deployment = latest.stopped || !has_job;
   const JobTime dropped_at =
       LoadThatDroppedJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
-  absence.certain = LoadThatDroppedJob(responsible, state.last_loaded_at(), absence,
-                                       /*any_host=*/false) != JobTime();
-  absence.dropped = dropped_at != JobTime();
+  absence.is_drop_certain = LoadThatDroppedJob(responsible, state.last_loaded_at(), absence,
+                                               /*any_host=*/false) != JobTime();
+  absence.is_dropped = dropped_at != JobTime();
   // If the nodes no longer keep the scheduler's heartbeat, it may have run the job until the drop.
   if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
   return absence;
@@ -157,7 +157,7 @@ JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
     const bool may_have_job = other.loaded_at <= last_load_with_job;
     if (may_have_job) {
       // Such a scheduler may yet take the job over, and until then the job is not dropped.
-      if (IsAlive(other) && !absence.unattended) return {};
+      if (IsAlive(other) && !absence.is_unattended) return {};
       continue;
     }
     // A scheduler that ended before the responsible one, such as an aborted canary, does not count.

@@ -16,7 +16,7 @@
 
 namespace holdfast::core {
 
-inline constexpr milliseconds kHeartbeatPause{5'000};
+inline constexpr milliseconds kHeartbeatInterval{5'000};
 // The time within which another scheduler takes over from a responsible scheduler that is gone
 // (J15). It is longer by kPeriodicSyncTimePerJob for each job.
 inline constexpr milliseconds kTakeoverTime{40'000};
@@ -39,12 +39,12 @@ struct SchedulerAbsence {
   JobTime since{};
   // Whether the absence has lasted so long that any other scheduler with the job's schedule would
   // have taken over. So there is none (J15).
-  bool unattended = false;
+  bool is_unattended = false;
   // Whether schedulers have loaded the job's file again, and the job was no longer in it (J17).
-  bool dropped = false;
+  bool is_dropped = false;
   // Whether the responsible scheduler's own host has dropped the job. Another host might only have
   // an outdated copy of the file.
-  bool certain = false;
+  bool is_drop_certain = false;
 };
 
 // The latest heartbeat of each scheduler, merged from the nodes' answers to a HeartbeatQuery().
@@ -54,7 +54,7 @@ class Heartbeats {
   explicit Heartbeats(const QueryResult& result);
 
   // Whether a quorum has answered. If not, no scheduler counts as absent for being silent.
-  bool known() const { return read_at_ != JobTime(); }
+  bool has_quorum() const { return read_at_ != JobTime(); }
   // Returns the schedulers that were seen in the last hour and have not stopped, sorted by host.
   std::vector<SchedulerRecord> Schedulers() const;
   // Returns nullopt if the job's responsible scheduler is alive and has the job, or if the job has

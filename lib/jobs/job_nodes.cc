@@ -104,7 +104,7 @@ void JobNode::Update(const QueryAnswer& answer) {
   const holdfast::Reply pass = reply[kJobReplyPass];
   const holdfast::Reply quarantine_end = reply[kJobReplyQuarantineEnd];
   has_failed_admission = status.vote == Vote::kError || status.vote == Vote::kDenied;
-  open = !pass.text().empty() && !has_failed_admission;
+  is_open = !pass.text().empty() && !has_failed_admission;
   awaits_admission = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
   incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
@@ -152,7 +152,7 @@ JobTime JobNodes::LatestOfEarliestQuorum(const TimeOfNode& time_of) const {
   return NthLatest(Count(&JobNode::answered) - quorum_ + 1, time_of);
 }
 
-JobTime JobNodes::Clock() const { return NthLatest(quorum_, &JobNode::now); }
+JobTime JobNodes::QuorumClock() const { return NthLatest(quorum_, &JobNode::now); }
 
 JobTime JobNodes::RefusedUpTo(Unknown unknown) const {
   return NthLatest(blocking_count(),
@@ -166,11 +166,11 @@ JobTime JobNodes::ForgottenUpTo() const {
 
 JobTime JobNodes::AcceptedAfter(Unknown unknown) const {
   const auto refuses_up_to = [unknown](const JobNode& node) {
-    return node.open ? node.RefusesUpTo(unknown) : JobTime::max();
+    return node.is_open ? node.RefusesUpTo(unknown) : JobTime::max();
   };
   // An open node refuses times up to 1 s ahead of its clock at most, unless that clock was wrong
   // (J3). So the result is capped a little beyond that.
-  return std::min(LatestOfEarliestQuorum(refuses_up_to), Clock() + 2 * kJobClockSlack);
+  return std::min(LatestOfEarliestQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
 JobTime JobNodes::RememberedAfter() const {
@@ -184,12 +184,14 @@ JobTime JobNodes::RecordedUpTo() const {
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
   const JobTime resumed_at = state.pause().paused ? JobTime() : state.pause().at;
   const JobTime until = std::max({RecordedUpTo(), resumed_at, state.LatestDecidedTime()});
-  return answered() && until > Clock() + kBlockedBeyond ? std::optional(until) : std::nullopt;
+  return has_quorum() && until > QuorumClock() + kBlockedBeyond ? std::optional(until)
+                                                                : std::nullopt;
 }
 
-std::optional<StartedRun> JobNodes::Running(const JobState& state) const {
+std::optional<StartedRun> JobNodes::RunHoldingLock(const JobState& state) const {
   const auto holds_lock = [this](const std::string& nonce) {
-    return !nonce.empty() && Quorum([&](const JobNode& node) { return node.lock_nonce == nonce; });
+    return !nonce.empty() &&
+           QuorumAgrees([&](const JobNode& node) { return node.lock_nonce == nonce; });
   };
   // Both places are searched. After a rolling restart, only the job record has the run. Before its
   // host has reported the start, only the nodes' run records have it.
@@ -209,15 +211,15 @@ std::string JobNodes::FirstUseWaitText() const {
   return node == nodes_.end() ? "" : node->failure_text;
 }
 
-std::string JobNodes::Troubles() const {
+std::string JobNodes::WhyNodesDoNotVote() const {
   // This text is short, because the scheduler logs the full explanation once, for all jobs.
   if (!FirstUseWaitText().empty()) return "no locks are granted during the wait on first use";
   std::vector<std::string> troubles;
   for (const JobNode& node : nodes_) {
-    if (!node.answered || !node.open) troubles.push_back(node.failure_text);
+    if (!node.answered || !node.is_open) troubles.push_back(node.failure_text);
   }
   if (nodes_.size() == 1) return "the server is unavailable (" + Joined(troubles) + ")";
-  return absl::StrCat(Count(&JobNode::open), " of ", nodes_.size(), " servers can vote, and ",
+  return absl::StrCat(Count(&JobNode::is_open), " of ", nodes_.size(), " servers can vote, and ",
                       quorum_, " are needed (", Joined(troubles), ")");
 }
 
@@ -236,16 +238,17 @@ void JobNodes::MergeInto(JobState& state) const {
   const auto lacks_load_time = [](const JobNode& node) {
     return node.state.schedule().number > 0 && node.state.last_loaded_at() == JobTime();
   };
-  if (state.last_loaded_at() != JobTime() && Quorum(lacks_load_time)) state.NoteLoadAt(Clock());
+  if (state.last_loaded_at() != JobTime() && QuorumAgrees(lacks_load_time))
+    state.NoteLoadAt(QuorumClock());
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = PauseByOlderVersion(node);
     if (!command) continue;
     // If the job has kept running, this node has missed a resume, whose line the other nodes have
     // trimmed since (J9).
-    if (command->paused && HasKeptRunningSince(state, command->at, Clock())) {
+    if (command->paused && HasKeptRunningSince(state, command->at, QuorumClock())) {
       command = JobPause{command->version + 1, /*paused=*/false, command->at};
     }
-    if (answered()) command->at = std::min(command->at, Clock());
+    if (has_quorum()) command->at = std::min(command->at, QuorumClock());
     state.MergeFact(*command);
   }
 }

@@ -30,8 +30,8 @@ Query ReadJobQuery(const std::string& lock_key);
 
 // One node's answer about the job.
 struct JobNode {
-  // Takes the node's latest answer. If the node has failed to answer, `incarnation` and `open` keep
-  // their values.
+  // Takes the node's latest answer. If the node has failed to answer, `incarnation` and `is_open`
+  // keep their values.
   void Update(const QueryAnswer& answer);
 
   // Whether the run record is so new that its host may be about to report the start of the run.
@@ -50,7 +50,7 @@ struct JobNode {
   // A text that changes when the node restarts, loses its data, or leaves its quarantine.
   std::string incarnation = {};
   bool has_guard = false;
-  bool open = false;  // Whether the node is out of quarantine, and so votes.
+  bool is_open = false;  // Whether the node is out of quarantine, and so votes.
   // Whether the node stays closed until a client admits it again, however long one waits.
   bool awaits_admission = false;
   JobTime lost_up_to{};  // The node may have lost its run records for times up to this one (J3).
@@ -84,14 +84,14 @@ class JobNodes {
   }
   // Whether a quorum of nodes has answered and passes `test`.
   template <class Test>
-  bool Quorum(Test test) const {
+  bool QuorumAgrees(Test test) const {
     return Count(test) >= quorum_;
   }
   // Whether a quorum has answered.
-  bool answered() const { return Quorum(&JobNode::answered); }
+  bool has_quorum() const { return QuorumAgrees(&JobNode::answered); }
 
   // Returns the latest time that the clocks of a quorum have reached.
-  JobTime Clock() const;
+  JobTime QuorumClock() const;
   // Returns the scheduled time up to which so many nodes refuse to vote that no quorum is left.
   JobTime RefusedUpTo(Unknown unknown = Unknown::kSkip) const;
   // Returns the scheduled time up to which so many nodes have run records or cutoffs that no quorum
@@ -108,9 +108,9 @@ class JobNodes {
   // returns the time up to which the job counts as run.
   std::optional<JobTime> BlockedUntil(const JobState& state) const;
   // Returns the run that holds the job's lock on a quorum.
-  std::optional<StartedRun> Running(const JobState& state) const;
+  std::optional<StartedRun> RunHoldingLock(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.
-  std::string Troubles() const;
+  std::string WhyNodesDoNotVote() const;
   // If new servers are waiting before their first use, returns the message about that, or else "".
   std::string FirstUseWaitText() const;
 

@@ -75,7 +75,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   const bool was_resumed_later = situation_.time <= pause.at;
   if (was_resumed_later) return GiveUp(std::min(pause.at, due_up_to), GapReason::kPaused);
 
-  std::optional<StartedRun> running = situation_.nodes.Running(situation_.state);
+  std::optional<StartedRun> running = situation_.nodes.RunHoldingLock(situation_.state);
   if (!running && spec.overlap != Overlap::kAllow) running = own_run;
   const bool is_previous_running = running && running->run.planned < situation_.time;
   // A previous run that began after this one was due is part of a catch-up. Then this run is not
@@ -117,7 +117,8 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
     }
   }
   if (nearest == nullptr) return std::nullopt;
-  const bool is_in_future = nearest->scheduled_time > situation_.nodes.Clock() + kJobClockSlack;
+  const bool is_in_future =
+      nearest->scheduled_time > situation_.nodes.QuorumClock() + kJobClockSlack;
   if (is_in_future) return std::nullopt;
   return GiveUp(nearest->scheduled_time, nearest->closed_for().value_or(GapReason::kOvertaken));
 }
@@ -142,7 +143,7 @@ std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime n
 std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime now,
                                                  JobTime start_by) const {
   const JobTime due_up_to = now - spec.delay;
-  const JobTime oldest = std::max(now, situation_.nodes.Clock()) - kOldestCaughtUp;
+  const JobTime oldest = std::max(now, situation_.nodes.QuorumClock()) - kOldestCaughtUp;
   if (situation_.time < oldest) return GiveUp(std::min(oldest, due_up_to), GapReason::kTooLate);
   const std::size_t runs_to_keep = spec.missed == Missed::kAll ? kMostCaughtUp : 1;
   const JobTime superseded_up_to =
@@ -163,31 +164,34 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
 // Asks for an attempt if a quorum would grant the lock and vote for the pending time.
 JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const {
   const JobNodes& nodes = situation_.nodes;
-  if (!nodes.Quorum(&JobNode::open)) return {.why = nodes.Troubles(), .lacks_servers = true};
+  if (!nodes.QuorumAgrees(&JobNode::is_open))
+    return {.why = nodes.WhyNodesDoNotVote(), .lacks_servers = true};
   const auto accepts_time = [&](const JobNode& node) {
-    return node.open && node.RefusesUpTo(unknown) < situation_.time;
+    return node.is_open && node.RefusesUpTo(unknown) < situation_.time;
   };
-  const bool is_contested = nodes.Count(accepts_time) < nodes.Count(&JobNode::open);
+  const bool is_contested = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
   // If some nodes refuse this time, the run needs the others, and one of those may be of no use.
   // That must not hold up the next run, which the refusing nodes would accept (J4). Some faults
   // show only in failed attempts, such as a node that refuses writes.
   const auto is_usable = [](const JobNode& node) {
     const bool has_foreign_lock = node.is_locked && node.lock_nonce.empty();
-    return node.open && !has_foreign_lock;
+    return node.is_open && !has_foreign_lock;
   };
-  const bool lacks_votes =
-      situation_.failed_attempts_duration >= kSupersededAfter ||
-      !nodes.Quorum([&](const JobNode& node) { return is_usable(node) && accepts_time(node); });
-  if (is_next_run_due && is_contested && lacks_votes && nodes.Quorum(is_usable)) {
+  const bool lacks_votes = situation_.failed_attempts_duration >= kSupersededAfter ||
+                           !nodes.QuorumAgrees([&](const JobNode& node) {
+                             return is_usable(node) && accepts_time(node);
+                           });
+  if (is_next_run_due && is_contested && lacks_votes && nodes.QuorumAgrees(is_usable)) {
     return GiveUp(situation_.time, GapReason::kSuperseded);
   }
-  if (!nodes.Quorum(accepts_time)) {
+  if (!nodes.QuorumAgrees(accepts_time)) {
     return WaitFor("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
     return accepts_time(node) && !node.is_locked && node.entries.Latest() < situation_.time;
   };
-  if (nodes.Quorum(is_free)) return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
+  if (nodes.QuorumAgrees(is_free))
+    return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
   for (const JobNode& node : nodes.all()) {
     if (!node.is_locked) continue;
     return WaitFor("its lock is held by " +
@@ -247,7 +251,7 @@ JobVerdict JobRules::DetermineOutcome(JobGap gap) const {
     return node.entries.HasCutoffFrom(gap.last) && node.RemembersAfter() < gap.first &&
            !has_run_record(node);
   };
-  if (situation_.nodes.Quorum(rules_out_run)) return {VerdictKind::kClosed, gap};
+  if (situation_.nodes.QuorumAgrees(rules_out_run)) return {VerdictKind::kClosed, gap};
   const auto awaits_cutoff = [&](const JobNode& node) {
     return !node.entries.HasCutoffFrom(gap.last) && node.entries.Oldest() < gap.last &&
            gap.last <= node.now + kJobClockSlack;

@@ -59,7 +59,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
  private:
   // Merges the nodes' latest answers into `state_`, and writes to each node that differs from it.
   void MergeAndWrite() {
-    if (!nodes_.answered()) {
+    if (!nodes_.has_quorum()) {
       Finish(/*is_complete=*/false);
       return;
     }
@@ -118,7 +118,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
 
 // Applies an operator's command to `state`. Returns whether there was anything to change.
 bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes, JobState& state) {
-  const JobTime now = nodes.Clock();
+  const JobTime now = nodes.QuorumClock();
   if (change == JobChange::kReset) {
     if (!nodes.BlockedUntil(state)) return false;
     state.MergeFact(JobReset{state.reset().number + 1, now});
@@ -145,7 +145,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
 // Whether a quorum stores the operator's change. The rest of the job record may differ, because a
 // busy job changes it all the time.
 bool QuorumHasChange(const JobNodes& nodes, const JobState& changed) {
-  return nodes.Quorum([&](const JobNode& node) {
+  return nodes.QuorumAgrees([&](const JobNode& node) {
     return node.state.pause().version >= changed.pause().version &&
            node.state.reset().number >= changed.reset().number &&
            node.state.schedule().number >= changed.schedule().number;
@@ -166,7 +166,7 @@ void ChangeJob(SendJobQuery send, const std::string& lock_key, JobChange change,
   const auto state = std::make_shared<JobState>();
   auto write = [send, lock_key, change, by = std::move(by), state,
                 done = std::move(done)](JobSyncResult read) mutable {
-    if (!read.nodes.answered()) {
+    if (!read.nodes.has_quorum()) {
       done({std::move(read.nodes)});
       return;
     }

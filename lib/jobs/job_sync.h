@@ -23,7 +23,7 @@ using SendJobQuery = std::function<void(Query, QueryDone)>;
 struct JobSyncResult {
   JobNodes nodes = {};  // What the nodes store after the sync.
   // Whether a quorum has answered, and all nodes that answered are up to date.
-  bool complete = false;
+  bool is_complete = false;
 };
 using JobSyncDone = absl::AnyInvocable<void(JobSyncResult)>;
 

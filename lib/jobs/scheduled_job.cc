@@ -73,12 +73,12 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (is_attempt_in_progress) return {.sync_at = attempt_->began + kAttemptStalledAfter};
   attempt_.reset();
   // Attempts that failed during an outage say nothing about whether the run is still possible.
-  if (!nodes.Quorum(&JobNode::open)) pending_.failed_attempts_duration = {};
-  if (!nodes.answered()) return AwaitServers(nodes);
+  if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_.failed_attempts_duration = {};
+  if (!nodes.has_quorum()) return AwaitServers(nodes);
 
   // The nodes' clocks limit the present time, because a host whose clock is ahead must not give up
   // runs that are still to come.
-  const JobTime agreed_now = std::min(now, nodes.Clock() + kJobClockSlack);
+  const JobTime agreed_now = std::min(now, nodes.QuorumClock() + kJobClockSlack);
   effective_from_ = std::min(effective_from_, agreed_now);
   if (!has_checked_for_removal_) {
     first_synced_at_ = std::min(first_synced_at_, now);
@@ -133,7 +133,7 @@ bool ScheduledJob::IsOwnScheduleStored() const {
 // Only the schedulers' heartbeats show whether a job had been removed from its file. So a newly
 // added job waits briefly for them before its first decision.
 bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
-  return state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.known() &&
+  return state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.has_quorum() &&
          now < first_synced_at_ + kLongestWaitForHeartbeats;
 }
 
@@ -142,8 +142,8 @@ bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
 // Otherwise these runs are recorded as missed (J17).
 void ScheduledJob::PreventCatchUpAfterRemoval() {
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
-  const bool was_dropped = absence && absence->dropped;
-  if (was_dropped && absence->certain) {
+  const bool was_dropped = absence && absence->is_dropped;
+  if (was_dropped && absence->is_drop_certain) {
     RetireStoredSchedule();
     return;
   }
@@ -189,8 +189,8 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   if (!HasOtherOwner()) return false;
   const SchedulerAbsence absence =
       schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence());
-  const bool is_dropped = absence.dropped && absence.certain;
-  return !is_dropped && !(is_switched_off && absence.unattended);
+  const bool is_dropped = absence.is_dropped && absence.is_drop_certain;
+  return !is_dropped && !(is_switched_off && absence.is_unattended);
 }
 
 // Whether the previous owner's scheduler may not have seen yet that its job was retired. If this
@@ -198,7 +198,7 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
   if (!yielded_to_ || !schedulers_.heartbeats.StillHasJob(*yielded_to_)) return false;
   const auto job_count = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
-  return nodes.Clock() <
+  return nodes.QuorumClock() <
          state_.schedule().since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob;
 }
 
@@ -275,7 +275,7 @@ bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
   const bool becomes_responsible = MustBecomeResponsible();
   if (becomes_responsible) {
     SchedulerHeartbeat self = schedulers_.self;
-    self.scheduler.seen = nodes.Clock();
+    self.scheduler.seen = nodes.QuorumClock();
     state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
   }
   const bool has_changed = becomes_responsible || state_.last_loaded_at() < loaded_at;
@@ -283,7 +283,7 @@ bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
   const auto shows_load = [&](const JobNode& node) {
     return node.state.last_loaded_at() >= loaded_at;
   };
-  if (!has_changed && nodes.Quorum(shows_load)) recorded_load_ = loaded_at;
+  if (!has_changed && nodes.QuorumAgrees(shows_load)) recorded_load_ = loaded_at;
   return has_changed;
 }
 
@@ -304,19 +304,20 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   // After an outage, the other schedulers need time to show that they are alive.
   if (host_.Now() < schedulers_.heartbeats_known_since + kTakeoverTime) return false;
   if (state_.responsible_scheduler() != nullptr) {
-    return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).unattended;
+    return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).is_unattended;
   }
   // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
   const NextJobTime stored_times = host_.ParseTimes(state_.schedule().times);
-  if (!stored_times || nodes.Running(state_) || !nodes.Quorum(&JobNode::open)) return false;
+  if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open))
+    return false;
   const JobTime pending_time = AdvanceToPendingTime(state_, stored_times);
-  return pending_time + state_.schedule().delay + kTakeoverTime < nodes.Clock();
+  return pending_time + state_.schedule().delay + kTakeoverTime < nodes.QuorumClock();
 }
 
 // Registers the schedule, or else handles the oldest scheduled time without an outcome. `now` is
 // the host's time, but no further ahead of the nodes' clocks than the nodes accept.
 ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
-  Assert(nodes.answered(), "a decision rests on the answers of a quorum");
+  Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_close_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
   if (!reported_up_to_ && stored.number > 0) reported_up_to_ = state_.settled_up_to();
@@ -356,7 +357,7 @@ ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
                    "right now, reset the job (holdfast jobs reset)"),
       Repeat::kWithBackoff);
   const JobTime log_again_at = std::max(NextDueAfter(host_.Now()), NextLogRepeatAt());
-  const JobTime unblocked_at = host_.Now() + (blocked_until - nodes.Clock());
+  const JobTime unblocked_at = host_.Now() + (blocked_until - nodes.QuorumClock());
   return {.sync_at = std::min(log_again_at, unblocked_at)};
 }
 
@@ -373,7 +374,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   if (is_stored_newer && !displaces_owner) return StandBy();
   // While nodes are in quarantine after a restart, other schedulers may still be restoring the job
   // record on them (J6).
-  if (!nodes.Quorum(&JobNode::open)) return AwaitServers(nodes);
+  if (!nodes.QuorumAgrees(&JobNode::is_open)) return AwaitServers(nodes);
 
   // If the times stay the same and only the delay changes, the pending runs stay, too.
   const bool has_same_times = stored.times == spec_.times;
@@ -473,7 +474,7 @@ ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) return {.sync_at = due_at};
   SetPendingTime(time);
-  return PostponeRun(nodes.Troubles(), "servers");
+  return PostponeRun(nodes.WhyNodesDoNotVote(), "servers");
 }
 
 // Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category` count

@@ -210,7 +210,8 @@ void SchedulerCore::NoteLoad() {
 JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
   if (schedulers_.self.id.empty() || schedulers_.self.stopped || is_sending_heartbeat_)
     return kJobNever;
-  const milliseconds interval = schedulers_.heartbeats.known() ? kHeartbeatPause : kDegradedTick;
+  const milliseconds interval =
+      schedulers_.heartbeats.has_quorum() ? kHeartbeatInterval : kDegradedTick;
   const bool is_due =
       is_stopped_ || now < last_heartbeat_at_ || now >= last_heartbeat_at_ + interval;
   // Once the heartbeat shows a start or reload, others conclude that this scheduler lacks each job
@@ -251,7 +252,7 @@ void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   is_sending_heartbeat_ = false;
   --syncs_in_progress_;
   schedulers_.heartbeats = Heartbeats(result);
-  if (schedulers_.heartbeats.known()) {
+  if (schedulers_.heartbeats.has_quorum()) {
     schedulers_.heartbeats_known_since = std::min(schedulers_.heartbeats_known_since, host_.Now());
   } else {
     schedulers_.heartbeats_known_since = kJobNever;
@@ -339,7 +340,7 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
     entry.awaits_slot = true;
   }
   const JobTime now = host_.Now();
-  if (result.nodes.answered() && !result.complete) {
+  if (result.nodes.has_quorum() && !result.is_complete) {
     next.sync_at = std::min(next.sync_at, now + kIncompleteSyncRetryDelay);
   }
   SetSyncTime(entry, entry.needs_another_sync ? now : std::max(next.sync_at, now));
@@ -353,7 +354,7 @@ void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
   int open_count = 0;
   for (std::size_t i = 0; i < nodes.all().size(); ++i) {
     const JobNode& node = nodes.all()[i];
-    if (node.open) ++open_count;
+    if (node.is_open) ++open_count;
     if (node.awaits_admission) needs_readmission_ = true;
     const bool has_changed = incarnations[i] != node.incarnation;
     incarnations[i] = node.incarnation;
@@ -399,7 +400,7 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
     return;
   }
   const char* const lead = health == Health::kNoQuorum ? "no job can start: " : "jobs go on, but ";
-  listener_.OnLogLine("", lead + nodes.Troubles());
+  listener_.OnLogLine("", lead + nodes.WhyNodesDoNotVote());
 }
 
 void SchedulerCore::LogRecovery(Health health, const JobNodes& nodes) {

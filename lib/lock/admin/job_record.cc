@@ -11,7 +11,7 @@ namespace holdfast::admin {
 namespace {
 
 // A scheduler counts as alive until its heartbeats have been missing for this long (J14).
-constexpr core::milliseconds kMaxSchedulerSilence = 3 * core::kHeartbeatPause;
+constexpr core::milliseconds kMaxSchedulerSilence = 3 * core::kHeartbeatInterval;
 
 // Splits the result of StoredTimes() into the time zone and the cron expression.
 std::pair<std::string, std::string> SplitStoredTimes(const std::string& times) {
@@ -34,7 +34,7 @@ void AddRunsFromRunRecords(const core::JobNodes& nodes, core::JobState& state) {
       // cutoff never voted for the run. Then the silent nodes do not count in favor of the run.
       const bool has_outcome =
           state.LastTimeOfOutcome(run_record.scheduled_time) != core::JobTime();
-      const bool may_have_run = !has_outcome || nodes.Quorum(has_run_record);
+      const bool may_have_run = !has_outcome || nodes.QuorumAgrees(has_run_record);
       if (may_have_run && nodes.Count(has_run_record) + silent_nodes >= nodes.quorum()) {
         state.MergeFact(run_record.AsRun());
       }
@@ -69,7 +69,7 @@ JobRecord::Schedule ScheduleOf(core::JobState state) {
 // schedulers have dropped from their files is reported as retired instead (J17).
 void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats, JobRecord& job) {
   core::SchedulerAbsence absence = heartbeats.AbsenceOf(state).value_or(core::SchedulerAbsence());
-  if ((absence.unattended || absence.dropped) && !job.runs.empty()) {
+  if ((absence.is_unattended || absence.is_dropped) && !job.runs.empty()) {
     const JobRecord::Run& last_run = job.runs.front();
     if (last_run.began < absence.since + kMaxSchedulerSilence) {
       absence.since = std::max(absence.since, last_run.began);
@@ -79,7 +79,7 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
       absence = {};
     }
   }
-  if (absence.dropped) {
+  if (absence.is_dropped) {
     job.retired_since = absence.since;
     return;
   }
@@ -88,7 +88,7 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
   // job is reported as unattended until then (J15).
   const auto since_data_loss = job.read_at - job.forgotten_up_to.value_or(core::JobTime());
   if (std::chrono::abs(since_data_loss) < kMaxSchedulerSilence) return;
-  if (absence.unattended) job.schedule->unattended_since = absence.since;
+  if (absence.is_unattended) job.schedule->unattended_since = absence.since;
 }
 
 // Fills in when the job last failed, and the last scheduled time whose outcome is unknown.
@@ -123,7 +123,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   core::JobState state;
   nodes.MergeInto(state);
   JobRecord job = {
-      .name = name, .blocked_until = nodes.BlockedUntil(state), .read_at = nodes.Clock()};
+      .name = name, .blocked_until = nodes.BlockedUntil(state), .read_at = nodes.QuorumClock()};
   if (const core::JobTime time = nodes.ForgottenUpTo(); time != core::JobTime()) {
     job.forgotten_up_to = time;
   }

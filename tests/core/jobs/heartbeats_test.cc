@@ -44,26 +44,26 @@ TEST_F(HeartbeatsTest, ASilentSchedulerIsGoneAndLaterForgotten) {
   EXPECT_FALSE(Heartbeats(Send(nullptr)).AbsenceOf(job_));
   world_.RunUntil(kEpoch + 20s);
   EXPECT_FALSE(Heartbeats(Send(nullptr)).Schedulers().at(0).alive);
-  EXPECT_FALSE(Heartbeats(Send(nullptr)).AbsenceOf(job_).value().unattended);
+  EXPECT_FALSE(Heartbeats(Send(nullptr)).AbsenceOf(job_).value().is_unattended);
   world_.RunUntil(kEpoch + 2h);
-  EXPECT_TRUE(Heartbeats(Send(nullptr)).AbsenceOf(job_).value().unattended);
+  EXPECT_TRUE(Heartbeats(Send(nullptr)).AbsenceOf(job_).value().is_unattended);
   EXPECT_TRUE(Heartbeats(Send(nullptr)).Schedulers().empty());
 }
 
 TEST_F(HeartbeatsTest, OnlySchedulersOfTheSameFileDropAJob) {
   sponsor_.stopped = true;
   EXPECT_TRUE(Heartbeats(Send(&sponsor_)).Schedulers().empty());
-  EXPECT_FALSE(After(Loaded("b", {"unrelated"})).dropped);
+  EXPECT_FALSE(After(Loaded("b", {"unrelated"})).is_dropped);
   SchedulerHeartbeat other = Loaded("c", {"1", "2"});
   other.scheduler.file = "another";
-  EXPECT_FALSE(After(other).dropped);
+  EXPECT_FALSE(After(other).is_dropped);
   const SchedulerHeartbeat successor = Loaded("d", {"1", "2"});
-  EXPECT_TRUE(After(successor).dropped);
+  EXPECT_TRUE(After(successor).is_dropped);
   SchedulerHeartbeat slow = Loaded("e", {"1", "2"});
   slow.loaded_at = kEpoch;
-  EXPECT_FALSE(After(slow).dropped) << "it may still have the job";
+  EXPECT_FALSE(After(slow).is_dropped) << "it may still have the job";
   world_.RunUntil(kEpoch + 1min);
-  EXPECT_TRUE(After(slow).dropped) << "it would be the sponsor by now";
+  EXPECT_TRUE(After(slow).is_dropped) << "it would be the sponsor by now";
 }
 
 TEST_F(HeartbeatsTest, ALoadLongBeforeTheSponsorsEndDropsNothing) {
@@ -71,32 +71,32 @@ TEST_F(HeartbeatsTest, ALoadLongBeforeTheSponsorsEndDropsNothing) {
   world_.RunUntil(kEpoch + 1h);
   sponsor_.stopped = true;
   Send(&sponsor_);
-  EXPECT_FALSE(After(other).dropped);
+  EXPECT_FALSE(After(other).is_dropped);
 }
 
 TEST_F(HeartbeatsTest, AfterACrashOnlyTheSponsorsHostDropsAJob) {
   world_.RunUntil(kEpoch + 1min);
-  EXPECT_FALSE(After(Loaded("b", {"1", "2"})).dropped);
+  EXPECT_FALSE(After(Loaded("b", {"1", "2"})).is_dropped);
   SchedulerHeartbeat restarted = Loaded("a", {"unrelated"});
   restarted.id = "restarted";
-  EXPECT_TRUE(After(restarted).certain);
+  EXPECT_TRUE(After(restarted).is_drop_certain);
 }
 
 TEST_F(HeartbeatsTest, AnEmptyFileDropsAJobButNotLongAfterTheSponsorsEnd) {
   sponsor_.stopped = true;
   Send(&sponsor_);
-  EXPECT_TRUE(After(Loaded("b", {})).dropped);
+  EXPECT_TRUE(After(Loaded("b", {})).is_dropped);
   world_.RunUntil(kEpoch + 1h);
-  EXPECT_FALSE(After(Loaded("b", {})).dropped);
+  EXPECT_FALSE(After(Loaded("b", {})).is_dropped);
 }
 
 TEST_F(HeartbeatsTest, SchedulersThatAreGoneGetLittleRoom) {
   for (int i = 0; i < 20; ++i) {
     world_.RunUntil(world_.now() + 1min);
-    EXPECT_TRUE(After(Loaded(std::string(500 + i, 'h'), {})).unattended);
+    EXPECT_TRUE(After(Loaded(std::string(500 + i, 'h'), {})).is_unattended);
   }
   EXPECT_LE(Send(nullptr).nodes[0].reply[0].text().size(), 8'000U);
-  EXPECT_FALSE(After(Loaded("b", {"1", "2"})).dropped) << "the sponsor may have crashed";
+  EXPECT_FALSE(After(Loaded("b", {"1", "2"})).is_dropped) << "the sponsor may have crashed";
   SchedulerHeartbeat successor = Loaded("a", {"1", "2"});
   successor.id = "restarted";
   EXPECT_EQ(After(successor).since, successor.loaded_at) << "the job stays dropped";
@@ -105,7 +105,7 @@ TEST_F(HeartbeatsTest, SchedulersThatAreGoneGetLittleRoom) {
 TEST_F(HeartbeatsTest, RefusedNodesDoNotCount) {
   QueryResult result = Send(nullptr);
   result.nodes[0].status.vote = result.nodes[1].status.vote = Vote::kRefused;
-  EXPECT_FALSE(Heartbeats(result).known());
+  EXPECT_FALSE(Heartbeats(result).has_quorum());
   EXPECT_FALSE(Heartbeats(result).AbsenceOf(job_));
 }
 

@@ -58,8 +58,8 @@ TEST(JobNodesTest, RefusedNodeDoesNotCount) {
   result.nodes[0].status.vote = Vote::kRefused;
   result.nodes[0].status.reason = "it is a replica";
   const JobNodes nodes(result);
-  EXPECT_FALSE(nodes.answered());
-  EXPECT_EQ(nodes.Troubles(), "the server is unavailable (a: it is a replica)");
+  EXPECT_FALSE(nodes.has_quorum());
+  EXPECT_EQ(nodes.WhyNodesDoNotVote(), "the server is unavailable (a: it is a replica)");
   EXPECT_EQ(nodes.BlockedUntil({}), std::nullopt);
   EXPECT_EQ(nodes.RememberedAfter(), JobTime());
 }
@@ -69,7 +69,7 @@ TEST(JobNodesTest, NodeWhoseAdmissionHasFailedNeitherVotesNorRemembers) {
   EXPECT_EQ(JobNodes(result).RememberedAfter(), At(10'000));
   result.nodes[0].status.vote = Vote::kError;
   EXPECT_GT(JobNodes(result).RememberedAfter(), At(25'000));
-  EXPECT_EQ(JobNodes(result).Count(&JobNode::open), 0);
+  EXPECT_EQ(JobNodes(result).Count(&JobNode::is_open), 0);
 }
 
 TEST(JobNodesTest, NodeRefusesWhatIs31DaysBehindItsOwnClock) {
@@ -105,7 +105,7 @@ TEST(JobNodesTest, OnlyRunsThatHaveEndedInThePastImplyAResume) {
 
 TEST(JobNodesTest, RunThatHasEndedIsNotRunningWhileItsLockRemains) {
   const std::vector<Node> nodes = {{"20000:ab:1:20000:20001:ok:me", "", "ab:1:me"}};
-  EXPECT_FALSE(JobNodes(Answers(nodes)).Running(Merged(nodes)).has_value());
+  EXPECT_FALSE(JobNodes(Answers(nodes)).RunHoldingLock(Merged(nodes)).has_value());
 }
 
 TEST(JobNodesTest, WarningOfARepeatSurvivesCopiesWithoutIt) {
@@ -182,7 +182,7 @@ class JobSyncTest : public ::testing::Test {
   }
   void Sync(const std::optional<JobGap>& closing = {}) {
     SyncJob(send_, "job", state_, closing,
-            [this](const JobSyncResult& result) { complete_ = result.complete; });
+            [this](const JobSyncResult& result) { complete_ = result.is_complete; });
   }
 
   std::deque<QueryDone> pending_;

@@ -131,7 +131,7 @@ JobTime JobNode::RefusesUpTo(Unknown unknown) const {
 }
 
 JobTime JobNode::RemembersAfter() const {
-  const JobTime oldest = has_failed_admission ? JobTime() : entries.Oldest();
+  const JobTime oldest = has_failed_admission ? JobTime() : entries.OldestTime();
   return std::max(lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
@@ -178,7 +178,7 @@ JobTime JobNodes::RememberedAfter() const {
 }
 
 JobTime JobNodes::RecordedUpTo() const {
-  return NthLatest(blocking_count(), [](const JobNode& node) { return node.entries.Latest(); });
+  return NthLatest(blocking_count(), [](const JobNode& node) { return node.entries.LatestTime(); });
 }
 
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {

@@ -112,7 +112,7 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   const RunEntry* nearest = nullptr;
   for (const JobNode& node : situation_.nodes.all()) {
     for (const RunEntry& line : node.entries.lines()) {
-      if (!line.closed_for() || line.scheduled_time < situation_.time) continue;
+      if (!line.gap_reason() || line.scheduled_time < situation_.time) continue;
       if (nearest == nullptr || line.scheduled_time < nearest->scheduled_time) nearest = &line;
     }
   }
@@ -120,7 +120,7 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   const bool is_in_future =
       nearest->scheduled_time > situation_.nodes.QuorumClock() + kJobClockSlack;
   if (is_in_future) return std::nullopt;
-  return GiveUp(nearest->scheduled_time, nearest->closed_for().value_or(GapReason::kOvertaken));
+  return GiveUp(nearest->scheduled_time, nearest->gap_reason().value_or(GapReason::kOvertaken));
 }
 
 // Skips the runs that became due during a catch-up, if the last run took longer than the job's
@@ -188,7 +188,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return WaitFor("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
-    return accepts_time(node) && !node.is_locked && node.entries.Latest() < situation_.time;
+    return accepts_time(node) && !node.is_locked && node.entries.LatestTime() < situation_.time;
   };
   if (nodes.QuorumAgrees(is_free))
     return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
@@ -251,16 +251,16 @@ JobVerdict JobRules::DetermineOutcome(JobGap gap) const {
     return node.entries.HasCutoffFrom(gap.last) && node.RemembersAfter() < gap.first &&
            !has_run_record(node);
   };
-  if (situation_.nodes.QuorumAgrees(rules_out_run)) return {VerdictKind::kClosed, gap};
+  if (situation_.nodes.QuorumAgrees(rules_out_run)) return {VerdictKind::kRecordGap, gap};
   const auto awaits_cutoff = [&](const JobNode& node) {
-    return !node.entries.HasCutoffFrom(gap.last) && node.entries.Oldest() < gap.last &&
+    return !node.entries.HasCutoffFrom(gap.last) && node.entries.OldestTime() < gap.last &&
            gap.last <= node.now + kJobClockSlack;
   };
-  if (situation_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kClose, gap};
+  if (situation_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kWriteCutoff, gap};
   // No further cutoff can be written, so it stays unknown whether the job has run.
   gap.reason =
       situation_.nodes.Count(has_run_record) > 0 ? GapReason::kUnreported : GapReason::kForgotten;
-  return {VerdictKind::kClosed, gap};
+  return {VerdictKind::kRecordGap, gap};
 }
 
 // A schedule can only be read forwards, so this function searches a window that ends at `end`. The

@@ -41,10 +41,10 @@ JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after
 // What a scheduler does about a job's pending time.
 struct JobVerdict {
   enum class Kind {
-    kAttempt,  // Try to run the job.
-    kWait,     // Sync again soon.
-    kClose,    // Sync again, and make the nodes refuse the times of `gap`.
-    kClosed,   // Add `gap` to the job record, because the nodes have decided its outcome.
+    kAttempt,      // Try to run the job.
+    kWait,         // Sync again soon.
+    kWriteCutoff,  // Sync again, and make the nodes refuse the times of `gap`.
+    kRecordGap,    // Add `gap` to the job record, because the nodes have decided its outcome.
   };
   Kind kind = Kind::kWait;
   JobGap gap = {};

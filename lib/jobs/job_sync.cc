@@ -23,7 +23,7 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
   const bool has_missed_reset = state.reset().rank() > node.state.reset().rank();
   if (has_missed_reset) entries.DropAfter(latest_allowed);
   const JobPause& pause = state.pause();
-  entries.ShowPause(pause);
+  entries.UpdatePauseLines(pause);
   // The earlier cutoff is added first, because on an empty node it could not be inserted below the
   // later one.
   if (state.settled_up_to() <= latest_allowed)
@@ -31,9 +31,9 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
   if (state.LatestDecidedTime() <= latest_allowed)
     entries.AddSettledCutoff(state.LatestDecidedTime(), node.now);
   const bool has_missed_resume = !pause.paused && pause.rank() != node.state.pause().rank();
-  if (has_missed_resume) entries.Resume(std::min(pause.at, node.now), pause);
+  if (has_missed_resume) entries.AddResumeCutoff(std::min(pause.at, node.now), pause);
   if (gap_to_close && gap_to_close->last <= latest_allowed) {
-    entries.Close(gap_to_close->last, gap_to_close->reason, node.now);
+    entries.AddGapCutoff(gap_to_close->last, gap_to_close->reason, node.now);
   }
   return entries.Text();
 }

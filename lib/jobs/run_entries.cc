@@ -31,7 +31,7 @@ enum RunEntryField {
 
 }  // namespace
 
-std::optional<GapReason> RunEntry::closed_for() const {
+std::optional<GapReason> RunEntry::gap_reason() const {
   if (is_run_record() || !result.starts_with(kClosedFor)) return std::nullopt;
   return ParseGapWord(std::string_view(result).substr(kClosedFor.size()));
 }
@@ -81,20 +81,20 @@ bool RunEntries::HasRunRecordIn(JobTime first, JobTime last) const {
   });
 }
 
-JobTime RunEntries::Latest() const {
+JobTime RunEntries::LatestTime() const {
   for (const RunEntry& line : lines_) {
     if (!line.is_pause()) return line.scheduled_time;
   }
   return {};
 }
 
-JobTime RunEntries::Oldest() const {
+JobTime RunEntries::OldestTime() const {
   return lines_.empty() || lines_.back().is_pause() ? JobTime() : lines_.back().scheduled_time;
 }
 
 // The cutoff is added even below a later run record. That record also makes the node refuse `time`,
 // but it may be withdrawn (J5).
-void RunEntries::Close(JobTime time, GapReason reason, JobTime now) {
+void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffFrom(time)) return;
   Insert({.scheduled_time = time,
           .began = now,
@@ -102,10 +102,10 @@ void RunEntries::Close(JobTime time, GapReason reason, JobTime now) {
 }
 
 void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {
-  if (Latest() < time) Insert({.scheduled_time = time, .began = now, .result = "closed"});
+  if (LatestTime() < time) Insert({.scheduled_time = time, .began = now, .result = "closed"});
 }
 
-void RunEntries::Resume(JobTime time, const JobPause& pause) {
+void RunEntries::AddResumeCutoff(JobTime time, const JobPause& pause) {
   if (HasCutoffFrom(time)) return;
   Insert({.scheduled_time = time,
           .fence = absl::StrCat(pause.version),
@@ -120,7 +120,7 @@ void RunEntries::Insert(RunEntry cutoff) {
   });
   // The oldest line proves that no run record after it was trimmed from the list. A cutoff below
   // that line would fake such a proof for earlier times (J5).
-  if (older == lines_.end() && Oldest() != JobTime()) return;
+  if (older == lines_.end() && OldestTime() != JobTime()) return;
   // A row of equal cutoffs would push the run records out of the list. So a cutoff replaces an
   // equal one just below it, unless that is the oldest line.
   const bool replaces_older =
@@ -129,7 +129,7 @@ void RunEntries::Insert(RunEntry cutoff) {
   lines_.insert(older, std::move(cutoff));
 }
 
-void RunEntries::ShowPause(const JobPause& pause) {
+void RunEntries::UpdatePauseLines(const JobPause& pause) {
   const std::string version = absl::StrCat(pause.version);
   std::erase_if(lines_, [](const RunEntry& line) { return line.is_pause(); });
   for (RunEntry& line : lines_) {

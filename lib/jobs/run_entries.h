@@ -34,7 +34,7 @@ struct RunEntry {
   bool is_resume() const { return !is_run_record() && result == "resumed"; }
   bool is_cutoff() const { return !is_run_record() && !is_pause(); }
   // If a scheduler wrote this cutoff to give up runs, returns its reason.
-  std::optional<GapReason> closed_for() const;
+  std::optional<GapReason> gap_reason() const;
   StartedRun AsRun() const;
 };
 
@@ -48,22 +48,22 @@ class RunEntries {
   bool HasCutoffFrom(JobTime time) const;
   bool HasRunRecordIn(JobTime first, JobTime last) const;
   // Return the scheduled time of the latest or the oldest line other than the pause line, or zero.
-  JobTime Latest() const;
-  JobTime Oldest() const;
+  JobTime LatestTime() const;
+  JobTime OldestTime() const;
 
   // Each of the next three functions adds a cutoff at `time`, unless it is needless or would come
   // below the oldest line.
   //
   // The runs up to `time` are given up for `reason`.
-  void Close(JobTime time, GapReason reason, JobTime now);
+  void AddGapCutoff(JobTime time, GapReason reason, JobTime now);
   // The runs up to `time` already have an outcome in the job record.
   void AddSettledCutoff(JobTime time, JobTime now);
   // The job was resumed at `time`, and does not catch up on the pause.
-  void Resume(JobTime time, const JobPause& pause);
+  void AddResumeCutoff(JobTime time, const JobPause& pause);
 
   // Adds or removes the pause line, as `pause` says. Also writes its version into the resume lines
   // that have none, which shows that the job record has taken them over.
-  void ShowPause(const JobPause& pause);
+  void UpdatePauseLines(const JobPause& pause);
   // For a reset of the job: removes the run records and cutoffs for times after `time`.
   void DropAfter(JobTime time);
 

@@ -454,7 +454,7 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
     gap.reason = GapReason::kFailedStart;
     gap.last = gap.first;
   }
-  if (verdict.kind == JobVerdict::Kind::kClosed) {
+  if (verdict.kind == JobVerdict::Kind::kRecordGap) {
     state_.MergeFact(gap);
     state_.SettleUpTo(gap.last);
     ReportOutcomes();

@@ -131,7 +131,7 @@ TEST(JobNodesTest, RunsAreForgottenUnlessAQuorumRemembersThem) {
 TEST(JobRulesTest, NodeThatIsAwayHoldsUpATimeOnlyUntilTheNextOneIsDue) {
   const std::vector<Node> nodes = {{"20000:ab:1:20000:::me\n10000:::1::closed:"}, {}, kDown};
   EXPECT_THAT(Decide(nodes).why, HasSubstr("another one is needed in its place"));
-  EXPECT_EQ(Decide(nodes, 30'000).kind, Kind::kClose);
+  EXPECT_EQ(Decide(nodes, 30'000).kind, Kind::kWriteCutoff);
 }
 
 TEST(JobRulesTest, FreshMarkWithoutALockIsWaitedForInSilence) {
@@ -154,7 +154,7 @@ TEST(JobRulesTest, GapEndsBeforeTheNextOutcome) {
       Decide({{"50000:::1::closed paused:\n10000:::1::closed:", "gap:30000:40000:40000:late\n", "",
                "55000"}},
              55'000);
-  EXPECT_EQ(verdict.kind, Kind::kClosed);
+  EXPECT_EQ(verdict.kind, Kind::kRecordGap);
   EXPECT_EQ(verdict.gap.last, At(30'000));
   EXPECT_EQ(Merged({{"", "gap:30000:40000:40000:late\n"}}).LastTimeOfOutcome(At(30'000)),
             JobTime());
@@ -163,7 +163,7 @@ TEST(JobRulesTest, GapEndsBeforeTheNextOutcome) {
 TEST(JobRulesTest, NodeWhoseClockIsBehindIsNotWaitedFor) {
   const Node barred = {"20000:::1::closed late:"};
   const JobVerdict verdict = Decide({barred, barred, {.now = "15000"}});
-  EXPECT_EQ(verdict.kind, Kind::kClosed);
+  EXPECT_EQ(verdict.kind, Kind::kRecordGap);
   EXPECT_EQ(verdict.gap.reason, GapReason::kForgotten);
 }
 

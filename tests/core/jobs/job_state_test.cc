@@ -125,7 +125,7 @@ TEST(JobStateTest, GarbageIsIgnored) {
       "");
   EXPECT_EQ(JobState::Parse("gap:1:2:3:of a later release").Text(), "gap:1:2:3:forgotten\n");
   EXPECT_EQ(RunEntries::Parse("\nrubbish\n1:2:3").Text(), "");
-  EXPECT_EQ(RunEntries::Parse("5:::1::closed why:").lines().at(0).closed_for(), std::nullopt);
+  EXPECT_EQ(RunEntries::Parse("5:::1::closed why:").lines().at(0).gap_reason(), std::nullopt);
 }
 
 TEST(JobStateTest, TextOfUsersAddsNoLinesOrFields) {
@@ -151,21 +151,21 @@ TEST(JobStateTest, SizeIsBounded) {
 
 TEST(MarkListTest, BarsAreInOrderAndNeverTheOldestLine) {
   RunEntries list = RunEntries::Parse("50:ab:1:50:::me\n20:cd:1:20:21:ok:me");
-  list.Close(At(10), GapReason::kPaused, At(60));
-  list.Close(At(30), GapReason::kPaused, At(60));
-  list.Close(At(40), GapReason::kPaused, At(61));
-  list.Close(At(35), GapReason::kTooLate, At(62));
-  list.Resume(At(35), JobPause{1, false, At(35)});
+  list.AddGapCutoff(At(10), GapReason::kPaused, At(60));
+  list.AddGapCutoff(At(30), GapReason::kPaused, At(60));
+  list.AddGapCutoff(At(40), GapReason::kPaused, At(61));
+  list.AddGapCutoff(At(35), GapReason::kTooLate, At(62));
+  list.AddResumeCutoff(At(35), JobPause{1, false, At(35)});
   EXPECT_EQ(list.Text(), "50:ab:1:50:::me\n40:::61::closed paused:\n20:cd:1:20:21:ok:me");
 }
 
 TEST(MarkListTest, ResetKeepsThePause) {
   RunEntries list = RunEntries::Parse("900:ab:1:50:::me");
-  list.ShowPause({3, true, At(5), "me"});
+  list.UpdatePauseLines({3, true, At(5), "me"});
   list.DropAfter(At(100));
   EXPECT_EQ(list.Text(), "9007199254740991::3:5::paused:me");
-  EXPECT_EQ(list.Oldest(), JobTime());
-  EXPECT_EQ(list.Latest(), JobTime());
+  EXPECT_EQ(list.OldestTime(), JobTime());
+  EXPECT_EQ(list.LatestTime(), JobTime());
 }
 
 TEST(JobOwnerTest, TheOwnerSurvivesAReleaseThatRemovesItsLine) {

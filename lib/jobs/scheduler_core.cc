@@ -48,7 +48,7 @@ class SchedulerCore::ReentryCheck {
   bool& is_in_call_;
 };
 
-void SchedulerCore::Introduce(std::string id, SchedulerRecord self) {
+void SchedulerCore::StartHeartbeat(std::string id, SchedulerRecord self) {
   const ReentryCheck check(*this);
   self.host = Printable(self.host);
   self.file = Printable(self.file, kLongestFileName);

@@ -40,7 +40,7 @@ class SchedulerCore {
 
   // Starts the heartbeat. Put() the first jobs before the next Advance(), or other schedulers
   // conclude that they were removed from this scheduler's file.
-  void Introduce(std::string id, SchedulerRecord self);
+  void StartHeartbeat(std::string id, SchedulerRecord self);
   // Sets whether some jobs could not be read. While that is so, the heartbeat does not show a
   // reload, so nobody concludes that the missing jobs were removed (J17).
   void SetIncomplete(bool is_incomplete);
@@ -54,7 +54,7 @@ class SchedulerCore {
   // Starts no further runs. The ends of the runs in progress are still recorded.
   void Stop();
   // After Stop() and Advance(): whether nothing is in progress or left to record.
-  bool idle() const { return attempts_.empty() && syncs_in_progress_ == 0; }
+  bool is_idle() const { return attempts_.empty() && syncs_in_progress_ == 0; }
 
   // Whether a sync or a heartbeat waits for the nodes' answers.
   bool is_syncing() const { return syncs_in_progress_ > 0; }

@@ -65,9 +65,9 @@ void SchedulerIo::UseClient(Client client) {
   }
 }
 
-void SchedulerIo::Introduce(const std::string& file) {
-  scheduler_.Introduce(absl::StrCat(absl::Hex(net::RandomNumber())),
-                       {net::HostName(), getpid(), HOLDFAST_VERSION, file});
+void SchedulerIo::StartHeartbeat(const std::string& file) {
+  scheduler_.StartHeartbeat(absl::StrCat(absl::Hex(net::RandomNumber())),
+                            {net::HostName(), getpid(), HOLDFAST_VERSION, file});
   Wake();
 }
 
@@ -104,7 +104,7 @@ void SchedulerIo::Wake() {
   is_advance_posted_ = true;
   asio::post(strand_, [this] {
     Advance();
-    if (!on_idle_ || !idle()) return;
+    if (!on_idle_ || !is_idle()) return;
     // The callback is moved out first, because it may destroy this object.
     const std::function<void()> on_idle = std::exchange(on_idle_, nullptr);
     on_idle();

@@ -49,7 +49,7 @@ class SchedulerIo final : private core::JobHost {
 
   // SchedulerCore describes the functions that have the same names there. `file` is where the jobs
   // are defined.
-  void Introduce(const std::string& file);
+  void StartHeartbeat(const std::string& file);
   void SetIncomplete(bool is_incomplete) { scheduler_.SetIncomplete(is_incomplete); }
   void Put(core::JobSpec spec, core::JobTime defined_at, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
@@ -58,7 +58,9 @@ class SchedulerIo final : private core::JobHost {
   // Switches to this client, once it has tried to connect to all nodes, and the scheduler waits for
   // no more answers from the previous one.
   void UseClient(Client client);
-  bool idle() const { return connecting_clients_ == 0 && !is_advance_posted_ && scheduler_.idle(); }
+  bool is_idle() const {
+    return connecting_clients_ == 0 && !is_advance_posted_ && scheduler_.is_idle();
+  }
 
   bool MayStart(std::uint64_t attempt) { return scheduler_.MayStart(attempt); }
   void OnRun(std::uint64_t attempt, const core::StartedRun& run);

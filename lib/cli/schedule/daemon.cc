@@ -168,11 +168,11 @@ void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   if (IsFolder(options_.file)) WatchFolder(stamps_);
   scheduler_.SetIncomplete(!file.errors.empty());
   Load(std::move(file.jobs), start);
-  scheduler_.Introduce(net::AbsolutePath(options_.file));
+  scheduler_.StartHeartbeat(net::AbsolutePath(options_.file));
   attempts_.Reap();
   for (const int signal : early_signals) OnSignal(signal);
   context_.signals().OnSignal([this](int signal) { OnSignal(signal); });
-  context_.RunUntil([this] { return stopping_ && attempts_.empty() && scheduler_.idle(); });
+  context_.RunUntil([this] { return stopping_ && attempts_.empty() && scheduler_.is_idle(); });
   context_.signals().OnSignal(nullptr);
   stop_timer_.cancel();
   folder_timer_.cancel();

@@ -289,11 +289,11 @@ TEST_F(SchedulerCoreTest, RemovedOrStoppedJobsStartNothing) {
   host.Tell([](SchedulerCore& board) {
     board.Stop();
     EXPECT_FALSE(board.MayStart(2));
-    EXPECT_FALSE(board.idle());
+    EXPECT_FALSE(board.is_idle());
   });
   host.EndAttempt(2);
   Until(T(2) + 1s);
-  host.Tell([](SchedulerCore& board) { EXPECT_TRUE(board.idle()); });
+  host.Tell([](SchedulerCore& board) { EXPECT_TRUE(board.is_idle()); });
 }
 
 TEST_F(SchedulerCoreTest, JobsGoOnAfterTheHostHasConnectedAgain) {
@@ -371,7 +371,7 @@ TEST_F(SchedulerCoreTest, JobThatOnlyAnotherHostHasDroppedShowsItsMissedTimes) {
   Register();
   Host& stale = stage_.hosts.emplace_back(stage_, stage_.NewProcess("host"));
   stale.Tell([this](SchedulerCore& board) {
-    board.Introduce("stale", {.host = "stale", .file = stage_.file});
+    board.StartHeartbeat("stale", {.host = "stale", .file = stage_.file});
   });
   Until(T(2) + 4s);
   stage_.StartHost();

@@ -11,7 +11,7 @@ Host::Host(Stage& stage, Process& its_process)
       world_(stage.world),
       scheduler_(*this, *this, {"", world_.max_ttl, stage.max_running}),
       started_(world_.now()) {
-  scheduler_.Introduce(process.name, {.host = "host", .file = stage.file});
+  scheduler_.StartHeartbeat(process.name, {.host = "host", .file = stage.file});
 }
 
 void Host::Load() {
@@ -46,7 +46,7 @@ void Host::WakeIn(milliseconds delay) {
   world_.After(process, delay, [this, timer = ++timer_] {
     if (timer != timer_) return;
     const JobTime next = scheduler_.Advance();
-    if (stopping_ && scheduler_.idle()) return stage_.Kill(process);
+    if (stopping_ && scheduler_.is_idle()) return stage_.Kill(process);
     if (next <= Now()) world_.Fail("the board asks to be called again at once");
     WakeIn(next - Now());
   });

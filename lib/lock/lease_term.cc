@@ -22,7 +22,7 @@ LeaseTerm::~LeaseTerm() {
 // Another thread may end the lock, or move its deadline, during this call. No change is missed:
 // this function publishes `listeners_` before it reads the state, and the other thread writes the
 // state before it reads `listeners_`.
-std::stop_token LeaseTerm::Listen(std::weak_ptr<net::LossWatch::Target> self) {
+std::stop_token LeaseTerm::ListenForLoss(std::weak_ptr<net::LossWatch::Target> self) {
   Listeners* listeners = listeners_.load();
   if (listeners == nullptr) {
     auto created = std::make_unique<Listeners>();
@@ -52,7 +52,7 @@ bool LeaseTerm::NotifyListeners() {
   return listeners->stop.request_stop();
 }
 
-std::chrono::nanoseconds LeaseTerm::left() {
+std::chrono::nanoseconds LeaseTerm::remaining_validity() {
   if (is_given_up()) return std::chrono::nanoseconds(0);
   core::TimePoint valid_until = valid_until_.load();
   const core::TimePoint now = net::Now();
@@ -61,7 +61,8 @@ std::chrono::nanoseconds LeaseTerm::left() {
 
   // The loss is overdue, and a lock without listeners is not watched. So this call ends the lock.
   const bool has_ended_here = valid_until_.compare_exchange_strong(valid_until, kEnded);
-  if (!has_ended_here) return left();  // Another thread has just extended or ended the lock.
+  if (!has_ended_here)
+    return remaining_validity();  // Another thread has just extended or ended the lock.
   // A listener may have been added meanwhile. The watch thread notifies it, because its callbacks
   // must not run inside this call.
   if (const Listeners* const listeners = listeners_.load())
@@ -69,12 +70,12 @@ std::chrono::nanoseconds LeaseTerm::left() {
   return std::chrono::nanoseconds(0);
 }
 
-void LeaseTerm::Start(core::TimePoint valid_until, core::TimePoint lost_at) {
+void LeaseTerm::SetFirstValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
   overdue_at_.store(OverdueAt(valid_until, lost_at), std::memory_order_relaxed);
   valid_until_.store(valid_until, std::memory_order_relaxed);
 }
 
-bool LeaseTerm::Hold(core::TimePoint valid_until, core::TimePoint lost_at) {
+bool LeaseTerm::SetValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
   // After the process was suspended, this call may come before the watch thread has reported an
   // overdue loss. The lock must not be extended then.
   const core::TimePoint overdue_at = overdue_at_.load();

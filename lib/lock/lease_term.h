@@ -17,8 +17,8 @@
 namespace holdfast::detail {
 
 // Normally the strand reports a loss, when the safety margin begins. If it has not done so after a
-// quarter of the margin, the watch thread does. A lock without listeners is not watched, and left()
-// detects its loss instead.
+// quarter of the margin, the watch thread does. A lock without listeners is not watched, and
+// remaining_validity() detects its loss instead.
 class LeaseTerm final : public net::LossWatch::Target {
  public:
   explicit LeaseTerm(net::LossWatch& watch) : loss_watch_(watch) {}
@@ -31,24 +31,24 @@ class LeaseTerm final : public net::LossWatch::Target {
   bool GiveUp() { return !is_given_up_.exchange(true); }
   bool is_given_up() const { return is_given_up_.load(); }
 
-  // Thread-safe. Returns the remaining validity. It is 0 before the first Start() or Hold(), and
-  // after the lock is lost or given up.
-  std::chrono::nanoseconds left();
+  // Thread-safe. Returns the remaining validity. It is 0 before the first SetFirstValidity() or
+  // SetValidity(), and after the lock is lost or given up.
+  std::chrono::nanoseconds remaining_validity();
 
   // Thread-safe. Returns a token that is stopped when the lock is lost or given up. `self` must
   // point to this object, and share ownership with the object that contains it. The watch thread
   // may become its last owner.
-  std::stop_token Listen(std::weak_ptr<net::LossWatch::Target> self);
+  std::stop_token ListenForLoss(std::weak_ptr<net::LossWatch::Target> self);
 
-  // Sets the first validity. A cheaper form of Hold(), for use before other threads know this
-  // object.
-  void Start(core::TimePoint valid_until, core::TimePoint lost_at);
+  // Sets the first validity. A cheaper form of SetValidity(), for use before other threads know
+  // this object.
+  void SetFirstValidity(core::TimePoint valid_until, core::TimePoint lost_at);
 
   // Only for the strand. Records that the lock is valid until `valid_until`, and counts as lost
-  // from `lost_at` on, unless Hold() is called again. Returns false if the lock is lost already, or
-  // its loss is overdue: a lost lock never becomes valid again. GiveUp() does not make this call
-  // fail, because the strand may still handle extensions before the release.
-  bool Hold(core::TimePoint valid_until, core::TimePoint lost_at);
+  // from `lost_at` on, unless SetValidity() is called again. Returns false if the lock is lost
+  // already, or its loss is overdue: a lost lock never becomes valid again. GiveUp() does not make
+  // this call fail, because the strand may still handle extensions before the release.
+  bool SetValidity(core::TimePoint valid_until, core::TimePoint lost_at);
 
   // Thread-safe. Ends the lock for good, and notifies the listeners unless that was done before.
   // Returns whether this call has notified them.
@@ -76,8 +76,8 @@ class LeaseTerm final : public net::LossWatch::Target {
   // From this time on, any thread may declare the lock lost, without waiting for the strand.
   AtomicTime overdue_at_ = core::kNever;
   AtomicTime valid_until_ = core::kLongAgo;
-  // Created by the first Listen(). The pointer is atomic rather than guarded by a mutex, because a
-  // mutex might stay locked forever in a forked child.
+  // Created by the first ListenForLoss(). The pointer is atomic rather than guarded by a mutex,
+  // because a mutex might stay locked forever in a forked child.
   std::atomic<Listeners*> listeners_ = nullptr;
   std::atomic<bool> is_given_up_ = false;
 };

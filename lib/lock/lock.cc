@@ -26,7 +26,7 @@ LockState::LockState(ClientState& client, int group, Names&& names,
       on_acquired_(std::move(done)) {}
 
 std::stop_token LockState::LossTokenOf(const std::shared_ptr<LockState>& lock) {
-  return lock->term_.Listen(std::shared_ptr<LeaseTerm>(lock, &lock->term_));
+  return lock->term_.ListenForLoss(std::shared_ptr<LeaseTerm>(lock, &lock->term_));
 }
 
 void LockState::SetToken(std::string_view nonce, const core::Share& share) {
@@ -153,8 +153,8 @@ void LockState::OnAcquired(std::shared_ptr<LockState>&& self, core::Engine& engi
 bool LockState::OnValidity(core::TimePoint valid_until, core::TimePoint lost_at) {
   is_confirmed_.store(true, std::memory_order_relaxed);
   const bool is_visible_to_holder = !on_acquired_;
-  if (is_visible_to_holder) return term_.Hold(valid_until, lost_at);
-  term_.Start(valid_until, lost_at);
+  if (is_visible_to_holder) return term_.SetValidity(valid_until, lost_at);
+  term_.SetFirstValidity(valid_until, lost_at);
   return true;
 }
 

@@ -62,7 +62,7 @@ class LockState final : public core::LeaseObserver, private net::CallQueue::Call
   // Records that this exclusive lock becomes a read lock, or returns why it cannot be downgraded.
   absl::Status BecomeReader();
   std::span<const std::uint64_t> fences() const { return fences_; }
-  std::chrono::nanoseconds valid_for() { return term_.left(); }
+  std::chrono::nanoseconds valid_for() { return term_.remaining_validity(); }
   // Returns a token that is stopped when the lock is lost, released or detached.
   static std::stop_token LossTokenOf(const std::shared_ptr<LockState>& lock);
 

@@ -13,7 +13,7 @@ std::shared_ptr<LeaseTerm> MakeTerm() {
   return std::make_shared<LeaseTerm>(**net::LossWatch::Get());
 }
 
-std::stop_token LossOf(const std::shared_ptr<LeaseTerm>& term) { return term->Listen(term); }
+std::stop_token LossOf(const std::shared_ptr<LeaseTerm>& term) { return term->ListenForLoss(term); }
 
 class LeaseTermTest : public ::testing::Test {
  protected:
@@ -21,13 +21,13 @@ class LeaseTermTest : public ::testing::Test {
   // after two fifths.
   bool HoldFor(std::chrono::nanoseconds time) {
     const TimePoint now = net::Now();
-    return term_->Hold(now + time, now + time / 5);
+    return term_->SetValidity(now + time, now + time / 5);
   }
 
   // Simulates the watch thread's call.
   void Deadline() { static_cast<net::LossWatch::Target&>(*term_).OnDeadline(); }
 
-  bool Over() const { return term_->left() == 0s && LossOf(term_).stop_requested(); }
+  bool Over() const { return term_->remaining_validity() == 0s && LossOf(term_).stop_requested(); }
 
   std::shared_ptr<LeaseTerm> term_ = MakeTerm();
   std::atomic<int> told_ = 0;
@@ -35,23 +35,23 @@ class LeaseTermTest : public ::testing::Test {
 };
 
 TEST_F(LeaseTermTest, IsOursFromTheFirstWordOfIt) {
-  EXPECT_EQ(term_->left(), 0s);
+  EXPECT_EQ(term_->remaining_validity(), 0s);
   EXPECT_FALSE(LossOf(term_).stop_requested());
   ASSERT_TRUE(HoldFor(1h));
-  EXPECT_THAT(term_->left(), Gt(30min));
+  EXPECT_THAT(term_->remaining_validity(), Gt(30min));
 }
 
 TEST(LeaseTermStartTest, IsTheFirstHold) {
   const std::shared_ptr<LeaseTerm> term = MakeTerm();
   const TimePoint now = net::Now();
-  term->Start(now + 1h, now + 30min);
-  EXPECT_THAT(term->left(), Gt(30min));
-  ASSERT_TRUE(term->Hold(now + 2h, now + 90min));
-  EXPECT_THAT(term->left(), Gt(90min));
+  term->SetFirstValidity(now + 1h, now + 30min);
+  EXPECT_THAT(term->remaining_validity(), Gt(30min));
+  ASSERT_TRUE(term->SetValidity(now + 2h, now + 90min));
+  EXPECT_THAT(term->remaining_validity(), Gt(90min));
   const std::shared_ptr<LeaseTerm> brief = MakeTerm();
-  brief->Start(now + 20ms, now);
+  brief->SetFirstValidity(now + 20ms, now);
   EXPECT_TRUE(Eventually([&] { return LossOf(brief).stop_requested(); })) << "with nobody else";
-  EXPECT_FALSE(brief->Hold(now + 1h, now + 1h)) << "what was lost never comes back";
+  EXPECT_FALSE(brief->SetValidity(now + 1h, now + 1h)) << "what was lost never comes back";
 }
 
 TEST_F(LeaseTermTest, EndIsForGoodAndToldOnce) {
@@ -69,7 +69,7 @@ TEST_F(LeaseTermTest, WhatIsGivenUpIsOverAtOnceAndToldWhereItEnds) {
   ASSERT_TRUE(HoldFor(1h));
   EXPECT_TRUE(term_->GiveUp());
   EXPECT_FALSE(term_->GiveUp()) << "only the first one has";
-  EXPECT_EQ(term_->left(), 0s);
+  EXPECT_EQ(term_->remaining_validity(), 0s);
   EXPECT_EQ(told_, 0);
   term_->End();
   EXPECT_EQ(told_, 1);
@@ -81,7 +81,7 @@ TEST_F(LeaseTermTest, WhatIsGivenUpIsNeitherLostNorRevivedByAnExtension) {
   ASSERT_TRUE(HoldFor(1h));
   term_->GiveUp();
   EXPECT_TRUE(HoldFor(2h));
-  EXPECT_EQ(term_->left(), 0s);
+  EXPECT_EQ(term_->remaining_validity(), 0s);
   term_->End();
   EXPECT_TRUE(Over());
 }
@@ -95,7 +95,7 @@ TEST_F(LeaseTermTest, WhatWasLostStaysLostWhenItIsGivenUp) {
 
 TEST_F(LeaseTermTest, WatchTellsOfTheLossBeforeTheEnd) {
   const TimePoint end = net::Now() + 10s;
-  ASSERT_TRUE(term_->Hold(end, end - 13s));
+  ASSERT_TRUE(term_->SetValidity(end, end - 13s));
   ASSERT_TRUE(Eventually([&] { return told_ == 1; }));
   EXPECT_TRUE(Over());
   EXPECT_LT(net::Now(), end);
@@ -107,7 +107,7 @@ TEST_F(LeaseTermTest, WatchTellsOfTheLossBeforeTheEnd) {
 TEST_F(LeaseTermTest, WhatHasRunOutIsNotProlonged) {
   ASSERT_TRUE(HoldFor(1ns));
   EXPECT_FALSE(HoldFor(2h));
-  EXPECT_EQ(term_->left(), 0s);
+  EXPECT_EQ(term_->remaining_validity(), 0s);
 }
 
 TEST_F(LeaseTermTest, DeadlineThatWasMovedMeanwhileEndsNothing) {
@@ -121,11 +121,11 @@ TEST_F(LeaseTermTest, DeadlineThatWasMovedMeanwhileEndsNothing) {
 TEST_F(LeaseTermTest, IsOverForWhoAsksAfterTheDeadlineWhereNobodyListens) {
   const auto term = MakeTerm();
   const TimePoint end = net::Now() + 10s;
-  ASSERT_TRUE(term->Hold(end, end - 10s - 4ms));
-  ASSERT_TRUE(Eventually([&] { return term->left() == 0s; }));
+  ASSERT_TRUE(term->SetValidity(end, end - 10s - 4ms));
+  ASSERT_TRUE(Eventually([&] { return term->remaining_validity() == 0s; }));
   EXPECT_LT(net::Now(), end);
-  EXPECT_FALSE(term->Hold(end + 1h, end + 1h));
-  EXPECT_EQ(term->left(), 0s);
+  EXPECT_FALSE(term->SetValidity(end + 1h, end + 1h));
+  EXPECT_EQ(term->remaining_validity(), 0s);
   EXPECT_TRUE(LossOf(term).stop_requested());
 }
 
@@ -159,21 +159,21 @@ TEST_F(LeaseTermTest, NothingBringsItBackWhoeverTells) {
     const auto term = MakeTerm();
     std::atomic<bool> told = false;
     const std::stop_callback on_loss(LossOf(term), [&] {
-      EXPECT_EQ(term->left(), 0s);
+      EXPECT_EQ(term->remaining_validity(), 0s);
       told = true;
     });
     std::thread strand([&] {
       for (auto margin = 1'000us; margin > 0us; margin -= 10us) {
         const bool over = told;
         const TimePoint end = net::Now() + 2 * margin;
-        EXPECT_FALSE(term->Hold(end, end - margin) && over);
+        EXPECT_FALSE(term->SetValidity(end, end - margin) && over);
       }
       term->End();
     });
     while (!told) std::this_thread::yield();
-    EXPECT_EQ(term->left(), 0s);
+    EXPECT_EQ(term->remaining_validity(), 0s);
     strand.join();
-    EXPECT_EQ(term->left(), 0s);
+    EXPECT_EQ(term->remaining_validity(), 0s);
   }
 }
 
@@ -181,7 +181,7 @@ TEST_F(LeaseTermTest, MayGoWhileItIsWatched) {
   for (int i = 0; i < 1'000; ++i) {
     const auto term = MakeTerm();
     const TimePoint now = net::Now();
-    EXPECT_TRUE(term->Hold(now + 40us, now));
+    EXPECT_TRUE(term->SetValidity(now + 40us, now));
   }
 }
 

@@ -91,7 +91,7 @@ core::EngineOptions MakeEngineOptions(const ClientOptions& options,
   engine.admission.acknowledged_warnings = options.acknowledged_warnings;
   engine.admission.setting_style = options.setting_style;
   engine.key_prefix = options.key_prefix;
-  engine.owner = OwnerOf(options);
+  engine.owner = OwnerTextOf(options);
   engine.drift_factor = options.drift_factor;
   engine.connect_timeout = options.connect_timeout;
   engine.command_timeout = options.command_timeout;
@@ -135,7 +135,7 @@ ClusterSeats::Options MakeSeatsOptions(const ClientOptions& options,
 
 }  // namespace
 
-std::string OwnerOf(const ClientOptions& options) {
+std::string OwnerTextOf(const ClientOptions& options) {
   if (!options.owner.empty()) return options.owner;
   const std::string label = options.label.empty() ? "" : " " + options.label;
   return net::HostName() + ":" + std::to_string(getpid()) + label;

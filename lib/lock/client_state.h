@@ -40,7 +40,7 @@ class RedisHandle;
 
 // Returns the text that identifies a client with these options as the holder of its locks:
 // `options.owner`, or by default "<host>:<pid>" and the label.
-std::string OwnerOf(const ClientOptions& options);
+std::string OwnerTextOf(const ClientOptions& options);
 
 // Members may be used only on the client's strand, unless they are const or marked as thread-safe.
 class ClientState final : public std::enable_shared_from_this<ClientState>,

@@ -152,7 +152,7 @@ void InProcessRun::Withdraw(std::string why, bool failed_start) {
 void InProcessRun::StartRun() {
   started_run_ = {{.planned = attempt_.planned,
                    .began = UnixNow(),
-                   .owner = OwnerOf(AdminCalls::StateOf(context_.setup.client).options()),
+                   .owner = OwnerTextOf(AdminCalls::StateOf(context_.setup.client).options()),
                    .fence = lock_->fence(),
                    .overlaps = entry_->options.overlap == Overlap::kAllow,
                    .may_repeat = lock_->may_repeat()},

@@ -29,8 +29,8 @@ core::JobTime UnixNow() {
 core::JobSpec SpecOf(const std::string& name, const std::optional<CronTimes>& times,
                      const JobOptions& options, const std::string& origin) {
   return {.name = name,
-          .times = times ? admin::StoredTimes(*times) : "",
-          .next_time_after = times ? admin::NextTimeOf(*times) : nullptr,
+          .times = times ? admin::FormatStoredTimes(*times) : "",
+          .next_time_after = times ? admin::NextTimeFunctionOf(*times) : nullptr,
           .delay = DelayOf(name, options.spread),
           .overlap = options.overlap,
           .missed = options.missed,

@@ -13,7 +13,7 @@ namespace {
 // A scheduler counts as alive until its heartbeats have been missing for this long (J14).
 constexpr core::milliseconds kMaxSchedulerSilence = 3 * core::kHeartbeatInterval;
 
-// Splits the result of StoredTimes() into the time zone and the cron expression.
+// Splits the result of FormatStoredTimes() into the time zone and the cron expression.
 std::pair<std::string, std::string> SplitStoredTimes(const std::string& times) {
   return absl::StrSplit(times, absl::MaxSplits(' ', 1));
 }
@@ -150,15 +150,15 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   return job;
 }
 
-std::string StoredTimes(const CronTimes& times) { return times.zone() + " " + times.text(); }
+std::string FormatStoredTimes(const CronTimes& times) { return times.zone() + " " + times.text(); }
 
 core::NextJobTime ParseStoredTimes(const std::string& times) {
   const auto [zone, fields] = SplitStoredTimes(times);
   const absl::StatusOr<CronTimes> parsed = CronTimes::Parse(fields, zone);
-  return parsed.ok() ? NextTimeOf(*parsed) : nullptr;
+  return parsed.ok() ? NextTimeFunctionOf(*parsed) : nullptr;
 }
 
-core::NextJobTime NextTimeOf(const CronTimes& times) {
+core::NextJobTime NextTimeFunctionOf(const CronTimes& times) {
   return [times](core::JobTime time) {
     const auto next = times.After(std::chrono::floor<std::chrono::seconds>(time));
     return next == std::chrono::sys_seconds::max() ? core::kJobNever : core::JobTime(next);

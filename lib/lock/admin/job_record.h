@@ -18,12 +18,12 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
                       const core::Heartbeats& heartbeats);
 
 // Returns a schedule as the nodes store it (core::JobSchedule::times): "<zone> <cron expression>".
-std::string StoredTimes(const CronTimes& times);
-// Parses the result of StoredTimes(), and returns a function that gives the next scheduled time
-// after any time. Returns null if the text is invalid.
+std::string FormatStoredTimes(const CronTimes& times);
+// Parses the result of FormatStoredTimes(), and returns a function that gives the next scheduled
+// time after any time. Returns null if the text is invalid.
 core::NextJobTime ParseStoredTimes(const std::string& times);
 // Returns a function that gives the next scheduled time of `times` after any time.
-core::NextJobTime NextTimeOf(const CronTimes& times);
+core::NextJobTime NextTimeFunctionOf(const CronTimes& times);
 
 }  // namespace holdfast::admin
 

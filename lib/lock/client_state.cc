@@ -224,7 +224,7 @@ absl::Status ClientState::Start() {
   net::DispatchOn(strand_, [self = shared_from_this()] {
     const auto start = [&](LockGroup& group) {
       group.Start();
-      self->engine_timer_.EnsureBy(group.engine().wake_by());
+      self->engine_timer_.EnsureBy(group.engine().no_timer_before());
     };
     if (self->witness_only_group_) start(*self->witness_only_group_);
     for (const auto& group : self->groups_) start(*group);
@@ -252,7 +252,7 @@ void ClientState::CancelAll() {
 }
 
 bool ClientState::IsInUse() const {
-  const auto in_use = [](const auto& group) { return group->engine().in_use(); };
+  const auto in_use = [](const auto& group) { return group->engine().is_in_use(); };
   return pending_steps_ > 0 || std::any_of(groups_.begin(), groups_.end(), in_use);
 }
 
@@ -283,7 +283,7 @@ core::Leftover ClientState::WorstLeftover() const {
 bool ClientState::IsLastReleasePending(core::TimePoint now) const {
   if (skips_last_release_) return false;
   return std::ranges::any_of(groups_, [now](const auto& group) {
-    return now < group->engine().last_release_due() + kMaxWaitForLastReply;
+    return now < group->engine().last_release_at() + kMaxWaitForLastReply;
   });
 }
 
@@ -414,7 +414,7 @@ void ClientState::GetStats(absl::AnyInvocable<void(Stats)> done) {
 
 void ClientState::AfterCall(LockGroup& group) {
   if (&group == witness_group_) BroadcastWitnessState();
-  if (phase_ != Phase::kClosed) engine_timer_.EnsureBy(group.engine().wake_by());
+  if (phase_ != Phase::kClosed) engine_timer_.EnsureBy(group.engine().no_timer_before());
   if (phase_ == Phase::kClosing && !IsInUse()) Shutdown();
   if (!group.ClaimSendScheduling()) return;
   poll_set_->ScheduleAsk(std::shared_ptr<net::PollSet::Asker>(shared_from_this(), &group));

@@ -182,7 +182,7 @@ void LockGroup::OnAnswers(int node, core::Pipeline::Answers& answers) {
   Enter([&](core::Engine& engine, core::TimePoint now) {
     answers.ForEach([&](core::Tag tag, core::ReplyView reply) {
       if (answers.left() > kFarPrefetch) {
-        engine.ExpectReplies(answers.upcoming(kNearPrefetch), answers.upcoming(kFarPrefetch));
+        engine.PrefetchRounds(answers.upcoming(kNearPrefetch), answers.upcoming(kFarPrefetch));
       }
       engine.OnNodeReply(node, tag, reply, now);
     });

@@ -137,7 +137,7 @@ void Engine::DecideListed(TimePoint now) {
 
 // Prefetches in two steps, because a round must be in the CPU cache before its pointers to the
 // lease and the acquisition can be followed.
-void Engine::ExpectReplies(Tag soon, Tag later) const {
+void Engine::PrefetchRounds(Tag soon, Tag later) const {
   Prefetch(rounds_.at(later));
   const Round& round = rounds_.at(soon);
   Prefetch(round.lease());
@@ -252,7 +252,7 @@ void Engine::CancelAll(TimePoint now) {
   rounds_.StartGated(now);
 }
 
-bool Engine::in_use() const {
+bool Engine::is_in_use() const {
   if (leases_.any_open()) return true;
   bool has_active_round = false;
   rounds_.ForEachActive([&](const Round&) { has_active_round = true; });

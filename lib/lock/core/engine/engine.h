@@ -53,7 +53,7 @@ class Engine {
   void OnOldClientsChecked(int node, bool found) { nodes_.SetHasOldClients(node, found); }
 
   // An optimization: loads the rounds of two upcoming replies into the CPU cache.
-  void ExpectReplies(Tag soon, Tag later) const;
+  void PrefetchRounds(Tag soon, Tag later) const;
 
   // Reports that the subscription of Transport::Listen() has begun or ended on a node.
   void OnListening(int node, bool listening, TimePoint now);
@@ -77,7 +77,7 @@ class Engine {
 
   TimePoint next_timer() { return context_.timers.next(); }
   // A cheap lower bound of next_timer(), for callers that may wake up too early.
-  TimePoint wake_by() const { return context_.timers.none_before(); }
+  TimePoint no_timer_before() const { return context_.timers.none_before(); }
   void OnTimer(TimePoint now);
 
   // Cancel() finds an acquisition by its `call_id`. An acquisition with id 0 cannot be
@@ -159,7 +159,7 @@ class Engine {
   // when they are answered, or when their connections close.
   void CancelAll(TimePoint now);
   // Whether a caller has a lock, even a lost one, or waits for an answer.
-  bool in_use() const;
+  bool is_in_use() const;
   // Ends all operations. Must be called after the last connection was closed, if OnTimer() will not
   // be called any more.
   void Stop(TimePoint now);
@@ -168,11 +168,11 @@ class Engine {
   // must not be called again.
   void Abandon();
   // The number of acquisitions, extensions and releases that have ended.
-  std::uint64_t callbacks() const { return context_.callbacks; }
+  std::uint64_t callback_count() const { return context_.callbacks; }
   // For a client that is closing: whether releases are still unconfirmed, and when the last
   // repetition of one is due (see the functions of Rounds).
   Leftover leftover() const { return rounds_.leftover(); }
-  TimePoint last_release_due() const { return rounds_.last_release_due(); }
+  TimePoint last_release_at() const { return rounds_.last_release_at(); }
 
   int node_count() const { return context_.node_count(); }
   // The numbers of leases and rounds that exist. Both are 0 if no operation is under way.

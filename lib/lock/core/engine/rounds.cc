@@ -632,7 +632,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
   return round.votes.PreventsQuorum(silent);
 }
 
-TimePoint Rounds::last_release_due() const {
+TimePoint Rounds::last_release_at() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
     if (!NeedsLastRelease(round) && !IsAcquireUnderWay(round)) return;

@@ -111,7 +111,7 @@ class Rounds {
   Leftover leftover() const;
   // A release is repeated while an unanswered request can still create its keys. Returns when the
   // last such repetition to a connected node is due, or kLongAgo if none can be needed (rule 4).
-  TimePoint last_release_due() const;
+  TimePoint last_release_at() const;
 
  private:
   void AwaitGate(Round& round);

@@ -35,7 +35,7 @@ void LockState::SetToken(std::string_view nonce, const core::Share& share) {
   const std::size_t max_suffix_size = token_.size() - core::kNonceDigits - 1;
   core::TokenSuffix(share.slot).copy(token_.data() + nonce_size, max_suffix_size);
   slot_ = share.slot;
-  is_reader_or_permit_.store(share.shares, std::memory_order_relaxed);
+  is_reader_or_permit_.store(share.is_shared, std::memory_order_relaxed);
 }
 
 absl::Status LockState::BecomeReader() {

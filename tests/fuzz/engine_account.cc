@@ -41,7 +41,7 @@ std::vector<std::int64_t> CountersOf(ReplyView reply, std::size_t names, bool fe
 
 // The same for a permit, whose slot is noted.
 std::vector<std::int64_t> CountersOfPermit(ReplyView reply, int limit, bool fencing, int& slot) {
-  const auto grant = core::ReadGrantText(reply.at(1).text(), limit);
+  const auto grant = core::ParseGrant(reply.at(1).text(), limit);
   if (reply.at(0).text() != "SLOT" || !grant || (grant->counter > 0) != fencing) return {};
   slot = grant->slots.front();
   return {grant->counter};

@@ -18,7 +18,7 @@ constexpr std::size_t kMostListedSlots = 16;
 
 }  // namespace
 
-std::optional<Grant> ReadGrantText(std::string_view text, int limit) {
+std::optional<Grant> ParseGrant(std::string_view text, int limit) {
   const std::size_t comma = text.find(',');
   const auto counter = ParseNumber<std::int64_t>(text.substr(0, comma));
   if (!counter || !IsCounter(*counter)) return std::nullopt;
@@ -69,7 +69,7 @@ std::optional<Share> ShareOfToken(std::string_view token) {
   const std::string_view suffix = token.substr(kNonceDigits);
   const int slot = ParseNumber<int>(suffix.substr(1)).value_or(-1);
   if (slot < 0 || slot > kMaxPermits || suffix != TokenSuffix(slot)) return std::nullopt;
-  return Share{.shares = true, .slot = slot};
+  return Share{.is_shared = true, .slot = slot};
 }
 
 std::string HoldersText(int holders, int limit) {

@@ -17,7 +17,7 @@ namespace holdfast::core {
 
 // The part of a lease that readers and permits have. An exclusive lease keeps the defaults.
 struct Share {
-  bool shares = false;          // The lease is a reader or a permit.
+  bool is_shared = false;       // The lease is a reader or a permit.
   bool was_downgraded = false;  // The lease was acquired as an exclusive lock.
   bool is_pinned = false;       // The attempt accepts no slot but `preferred_slot`.
   int limit = 0;  // The number of permits. 0 for a reader, and if only the release token is known.
@@ -40,7 +40,7 @@ struct Grant {
 };
 
 // Returns nullopt unless `text` is a grant, with slots from 1 to `limit` if `limit` is not 0.
-std::optional<Grant> ReadGrantText(std::string_view text, int limit);
+std::optional<Grant> ParseGrant(std::string_view text, int limit);
 
 // `grants` has an entry for each node, which is empty if the node has granted nothing. Returns the
 // slot that `quorum` nodes have granted, or 0.

@@ -9,22 +9,22 @@ namespace {
 using Grants = std::vector<Slots>;
 
 TEST(ShareTest, AGrantIsACounterAndSlots) {
-  const Grant grant = ReadGrantText("7,3,1", 3).value();
+  const Grant grant = ParseGrant("7,3,1", 3).value();
   EXPECT_EQ(grant.counter, 7);
   EXPECT_TRUE(grant.slots == Slots({3, 1}));
-  EXPECT_TRUE(ReadGrantText("7,0", 0).value().slots.empty()) << "a reader has no slot";
-  EXPECT_EQ(ReadGrantText("7", 0).value().counter, 7);
+  EXPECT_TRUE(ParseGrant("7,0", 0).value().slots.empty()) << "a reader has no slot";
+  EXPECT_EQ(ParseGrant("7", 0).value().counter, 7);
 }
 
 TEST(ShareTest, MalformedGrantsAreNone) {
   for (const char* text : {"", ",1", "7", "7,", "7,0", "7,4", "7,-1", "7,1,", "7,1,4", "7,x", "x,1",
                            "-1,1", "9007199254740992,1", "7,4294967297"}) {
-    EXPECT_FALSE(ReadGrantText(text, 3)) << text;
+    EXPECT_FALSE(ParseGrant(text, 3)) << text;
   }
   std::string longest = "7";
   for (int slot = 1; slot <= 16; ++slot) longest += "," + std::to_string(slot);
-  EXPECT_TRUE(ReadGrantText(longest, 20));
-  EXPECT_FALSE(ReadGrantText(longest + ",17", 20));
+  EXPECT_TRUE(ParseGrant(longest, 20));
+  EXPECT_FALSE(ParseGrant(longest + ",17", 20));
 }
 
 TEST(ShareTest, OnlyGrantedSlotsAgree) {
@@ -43,10 +43,10 @@ TEST(ShareTest, TheLikeliestSlotIsFreeOnMostNodes) {
 
 TEST(ShareTest, ATokenTellsTheKindAndTheSlot) {
   const std::string nonce(32, 'a');
-  EXPECT_FALSE(ShareOfToken(nonce).value().shares);
+  EXPECT_FALSE(ShareOfToken(nonce).value().is_shared);
   for (const int slot : {0, 1, 1'000}) {
     const Share share = ShareOfToken(nonce + TokenSuffix(slot)).value();
-    EXPECT_TRUE(share.shares);
+    EXPECT_TRUE(share.is_shared);
     EXPECT_EQ(share.slot, slot);
   }
   for (const char* suffix : {"-", "1", "+1", "--1", "-01", "-1001", "-1 ", "-x"}) {

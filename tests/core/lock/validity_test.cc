@@ -12,15 +12,15 @@ TEST(ValidityTest, IsTheQuorumthLargestOfTheNodesInstants) {
   const TimePoint t{100s};
   validity.Confirm(0, t + 1s, 1, 4);
   validity.Confirm(1, t + 5s, 2, 4);
-  EXPECT_EQ(validity.Until(3), kLongAgo) << "two of five are no quorum";
+  EXPECT_EQ(validity.ValidUntil(3), kLongAgo) << "two of five are no quorum";
   validity.Confirm(2, t + 3s, 3, 4);
-  EXPECT_EQ(validity.Until(3), t + 1s);
+  EXPECT_EQ(validity.ValidUntil(3), t + 1s);
   validity.Confirm(3, t + 4s, 4, 4);
-  EXPECT_EQ(validity.Until(3), t + 3s);
+  EXPECT_EQ(validity.ValidUntil(3), t + 3s);
   validity.Confirm(1, t + 2s, 2, 4);
-  EXPECT_EQ(validity.Until(3), t + 3s) << "a confirmation never shortens";
-  validity.Deny(1);
-  EXPECT_EQ(validity.Until(3), t + 1s);
+  EXPECT_EQ(validity.ValidUntil(3), t + 3s) << "a confirmation never shortens";
+  validity.RemoveConfirmation(1);
+  EXPECT_EQ(validity.ValidUntil(3), t + 1s);
 }
 
 TEST(ValidityTest, ServerCountsOnceWhateverNamesItHasHad) {
@@ -29,16 +29,16 @@ TEST(ValidityTest, ServerCountsOnceWhateverNamesItHasHad) {
   const TimePoint t{100s};
   validity.Confirm(1, t + 1s, 1, 3);
   validity.Confirm(2, t + 3s, 1, 3);
-  EXPECT_EQ(validity.Until(1), t + 3s);
-  EXPECT_EQ(validity.Until(2), kLongAgo);
+  EXPECT_EQ(validity.ValidUntil(1), t + 3s);
+  EXPECT_EQ(validity.ValidUntil(2), kLongAgo);
   validity.Confirm(1, t + 3s, 1, 3);
-  EXPECT_EQ(validity.Until(1), t + 3s);
-  EXPECT_EQ(validity.Until(2), kLongAgo);
+  EXPECT_EQ(validity.ValidUntil(1), t + 3s);
+  EXPECT_EQ(validity.ValidUntil(2), kLongAgo);
   validity.Confirm(0, t + 2s, 2, 3);
-  EXPECT_EQ(validity.Until(2), t + 2s);
-  EXPECT_EQ(validity.Until(3), kLongAgo);
+  EXPECT_EQ(validity.ValidUntil(2), t + 2s);
+  EXPECT_EQ(validity.ValidUntil(3), kLongAgo);
   validity.Confirm(2, t + 4s, 3, 3);
-  EXPECT_EQ(validity.Until(3), t + 2s) << "its second name leads elsewhere now";
+  EXPECT_EQ(validity.ValidUntil(3), t + 2s) << "its second name leads elsewhere now";
 }
 
 // What runs 1 and 2 confirmed before run 3 was seen, may have been confirmed by what now is run 3.
@@ -48,13 +48,13 @@ TEST(ValidityTest, OnlyServersThatRanAtOneMomentCountTogether) {
   const TimePoint t{100s};
   validity.Confirm(0, t + 2s, 1, 2);
   validity.Confirm(1, t + 3s, 3, 3);
-  EXPECT_EQ(validity.Until(1), t + 3s);
-  EXPECT_EQ(validity.Until(2), kLongAgo);
+  EXPECT_EQ(validity.ValidUntil(1), t + 3s);
+  EXPECT_EQ(validity.ValidUntil(2), kLongAgo);
   validity.Confirm(2, t + 1s, 2, 2);
-  EXPECT_EQ(validity.Until(2), t + 1s) << "the two older ones do";
+  EXPECT_EQ(validity.ValidUntil(2), t + 1s) << "the two older ones do";
   validity.Confirm(2, t + 4s, 2, 3);
-  EXPECT_EQ(validity.Until(2), t + 3s) << "it was asked when the new one had been seen";
-  EXPECT_EQ(validity.Until(3), kLongAgo);
+  EXPECT_EQ(validity.ValidUntil(2), t + 3s) << "it was asked when the new one had been seen";
+  EXPECT_EQ(validity.ValidUntil(3), kLongAgo);
 }
 
 TEST(ValidityTest, RestartShortensNothing) {
@@ -64,11 +64,12 @@ TEST(ValidityTest, RestartShortensNothing) {
   validity.Confirm(0, t + 2s, 1, 2);
   validity.Confirm(1, t + 2s, 2, 2);
   validity.Confirm(1, t + 3s, 3, 3);
-  EXPECT_EQ(validity.Until(2), t + 2s) << "by what it confirmed before";
+  EXPECT_EQ(validity.ValidUntil(2), t + 2s) << "by what it confirmed before";
   validity.Confirm(0, t + 1s, 1, 3);
-  EXPECT_EQ(validity.Until(2), t + 2s) << "still there when it was asked again, for a short time";
-  validity.Deny(1);
-  EXPECT_EQ(validity.Until(2), kLongAgo) << "gone there, whenever it was confirmed";
+  EXPECT_EQ(validity.ValidUntil(2), t + 2s)
+      << "still there when it was asked again, for a short time";
+  validity.RemoveConfirmation(1);
+  EXPECT_EQ(validity.ValidUntil(2), kLongAgo) << "gone there, whenever it was confirmed";
 }
 
 TEST(ValidityTest, NameHasOneVoteWhereverItLed) {
@@ -77,10 +78,10 @@ TEST(ValidityTest, NameHasOneVoteWhereverItLed) {
   const TimePoint t{100s};
   validity.Confirm(0, t + 2s, 1, 2);
   validity.Confirm(0, t + 3s, 2, 2);
-  EXPECT_EQ(validity.Until(1), t + 3s);
-  EXPECT_EQ(validity.Until(2), kLongAgo);
+  EXPECT_EQ(validity.ValidUntil(1), t + 3s);
+  EXPECT_EQ(validity.ValidUntil(2), kLongAgo);
   validity.Confirm(0, t + 1s, 1, 2);
-  EXPECT_EQ(validity.Until(1), t + 3s) << "never shortened";
+  EXPECT_EQ(validity.ValidUntil(1), t + 3s) << "never shortened";
 }
 
 // Equal instants are not a special case: slightly staggered instants give nearly the same result.
@@ -105,7 +106,7 @@ TEST(ValidityTest, EqualInstantsCountAsOthersDo) {
       distinct.Confirm(static_cast<int>(node), until + nanoseconds(i), runs[node], seen);
     }
     for (int quorum = 1; quorum <= static_cast<int>(runs.size()); ++quorum) {
-      ASSERT_EQ(FloorMs(equal.Until(quorum)), FloorMs(distinct.Until(quorum))) << round;
+      ASSERT_EQ(FloorMs(equal.ValidUntil(quorum)), FloorMs(distinct.ValidUntil(quorum))) << round;
     }
   }
 }

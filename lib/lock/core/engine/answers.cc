@@ -122,7 +122,7 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
     return ParseCounters(name_count, has_fencing, reply);
   }
   if (permits > 0 && word == "SLOT") {
-    std::optional<Grant> grant = ReadGrantText(reply.at(kSlotGrantField).text(), permits);
+    std::optional<Grant> grant = ParseGrant(reply.at(kSlotGrantField).text(), permits);
     if (!grant || (grant->counter > 0) != has_fencing) return kUnknown;
     return *std::move(grant);
   }

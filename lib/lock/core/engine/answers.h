@@ -111,7 +111,7 @@ struct Notification {
 
   std::string_view nonce;
   Event event;
-  std::string_view grant;  // The text of the event. For kGrant, ReadGrantText() parses it.
+  std::string_view grant;  // The text of the event. For kGrant, ParseGrant() parses it.
   std::string_view pass;   // Identifies the server, and its admission, that queued the attempt.
   std::string_view key;
   milliseconds expires_in;

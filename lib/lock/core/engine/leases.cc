@@ -56,7 +56,7 @@ Lease& Leases::NewFromToken(std::span<const std::string> names, std::string_view
 }
 
 LeaseId Leases::Open(Lease& lease) {
-  lease.state_.valid_until = lease.validity_.Until(context_.quorum());
+  lease.state_.valid_until = lease.validity_.ValidUntil(context_.quorum());
   OnValidityChanged(lease);
   return GiveToCaller(lease);
 }
@@ -161,7 +161,7 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
     if (!lease.is_unconfirmed() && now >= lease.valid_until()) Expire(lease);
     Confirm(round, node);
   } else {
-    Deny(lease, node);
+    RemoveConfirmation(lease, node);
   }
   round.votes.Cast(node, has_lock ? Vote::kGranted : Vote::kAbsent);
   UpdateValidity(lease, now);
@@ -171,7 +171,7 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
 // node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
 void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   if (!lease.is_held() || lease.is_unlocked()) return;
-  const TimePoint until = lease.validity_.Until(context_.quorum());
+  const TimePoint until = lease.validity_.ValidUntil(context_.quorum());
   // A lease that is only known by its token has no validity until a quorum has confirmed it in
   // time.
   if (lease.is_unconfirmed() && (until == kLongAgo || now >= until - lease.state_.loss_margin)) {
@@ -188,7 +188,7 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now) {
 }
 
 TimePoint Leases::LostAt(const Lease& lease) const {
-  return lease.validity_.Until(context_.quorum()) - lease.state_.loss_margin;
+  return lease.validity_.ValidUntil(context_.quorum()) - lease.state_.loss_margin;
 }
 
 void Leases::SetLossMargin(Lease& lease, milliseconds ttl) {

@@ -88,7 +88,9 @@ class Leases {
   // Casts a node's vote on an extension or a repair, and updates the validity. May lose the lease.
   void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
   // Discards the node's confirmation of the lease.
-  static void Deny(Lease& lease, int node) { lease.validity_.Deny(node); }
+  static void RemoveConfirmation(Lease& lease, int node) {
+    lease.validity_.RemoveConfirmation(node);
+  }
   // Returns when a holder would be notified of the loss, by the confirmations so far.
   TimePoint LostAt(const Lease& lease) const;
   // Adapts the loss margin, by which a loss is reported before the expiry, to the ttl of an

@@ -39,7 +39,7 @@ nanoseconds SplitDelay(const Votes& votes, int earlier_splits) {
 void Permits::PrepareAttempt(Acquisition& call) {
   Lease& lease = call.round->lease();
   Share& share = lease.share;
-  share = {.shares = true, .limit = call.options->max_holders};
+  share = {.is_shared = true, .limit = call.options->max_holders};
   if (share.limit == 0) return;
   call.round->slots.assign(context_.node_count(), {});
   const int likeliest = std::exchange(call.slot.likeliest, 0);
@@ -86,7 +86,7 @@ void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
   NodeSet wrong_slot;
   for (const int node : context_.all_nodes()) {
     if (round.slots[node].empty() || round.slots[node].front() == lease.share.slot) continue;
-    Leases::Deny(lease, node);
+    Leases::RemoveConfirmation(lease, node);
     round.votes.Recast(node, Vote::kAbsent);
     wrong_slot.set(node);
   }
@@ -138,7 +138,7 @@ void Permits::CountHolders(Round& round, int node, const answer::Busy& busy) {
   if (votes.other_limit.none()) votes.max_holders = limit;
   holder = HoldersText(*busy.holders, limit);
   // Readers do not exclude a reader, so a waiting writer must have caused the refusal.
-  const bool is_reader = own.shares && own.limit == 0;
+  const bool is_reader = own.is_shared && own.limit == 0;
   if (is_reader && limit == 0) holder += " with a writer waiting";
 }
 
@@ -177,8 +177,8 @@ void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, T
 // validity does not change (S7).
 void Permits::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
   Lease* const lease = leases_.FindOpen(id);
-  if (lease != nullptr && !lease->share.shares) {
-    lease->share = {.shares = true, .was_downgraded = true};
+  if (lease != nullptr && !lease->share.is_shared) {
+    lease->share = {.is_shared = true, .was_downgraded = true};
   }
   extensions_.Extend(id, milliseconds(0), std::move(done), now);
 }

@@ -51,7 +51,7 @@ void Queries::Count(Round& round, int node, ReplyView reply) {
 
 void Queries::Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now) {
   Lease& lease = leases_.New(std::span(&name, 1), /*ttl=*/{});
-  lease.share = {.shares = true, .limit = max_holders};
+  lease.share = {.is_shared = true, .limit = max_holders};
   Round& round = rounds_.New(RequestKind::kResize, lease, context_.Deadline(now));
   round.done = std::move(done);
   rounds_.Start(round, now);

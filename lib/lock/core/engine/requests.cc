@@ -59,7 +59,7 @@ std::string EntryText(const Lease& lease, const Recipient& to, const Subscribers
   std::string entry = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
                                    ToAbsl(to.queue_pass));
   const Share& share = lease.share;
-  if (share.shares && !share.was_downgraded) {
+  if (share.is_shared && !share.was_downgraded) {
     absl::StrAppend(&entry, "/", share.limit, "/", preferred_slot);
   }
   return entry;
@@ -318,7 +318,7 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
 }
 
 std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {
-  if (!share.shares) return kSlotOfExclusiveLock;
+  if (!share.is_shared) return kSlotOfExclusiveLock;
   return is_attempt ? share.slot_argument() : share.slot;
 }
 
@@ -549,7 +549,7 @@ const CallForm& FormOf(const Round& round) {
   const KindRow& row = RowOf(round);
   Assert(row.kind == round.kind(), "the rows of kKindRows are in the order of RequestKind");
   const Lease& lease = round.lease();
-  if (lease.share.shares) return row.shared_form;
+  if (lease.share.is_shared) return row.shared_form;
   if (row.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllForm;
   if (row.kind == RequestKind::kRelease && lease.must_withdraw_run()) return kWithdrawForm;
   if (row.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveForm;

@@ -212,7 +212,7 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   const KindRow& row = RowOf(round);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   // Each script for readers and permits may hand the lock over, and so needs a proposed fence.
-  if (round.proposed_fence == 0 && round.lease().share.shares) {
+  if (round.proposed_fence == 0 && round.lease().share.is_shared) {
     round.proposed_fence = nodes_.ProposeFence(now);
   }
   outbox_.Add(round, nodes, with_text);
@@ -568,7 +568,7 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   // The handshake does not load the scripts of jobs, shared locks and queues, so a reconnected node
   // gets their text. After NOSCRIPT, the next attempt would overtake the release, and find the lock
   // held (rule 13).
-  if (lease.job != nullptr || lease.share.shares || lease.uses_queue()) {
+  if (lease.job != nullptr || lease.share.is_shared || lease.uses_queue()) {
     for (const int node : (due & nodes_.reconnecting())) {
       const bool with_text = outbox_.NeedsText(round, node);
       AddRequest(round, NodeSet().set(node), with_text, now);
@@ -678,7 +678,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();
       const bool hands_over =
-          (lease.uses_queue() || lease.share.shares) && !lease.queue.will_be_retaken;
+          (lease.uses_queue() || lease.share.is_shared) && !lease.queue.will_be_retaken;
       if (hands_over) round->confirmations_.sent_without_pass.set(node);
     }
   }

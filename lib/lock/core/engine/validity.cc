@@ -51,14 +51,14 @@ void Validity::KeepAsPrevious(int node) {
   confirmed_[nodes() + node] = confirmed_[node];
 }
 
-void Validity::Deny(int node) {
+void Validity::RemoveConfirmation(int node) {
   confirmed_[node] = {};
   if (has_previous_) confirmed_[nodes() + node] = {};
 }
 
 // If several incarnations ever ran at the same moment, they all ran when the newest of them was
 // first seen. So only those moments are checked.
-TimePoint Validity::Until(int quorum) const {
+TimePoint Validity::ValidUntil(int quorum) const {
   const TimePoint last = LatestUntil();
   if (IsConfirmedBy(quorum, last)) return last;
   TimePoint until = kLongAgo;

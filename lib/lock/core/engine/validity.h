@@ -38,11 +38,11 @@ class Validity {
                std::uint32_t incarnations_seen);
 
   // Removes the confirmations of `node`, which has answered that the key does not exist any more.
-  void Deny(int node);
+  void RemoveConfirmation(int node);
 
   // Returns until when `quorum` servers certainly have the key: the quorum-th largest of their
   // times.
-  TimePoint Until(int quorum) const;
+  TimePoint ValidUntil(int quorum) const;
 
   // Returns the nodes whose latest confirmations last longer than until `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const;

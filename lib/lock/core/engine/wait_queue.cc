@@ -328,7 +328,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   if (!announces_free_lock) {
     lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
   }
-  const std::optional<Grant> grant = ReadGrantText(notification->grant, lease->share.limit);
+  const std::optional<Grant> grant = ParseGrant(notification->grant, lease->share.limit);
   if (grant && permits_.CorrectSlot(*lease, node, *grant, now)) return {};
   // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
   // won, one more node makes the lock safer.

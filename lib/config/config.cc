@@ -228,7 +228,7 @@ absl::StatusOr<FileConfig> ParseText(std::string_view text, const std::string& n
 // Validates a file that nothing overrides. It may leave the servers to the caller.
 absl::StatusOr<Config> Validated(const std::string& name, absl::StatusOr<FileConfig> file) {
   if (!file.ok()) return file.status();
-  if (core::NamedVoters(file->config.locks) > 0) {
+  if (core::CountListedVoters(file->config.locks) > 0) {
     ClientOptions locks = file->config.locks;
     locks.setting_style = SettingStyle::kKeys;
     const absl::Status checked = core::CheckClient(locks);

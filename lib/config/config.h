@@ -18,7 +18,9 @@ struct FileConfig {
   bool has_default_server = false;
   ConfigFormat format = ConfigFormat::kAuto;  // As the caller gave it.
 
-  bool names_servers() const { return !has_default_server && core::NamedVoters(config.locks) > 0; }
+  bool names_servers() const {
+    return !has_default_server && core::CountListedVoters(config.locks) > 0;
+  }
 };
 
 // An empty text is kAuto. Errors begin with `source`, the name of a flag or a variable.

@@ -139,7 +139,7 @@ const char* FindPlace(const ConfigValue& file, const ConfigValue& cache, ConfigR
   }
   if (alone || clustered) return "";
   // The only voter of the locks has the data, too.
-  if (core::NamedVoters(locks) != 1) {
+  if (core::CountListedVoters(locks) != 1) {
     return reader.overrides().names_data_server ? ""
                                                 : "has no url, host, path, cluster or sentinel";
   }
@@ -233,7 +233,7 @@ void ReadData(const ConfigValue& file, ConfigReader& reader, Config& config,
   };
   const ConfigValue* const cluster = file.Find("cluster");
   if (cluster != nullptr) to_cluster(*cluster, reader);
-  if (cluster && core::NamedVoters(locks) == 0) {
+  if (cluster && core::CountListedVoters(locks) == 0) {
     locks.clusters = {UrlsOf(ReadOwnRoots(*cluster, reader, passwords))};
   }
   const ConfigValue* const cache = file.Find("cache");

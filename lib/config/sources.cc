@@ -190,7 +190,7 @@ absl::StatusOr<FileConfig> ReadNamedFile(const Sources& sources) {
 }
 
 absl::Status CheckMerged(const Sources& sources, const ClientOptions& locks) {
-  if (core::NamedVoters(locks) == 0) return absl::OkStatus();
+  if (core::CountListedVoters(locks) == 0) return absl::OkStatus();
   for (const char* const flag : {setting::kSeats.flag, setting::kGroups.flag}) {
     if (!sources.Has(flag) || core::IsOneCluster(locks)) continue;
     return SourceError(flag, "only for one cluster without nodes");

@@ -37,11 +37,11 @@ bool HasSameFile(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat
 
 }  // namespace
 
-// The key begins with kWaitingPrefix, because older Holdfast versions do not take such keys for
+// The key begins with kClientKeyPrefix, because older Holdfast versions do not take such keys for
 // locks.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own) {
-  Query query = {&kHeartbeatScript, {std::string(kWaitingPrefix) + "schedulers:" + key_prefix}};
-  if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunsRetention.count())};
+  Query query = {&kHeartbeatScript, {std::string(kClientKeyPrefix) + "schedulers:" + key_prefix}};
+  if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunRecordRetention.count())};
   return query;
 }
 

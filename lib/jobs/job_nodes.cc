@@ -69,7 +69,7 @@ bool HasKeptRunningSince(const JobState& state, JobTime paused_at, JobTime now) 
 
 Query ReadJobQuery(const std::string& lock_key) {
   return {&kJobScript,
-          {std::string(kGuardKey), lock_key, std::string(kRunsPrefix) + lock_key,
+          {std::string(kGuardKey), lock_key, std::string(kRunRecordsPrefix) + lock_key,
            std::string(kJobPrefix) + lock_key}};
 }
 

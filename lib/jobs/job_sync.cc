@@ -87,7 +87,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     Query write = read_query_;
     write.nodes = NodeSet().set(node_index);
     write.arguments = {node.entries_text, node.state_text, std::move(entries_text), state_text,
-                       absl::StrCat(kRunsRetention.count())};
+                       absl::StrCat(kRunRecordRetention.count())};
     ++unanswered_writes_;
     send_(std::move(write), [self = shared_from_this(), node_index](const QueryResult& result) {
       self->OnWritten(node_index, result);

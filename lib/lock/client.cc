@@ -27,7 +27,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
   } else if (options.connector && !options.nodes.empty()) {
     redis_options.url = options.nodes.back();
     shortcut = std::bind_front(&detail::Connector::Connect, options.connector);
-  } else if (core::NamedVoters(options) == 1 && !options.connector) {
+  } else if (core::CountListedVoters(options) == 1 && !options.connector) {
     if (!options.nodes.empty()) redis_options.url = options.nodes.front();
     if (!options.clusters.empty()) redis_options.cluster = options.clusters.front();
     if (!options.sentinel_groups.empty()) redis_options.sentinel = options.sentinel_groups.front();
@@ -89,7 +89,7 @@ absl::StatusOr<Redis> Client::redis() const {
   if (redis == nullptr) {
     const ClientOptions& options = handle_->state().options();
     return absl::FailedPreconditionError(
-        "there are " + std::to_string(core::NamedVoters(options)) +
+        "there are " + std::to_string(core::CountListedVoters(options)) +
         (options.clusters.empty() ? " nodes" : " nodes and clusters") +
         ": the option `cache` must say which server other commands go to");
   }

@@ -224,7 +224,9 @@ bool Lock::ended() const noexcept { return parts_.state->ended(); }
 
 void Lock::NotRun() noexcept { parts_.state->NotRun(); }
 
-void Lock::SetOutcome(std::string_view how) { parts_.state->SetOutcome(core::OutcomeText(how)); }
+void Lock::SetOutcome(std::string_view how) {
+  parts_.state->SetOutcome(core::StorableOutcome(how));
+}
 
 std::string Lock::Detach() {
   const bool is_first_to_give_up = parts_.state->GiveUp();

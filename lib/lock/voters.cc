@@ -154,7 +154,7 @@ std::string MembershipOf(const ClientOptions& options, const Voters& voters) {
     // If the group is the only voter, its clients may list different Sentinels. Among several
     // voters the name alone is not enough, because clients with different groups called "mymaster"
     // could each have a quorum.
-    const bool is_only_voter = core::NamedVoters(options) == 1;
+    const bool is_only_voter = core::CountListedVoters(options) == 1;
     const std::string where =
         is_only_voter ? "" : "@" + core::MembershipOf(NamesOf(group.sentinels));
     names.push_back("sentinel(" + group.data.host + where + ")");

@@ -82,7 +82,7 @@ bool ModelNode::Holds(std::string_view name, std::string_view nonce, Role role) 
 }
 
 bool ModelNode::LacksEndOf(std::string_view nonce) {
-  const std::string key = tag_ + std::string(kRunsPrefix) + std::string(kKeyPrefix) + "job";
+  const std::string key = tag_ + std::string(kRunRecordsPrefix) + std::string(kKeyPrefix) + "job";
   const RunEntries runs = RunEntries::Parse(Ask({"GET", key}));
   return std::ranges::any_of(
       runs.lines(), [&](const RunEntry& run) { return run.nonce == nonce && run.ended.empty(); });

@@ -36,7 +36,8 @@ absl::StatusOr<AdminClient> AdminClient::Open(const CommonOptions& common, Acces
 }
 
 int AdminClient::group_size() const {
-  return core::IsOneCluster(options) ? options.seats : static_cast<int>(core::NamedVoters(options));
+  return core::IsOneCluster(options) ? options.seats
+                                     : static_cast<int>(core::CountListedVoters(options));
 }
 
 int AdminClient::quorum() const {

@@ -22,8 +22,8 @@ namespace {
 bool IsProtocolKey(std::string_view key) {
   return key == core::kGuardKey || key == core::kWaitsKey ||
          key.starts_with(core::kRevokedPrefix) || key.starts_with(core::kCounterPrefix) ||
-         key.starts_with(core::kRunsPrefix) || key.starts_with(core::kJobPrefix) ||
-         key.starts_with(core::kQueuePrefix) || key.starts_with(core::kWaitingPrefix) ||
+         key.starts_with(core::kRunRecordsPrefix) || key.starts_with(core::kJobPrefix) ||
+         key.starts_with(core::kQueuePrefix) || key.starts_with(core::kClientKeyPrefix) ||
          key.starts_with(core::kPausePrefix) || key.starts_with(core::kLimitPrefix) ||
          key.starts_with(core::kWantedPrefix);
 }

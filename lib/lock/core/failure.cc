@@ -150,7 +150,7 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
 // Returns " (<node> <vote>: <reason>; …)", or "" if there is no vote to show.
 std::string VotesText(const Failure& failure) {
   // The reason that all new servers share is shown once, and not at all if it is the summary.
-  const std::string first_wait = core::FirstWaitIn(failure.votes);
+  const std::string first_wait = core::FirstWaitReason(failure.votes);
   std::string text;
   if (!first_wait.empty() && first_wait != failure.summary) text = " (" + first_wait;
   for (const NodeVote& vote : failure.votes) {
@@ -240,7 +240,7 @@ absl::Status MakeError(std::string_view name, const Failure& failure) {
 
 namespace core {
 
-std::string FirstWaitIn(const std::vector<NodeVote>& votes) {
+std::string FirstWaitReason(const std::vector<NodeVote>& votes) {
   const auto vote = std::ranges::find(votes, NodeCause::kFirstWait, &NodeVote::cause);
   return vote == votes.end() ? "" : vote->reason;
 }

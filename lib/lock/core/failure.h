@@ -23,7 +23,7 @@ absl::Status MakeFailure(std::string_view name, const Failure& failure);
 
 // Servers that Holdfast has never used begin in quarantine, and all give the same reason, which
 // messages show only once. Returns that reason if one of `votes` has it, or else "".
-std::string FirstWaitIn(const std::vector<NodeVote>& votes);
+std::string FirstWaitReason(const std::vector<NodeVote>& votes);
 
 }  // namespace holdfast::core
 

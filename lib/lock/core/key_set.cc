@@ -4,7 +4,7 @@ namespace holdfast::core {
 
 std::string RunRecordsKeyOf(std::string_view counter) {
   std::string key(counter);
-  return key.replace(key.find(kCounterPrefix), kCounterPrefix.size(), kRunsPrefix);
+  return key.replace(key.find(kCounterPrefix), kCounterPrefix.size(), kRunRecordsPrefix);
 }
 
 std::string QueueKeyOf(std::string_view counter) {

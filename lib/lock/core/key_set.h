@@ -19,16 +19,16 @@ inline constexpr std::string_view kCounterPrefix = "holdfast:fence:";
 
 // The prefixes of a job's run records, which show which scheduled times have run, and of its job
 // record, which has its schedule and history (docs/internals/jobs.md).
-inline constexpr std::string_view kRunsPrefix = "holdfast:fired:";
+inline constexpr std::string_view kRunRecordsPrefix = "holdfast:fired:";
 inline constexpr std::string_view kJobPrefix = "holdfast:job:";
 
 // How long a node keeps the run records of a job. It refuses a scheduled time as too old long
 // before.
-inline constexpr milliseconds kRunsRetention = std::chrono::hours(24 * 400);
+inline constexpr milliseconds kRunRecordRetention = std::chrono::hours(24 * 400);
 
 // The keys that the scripts create for queues (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
-inline constexpr std::string_view kWaitingPrefix = "holdfast:client:";  // A client is alive.
+inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";  // A client is alive.
 inline constexpr std::string_view kPausePrefix = "holdfast:way:";  // Pauses for polling clients.
 inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";  // Somebody queued recently.
 
@@ -64,7 +64,7 @@ class KeySet {
 
   // Returns all keys of a node in RESP encoding: for each name the key of the lock, then the key of
   // the counter.
-  std::string_view Written(int node) const {
+  std::string_view Encoded(int node) const {
     const std::size_t first = has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0;
     const std::uint32_t start = first == 0 ? 0 : EndOf(pairs_[first - 1]);
     return View({start, EndOf(pairs_[first + name_count_ - 1]) - start});

@@ -86,7 +86,7 @@ std::string VoterCountText(const ClientOptions& options, std::size_t count) {
 }
 
 absl::Status CheckVoters(const ClientOptions& options) {
-  if (NamedVoters(options) == 0) {
+  if (CountListedVoters(options) == 0) {
     return InvalidArgument(
         "no servers given: list their URLs in `nodes`, or set HOLDFAST_NODES=redis://HOST if the "
         "client is configured by the environment");
@@ -97,7 +97,7 @@ absl::Status CheckVoters(const ClientOptions& options) {
   }
   if (!status.ok()) return status;
   const std::size_t count =
-      IsOneCluster(options) ? static_cast<std::size_t>(options.seats) : NamedVoters(options);
+      IsOneCluster(options) ? static_cast<std::size_t>(options.seats) : CountListedVoters(options);
   if (count > kMaxNodes) {
     return InvalidArgument(VoterCountText(options, count) + "; at most " +
                            std::to_string(kMaxNodes) + " are allowed");
@@ -113,15 +113,15 @@ absl::Status CheckVoters(const ClientOptions& options) {
 
 }  // namespace
 
-std::size_t NamedVoters(const ClientOptions& options) {
+std::size_t CountListedVoters(const ClientOptions& options) {
   return options.nodes.size() + options.clusters.size() + options.sentinel_groups.size();
 }
 
 bool IsOneCluster(const ClientOptions& options) {
-  return options.clusters.size() == 1 && NamedVoters(options) == 1;
+  return options.clusters.size() == 1 && CountListedVoters(options) == 1;
 }
 
-std::string OutcomeText(std::string_view how) {
+std::string StorableOutcome(std::string_view how) {
   std::string text(how.substr(0, kMaxOutcomeBytes));
   std::replace_if(
       text.begin(), text.end(), [](char c) { return c == ':' || IsControl(c); }, ' ');

@@ -26,7 +26,7 @@ inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 
 // Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons
 // and control characters.
-std::string OutcomeText(std::string_view how);
+std::string StorableOutcome(std::string_view how);
 
 absl::Status CheckName(std::string_view name);
 absl::Status CheckNames(std::span<const std::string> names);
@@ -41,7 +41,7 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl,
 absl::Status CheckClient(const ClientOptions& options);
 
 // Returns the number of servers, clusters and Sentinel groups that `options` lists.
-std::size_t NamedVoters(const ClientOptions& options);
+std::size_t CountListedVoters(const ClientOptions& options);
 // Whether `options` lists only one cluster. Several of its hash slots, the seats, then vote as
 // nodes.
 bool IsOneCluster(const ClientOptions& options);

@@ -76,11 +76,11 @@ TEST(KeySetTest, KnowsHowItsKeysAreWritten) {
   const std::string second = Bulk("lock:" + names[1]) + Bulk("holdfast:fence:lock:" + names[1]);
   KeySet keys;
   keys.Assign(names, "lock:");
-  EXPECT_EQ(keys.Written(0), first + second);
-  EXPECT_EQ(keys.Written(1), first + second);
+  EXPECT_EQ(keys.Encoded(0), first + second);
+  EXPECT_EQ(keys.Encoded(1), first + second);
   keys.Assign(names, "lock:", tags);
-  EXPECT_EQ(keys.Written(0), first + second);
-  EXPECT_EQ(keys.Written(1), Bulk("{fjl}lock:a") + Bulk("{fjl}holdfast:fence:lock:a") +
+  EXPECT_EQ(keys.Encoded(0), first + second);
+  EXPECT_EQ(keys.Encoded(1), Bulk("{fjl}lock:a") + Bulk("{fjl}holdfast:fence:lock:a") +
                                  Bulk("{fjl}lock:" + names[1]) +
                                  Bulk("{fjl}holdfast:fence:lock:" + names[1]));
 }

@@ -70,7 +70,8 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
         retention_, process_.name,         Digits(plan_.catch_up_to)};
     arguments.insert(arguments.end(), over_.begin(), over_.end());
     if (job_.spec.unknown == Unknown::kRun) arguments.emplace_back("run");
-    Ask(process_.released ? kReleasedFire : kFireScript, kRunsPrefix, std::move(arguments), next);
+    Ask(process_.released ? kReleasedFire : kFireScript, kRunRecordsPrefix, std::move(arguments),
+        next);
   }
 
   void Acquire(const QueryResult& check) {
@@ -121,7 +122,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     }
     run_.run.ended = clock();
     run_.run.outcome = "ok";
-    Ask(kEndedScript, kRunsPrefix, {nonce_, retention_, "ok"}, nullptr);
+    Ask(kEndedScript, kRunRecordsPrefix, {nonce_, retention_, "ok"}, nullptr);
     Release(&Attempt::End);
   }
 
@@ -135,7 +136,9 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
     plan_.on_over(false);
   }
 
-  void Withdraw() { Ask(kWithdrawScript, kRunsPrefix, {nonce_, retention_}, &Attempt::Retry); }
+  void Withdraw() {
+    Ask(kWithdrawScript, kRunRecordsPrefix, {nonce_, retention_}, &Attempt::Retry);
+  }
 
   void Retry(const QueryResult& withdrawal) {
     Unclaim(withdrawal);
@@ -153,7 +156,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   const Mishaps& mishaps_;
   const AttemptPlan plan_;
   const JobTime began_ = world_.now();
-  const std::string retention_ = Digits(kRunsRetention);
+  const std::string retention_ = Digits(kRunRecordRetention);
   NodeSet reached_ = NodeSet::First(kMaxNodes);
   std::string nonce_;
   std::vector<std::string> over_;  // The nonces that may have marks.

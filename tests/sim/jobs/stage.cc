@@ -231,8 +231,8 @@ void Stage::Command(JobChange change, bool released) {
                      [done](const JobChangeResult& result) { done(result.changed); });
   }
   const Query query = {&kReleasedPause,
-                       {std::string(kRunsPrefix) + ledger.spec.name},
-                       {pauses ? "pause" : "resume", Digits(kRunsRetention), process.name}};
+                       {std::string(kRunRecordsPrefix) + ledger.spec.name},
+                       {pauses ? "pause" : "resume", Digits(kRunRecordRetention), process.name}};
   world.Send(process, query, [done](const QueryResult& result) {
     const auto answers = [](const QueryAnswer& answer) { return answer.reply.is_integer(); };
     const bool quorum =

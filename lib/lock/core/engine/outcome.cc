@@ -153,7 +153,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
     return failure;
   }
   if (failure.kind != Failure::Kind::kHeld) {
-    failure.summary = FirstWaitIn(failure.votes);
+    failure.summary = FirstWaitReason(failure.votes);
     if (failure.summary.empty()) failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }

@@ -88,7 +88,7 @@ void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
   for (const Round* round : rounds) {
     const KeySet& keys = round->lease().keys;
     if (with_counters && !to.needs_one_slot) {
-      call.Keys(2 * keys.size(), keys.Written(to.node));
+      call.Keys(2 * keys.size(), keys.Encoded(to.node));
       continue;
     }
     for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -278,7 +278,7 @@ void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   } else {
     call.Argument(kOnlyCheck);
   }
-  call.Argument(kRunsRetention.count());
+  call.Argument(kRunRecordRetention.count());
   call.Argument(to.owner);
   call.Argument(catch_up_to_ms);
   for (const std::string& nonce : lease.job->earlier_nonces) call.Argument(nonce);
@@ -287,7 +287,7 @@ void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 
 void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteJobHead(rounds.front()->lease(), to, call);
-  call.Argument(kRunsRetention.count());
+  call.Argument(kRunRecordRetention.count());
 }
 
 // The arguments of ended.lua begin with those of withdraw.lua.
@@ -563,7 +563,7 @@ bool MayBeJoined(const Round& round) {
   const bool needs_own_call =
       RowOf(round).keys == KindRow::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
   return RowOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&
-         lease.keys.Written(0).size() <= kLongestJoinedKeys;
+         lease.keys.Encoded(0).size() <= kLongestJoinedKeys;
 }
 
 void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call) {

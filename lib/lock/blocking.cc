@@ -97,7 +97,7 @@ void BlockingLock::SetOutcome(std::string_view how) { lock_->SetOutcome(how); }
 
 std::string BlockingLock::Detach() {
   std::string token = lock_->Detach();
-  thread_->Nudge();
+  thread_->RequestTurn();
   return token;
 }
 
@@ -155,7 +155,7 @@ absl::StatusOr<BlockingLock> BlockingClient::Acquire(const Names& names, Acquire
 absl::StatusOr<BlockingLock> BlockingClient::Attach(const Names& names,
                                                     std::string_view token) const {
   ASSIGN_OR_RETURN(auto lock, client_->Attach(names, token));
-  thread_->Nudge();
+  thread_->RequestTurn();
   return BlockingLock(thread_, std::move(lock));
 }
 
@@ -191,7 +191,7 @@ absl::StatusOr<BlockingRedis> BlockingClient::redis() const {
 
 void BlockingClient::Close() const {
   client_->Close();
-  thread_->Nudge();
+  thread_->RequestTurn();
 }
 
 absl::StatusOr<std::vector<NodeStatus>> BlockingClient::Reconfigure() const {

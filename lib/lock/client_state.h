@@ -122,7 +122,7 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
 
   // Makes the next call of an engine read the clock, instead of using the time that the event loop
   // has cached.
-  void LookAtTheClock() { poll_set_->LookAtTheClock(); }
+  void ForgetCachedTime() { poll_set_->ForgetCachedTime(); }
 
   // Thread-safe. Retries all broken connections at once, without waiting for their backoff.
   void Reconnect();

@@ -159,7 +159,7 @@ void LockGroup::OnDown(int node, core::NodeProblem problem) {
 // reply that comes too late must not count, and the process may have been suspended since the time
 // was cached.
 void LockGroup::OnReply(int node, core::Tag tag, core::ReplyView reply) {
-  if (engine_->IsExtension(tag)) poll_set_.LookAtTheClock();
+  if (engine_->IsExtension(tag)) poll_set_.ForgetCachedTime();
   Enter([&](core::Engine& engine, core::TimePoint now) {
     engine.OnNodeReply(node, tag, reply, now);
   });

@@ -161,7 +161,7 @@ bool LockState::OnValidity(core::TimePoint valid_until, core::TimePoint lost_at)
 void LockState::OnLost() {
   const bool has_notified_listeners = term_.End();
   // The user's stop callbacks may have run for long, so the event loop's cached time may be old.
-  if (has_notified_listeners) client_.LookAtTheClock();
+  if (has_notified_listeners) client_.ForgetCachedTime();
 }
 
 }  // namespace detail

@@ -148,7 +148,7 @@ void Resolver::Cancel() {
   ready_.close(ignored);
 }
 
-std::string Words(const asio::error_code& error) {
+std::string ErrorText(const asio::error_code& error) {
   if (error == asio::error::eof) return "the server closed the connection";
   return error.message();
 }
@@ -218,7 +218,7 @@ bool Dialer::IsPreferred(const asio::ip::tcp::endpoint& address) const {
 
 void Dialer::TryAddress(std::size_t index) {
   core::Assert(index <= addresses_.size(), "no address follows the last one");
-  if (index == addresses_.size()) return Finish("cannot connect: " + Words(last_error_));
+  if (index == addresses_.size()) return Finish("cannot connect: " + ErrorText(last_error_));
   // An address that does not answer must leave some time for the other addresses.
   const auto left = static_cast<std::int64_t>(addresses_.size() - index);
   SetTimer(std::max<core::nanoseconds>((deadline_ - Now()) / left, core::milliseconds(1)));
@@ -297,7 +297,7 @@ void Dialer::Finish(std::string problem) {
   UniqueFd socket;
   asio::error_code error;
   if (problem.empty()) socket.Reset(socket_.release(error));
-  if (error) problem = "cannot connect: " + Words(error);
+  if (error) problem = "cannot connect: " + ErrorText(error);
   Cancel();
   done(std::move(problem), std::move(socket));
 }

@@ -119,7 +119,7 @@ class Dialer final : public std::enable_shared_from_this<Dialer> {
 };
 
 // Describes a network error for people.
-std::string Words(const asio::error_code& error);
+std::string ErrorText(const asio::error_code& error);
 
 }  // namespace holdfast::net
 

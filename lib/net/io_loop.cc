@@ -71,7 +71,7 @@ void IoLoop::AwaitAnswer(Call& call, Kind kind, Start start) noexcept {
   --waking_callers_;
   if (waking_callers_ > 0) return;
   StopHoldingBack();
-  if (start_posted_) nudged_ = true;
+  if (start_posted_) is_turn_requested_ = true;
   if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
@@ -211,10 +211,10 @@ void IoLoop::Answer(Call& call) {
   answered_.push_back(&call);
 }
 
-void IoLoop::Nudge() noexcept {
+void IoLoop::RequestTurn() noexcept {
   if (forked()) return;
   const std::lock_guard lock(mutex_);
-  nudged_ = true;
+  is_turn_requested_ = true;
   if (IsThreadNeeded()) wake_thread_.notify_one();
 }
 
@@ -243,8 +243,8 @@ void IoLoop::Run() noexcept {
   io_.run();
 }
 
-// Returns whether the thread should wait for events in the loop. After a Nudge() it only runs what
-// is ready now, so that the next call finds the loop free.
+// Returns whether the thread should wait for events in the loop. After a RequestTurn() it only runs
+// what is ready now, so that the next call finds the loop free.
 bool IoLoop::AwaitTurnToDrive(std::unique_lock<std::mutex>& lock) {
   const bool calls_have_paused = AwaitPause(lock);
   return calls_have_paused || waiting_callers_ > 0 || thread_stays_;
@@ -264,12 +264,12 @@ bool IoLoop::AwaitPause(std::unique_lock<std::mutex>& lock) {
 
 bool IoLoop::IsThreadNeeded() const {
   return driver_ == Driver::kNobody &&
-         (nudged_ || waiting_callers_ > 0 || thread_stays_ || ending_);
+         (is_turn_requested_ || waiting_callers_ > 0 || thread_stays_ || ending_);
 }
 
 void IoLoop::DriveAsThread(std::unique_lock<std::mutex>& lock, bool waits) {
   driver_ = Driver::kThread;
-  nudged_ = false;
+  is_turn_requested_ = false;
   thread_may_leave_ = false;
   lock.unlock();
   while (!thread_may_leave_) {
@@ -312,7 +312,7 @@ IoThread::~IoThread() {
 }
 
 std::shared_ptr<IoThread> IoThread::NewHandle() {
-  return {this, [self = shared_from_this()](IoThread* thread) { thread->Nudge(); }};
+  return {this, [self = shared_from_this()](IoThread* thread) { thread->RequestTurn(); }};
 }
 
 absl::Status IoThread::CheckCaller() const {

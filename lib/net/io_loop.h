@@ -33,7 +33,8 @@ namespace holdfast::detail {
 // thread at a time runs the loop.
 //
 // While calls follow one another, the client's thread leaves the loop to them, and takes over after
-// a moment without calls. Work in the loop that no caller waits for needs a Nudge() meanwhile.
+// a moment without calls. Work in the loop that no caller waits for needs a RequestTurn()
+// meanwhile.
 //
 // Callers that are woken together usually make their next calls together. So new calls are held
 // back until these callers run again, and then share their writes and scripts.
@@ -43,7 +44,8 @@ namespace holdfast::detail {
 //   driver_                made by     when
 //   (new)    -> kThread    the owner   in the constructor, because the thread is starting
 //   kThread  -> kNobody    the thread  it has woken the only caller, and need not stay; or it came
-//                                      for a Nudge(), and no handler is ready; or no work is left
+//                                      for a RequestTurn(), and no handler is ready; or no work is
+//                                      left
 //   kNobody  -> kCaller    a caller    it makes a call
 //   kCaller  -> kNobody    the caller  it has its answer
 //   kNobody  -> kThread    the thread  IsThreadNeeded(), or no call has driven for a pause
@@ -121,7 +123,7 @@ class IoLoop {
   void Answer(Call& call);
 
   // Makes the thread run the posted handlers, unless another thread runs the loop.
-  void Nudge() noexcept;
+  void RequestTurn() noexcept;
 
   // Keeps the thread in the loop from now on, for handlers that may be posted at any time.
   void Stay() noexcept;
@@ -169,7 +171,8 @@ class IoLoop {
   Driver driver_ = Driver::kThread;
   int waiting_callers_ = 0;         // They wait while another thread drives.
   std::uint64_t calls_driven_ = 0;  // Counts the calls that drove, to show whether calls go on.
-  bool nudged_ = false;         // Handlers may be ready. Any thread sets it; the thread clears it.
+  bool is_turn_requested_ =
+      false;                    // Handlers may be ready. Any thread sets it; the thread clears it.
   bool thread_stays_ = false;   // Stay() was called, by any thread.
   bool thread_sleeps_ = false;  // The thread sleeps until a long call ends.
   bool ending_ = false;         // End() was called, by any thread.
@@ -216,7 +219,7 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
   asio::io_context& io() { return loop_->io(); }
 
   // See IoLoop.
-  void Nudge() noexcept { loop_->Nudge(); }
+  void RequestTurn() noexcept { loop_->RequestTurn(); }
   void Stay() noexcept { loop_->Stay(); }
 
   // Destroys `lock`, whose destructor starts a release, together with the next calls.
@@ -228,7 +231,7 @@ class IoThread : public std::enable_shared_from_this<IoThread> {
     } else {
       const Lock gone(std::move(lock));
     }
-    Nudge();
+    RequestTurn();
   }
 
   // Returns an error if a call must not block here. In a forked child and inside the loop, the call

@@ -306,7 +306,7 @@ void PollSet::Deliver(int socket, std::uint32_t events) {
   if (found == members_.end()) return;
   const std::shared_ptr<Member> member = found->second.member.lock();
   if (!member) return;
-  LookAtTheClock();
+  ForgetCachedTime();
   if ((events & EPOLLOUT) != 0) {
     room_awaited_ = members_.size() > 1;  // Other sockets may wait as well.
     found->second.awaits_room = false;
@@ -376,7 +376,7 @@ void PollSet::Poll() {
 void PollSet::RunCalls() {
   core::Assert(in_turn_, "calls run only in a turn");
   calls_.Take();
-  LookAtTheClock();  // After Take(), because no call may get a time from before its push.
+  ForgetCachedTime();  // After Take(), because no call may get a time from before its push.
   calls_.RunTaken();
 }
 

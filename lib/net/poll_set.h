@@ -242,7 +242,7 @@ class PollSet final : public std::enable_shared_from_this<PollSet> {
     return now_;
   }
   // Makes now() read the clock again, because code of the user has run.
-  void LookAtTheClock() { now_ = core::kLongAgo; }
+  void ForgetCachedTime() { now_ = core::kLongAgo; }
 
   // Called in a turn after handlers were posted that may have more to write. Their data is written
   // together after they have run, and only then are the sockets read again.

@@ -78,7 +78,7 @@ absl::Status BlockingRedis::Quit() const {
 
 void BlockingRedis::Disconnect() const {
   redis_.Disconnect();
-  thread_->Nudge();
+  thread_->RequestTurn();
 }
 
 const Redis& BlockingRedis::async() const {

@@ -48,7 +48,7 @@ class IoThreadTest : public ::testing::Test {
       action();
       ran.set_value();
     });
-    thread_->Nudge();
+    thread_->RequestTurn();
     ran.get_future().get();
   }
 
@@ -166,7 +166,7 @@ TEST_F(IoThreadTest, EachOfManyThreadsIsAnswered) {
         if (i % 16 == t) std::this_thread::sleep_for(std::chrono::microseconds(i * 10));
         if (i % 32 != t) continue;
         asio::post(thread_->io(), [&posted] { ++posted; });
-        thread_->Nudge();
+        thread_->RequestTurn();
       }
     });
   }
@@ -248,7 +248,7 @@ TEST_F(IoThreadTest, ForkedChildLeavesTheLoop) {
   while (child == -1) status = thread_->Await<absl::Status>(forks);
   if (child == 0) {
     const bool refused = absl::IsFailedPrecondition(status) && !Runner(*thread_).ok();
-    thread_->Nudge();
+    thread_->RequestTurn();
     thread_.reset();
     _exit(refused ? 0 : 2);
   }

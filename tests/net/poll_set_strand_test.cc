@@ -172,7 +172,7 @@ TEST_F(PollSetOnAStrandTest, WhatRunsTogetherHasOneTimeUnlessOthersRanInBetween)
   set_->Call([&] { first = set_->now(); });
   set_->Call([&] {
     second = set_->now();
-    set_->LookAtTheClock();
+    set_->ForgetCachedTime();
     third = set_->now();
   });
   RunOut();

@@ -11,7 +11,7 @@ namespace holdfast {
 absl::StatusOr<LockPage> BlockingClient::ListLocks(const LockCursor& cursor) const {
   auto page = thread_->Await<absl::StatusOr<LockPage>>(
       [&](auto handler) { client_->ListLocks(cursor, std::move(handler)); });
-  thread_->Nudge();  // Lets the I/O thread read ahead while the caller handles this page.
+  thread_->RequestTurn();  // Lets the I/O thread read ahead while the caller handles this page.
   return page;
 }
 

@@ -80,7 +80,7 @@ void Link::OnConnected(net::UniqueFd socket) {
   socket_ = std::move(socket);
   asio::error_code error = SetSocketOptions();
   if (!error) error = polls_->Add(socket_.get(), AsMember());
-  if (error) return Fail({Vote::kDown, "cannot connect: " + net::Words(error)});
+  if (error) return Fail({Vote::kDown, "cannot connect: " + net::ErrorText(error)});
   SetTimer(connect_deadline_ - net::Now());
   if (!endpoint_.tls) {
     Open();
@@ -397,7 +397,7 @@ void Link::FailWrite(const asio::error_code& error) {
 
 void Link::FailBroken(const asio::error_code& error) {
   if (phase_ == Phase::kEnded) return;
-  std::string reason = net::Words(error);
+  std::string reason = net::ErrorText(error);
   if (tls_) tls_->FeedEnd();
   if (phase_ == Phase::kSecuring) reason = TlsReason();
   // A server that expects TLS mostly closes a plain connection without an answer.

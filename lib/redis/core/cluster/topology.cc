@@ -108,7 +108,7 @@ class Reader {
 
   SlotRange ReadRange(const Element& first, const Element& last) {
     const SlotRange range = {.first = ReadSlot(first), .last = ReadSlot(last)};
-    if (range.first > range.last) Refuse(Words(range) + " are no range");
+    if (range.first > range.last) Refuse(RangeText(range) + " are no range");
     return range;
   }
 
@@ -172,13 +172,13 @@ class Reader {
   }
 
   void Assign(SlotRange range, int owner) {
-    if (!listed_.Assign(range, 0)) Refuse(Words(range) + " are listed twice");
+    if (!listed_.Assign(range, 0)) Refuse(RangeText(range) + " are listed twice");
     topology_.Assign(range, owner);
     has_owner_ = has_owner_ || owner != Topology::kNobody;
     has_slots_ = true;
   }
 
-  static std::string Words(SlotRange range) {
+  static std::string RangeText(SlotRange range) {
     return "slots " + std::to_string(range.first) + " to " + std::to_string(range.last);
   }
 

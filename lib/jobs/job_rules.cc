@@ -205,8 +205,8 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   // next outcome, at the cutoff that the last sync wrote, where the nodes' memory begins, and at a
   // run record.
   end = std::min(end, situation_.state.NextTimeWithOutcome(situation_.time) - kSmallestTimeStep);
-  if (situation_.gap_being_closed && situation_.gap_being_closed->first == situation_.time)
-    end = std::min(end, situation_.gap_being_closed->last);
+  if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time)
+    end = std::min(end, situation_.gap_being_given_up->last);
   const JobTime remembered_after = situation_.nodes.RememberedAfter();
   if (situation_.time <= remembered_after) end = std::min(end, remembered_after);
   for (const JobNode& node : situation_.nodes.all()) {

@@ -65,7 +65,7 @@ class JobRules {
     const NextJobTime& next_time_after;
     JobTime time;  // The oldest scheduled time without an outcome.
     // The scheduled times that the last sync has asked the nodes to refuse.
-    std::optional<JobGap> gap_being_closed;
+    std::optional<JobGap> gap_being_given_up;
     // Since when some run has been due without a break. Runs that were due before then were missed.
     JobTime behind_since = kJobNever;
     // How long the attempts for `time` took that failed while some node refused that time.

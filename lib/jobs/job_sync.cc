@@ -16,7 +16,7 @@ constexpr int kMostWriteRounds = 5;
 
 // Returns the run records and cutoffs that the node should have, to agree with the job record.
 std::string WantedEntries(const JobNode& node, const JobState& state,
-                          const std::optional<JobGap>& gap_to_close) {
+                          const std::optional<JobGap>& gap_to_give_up) {
   RunEntries entries = node.entries;
   // A line for a later time than this would block the job until the node's clock gets there.
   const JobTime latest_allowed = node.now + kJobClockSlack;
@@ -32,8 +32,8 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
     entries.AddSettledCutoff(state.LatestDecidedTime(), node.now);
   const bool has_missed_resume = !pause.paused && pause.rank() != node.state.pause().rank();
   if (has_missed_resume) entries.AddResumeCutoff(std::min(pause.at, node.now), pause);
-  if (gap_to_close && gap_to_close->last <= latest_allowed) {
-    entries.AddGapCutoff(gap_to_close->last, gap_to_close->reason, node.now);
+  if (gap_to_give_up && gap_to_give_up->last <= latest_allowed) {
+    entries.AddGapCutoff(gap_to_give_up->last, gap_to_give_up->reason, node.now);
   }
   return entries.Text();
 }
@@ -42,11 +42,11 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
 class RunningSync : public std::enable_shared_from_this<RunningSync> {
  public:
   RunningSync(SendJobQuery send, const std::string& lock_key, JobState& state,
-              const std::optional<JobGap>& gap_to_close, JobSyncDone done)
+              const std::optional<JobGap>& gap_to_give_up, JobSyncDone done)
       : send_(std::move(send)),
         read_query_(ReadJobQuery(lock_key)),
         state_(state),
-        gap_to_close_(gap_to_close),
+        gap_to_give_up_(gap_to_give_up),
         done_(std::move(done)) {}
 
   void Read() {
@@ -68,7 +68,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     for (int i = 0; i < std::ssize(nodes_.all()); ++i) {
       const JobNode& node = nodes_.all()[i];
       if (!node.answered) continue;
-      std::string entries_text = WantedEntries(node, state_, gap_to_close_);
+      std::string entries_text = WantedEntries(node, state_, gap_to_give_up_);
       if (entries_text == node.entries_text && state_text == node.state_text) continue;
       if (write_rounds_ == kMostWriteRounds) {
         Finish(/*is_complete=*/false);
@@ -109,7 +109,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
   const SendJobQuery send_;
   const Query read_query_;
   JobState& state_;
-  const std::optional<JobGap> gap_to_close_;
+  const std::optional<JobGap> gap_to_give_up_;
   JobSyncDone done_;
   JobNodes nodes_;
   int write_rounds_ = 0;
@@ -155,8 +155,8 @@ bool QuorumHasChange(const JobNodes& nodes, const JobState& changed) {
 }  // namespace
 
 void SyncJob(SendJobQuery send, const std::string& lock_key, JobState& state,
-             const std::optional<JobGap>& gap_to_close, JobSyncDone done) {
-  const auto sync = std::make_shared<RunningSync>(std::move(send), lock_key, state, gap_to_close,
+             const std::optional<JobGap>& gap_to_give_up, JobSyncDone done) {
+  const auto sync = std::make_shared<RunningSync>(std::move(send), lock_key, state, gap_to_give_up,
                                                   std::move(done));
   sync->Read();
 }

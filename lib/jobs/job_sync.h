@@ -28,13 +28,13 @@ struct JobSyncResult {
 using JobSyncDone = absl::AnyInvocable<void(JobSyncResult)>;
 
 // Reads the nodes, merges their job records into `state`, and writes back what they lack. With
-// `gap_to_close`, the nodes also refuse the scheduled times of that gap from then on. If no quorum
-// answers, nothing changes.
+// `gap_to_give_up`, the nodes also refuse the scheduled times of that gap from then on. If no
+// quorum answers, nothing changes.
 //
 // `state` may be changed during the sync. It must live until `done` is called, which no assertion
 // can check through a reference.
 void SyncJob(SendJobQuery send, const std::string& lock_key, JobState& state,
-             const std::optional<JobGap>& gap_to_close, JobSyncDone done);
+             const std::optional<JobGap>& gap_to_give_up, JobSyncDone done);
 
 using detail::JobChange;
 

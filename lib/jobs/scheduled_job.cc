@@ -221,7 +221,7 @@ ScheduledJob::NextStep ScheduledJob::LeaveRecordAlone() {
   is_standing_by_ = true;
   recorded_load_ = schedulers_.self.loaded_at;
   reported_up_to_ = state_.settled_up_to();
-  gap_to_close_.reset();
+  gap_to_give_up_.reset();
   return kNothingToDo;
 }
 
@@ -318,13 +318,13 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
 // the host's time, but no further ahead of the nodes' clocks than the nodes accept.
 ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
   Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
-  const std::optional<JobGap> synced_gap = std::exchange(gap_to_close_, std::nullopt);
+  const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
   if (!reported_up_to_ && stored.number > 0) reported_up_to_ = state_.settled_up_to();
   const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
   if (blocked_until && spec_.next_time_after) return WaitWhileBlocked(nodes, *blocked_until);
   if (!IsOwnScheduleStored()) {
-    gap_to_close_ = synced_gap;
+    gap_to_give_up_ = synced_gap;
     return RegisterSchedule(nodes);
   }
   if (!spec_.next_time_after) return kNothingToDo;
@@ -365,7 +365,7 @@ ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
 // of the old schedule are given up first, which may take several syncs (J6).
 ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   Assert(!IsOwnScheduleStored(), "a schedule is registered only if the stored one differs");
-  const std::optional<JobGap> synced_gap = std::exchange(gap_to_close_, std::nullopt);
+  const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule stored = state_.schedule();
   // The schedule that was deployed last applies (J7). But an owner of higher rank wins, whichever
   // job was loaded first (J19).
@@ -459,7 +459,7 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
     state_.SettleUpTo(gap.last);
     ReportOutcomes();
   } else {
-    gap_to_close_ = gap;
+    gap_to_give_up_ = gap;
   }
   return kSyncAtOnce;
 }

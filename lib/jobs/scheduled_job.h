@@ -61,7 +61,7 @@ class ScheduledJob {
   // This scheduler's copy of the job record, which a sync updates.
   JobState& state() { return state_; }
   // The scheduled times that the next sync makes the nodes refuse, because they are given up.
-  const std::optional<JobGap>& gap_to_close() const { return gap_to_close_; }
+  const std::optional<JobGap>& gap_to_give_up() const { return gap_to_give_up_; }
 
   // Decides what to do next, from the nodes' answers to the sync that has just ended.
   NextStep Decide(const JobNodes& nodes);
@@ -169,7 +169,7 @@ class ScheduledJob {
   std::optional<ResponsibleScheduler> yielded_to_;
 
   JobState state_;
-  std::optional<JobGap> gap_to_close_;
+  std::optional<JobGap> gap_to_give_up_;
   PendingRun pending_;
   // Since when some run has been due without a break. kJobNever while the job is up to date.
   JobTime behind_since_ = kJobNever;

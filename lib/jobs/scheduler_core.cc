@@ -302,7 +302,7 @@ void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
   const auto send = [this, group](Query query, QueryDone done) {
     host_.Send(group, std::move(query), std::move(done));
   };
-  SyncJob(send, options_.key_prefix + name, entry.job.state(), entry.job.gap_to_close(),
+  SyncJob(send, options_.key_prefix + name, entry.job.state(), entry.job.gap_to_give_up(),
           [this, &entry, group, is_for_slot](const JobSyncResult& result) {
             const ReentryCheck check(*this);
             Assert(entry.is_syncing, "a sync ends once");

@@ -1,100 +1,174 @@
--- Releases locks, or an attempt to take them, and its places in queues. Hands the locks over.
---   KEYS     the guard, then for each lock: the lock, its counter; then holdfast:guard:waits, and the queues
---   ARGV     nonce, retention of the counters (ms), pass ('': hands nothing over), hint, the place without its
---            nonce (without a place, only :<client>), the way; then for each lock its fence (0: none)
--- The way is '0' for a plain hand-over, 'keep' to give up only the places, or <ms>:<period>:<waited>. With that, the
--- lock may be left to polling clients for <ms>. <period> is the start of the present period in µs. <waited> is 1 if
--- the holder is known to have wanted the lock before then. A further :if-polled asks for evidence of such clients.
--- Answers as release does with tombstones. If the next holder is of the same client, the answer may be its
--- notification.
-local guard_key = KEYS[1]
--- include count_locks
-local last = 2 * lock_count + 1
+-- Releases the exclusive locks of a lease, or ends an attempt to take them and removes its queue entries. Hands the
+-- locks over to the next waiters.
+--
+-- KEYS  the guard, a hash that says whether this server may grant locks
+--       for each lock: the lock, its fencing counter
+--       holdfast:guard:waits
+--       the queue of each lock
+-- ARGV  nonce
+--       retention_ms    how long counters are kept
+--       pass            what the guard gave the client when it connected. With '', nothing is handed over.
+--       proposed_fence  for the next holder: the client's time in µs, or NO_FENCE
+--       entry_tail      the lease's queue entry without the nonce (parts/queue.lua). If it has none, only ":client".
+--       mode            HAND_OVER, KEEP_LOCKS, or "pause_ms:period_us:holder_waited[:if-polled]", which lets the
+--                       queue pause for clients that poll, in place of a handover
+--                         period_us      the start of the present period. A queue pauses once in a period.
+--                         holder_waited  1 if the holder is known to have wanted the lock before then, else 0
+--                         :if-polled     asks for evidence of clients that poll
+--       for each lock, except with KEEP_LOCKS: its fence, NO_FENCE, or a negative number (parts/revoke.lua)
+--
+-- Returns one of the answers below. If the next holder belongs to the same client, its notification (parts/notify.lua)
+-- may take the place of RELEASED.
+
+local RELEASED = -1        -- All locks were ours, and are released.
+local ABSENT = 'ABSENT'    -- The first lock that was not ours does not exist. Also the answer to KEEP_LOCKS.
+local FOREIGN = 'FOREIGN'  -- The first lock that was not ours belongs to somebody else.
+local REVOKED = 'REVOKED'  -- Replaces the last two if a tombstone shows that somebody has broken the lock.
+
+local HAND_OVER = '0'
+local KEEP_LOCKS = 'keep'  -- Only the queue entries are removed.
+
+local CLIENT_LENGTH = 16
+local FIRST_FENCE_INDEX = 7
+local nonce, retention_ms, pass, proposed_fence, entry_tail, mode, first_fence = unpack(ARGV)
+
 -- include node
--- include successor
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+-- include count_locks
+--   brings: lock_count
+-- include queue
+--   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_pause(), is_listening(), keep_queue()
+-- include notify
+--   brings: notification_text(), notify(), notify_first_waiters(), announce_expiry()
 
-local nonce, retention, pass, hint, place, way, first_fence = unpack(ARGV)
-local has_place = #place > 17
+local is_open = pass ~= '' and pass == current_pass  -- Whether this server may grant locks for this caller.
 
-if last == 3 and way == '0' and pass ~= '' and pass == guard[1] then
-  local value, mine = redis.pcall('GET', lock), nonce .. ':' .. first_fence .. ':'
-  if type(value) == 'string' and string.sub(value, 1, #mine) == mine then
-    local done, untold = pass_on('$', hint, retention, 0, function(next_nonce, ttl, owner)
-      redis.call('SET', lock, next_nonce .. ':' .. hint .. ':' .. owner, 'PX', ttl)
-      return hint
-    end, string.sub(place, 2, 17))
-    if done then
-      return done
+-- Shortcut for the usual handover of one lock. It comes first, because Redis pays for each function definition in each
+-- call. For the same reason, parts are included only where they are needed.
+if lock_count == 1 and mode == HAND_OVER and is_open then
+  local value = redis.pcall('GET', lock_key)
+  local own_prefix = nonce .. ':' .. first_fence .. ':'
+  if type(value) == 'string' and string.sub(value, 1, #own_prefix) == own_prefix then
+    -- include successor
+    --   brings: dequeue_successor()
+    local EXCLUSIVE_ENTRY, ANY_TTL = '$', 0  -- Nothing follows the pass in such an entry.
+    local own_client = string.sub(entry_tail, #':' + 1, #':' + CLIENT_LENGTH)
+    local next_nonce, next_client, next_ttl_ms, next_owner =
+      dequeue_successor(EXCLUSIVE_ENTRY, ANY_TTL, proposed_fence, own_client)
+    if next_nonce then
+      redis.call('SET', lock_key, next_nonce .. ':' .. proposed_fence .. ':' .. next_owner, 'PX', next_ttl_ms)
+      if next_client == own_client then
+        announce_expiry(next_ttl_ms + 0)
+        return notification_text(next_nonce, proposed_fence)
+      end
+      if notify(next_client, next_nonce, proposed_fence) then
+        announce_expiry(next_ttl_ms + 0)
+        return RELEASED
+      end
+      -- The successor cannot be notified, so the general case releases its grant. It is queued again when it asks.
+      nonce = next_nonce
     end
-    nonce = untold or nonce
   end
 end
--- include hand_over
+
+-- include peek
+--   brings: peek()
+-- include entries
+--   brings: first_entry(), put_entry(), leave_queue()
+
+local entry
+if #entry_tail > #':' + CLIENT_LENGTH then
+  entry = nonce .. entry_tail
+end
+
+if mode == KEEP_LOCKS then
+  if entry then
+    for i = 1, lock_count do
+      select_lock(i)
+      leave_queue(entry)
+    end
+  end
+  return ABSENT
+end
+
 -- include revoke
+--   brings: revoke()
 
--- Q1, Q2: a scheduler only reads the lock until it is free, so the record of a job counts as a mark.
-local function is_polled()
-  return redis.call('PTTL', tag .. 'holdfast:way:polled:' .. name) >= 0 or redis.call('PTTL', tag .. 'holdfast:job:' .. name) >= 0
-end
-
--- Gives way once in a period, if the lock was wanted when the period began. Otherwise hands the lock over.
-local function give_way()
-  local ms, period, waited, if_polled = string.match(way, '^(%d+):(%d+):(%d)(.*)$')
-  local first = (if_polled == '' or is_polled()) and first_place(waited == '0' and period + 0)
-  local given = tag .. 'holdfast:way:' .. period .. ':' .. name
-  local noted = first and string.sub(first, 1, 4) ~= 'way:' and redis.pcall('SET', given, '1', 'NX', 'PX', '10000')
-  if not (noted and noted.ok) then
-    return hand_over(hint, retention)
-  end
-  open_way(tonumber(ms), 1)
-end
-
--- Returns -1 if the lock was ours.
-local function release(fence)
-  local held = peek('GET', lock)
-  local ours = type(held) == 'string' and string.sub(held, 1, 33) == nonce .. ':'
-  if ours then
-    redis.call('DEL', lock)
+-- Releases the selected lock, or leaves its queue. Returns RELEASED, ABSENT or FOREIGN.
+local function release_lock(fence)
+  local value = peek('GET', lock_key)
+  local is_exclusive = type(value) == 'string'
+  local is_ours = is_exclusive and string.sub(value, 1, NONCE_LENGTH + 1) == nonce .. ':'
+  local granted_fence
+  if is_ours then
+    granted_fence = string.match(value, '^%d+', NONCE_LENGTH + #':' + 1)
+    redis.call('DEL', lock_key)
   else
-    local waited = has_place and leave_queue(nonce .. place)
-    if fence ~= '0' then
-      resume_hand_overs()
+    local was_queued = entry and leave_queue(entry)
+    if fence ~= NO_FENCE then
+      -- include repair_pause
+      --   brings: resume_hand_overs()
+      resume_hand_overs()  -- The lease was held on other servers, so it may have tried a repair on this one.
     end
-    if type(held) == 'string' then
-      announce_expiry(waited and redis.call('PTTL', lock) or -1)
-      return 'FOREIGN'
+    if is_exclusive then
+      if was_queued then
+        announce_expiry(redis.call('PTTL', lock_key))  -- This attempt may have been the one that was to poll then.
+      end
+      return FOREIGN
     end
   end
-  local c = ours and string.match(held, '^%d+', 34)
 
-  -- The release itself must not fail for the counter, or for the queue.
-  -- A release by token sends -<ms>.<releaser>, which is meant to read as a negative number: it raises no counter.
-  if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
-    pcall(write_counter, fence, retention)
+  -- include counter
+  --   brings: read_counter(), write_counter(), next_fence()
+  -- include shares
+  --   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+  -- include hand_over
+  --   brings: hand_over()
+
+  -- The steps below use pcall, because the release itself must not fail for the counter or for the queue.
+  -- The negative number of a release by token raises no counter.
+  local is_counter_stale = fence ~= granted_fence and fence ~= NO_FENCE and tonumber(fence) > read_counter()
+  if is_counter_stale then
+    pcall(write_counter, fence)
   end
-  -- If readers hold the lock, further readers may have waited behind this attempt.
-  if pass ~= '' and guard[1] == pass then
-    pcall(ours and way ~= '0' and give_way or hand_over, hint, retention)
+  -- Even if readers hold the lock, further readers may have waited behind this attempt.
+  if is_open then
+    if is_ours and mode ~= HAND_OVER then
+      -- include offer_pause
+      --   brings: pause_or_hand_over()
+      pcall(pause_or_hand_over, mode, proposed_fence)
+    else
+      pcall(hand_over, proposed_fence)
+    end
   end
-  return ours and -1 or held and 'FOREIGN' or 'ABSENT'
+
+  if is_ours then
+    return RELEASED
+  elseif value then
+    return FOREIGN
+  end
+  return ABSENT
 end
 
-local key_count = (last - 1) / 2
-local answer = way == 'keep' and 'ABSENT' or -1
-for n = 1, key_count do
-  turn_to(n)
-  if way ~= 'keep' then
-    local released = release(ARGV[6 + n])
-    answer = revoke(nonce, ARGV[6 + n], released == -1) or answer == -1 and released or answer
-  elseif has_place then
-    leave_queue(nonce .. place)
+local answer = RELEASED
+for i = 1, lock_count do
+  select_lock(i)
+  local fence = ARGV[FIRST_FENCE_INDEX + i - 1]
+  local outcome = release_lock(fence)
+  local tombstone_error = revoke(nonce, fence, outcome == RELEASED)
+  if tombstone_error then
+    answer = tombstone_error
+  elseif answer == RELEASED then
+    answer = outcome
   end
 end
-if way ~= 'keep' and type(answer) == 'string' then
-  -- Brings was_revoked(). Defining a function takes time, so only this rare branch does it.
+
+if answer == ABSENT or answer == FOREIGN then
   -- include was_revoked
-  if was_revoked(nonce, first_fence, key_count) then
-    return 'REVOKED'
+  --   brings: was_revoked()
+  if was_revoked(nonce, first_fence, lock_count) then
+    return REVOKED
   end
 end
 return answer

@@ -1,91 +1,140 @@
--- Puts the keys of a valid lease on a node that lacks them: all or none (docs/internals/locks.md, Repair).
--- Keys and arguments: parts/share_call.lua. An exclusive lease has slot -1. The time of a lease is for how many ms
--- a refusal suspends hand-overs, if that is more than a second.
--- Behind the other keys, the call declares each lease's tombstone and queues.
--- Answers 'EXTENDED'; 'FOREIGN' if another key is in the way; 'REVOKED' if the lease was released by its token;
--- SHUT and LATE as acquire does.
--- include node
--- include share_call
+-- Puts the keys of a valid lease on a server that lacks them: all or none (docs/internals/locks.md, Repair).
+--
+-- KEYS and ARGV are those of parts/share_call.lua. The leases' tombstones and queues follow in KEYS.
+--   slot  is -1 for an exclusive lease.
+--   time  is for how many ms a refusal suspends handovers, if that is more than a second.
+--
+-- Returns one of the answers below, or an array of them for several leases.
 
--- R2: a repair never evicts, because a waiter still counts its partial grant.
+local EXTENDED = 'EXTENDED'  -- The lease has all its locks, for at least ttl_ms.
+local FOREIGN = 'FOREIGN'    -- Somebody else is in the way at one of the locks. None is restored.
+local REVOKED = 'REVOKED'    -- The lease was released by its token (R9).
+local LATE = 'LATE'          -- As {LATE, now}: the deadline has passed.
+local SHUT = 'SHUT'          -- As {SHUT}: the server does not accept this pass.
+
+-- include node
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+-- include share_call
+--   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
+-- include peek
+--   brings: peek()
+-- include queue
+--   brings: PAUSE_TICKET, LAST_PAUSE, is_pause(), keep_queue()
+-- include counter
+--   brings: read_counter(), write_counter()
+-- include shares
+--   brings: get_holders(), has_other_kind()
+-- include entries
+--   brings: first_entry(), put_entry(), leave_queue()
+-- include repair_pause
+--   brings: suspend_hand_overs(), resume_hand_overs()
+-- include read_exclusive
+--   brings: read_exclusive()
+-- include share_permissions
+--   brings: permission_error()
+
+local function is_exclusive(lease)
+  return lease.slot < 0
+end
+
+-- Returns whether somebody else is in the way at the selected lock. A repair never evicts anybody, because a waiter
+-- still counts the grants that it has, even if they are too few (R2).
 local function is_blocked(lease)
-  if lease.slot < 0 then
-    return redis.call('PTTL', lock) ~= -2 and not exclusive_grant(lease.nonce)
+  if is_exclusive(lease) then
+    return redis.call('PTTL', lock_key) ~= NO_KEY and not read_exclusive(lease.nonce)
   end
-  local all = holders()
-  if not all or all.count > 0 and (all.limit == 0) ~= (lease.limit == 0) then
+  local holders = get_holders()
+  if not holders or has_other_kind(holders, lease.limit) then
     return true
   end
-  local own = all.find(lease.nonce)
+  local own = holders.find(lease.nonce)
   if own then
     return own.slot ~= lease.slot
   end
-  return lease.slot > 0 and all.on_slot(lease.slot) > 0
+  local is_permit = lease.slot > 0
+  return is_permit and holders.count_on_slot(lease.slot) > 0
 end
 
--- R6: a waiter passes its partial grant from one attempt to the next, unless hand-overs are suspended. With `times`
--- at 5, no script prolongs the way. A permit that has a claim (S5) needs no pause: nobody else gets its slot.
-local function suspend_hand_overs(lease)
-  if lease.slot > 0 and holders() and holders().find(lease.nonce) then
-    return
+-- Keeps waiters from getting the selected lock before the next repair (R6).
+local function pause_for_next_repair(lease)
+  local SHORTEST_PAUSE_MS = 1000
+  local is_permit = lease.slot > 0
+  if is_permit then
+    -- A permit that has a claim needs no pause: nobody else gets its slot (S5).
+    local holders = get_holders()
+    if holders and holders.find(lease.nonce) then
+      return
+    end
   end
-  local first = first_place()
-  if first and string.sub(first, 1, 4) == 'way:' then
-    redis.call('ZREM', queue, first)
-  end
-  put(0, string.format('way:%.0f:0:0:5', now_ms + math.max(lease.time + 0, 1000)))
+  suspend_hand_overs(math.max(lease.time + 0, SHORTEST_PAUSE_MS))
 end
 
+-- Gives the selected lock to the lease. Never shortens what it already has.
 local function restore(lease, fence)
-  -- R7: a release would hand the lock to the lease's own place.
-  if lease.place then
-    leave_queue(lease.place)
+  -- A release would hand the lock to the lease's own queue entry (R7).
+  if lease.entry then
+    leave_queue(lease.entry)
   end
-  -- R5
+  -- The lease keeps its fence, so later fences of this server must exceed it (R5).
   if tonumber(fence) > read_counter() then
-    write_counter(fence, retention)
+    write_counter(fence)
   end
-  if lease.slot < 0 then
-    local left = math.max(redis.call('PTTL', lock), ttl)
-    redis.call('SET', lock, lease.nonce .. ':' .. fence .. ':' .. owner, 'PX', left)
+
+  if is_exclusive(lease) then
+    local left_ms = math.max(redis.call('PTTL', lock_key), ttl_ms)
+    redis.call('SET', lock_key, lease.nonce .. ':' .. fence .. ':' .. owner, 'PX', left_ms)
   else
-    local all = holders()
-    local own = all.find(lease.nonce)
-    local expiry = math.max(own and own.expiry or 0, now_ms + ttl)
-    all.limit = all.count > 0 and all.limit or lease.limit
-    all.put(lease.nonce, {c = fence, expiry = expiry, slot = lease.slot, owner = owner}, own)
+    local holders = get_holders()
+    local own = holders.find(lease.nonce)
+    local expiry_ms = now_ms + ttl_ms
+    if own then
+      expiry_ms = math.max(own.expiry_ms, expiry_ms)
+    end
+    if holders.count <= 0 then
+      holders.limit = lease.limit
+    end
+    holders.put(lease.nonce, {fence = fence, expiry_ms = expiry_ms, slot = lease.slot, owner = owner}, own)
   end
   resume_hand_overs()
 end
 
+-- Returns the answer for one lease.
 local function repair(lease)
-  if now_ms > deadline then
-    return {'LATE', now_ms}
+  if now_ms > deadline_ms then
+    return {LATE, now_ms}
   end
-  if not open then
-    return {'SHUT'}
+  if not is_open then
+    return {SHUT}
   end
-  if redis.call('GET', KEYS[1] .. ':revoked:' .. lease.nonce) then
-    return 'REVOKED'
+  local tombstone = redis.call('GET', guard_key .. ':revoked:' .. lease.nonce)
+  if tombstone then
+    return REVOKED
   end
-  local denial = lease.slot >= 0 and lacks_rights()
+  local denial = not is_exclusive(lease) and permission_error()
   if denial then
     return denial
   end
-  local blocked = false
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    blocked = blocked or is_blocked(lease)
+
+  local is_any_blocked = false
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    is_any_blocked = is_any_blocked or is_blocked(lease)
   end
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    if blocked then
-      pcall(suspend_hand_overs, lease)
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    if is_any_blocked then
+      pcall(pause_for_next_repair, lease)
     else
-      restore(lease, ARGV[lease.fences + i])
+      restore(lease, lease.fences[i])
     end
   end
-  return blocked and 'FOREIGN' or 'EXTENDED'
+  if is_any_blocked then
+    return FOREIGN
+  end
+  return EXTENDED
 end
 
-return each_lease(repair)
+-- include each_lease
+--   brings: answer_each_lease()
+return answer_each_lease(repair)

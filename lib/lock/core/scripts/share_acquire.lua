@@ -1,116 +1,248 @@
--- Takes locks as a reader, all of them or none; or takes a permit; or takes a place in the queue.
--- The time of a lease is its ticket, or 0 if the caller polls. For its slot, see room_for(). In place of its fence, an
--- attempt in a queue has the place of the caller's previous attempt, as in wait ('0': none).
--- Answers a reader {'OK', c, ...}, and a permit {'SLOT', '<c>,<its slot>,<further free slots>'}. Answers
--- {'LIMIT', n} if the node knows another number of permits. BUSY, SHUT and LATE are as in wait.
--- Keys and arguments: parts/share_call.lua.
--- include node
--- include refusal
+-- Takes locks as a reader, all of them or none, or takes one permit. If it must wait, an attempt with an entry is
+-- queued.
+--
+-- KEYS and ARGV are those of parts/share_call.lua.
+--   slot    is where the search for a free slot begins. If it is negative, no other slot will do (S4).
+--   time    is the ticket: the time in µs at which the caller began to wait. POLLS if it does not use the queue.
+--   fences  has the queue entry of the caller's previous attempt in place of a fence, or NO_ENTRY.
+--
+-- Returns one of these answers, or an array of them for several leases:
+--   {'OK', fence, ...}           The reader is granted, with a fence for each lock.
+--   {'SLOT', 'fence,slot,...'}   The permit is granted on the first slot. The further ones are free.
+--   {'LIMIT', limit}             The server knows another number of permits (S6).
+--   {'BUSY', ...}                There is no room, or it is not the caller's turn. parts/refusal.lua lists the fields.
+--   {'SHUT'}                     The server does not accept this pass.
+--   {'LATE', now}                The deadline has passed.
 
--- When permits are scarce, most calls only take a place in the queue. This fast path saves such
--- calls a third of their time.
-do
-  local _, deadline, pass, _, _, owner, _, nonce, _, limit, _, place, ticket, previous = unpack(ARGV, 1, 14)
-  local may_queue = place ~= '' and limit ~= '0' and pass ~= '' and pass == guard[1] and now_ms <= deadline + 0
-  local found = may_queue and redis.pcall('HMGET', lock, 'holders', nonce, string.sub(previous, 1, 32)) or {}
-  local others = not (found[2] or found[3]) and found[1]
-  local soonest = others and string.match(others, '^' .. limit .. ':' .. limit .. ':(%d+)')
-  local left = soonest and soonest - now_ms or -1
-  if left >= 0 and string.match(redis.call('GET', tag .. 'holdfast:limit:' .. name) or limit, '^%d+') == limit then
-    enqueue(nonce .. place, ticket, string.match(place, '%x+'), owner, left)
-    if previous ~= '0' then
-      redis.call('ZREM', queue, previous)
-    end
-    local answer = busy(1, left, nil, nonce .. place)
-    answer[8], answer[9] = limit + 0, limit + 0
+local POLLS = '0'
+local NO_ENTRY = '0'
+
+-- include node
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+-- include share_call
+--   brings: ttl_ms, deadline_ms, retention_ms, owner, locks_per_lease, is_open, leases
+-- include queue
+--   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_pause(), is_listening(), keep_queue()
+-- include refusal
+--   brings: enqueue(), busy_answer()
+
+-- When permits are scarce, most calls only join the queue. This shortcut saves them a third of their time. It applies
+-- if other callers have all permits, none has expired, and the server knows no other limit.
+-- Returns the answer, or nil if it does not apply and has changed nothing.
+local function queue_for_permit(lease)
+  local LOCK_POSITION = 1  -- A permit has one lock.
+  local previous_entry = lease.fences[1]
+  local previous_nonce = string.sub(previous_entry, 1, NONCE_LENGTH)
+  local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce, previous_nonce)
+  local summary, own_holder, previous_holder = found[1], found[2], found[3]
+  if not summary or own_holder or previous_holder then
+    return nil
+  end
+
+  local limit_text = string.format('%d', lease.limit)
+  local count, limit, soonest_ms = string.match(summary, '^(%d+):(%d+):(%d+)')  -- See parts/holders.lua.
+  local is_full = count == limit_text and limit == limit_text
+  if not is_full then
+    return nil
+  end
+  local left_ms = soonest_ms - now_ms
+  if left_ms < 0 then
+    return nil
+  end
+  local limit_record = redis.call('GET', tag .. 'holdfast:limit:' .. lock_name)
+  if limit_record and string.match(limit_record, '^%d+') ~= limit_text then
+    return nil
+  end
+
+  local ticket, client = lease.time, string.match(lease.entry, '^:(%x+):', #lease.nonce + 1)
+  enqueue(lease.entry, ticket, client, owner, left_ms)
+  if previous_entry ~= NO_ENTRY then
+    redis.call('ZREM', queue_key, previous_entry)
+  end
+  local holder = {owner = '', fence = 0, count = lease.limit, limit = lease.limit}
+  return busy_answer(LOCK_POSITION, left_ms, holder, lease.entry)
+end
+
+-- A lease with an entry always comes alone.
+local first_lease = leases[1]
+if first_lease.entry and first_lease.limit ~= 0 and is_open and now_ms <= deadline_ms then
+  local answer = queue_for_permit(first_lease)
+  if answer then
     return answer
   end
 end
--- include share_call
 
--- S3: returns whether an earlier caller waits for the lock. Polling callers may go first while the
--- queue gives way.
-local function is_behind(lease)
-  local mine = lease.time ~= '0' and tonumber(lease.time) or math.huge
-  local first = first_place(mine)
-  if first then
-    hand_over(lease.hint, retention, nil, mine)
-    first = first_place(mine)
+-- Redis pays for each function definition in each call, so parts are included only where they are needed.
+-- include peek
+--   brings: peek()
+-- include notify
+--   brings: notify(), notify_first_waiters(), announce_expiry()
+-- include counter
+--   brings: read_counter(), write_counter(), next_fence()
+-- include shares
+--   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+-- include entries
+--   brings: first_entry(), put_entry()
+-- include grant_share
+--   brings: find_room(), grant_share(), grant_text()
+-- include describe_holder
+--   brings: describe_holder()
+-- include share_permissions
+--   brings: permission_error()
+
+-- Ends the previous attempt. If that one was granted a slot, this one prefers the slot, as on the other servers.
+local function replace_attempt(lease, previous_entry)
+  -- include drop_entry
+  --   brings: drop_entry()
+  drop_entry(previous_entry)
+  local previous_nonce = string.sub(previous_entry, 1, NONCE_LENGTH)
+  local holders = get_holders()
+  local previous = holders and holders.find(previous_nonce)
+  if not previous then
+    return
   end
-  return first and (lease.time ~= '0' or way_left(first) == 0)
+  holders.remove(previous_nonce, previous)
+  local takes_any_slot = lease.slot > 0
+  local had_valid_slot = previous.slot > 0 and previous.slot <= lease.limit
+  if takes_any_slot and had_valid_slot then
+    lease.slot = previous.slot
+  end
 end
 
--- Ends the previous attempt. If that one was granted a slot, this one prefers the slot, as on the other nodes.
-local function replace(lease, previous)
-  drop_place(previous)
-  local all, nonce = holders(), string.sub(previous, 1, 32)
-  local old = all and all.find(nonce)
-  if old then
-    all.remove(nonce, old)
-    lease.slot = lease.slot > 0 and old.slot > 0 and old.slot <= lease.limit and old.slot or lease.slot
+-- Nobody overtakes an earlier waiter (S3). Serves those, and returns whether it is the caller's turn then.
+-- A caller that polls comes after all waiters, but may go first while the queue pauses.
+local function serve_earlier_waiters(lease)
+  local polls = lease.time == POLLS
+  local ticket = math.huge
+  if not polls then
+    ticket = tonumber(lease.time)
   end
+  if not first_entry(ticket) then
+    return true
+  end
+  -- include hand_over
+  --   brings: hand_over()
+  hand_over(lease.proposed_fence, nil, ticket)
+  local entry_ahead = first_entry(ticket)
+  if not entry_ahead then
+    return true
+  end
+  -- include pause
+  --   brings: update_pause()
+  return polls and update_pause(entry_ahead) > 0
 end
 
-local function refuse(lease, i)
-  local all, left = known.holders, lease.limit > 0 and expires_in() or redis.call('PTTL', lock)
-  local wanted = all and wanted_for() or -1
-  left = left == -2 and math.max(way_left(first_place()), 1) or left
-  left = wanted >= 0 and wanted or left
-  if lease.place then
-    enqueue(lease.place, lease.time, string.match(lease.place, ':(%x+):'), owner, left)
-  elseif lease.time == '0' and next(redis.pcall('ZRANGE', queue, '0', '0')) then
-    -- include note_poller
-    note_poller(counter, 10000)
+-- Returns the free slots of the selected lock, or nil if the caller must wait.
+local function find_room_in_turn(lease)
+  if not find_room(lease.limit, lease.slot) then
+    return nil
   end
-  local answer = busy(i, left, redis.pcall('GET', lock), lease.place)
-  if all then
-    answer[8], answer[9] = all.count, all.limit
+  local is_our_turn = serve_earlier_waiters(lease)
+  if not is_our_turn then
+    return nil
   end
-  return answer
+  return find_room(lease.limit, lease.slot)  -- The earlier waiters may have used up the room.
 end
 
+-- Returns when a refused caller should ask again, in ms from now.
+local function retry_after_ms(lease)
+  local left_ms
+  if lease.limit > 0 then
+    left_ms = expires_in_ms()
+  else
+    left_ms = redis.call('PTTL', lock_key)
+  end
+  local block_ms = cache.holders and writer_block_ms()
+  if left_ms == NO_KEY then
+    -- include pause
+    --   brings: update_pause()
+    left_ms = math.max(update_pause(first_entry()), 1)
+  end
+  if block_ms and block_ms >= 0 then
+    return block_ms
+  end
+  return left_ms
+end
+
+-- Queues the caller at the selected lock, or notes that it polls (Q1). Returns the BUSY answer.
+local function refuse(lease, lock_position)
+  local left_ms = retry_after_ms(lease)
+  if lease.entry then
+    local ticket, client = lease.time, string.match(lease.entry, '^:(%x+):', #lease.nonce + 1)
+    enqueue(lease.entry, ticket, client, owner, left_ms)
+  elseif lease.time == POLLS then
+    local queue = redis.pcall('ZRANGE', queue_key, '0', '0')
+    if queue[1] or queue.err then  -- A user who may not read queues must assume one.
+      local POLLER_MS = 10000
+      -- include note_poller
+      --   brings: note_poller()
+      note_poller(counter_key, POLLER_MS)
+    end
+  end
+
+  local holder = describe_holder(redis.pcall('GET', lock_key))
+  if cache.holders then
+    holder.count = cache.holders.count
+    holder.limit = cache.holders.limit
+  end
+  return busy_answer(lock_position, left_ms, holder, lease.entry)
+end
+
+-- Returns the answer for one lease.
 local function acquire(lease)
-  if now_ms > deadline then
+  if now_ms > deadline_ms then
     return {'LATE', now_ms}
   end
-  if not open then
+  if not is_open then
     return {'SHUT'}
   end
-  local room
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    if ARGV[lease.fences + i] ~= '0' then
-      replace(lease, ARGV[lease.fences + i])
+  local is_permit = lease.limit > 0
+
+  -- Step 1: all locks must have room.
+  local free_slots
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    local previous_entry = lease.fences[i]
+    if previous_entry ~= NO_ENTRY then
+      replace_attempt(lease, previous_entry)
     end
-    local limit = lease.limit > 0 and read_limit()
-    if limit and limit ~= lease.limit then
-      return {'LIMIT', limit}
+    local known_limit = is_permit and read_limit()
+    if known_limit and known_limit ~= lease.limit then
+      return {'LIMIT', known_limit}
     end
-    -- is_behind() serves earlier callers, which may use up the room.
-    room = room_for(lease.limit, lease.slot) and not is_behind(lease) and room_for(lease.limit, lease.slot)
+    free_slots = find_room_in_turn(lease)
     -- A proxy may repeat a request. The nonce is not granted twice.
-    if known.holders and known.holders.find(lease.nonce) then
-      return busy(i, ttl)
+    local is_repeated = cache.holders and cache.holders.find(lease.nonce)
+    if is_repeated then
+      return busy_answer(i, ttl_ms, describe_holder(nil))
     end
-    if not room then
+    if not free_slots then
       return refuse(lease, i)
     end
   end
 
+  -- Step 2: the grants. A permit has one lock, and a reader has the same slot in all.
   local answer = {'OK'}
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    if lease.place then
-      redis.call('ZREM', queue, lease.place)
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    if lease.entry then
+      redis.call('ZREM', queue_key, lease.entry)
     end
-    local digits = join(lease.nonce, owner, ttl, lease.hint, retention, lease.limit, room)
-    announce_expiry(ttl)
-    if lease.limit > 0 then
-      return {'SLOT', grant_text(digits, room)}
+    local fence = grant_share(lease.nonce, owner, ttl_ms, lease.proposed_fence, lease.limit, free_slots[1])
+    announce_expiry(ttl_ms)
+    if is_permit then
+      return {'SLOT', grant_text(fence, free_slots)}
     end
-    answer[i + 1] = tonumber(digits)
+    answer[#answer + 1] = tonumber(fence)
   end
   return answer
 end
 
-return lacks_rights() or each_lease(acquire)
+local denial = permission_error()
+if denial then
+  return denial
+end
+-- include each_lease
+--   brings: answer_each_lease()
+return answer_each_lease(acquire)

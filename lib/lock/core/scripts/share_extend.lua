@@ -1,90 +1,167 @@
--- Extends the lease of a reader or a permit, but never adds a holder or shortens a lease. The
--- script also downgrades an exclusive lock of the same nonce, and moves a permit to the slot that
--- its quorum agreed on. With ttl 0 the script only downgrades or moves. For the time of a lease,
--- see confirm_limit().
--- Answers as extend does.
--- include node
--- include share_call
+-- Extends the lease of a reader or a permit, but never adds a holder or shortens a lease. It also downgrades an
+-- exclusive lock of the same nonce to a reader, and moves a permit to the slot that its quorum has agreed on.
+--
+-- KEYS and ARGV are those of parts/share_call.lua.
+--   ttl_ms  may be 0. Then the script only downgrades or moves.
+--   time    is when a quorum had the lease's limit (parts/store_limit.lua).
+--
+-- Returns one of the answers below, or an array of them for several leases.
 
--- S7: the reader lasts at least as long as the exclusive lock would have.
+local EXTENDED = 'EXTENDED'  -- All locks last for at least ttl_ms.
+local ABSENT = 'ABSENT'      -- The lease is not among a lock's holders, or has expired. Nothing is extended.
+                             -- Also for a permit that is extended, but does not have its slot here (S5).
+local FOREIGN = 'FOREIGN'    -- Somebody else holds a lock exclusively. Nothing is extended.
+local LATE = 'LATE'          -- As {LATE, now}: the deadline has passed.
+local SHUT = 'SHUT'          -- As {SHUT}: the server has another configuration.
+
+-- include node
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+-- include share_call
+--   brings: ttl_ms, deadline_ms, config, retention_ms, locks_per_lease, is_open, leases
+-- include peek
+--   brings: peek()
+-- include shares
+--   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+-- include read_exclusive
+--   brings: read_exclusive()
+-- include share_permissions
+--   brings: permission_error()
+
+local READER_SLOT = 0
+
+-- Turns the exclusive holder into a reader, which lasts at least as long as the exclusive lock would have (S7).
 local function downgrade(nonce)
-  local c, holder = exclusive_grant(nonce)
-  -- While a cluster moves this slot, a script fails on a missing key. This read triggers that
-  -- failure before the DEL.
-  redis.call('PTTL', KEYS[1] .. ':none')
-  local left, later = redis.call('PTTL', lock), redis.call('TIME')
-  local expiry = later[1] * 1000 + math.ceil(later[2] / 1000) + math.max(left, ttl)
-  redis.call('DEL', lock)
-  holders().put(nonce, {c = c, expiry = expiry, slot = 0, owner = holder})
+  local fence, holder_owner = read_exclusive(nonce)
+  -- While a cluster moves this hash slot, a script fails on a missing key. This read triggers that failure before the
+  -- DEL, which would else free the lock.
+  redis.call('PTTL', guard_key .. ':none')
+  local left_ms = redis.call('PTTL', lock_key)
+  -- The clock is read after the TTL, and rounded up, so that their sum is not too early.
+  local later_seconds, later_microseconds = unpack(redis.call('TIME'))
+  local later_ms = later_seconds * 1000 + math.ceil(later_microseconds / 1000)
+  local expiry_ms = later_ms + math.max(left_ms, ttl_ms)
+  redis.call('DEL', lock_key)
+  get_holders().put(nonce, {fence = fence, expiry_ms = expiry_ms, slot = READER_SLOT, owner = holder_owner})
 end
 
--- S5: returns the slot that a permit has on this node from now on. A permit first claims the agreed
--- slot (a negative number). An extension grants the slot once no other holder names it.
-local function next_slot(lease, old)
-  if old.slot == lease.slot or not open or lease.limit == 0 then
-    return old.slot
+-- This server may have granted a permit another slot than its quorum did. The permit then first claims the agreed slot,
+-- as a negative number. An extension grants it once nobody else has or claims it (S5).
+-- Returns the slot that the holder has on this server from now on.
+local function next_slot(holders, lease, old_slot)
+  local MAX_PER_SLOT = 9  -- The summary has one digit for each slot.
+  if old_slot == lease.slot or not is_open or lease.limit == 0 then
+    return old_slot
   end
-  local others = holders().on_slot(lease.slot) - (old.slot == -lease.slot and 1 or 0)
-  if others == 0 and ttl > 0 then
+  local claim = -lease.slot
+  local rival_count = holders.count_on_slot(lease.slot)
+  if old_slot == claim then
+    rival_count = rival_count - 1
+  end
+  if rival_count == 0 and ttl_ms > 0 then
     return lease.slot
   end
-  return others < 9 and -lease.slot or old.slot
+  if rival_count < MAX_PER_SLOT then
+    return claim
+  end
+  return old_slot
 end
 
--- Returns whether the node confirms the lease, and whether it may have room for others now.
-local function prolong(lease)
-  local all = holders()
-  if all then
-    local old = all.find(lease.nonce)
-    local slot = next_slot(lease, old)
-    -- The expiry is set first, because a server that is out of memory lets a script continue after
-    -- its first write.
-    all.set_expiry()
-    all.put(lease.nonce, {c = old.c, expiry = math.max(old.expiry, now_ms + ttl), slot = slot, owner = old.owner}, old)
-    return slot == lease.slot, slot ~= old.slot
-  end
-  if not lacks_rights() then
-    downgrade(lease.nonce)
-    return true, true
-  end
-  if redis.call('PTTL', lock) < ttl then
-    redis.call('PEXPIRE', lock, ttl)
-  end
-  return true, false
+-- Extends a reader or a permit at the selected lock. Returns its old slot and its new one.
+local function extend_holder(holders, lease)
+  local old = holders.find(lease.nonce)
+  local slot = next_slot(holders, lease, old.slot)
+  local expiry_ms = math.max(old.expiry_ms, now_ms + ttl_ms)
+  -- The key's expiry is set first, because a server whose memory is full lets a script write on after its first write.
+  holders.set_expiry()
+  holders.put(lease.nonce, {fence = old.fence, expiry_ms = expiry_ms, slot = slot, owner = old.owner}, old)
+  return old.slot, slot
 end
 
+-- Returns ABSENT or FOREIGN if the lease does not hold the selected lock, and otherwise nil.
+local function why_not_held(lease)
+  local holders = get_holders()
+  if holders then
+    local holder = holders.find(lease.nonce)
+    if not holder or holder.expiry_ms < now_ms then
+      return ABSENT
+    end
+    return nil
+  end
+  local awaits_downgrade = lease.slot == READER_SLOT and read_exclusive(lease.nonce)
+  if not awaits_downgrade then
+    return FOREIGN
+  end
+  return nil
+end
+
+-- Returns the answer for one lease.
 local function extend(lease)
-  if now_ms > deadline then
-    return {'LATE', now_ms}
+  if now_ms > deadline_ms then
+    return {LATE, now_ms}
   end
-  if redis.call('HGET', KEYS[1], 'config') ~= config then
-    return {'SHUT'}
+  if redis.call('HGET', guard_key, 'config') ~= config then
+    return {SHUT}
   end
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    local all = holders()
-    local holder = all and all.find(lease.nonce)
-    if all and not (holder and holder.expiry >= now_ms) then
-      return 'ABSENT'
-    end
-    if not all and not (lease.slot == 0 and exclusive_grant(lease.nonce)) then
-      return 'FOREIGN'
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    local refusal = why_not_held(lease)
+    if refusal then
+      return refusal
     end
   end
 
-  local answer = 'EXTENDED'
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    local confirmed, has_room = prolong(lease)
-    answer = confirmed and answer or 'ABSENT'
-    if lease.slot > 0 then
+  local answer = EXTENDED
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    local holders = get_holders()
+    local may_have_room = false
+    if holders then
+      local old_slot, new_slot = extend_holder(holders, lease)
+      may_have_room = new_slot ~= old_slot
+      if new_slot ~= lease.slot then
+        answer = ABSENT
+      end
+    elseif permission_error() then
+      -- The user may not downgrade, so the lock stays exclusive.
+      if redis.call('PTTL', lock_key) < ttl_ms then
+        redis.call('PEXPIRE', lock_key, ttl_ms)
+      end
+    else
+      downgrade(lease.nonce)
+      may_have_room = true
+    end
+
+    -- These steps use pcall, because their failure must not fail the extension.
+    local is_permit = lease.slot > 0
+    if is_permit then
+      -- include store_limit
+      --   brings: confirm_limit()
       pcall(confirm_limit, lease)
     end
-    if has_room and open then
-      pcall(hand_over, lease.hint, retention)
+    if may_have_room and is_open then
+      -- Redis pays for each function definition in each call, and few extensions need these.
+      -- include queue
+      --   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_listening(), keep_queue()
+      -- include notify
+      --   brings: notify(), notify_first_waiters(), announce_expiry()
+      -- include counter
+      --   brings: read_counter(), write_counter(), next_fence()
+      -- include entries
+      --   brings: first_entry(), put_entry()
+      -- include hand_over
+      --   brings: hand_over()
+      pcall(hand_over, lease.proposed_fence)
     end
   end
   return answer
 end
 
-return ttl == 0 and lacks_rights() or each_lease(extend)
+-- A call that only downgrades or moves can do nothing without these permissions.
+local denial = ttl_ms == 0 and permission_error()
+if denial then
+  return denial
+end
+-- include each_lease
+--   brings: answer_each_lease()
+return answer_each_lease(extend)

@@ -1,96 +1,173 @@
--- Releases the lease of a reader or a permit, or an attempt to get it, and its place in the queue. Hands the locks
--- over. For the time of a lease, see confirm_limit().
--- Answers as release does with tombstones. Keys and arguments: parts/share_call.lua.
-local guard_key = KEYS[1]
+-- Releases the lease of a reader or a permit, or ends an attempt to get it and removes its queue entries. Hands the
+-- locks over to the next waiters.
+--
+-- KEYS and ARGV are those of parts/share_call.lua.
+--   time    is when a quorum had the lease's limit (parts/store_limit.lua).
+--   fences  may also be NO_FENCE, or negative numbers (parts/revoke.lua).
+--
+-- Returns one of the answers below, or an array of them for several leases.
+
+local RELEASED = -1        -- The lease held all its locks, and they are released.
+local ABSENT = 'ABSENT'    -- It did not hold one of them, or had expired. The others are released.
+local REVOKED = 'REVOKED'  -- Replaces ABSENT if a tombstone shows that somebody has broken the lock.
+
 -- include node
--- include successor
-
--- If all permits are taken and none has expired, passes the slot straight to the next caller.
--- Returns whether the slot was passed on.
-local function pass_permit_on(_, _, pass, _, retention, _, _, nonce, hint, limit, slot, _, _, fence)
-  if limit == '0' or pass == '' or pass ~= guard[1] then
-    return false
-  end
-  local found = redis.pcall('HMGET', lock, 'holders', nonce)
-  local full = limit .. ':' .. limit
-  local head, soonest, latest, slots = string.match(found[1] or '', '^(' .. full .. ':(%d+):)(%d+)(:1+)$')
-  local mine = head and #slots == limit + 1 and string.find(found[2] or '', '^' .. fence .. ':%d+:' .. slot .. ':')
-  local kept = mine and now_ms <= soonest + 0 and
-               redis.pcall('MGET', tag .. 'holdfast:limit:' .. name, tag .. 'holdfast:wanted:' .. name)
-  local since = kept and not kept[2] and string.match(kept[1] or '', '^' .. limit .. ':(%d+)$')
-  -- Once a minute, confirm_limit() has to keep the number from expiring.
-  if not since or now_ms > since + 60000 then
-    return false
-  end
-  local any_slot = '/' .. limit .. '/%d+$'
-  local done, untold = pass_on(any_slot, hint, retention, latest - now_ms, function(next_nonce, ttl, owner)
-    local expiry = string.format('%.0f', now_ms + ttl)
-    redis.call('HDEL', lock, nonce)
-    redis.call('HSET', lock, next_nonce, hint .. ':' .. expiry .. ':' .. slot .. ':' .. owner,
-               'holders', head .. expiry .. slots)
-    redis.call('PEXPIRE', lock, ttl)
-    return hint .. ',' .. slot
-  end)
-  ARGV[8] = untold or nonce
-  return done
-end
-
-if #KEYS == 3 and pass_permit_on(unpack(ARGV)) then
-  return -1
-end
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
 -- include share_call
--- include revoke
+--   brings: deadline_ms, retention_ms, locks_per_lease, is_open, leases
+-- include queue
+--   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_pause(), is_listening(), keep_queue()
+-- include notify
+--   brings: notify(), notify_first_waiters(), announce_expiry()
 
--- Returns the counter of the grant if the lease had the lock.
-local function remove(nonce)
-  local all = holders()
-  local holder = all and all.find(nonce)
-  if holder then
-    all.remove(nonce, holder)
-    return holder.expiry >= now_ms and holder.c
+-- Shortcut for the usual handover of one permit, which passes its slot straight to the next waiter. It comes first,
+-- because Redis pays for each function definition in each call. For the same reason, parts are included only where
+-- they are needed.
+local is_one_permit = #leases == 1 and locks_per_lease == 1 and leases[1].limit ~= 0
+if is_one_permit and is_open then
+  local lease = leases[1]
+  local limit_text, slot_text = string.format('%d', lease.limit), string.format('%d', lease.slot)
+
+  -- The shortcut needs a lock whose slots each have one holder, none of which has expired. The lease must be one of
+  -- them, with its own fence and slot. If so, returns soonest_ms, latest_ms and slots of the summary, as texts
+  -- (parts/holders.lua). Otherwise returns nil.
+  local function read_full_summary()
+    local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce)
+    local summary, own_holder = found[1] or '', found[2] or ''
+    local count, limit, soonest_ms, latest_ms, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(1+)$')
+    local is_full = count == limit_text and limit == limit_text and #slots == lease.limit
+    local is_ours = is_full and string.find(own_holder, '^' .. lease.fences[1] .. ':%d+:' .. slot_text .. ':')
+    if is_ours and now_ms <= soonest_ms + 0 then
+      return soonest_ms, latest_ms, slots
+    end
+    return nil
   end
-  local c = not all and exclusive_grant(nonce)
-  if c then
-    redis.call('DEL', lock)
+
+  -- Returns whether no writer keeps new permits out, and the server has a recent record of the same limit. Once a
+  -- minute, the general case has to keep that record from expiring.
+  local function may_grant_again()
+    local MINUTE_MS = 60000
+    local found = redis.pcall('MGET', tag .. 'holdfast:limit:' .. lock_name, tag .. 'holdfast:wanted:' .. lock_name)
+    local limit_record, writer_waits = found[1] or '', found[2]
+    local limit, since_ms = string.match(limit_record, '^(%d+):(%d+)$')
+    return not writer_waits and limit == limit_text and now_ms <= since_ms + MINUTE_MS
   end
-  return c
+
+  local soonest_ms, latest_ms, slots = read_full_summary()
+  if soonest_ms and may_grant_again() then
+    -- include successor
+    --   brings: dequeue_successor()
+    local takes_any_slot = '/' .. limit_text .. '/%d+$'
+    local least_ttl_ms = latest_ms - now_ms  -- So the successor is the last to expire, and the key ends with it.
+    local fence = lease.proposed_fence
+    local next_nonce, next_client, next_ttl_ms, next_owner = dequeue_successor(takes_any_slot, least_ttl_ms, fence)
+    if next_nonce then
+      local expiry_ms = string.format('%.0f', now_ms + next_ttl_ms)
+      local next_holder = fence .. ':' .. expiry_ms .. ':' .. slot_text .. ':' .. next_owner
+      local summary = limit_text .. ':' .. limit_text .. ':' .. soonest_ms .. ':' .. expiry_ms .. ':' .. slots
+      redis.call('HDEL', lock_key, lease.nonce)
+      redis.call('HSET', lock_key, next_nonce, next_holder, 'holders', summary)
+      redis.call('PEXPIRE', lock_key, next_ttl_ms)
+      if notify(next_client, next_nonce, fence .. ',' .. slot_text) then
+        announce_expiry(next_ttl_ms + 0)
+        return RELEASED
+      end
+      -- The successor cannot be notified, so the general case releases its grant. It is queued again when it asks.
+      lease.nonce = next_nonce
+    end
+  end
 end
 
-local function release(lease)
-  local answer = -1
-  for i = 1, names do
-    turn_to(lease.locks + i)
-    local c, fence = remove(lease.nonce), ARGV[lease.fences + i]
-    if lease.place and not c then
-      leave_queue(lease.place)
+-- include peek
+--   brings: peek()
+-- include counter
+--   brings: read_counter(), write_counter(), next_fence()
+-- include shares
+--   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+-- include entries
+--   brings: first_entry(), put_entry(), leave_queue()
+-- include revoke
+--   brings: revoke()
+
+-- Removes the nonce from the selected lock. Returns the fence of its grant as text, or nil if it had none that was
+-- still valid.
+local function remove_holder(nonce)
+  local holders = get_holders()
+  if not holders then
+    -- This server may have missed a downgrade.
+    -- include read_exclusive
+    --   brings: read_exclusive()
+    local fence = read_exclusive(nonce)
+    if fence then
+      redis.call('DEL', lock_key)
     end
-    answer = revoke(lease.nonce, fence, c) or c and answer or 'ABSENT'
-    if not c and fence ~= '0' then
-      resume_hand_overs()
+    return fence
+  end
+  local holder = holders.find(nonce)
+  if not holder then
+    return nil
+  end
+  holders.remove(nonce, holder)
+  if holder.expiry_ms < now_ms then
+    return nil
+  end
+  return holder.fence
+end
+
+-- Returns the answer for one lease.
+local function release(lease)
+  local answer = RELEASED
+  for i = 1, locks_per_lease do
+    select_lock(lease.locks_before + i)
+    local fence = lease.fences[i]
+    local granted_fence = remove_holder(lease.nonce)
+    local had_lock = granted_fence ~= nil
+    if lease.entry and not had_lock then
+      leave_queue(lease.entry)
+    end
+    local tombstone_error = revoke(lease.nonce, fence, had_lock)
+    if tombstone_error then
+      answer = tombstone_error
+    elseif not had_lock then
+      answer = ABSENT
+    end
+    if not had_lock and fence ~= NO_FENCE then
+      -- include repair_pause
+      --   brings: resume_hand_overs()
+      resume_hand_overs()  -- The lease was held on other servers, so it may have tried a repair on this one.
     end
 
     -- The steps below use pcall, because their failure must not fail the release.
-    -- A release by token sends -<ms>.<releaser>, which is meant to read as a negative number: it raises no counter.
-    if fence ~= c and fence ~= '0' and tonumber(fence) > read_counter() then
-      pcall(write_counter, fence, retention)
+    -- The negative number of a release by token raises no counter.
+    local is_counter_stale = fence ~= granted_fence and fence ~= NO_FENCE and tonumber(fence) > read_counter()
+    if is_counter_stale then
+      pcall(write_counter, fence)
     end
-    if lease.slot > 0 and (c or lease.limit > 0) then
+    local is_permit = lease.slot > 0
+    if is_permit and (had_lock or lease.limit > 0) then
+      -- include store_limit
+      --   brings: confirm_limit()
       pcall(confirm_limit, lease)
     end
-    if open and (c or known.holders) then
-      pcall(hand_over, lease.hint, retention)
+    local may_have_room = had_lock or cache.holders ~= nil
+    if may_have_room and is_open then
+      -- include hand_over
+      --   brings: hand_over()
+      pcall(hand_over, lease.proposed_fence)
     end
   end
-  if answer == 'ABSENT' then
-    -- Brings was_revoked(). Defining a function takes time, so only this rare branch does it.
+
+  if answer == ABSENT then
     -- include was_revoked
-    local first_fence_index = lease.fences + 1
-    local first_fence = ARGV[first_fence_index]
-    if was_revoked(lease.nonce, first_fence, names) then
-      return 'REVOKED'
+    --   brings: was_revoked()
+    if was_revoked(lease.nonce, lease.fences[1], locks_per_lease) then
+      return REVOKED
     end
   end
   return answer
 end
 
-return each_lease(release)
+-- include each_lease
+--   brings: answer_each_lease()
+return answer_each_lease(release)

@@ -1,20 +1,52 @@
--- Sets the number of permits of a lock to the limit of the lease. Holders keep their permits.
--- Returns 'RESIZED'. SHUT and LATE are as in extend.
--- include node
--- include share_call
+-- Sets the number of permits of a lock, and serves the waiters that have room then. Holders keep their permits.
+--
+-- KEYS and ARGV are those of parts/share_call.lua, with one lease of one lock. Its limit is the new number.
+--
+-- Returns one of the answers below.
 
-return each_lease(function(lease)
-  if now_ms > deadline then
-    return {'LATE', now_ms}
+local RESIZED = 'RESIZED'
+local LATE = 'LATE'  -- As {LATE, now}: the deadline has passed.
+local SHUT = 'SHUT'  -- As {SHUT}: the server has another configuration.
+
+-- include node
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache
+-- include share_call
+--   brings: deadline_ms, config, retention_ms, is_open, leases
+-- include peek
+--   brings: peek()
+-- include queue
+--   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, is_listening(), keep_queue()
+-- include notify
+--   brings: notify(), notify_first_waiters(), announce_expiry()
+-- include counter
+--   brings: read_counter(), write_counter(), next_fence()
+-- include shares
+--   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+-- include entries
+--   brings: first_entry(), put_entry()
+-- include hand_over
+--   brings: hand_over()
+-- include store_limit
+--   brings: write_limit()
+
+local function resize(lease)
+  local CLOCK_ERROR_MS = 5000  -- Holders know this server's clock only roughly.
+  if now_ms > deadline_ms then
+    return {LATE, now_ms}
   end
-  if redis.call('HGET', KEYS[1], 'config') ~= config then
-    return {'SHUT'}
+  if redis.call('HGET', guard_key, 'config') ~= config then
+    return {SHUT}
   end
-  -- S6: until the deadline, other nodes may still grant permits by the old number. The extra 5 s
-  -- allow for holders that know this node's clock only roughly.
-  write_limit(lease.limit, deadline + 5000)
-  if open then
-    pcall(hand_over, lease.hint, retention)
+  -- Until the deadline, other servers may still grant permits by the old number. The record is dated after that, so
+  -- that the holders of those permits cannot bring the old number back (S6).
+  write_limit(lease.limit, deadline_ms + CLOCK_ERROR_MS)
+  if is_open then
+    pcall(hand_over, lease.proposed_fence)
   end
-  return 'RESIZED'
-end)
+  return RESIZED
+end
+
+-- include each_lease
+--   brings: answer_each_lease()
+return answer_each_lease(resize)

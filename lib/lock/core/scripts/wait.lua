@@ -1,68 +1,146 @@
--- Takes a lock, or a place in its queue.
---   KEYS     the guard, the lock, its counter, its queue
---   ARGV     nonce, ttl (ms), deadline (this node's Unix time in ms), pass, hint, retention of the counter
---            (ms), owner, client ('' takes no place), ticket, the place of the caller's previous attempt ('': none),
---            and 'polled' if the caller knows of polling clients
--- Answers as acquire does for one lock. BUSY also has the caller's position in the queue, or 0 without a place,
--- and the length of the queue.
--- include node
--- include refusal
+-- Takes a lock if it is the caller's turn, and otherwise queues the attempt. A free lock goes to the first waiter.
+--
+-- KEYS  the guard, a hash that says whether this server may grant locks
+--       the lock, its fencing counter, its queue
+-- ARGV  nonce           32 hexadecimal digits that identify the attempt
+--       ttl_ms
+--       deadline_ms     in Unix time, by this server's clock
+--       pass            what the guard gave the client when it connected
+--       proposed_fence  the client's time in µs, or NO_FENCE
+--       retention_ms    how long counters are kept
+--       owner           free text, which refused callers see
+--       client          the ID under which the caller listens for notifications. With '', it is not queued.
+--       ticket          the time in µs at which the caller began to wait
+--       previous_entry  the queue entry of the caller's previous attempt, or ''
+--       'polled'        only if the caller knows of clients that poll
+--
+-- Returns one of these answers:
+--   fence          The lock is granted with this number.
+--   {'BUSY', ...}  The lock is held, or it is not the caller's turn. parts/refusal.lua lists the fields.
+--   {'SHUT'}       The server does not accept this pass.
+--   {'LATE', now}  The deadline has passed.
 
-local nonce, ttl, deadline, pass, hint, retention, owner, client, ticket, previous = unpack(ARGV)
-if now_ms > tonumber(deadline) then
+local nonce, ttl_ms, deadline_ms, pass, proposed_fence, retention_ms, owner, client, ticket, previous_entry,
+      knows_pollers = unpack(ARGV)
+local LOCK_POSITION = 1  -- This script has only one lock.
+
+-- include node
+--   brings: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
+--           fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache
+
+if now_ms > tonumber(deadline_ms) then
   return {'LATE', now_ms}
 end
-if pass == '' or guard[1] ~= pass then
+if pass == '' or pass ~= current_pass then
   return {'SHUT'}
 end
 
-local place = client ~= '' and nonce .. ':' .. client .. ':' .. ttl .. ':' .. pass
-local held = peek('GET', lock)
-local holder = type(held) == 'string' and string.sub(held, 1, 32)
--- This attempt replaces the previous one. If it is the caller's turn, it gets the grant in the reply.
-if previous ~= '' then
-  drop_place(previous)
-  if holder == string.sub(previous, 1, 32) then
-    redis.call('DEL', lock)
-    held = nil
-  end
-end
-if held then
-  local left = redis.call('PTTL', lock)
-  -- A proxy may repeat a request. A nonce that has the lock gets no place.
-  if place and holder ~= nonce then
-    enqueue(place, ticket, client, owner, left)
-  end
-  local refusal = busy(1, left, held, place)
-  -- Q2: a key without an owner, a counter and holders is another library's.
-  local foreign = refusal[3] == '' and refusal[4] == 0 and refusal[8] == -1
-  if place and (foreign or ARGV[11]) then
-    -- include note_poller
-    note_poller(counter, foreign and 600000 or 10000)
-  end
-  return refusal
+-- include peek
+--   brings: peek()
+-- include queue
+--   brings: LONGEST_POLL_MS, QUEUE_SPARE_MS, PAUSE_TICKET, LAST_PAUSE, numsub_command, is_pause(), is_listening(),
+--           keep_queue()
+-- include refusal
+--   brings: enqueue(), busy_answer()
+-- include describe_holder
+--   brings: NOT_SHARED, describe_holder()
+
+local entry
+if client ~= '' then
+  entry = nonce .. ':' .. client .. ':' .. ttl_ms .. ':' .. pass
 end
 
--- Most calls have ended by now, and need not make these functions.
--- include hand_over
-local others = first_place()
-if place and others then
-  -- Without the right to this command the caller cannot skip dead waiters. The error makes it poll.
-  redis.call('PUBSUB', tag == '' and 'NUMSUB' or 'SHARDNUMSUB', tag .. 'holdfast:to:' .. client)
-  enqueue(place, ticket, client, owner, 0)
+local value = peek('GET', lock_key)
+local holder_nonce = type(value) == 'string' and string.sub(value, 1, NONCE_LENGTH)
+
+-- This attempt replaces the previous one, and frees the lock if that was handed over to it. If it is still the
+-- caller's turn, it gets a new grant in the answer.
+if previous_entry ~= '' then
+  -- include drop_entry
+  --   brings: drop_entry()
+  drop_entry(previous_entry)
+  local previous_nonce = string.sub(previous_entry, 1, NONCE_LENGTH)
+  if holder_nonce == previous_nonce then
+    redis.call('DEL', lock_key)
+    value = nil
+  end
 end
-local digits, refusal = others and hand_over(hint, retention, place)
--- The others may all be dead. (If one has the lock now, it is not free.)
-if not digits and not (others and first_place()) then
-  digits, refusal = take(nonce, owner, ttl, hint, retention)
+
+-- Case 1: the lock is held.
+if value then
+  local left_ms = redis.call('PTTL', lock_key)
+  -- A proxy may repeat a request. A nonce that has the lock is not queued.
+  if entry and holder_nonce ~= nonce then
+    enqueue(entry, ticket, client, owner, left_ms)
+  end
+  local holder = describe_holder(value)
+  local answer = busy_answer(LOCK_POSITION, left_ms, holder, entry)
+
+  -- A key without an owner, a fence and holders is another library's, whose clients are assumed to poll (Q2).
+  local is_foreign = holder.owner == '' and holder.fence == 0 and holder.count == NOT_SHARED
+  if entry and (is_foreign or knows_pollers) then
+    local FOREIGN_POLLER_MS, POLLER_MS = 600000, 10000
+    -- include note_poller
+    --   brings: note_poller()
+    if is_foreign then
+      note_poller(counter_key, FOREIGN_POLLER_MS)
+    else
+      note_poller(counter_key, POLLER_MS)
+    end
+  end
+  return answer
 end
-if digits or refusal then
-  return tonumber(digits) or refusal
+
+-- Redis pays for each function definition in each call. Most calls have ended by now, and need no further parts.
+-- include notify
+--   brings: notify(), notify_first_waiters(), announce_expiry()
+-- include counter
+--   brings: read_counter(), write_counter(), next_fence()
+-- include shares
+--   brings: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+-- include entries
+--   brings: first_entry(), put_entry()
+
+-- Case 2: the lock is free, and has a queue. The caller joins it, and the lock goes to whoever is first.
+local has_queue = first_entry() ~= nil
+if has_queue then
+  if entry then
+    -- Without permission for this command, the caller cannot skip dead waiters. The error makes it poll.
+    redis.call('PUBSUB', numsub_command, tag .. 'holdfast:to:' .. client)
+    enqueue(entry, ticket, client, owner, 0)
+  end
+  -- include hand_over
+  --   brings: hand_over()
+  local fence = hand_over(proposed_fence, entry)
+  if fence then
+    return tonumber(fence)
+  end
+  has_queue = first_entry() ~= nil  -- The others may all have been dead.
 end
-local way = way_left(first_place())
-local left = redis.call('PTTL', lock)
-left = left >= 0 and left or math.max(way, wanted_for(), 1)
-if place then
-  keep_queue(left)
+
+-- Case 3: nobody waits. If the last waiter has just got the lock, it is not free, and this grants nothing.
+if not has_queue then
+  -- include grant_exclusive
+  --   brings: grant_exclusive()
+  local fence, set_error = grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
+  if fence then
+    return tonumber(fence)
+  end
+  if set_error then
+    return set_error
+  end
 end
-return busy(1, left, redis.pcall('GET', lock), place)
+
+-- The lock has gone to a waiter, or stays free for pollers.
+-- include pause
+--   brings: update_pause()
+local pause_left_ms = update_pause(first_entry())
+local left_ms = redis.call('PTTL', lock_key)
+if left_ms < 0 then
+  left_ms = math.max(pause_left_ms, writer_block_ms(), 1)
+end
+if entry then
+  keep_queue(left_ms)
+end
+local holder = describe_holder(redis.pcall('GET', lock_key))
+return busy_answer(LOCK_POSITION, left_ms, holder, entry)

@@ -1,122 +1,171 @@
 -- While readers or permits hold a lock, its key is a hash (docs/internals/locks.md, Several holders):
---   <nonce>   <c>:<expiry>:<slot>:<owner> of one holder. A reader has slot 0. A negative slot is only claimed.
---   holders   <count>:<limit>:<soonest>:<latest>:<slots>. Readers have limit 0. Expired holders are removed
---             after `soonest`, and none lasts beyond `latest`. `slots` has a digit for each slot: how many holders
---             name it.
--- Returns the holders of `key`, or nil if the key is of another kind.
--- The functions are made here, so that plain locks do not pay for them.
+--   <nonce>  "fence:expiry_ms:slot:owner" of one holder. A reader has slot 0. A negative slot is only claimed: it keeps
+--            others out, but is not granted yet (S5).
+--   holders  The summary "count:limit:soonest_ms:latest_ms:slots", which saves reading all holders. Readers have
+--            limit 0. Expired holders are removed after soonest_ms, and none lasts beyond latest_ms. `slots` has a
+--            digit for each slot: how many holders have or claim it.
+--
+-- Takes:   NONCE_LENGTH, NO_KEY, now_ms, peek()
+-- Defines: read_holders()
+
+-- Returns the holders of `key`: a table with the fields of the summary, and with the functions below. A missing key has
+-- no holders. Returns nil if the key is of another kind. Removes expired holders if that is due.
+-- One holder is a table {fence, expiry_ms, slot, owner}, whose fence is a text.
 local function read_holders(key)
-  local all = {count = 0, limit = 0, soonest = 0, latest = 0, slots = ''}
+  local holders = {count = 0, limit = 0, soonest_ms = 0, latest_ms = 0, slots = ''}
   local summary = peek('HGET', key, 'holders')
   if type(summary) == 'string' then
-    local count, limit, soonest, latest, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(%d*)$')
+    local count, limit, soonest_ms, latest_ms, slots = string.match(summary, '^(%d+):(%d+):(%d+):(%d+):(%d*)$')
     if not count then
       return nil
     end
-    all.count, all.limit, all.soonest, all.latest, all.slots = count + 0, limit + 0, soonest + 0, latest + 0, slots
-  elseif summary or redis.call('PTTL', key) ~= -2 then
+    holders.count = count + 0
+    holders.limit = limit + 0
+    holders.soonest_ms = soonest_ms + 0
+    holders.latest_ms = latest_ms + 0
+    holders.slots = slots
+  elseif summary then
+    return nil  -- An error: the key is no hash.
+  elseif redis.call('PTTL', key) ~= NO_KEY then
+    return nil  -- The hash of another program.
+  end
+
+  -- Redis pays for each function definition in each call. These are in here, so that exclusive locks do not pay.
+
+  local MANY_HOLDERS = 32  -- Above this number, reading all holders takes too long to do it often.
+  local DIGIT_ZERO = 48    -- The character code of '0'.
+
+  -- Returns the holder, or nil if `text` is missing or invalid.
+  local function parse_holder(text)
+    local fence, expiry_ms, slot, owner = string.match(text or '', '^(%d+):(%d+):(%-?%d+):(.*)$')
+    if not fence then
+      return nil
+    end
+    return {fence = fence, expiry_ms = expiry_ms + 0, slot = slot + 0, owner = owner}
+  end
+
+  local function summary_text()
+    local numbers = string.format('%d:%d:%.0f:%.0f:', holders.count, holders.limit, holders.soonest_ms,
+                                  holders.latest_ms)
+    return numbers .. holders.slots
+  end
+
+  -- Returns how many holders have or claim the slot.
+  function holders.count_on_slot(slot)
+    local digit = string.byte(holders.slots, slot) or DIGIT_ZERO
+    return digit - DIGIT_ZERO
+  end
+
+  -- Adds `change`, which is 1 or -1, to the number of holders and to the digit of this holder's slot.
+  local function change_counts(holder, change)
+    holders.count = holders.count + change
+    local slot = math.abs(holder.slot)
+    if slot > 0 then
+      local slots = holders.slots
+      local digits_before = string.sub(slots, 1, slot - 1) .. string.rep('0', slot - 1 - #slots)
+      local digit = string.char(DIGIT_ZERO + holders.count_on_slot(slot) + change)
+      holders.slots = digits_before .. digit .. string.sub(slots, slot + 1)
+    end
+  end
+
+  local function add_to_summary(holder)
+    if holders.count > 0 then
+      holders.soonest_ms = math.min(holders.soonest_ms, holder.expiry_ms)
+      holders.latest_ms = math.max(holders.latest_ms, holder.expiry_ms)
+    else
+      holders.soonest_ms = holder.expiry_ms
+      holders.latest_ms = holder.expiry_ms
+    end
+    change_counts(holder, 1)
+  end
+
+  -- The key lasts as long as its last holder (S1).
+  function holders.set_expiry()
+    redis.call('PEXPIRE', key, math.max(holders.latest_ms - now_ms, 1))
+  end
+
+  -- Removes the expired holders, and works out the summary again. Only this function reads all holders. While many of
+  -- them live, it runs about once in a TTL.
+  local function sweep()
+    local HOLDERS_PER_MS = 5
+    local fields = redis.call('HGETALL', key)
+    holders.count = 0
+    holders.slots = ''
+    for i = 1, #fields, 2 do
+      local nonce, text = fields[i], fields[i + 1]
+      local holder = #nonce == NONCE_LENGTH and parse_holder(text)
+      if holder and holder.expiry_ms >= now_ms then
+        add_to_summary(holder)
+      elseif holder then
+        redis.call('HDEL', key, nonce)
+      end
+    end
+    if holders.count == 0 then
+      redis.call('DEL', key)
+      return
+    end
+    -- If many expire one after the other, a sweep for each of them would stall the server.
+    if holders.count > MANY_HOLDERS then
+      local next_sweep_ms = now_ms + math.floor(holders.count / HOLDERS_PER_MS)
+      holders.soonest_ms = math.max(holders.soonest_ms, next_sweep_ms)
+    end
+    holders.set_expiry()
+    redis.call('HSET', key, 'holders', summary_text())
+  end
+
+  -- Returns the holder with this nonce, or nil. It may have expired.
+  function holders.find(nonce)
+    if holders.count > 0 then
+      return parse_holder(redis.call('HGET', key, nonce))
+    end
     return nil
   end
 
-  local function parse(text)
-    local c, expiry, slot, owner = string.match(text or '', '^(%d+):(%d+):(%-?%d+):(.*)$')
-    return c and {c = c, expiry = expiry + 0, slot = slot + 0, owner = owner}
-  end
-
-  local function summarise()
-    return string.format('%d:%d:%.0f:%.0f:', all.count, all.limit, all.soonest, all.latest) .. all.slots
-  end
-
-  function all.on_slot(slot)
-    return (string.byte(all.slots, slot) or 48) - 48
-  end
-
-  -- `change` is 1 for a holder that comes, and -1 for one that goes.
-  local function count(holder, change)
-    if change > 0 then
-      all.soonest = all.count > 0 and math.min(all.soonest, holder.expiry) or holder.expiry
-      all.latest = all.count > 0 and math.max(all.latest, holder.expiry) or holder.expiry
+  -- Adds `holder`, or puts it in place of `old_holder`.
+  function holders.put(nonce, holder, old_holder)
+    if old_holder then
+      change_counts(old_holder, -1)
     end
-    all.count = all.count + change
-    local slot = math.abs(holder.slot)
-    if slot > 0 then
-      local before = string.sub(all.slots, 1, slot - 1) .. string.rep('0', slot - 1 - #all.slots)
-      all.slots = before .. string.char(48 + all.on_slot(slot) + change) .. string.sub(all.slots, slot + 1)
-    end
+    add_to_summary(holder)
+    local text = string.format('%s:%.0f:%d:', holder.fence, holder.expiry_ms, holder.slot) .. holder.owner
+    redis.call('HSET', key, nonce, text, 'holders', summary_text())
+    holders.set_expiry()
   end
 
-  -- S1: the key lasts as long as its last holder.
-  function all.set_expiry()
-    redis.call('PEXPIRE', key, math.max(all.latest - now_ms, 1))
-  end
-
-  -- Only this function reads all holders. While many of them live, it runs about once in a ttl.
-  local function sweep()
-    local fields = redis.call('HGETALL', key)
-    all.count, all.slots = 0, ''
-    for i = 1, #fields, 2 do
-      local holder = #fields[i] == 32 and parse(fields[i + 1])
-      if holder and holder.expiry >= now_ms then
-        count(holder, 1)
-      elseif holder then
-        redis.call('HDEL', key, fields[i])
-      end
-    end
-    if all.count == 0 then
-      return redis.call('DEL', key)
-    end
-    -- If many expire one after the other, a sweep for each of them would stall the server.
-    if all.count > 32 then
-      all.soonest = math.max(all.soonest, now_ms + math.floor(all.count / 5))
-    end
-    all.set_expiry()
-    redis.call('HSET', key, 'holders', summarise())
-  end
-
-  -- The holder may have expired.
-  function all.find(nonce)
-    return all.count > 0 and parse(redis.call('HGET', key, nonce)) or nil
-  end
-
-  -- Adds `holder`, or puts it in place of `old`.
-  function all.put(nonce, holder, old)
-    if old then
-      count(old, -1)
-    end
-    count(holder, 1)
-    local text = string.format('%s:%.0f:%d:', holder.c, holder.expiry, holder.slot) .. holder.owner
-    redis.call('HSET', key, nonce, text, 'holders', summarise())
-    all.set_expiry()
-  end
-
-  function all.remove(nonce, holder)
-    count(holder, -1)
-    if all.count == 0 then
-      return redis.call('DEL', key)
+  function holders.remove(nonce, holder)
+    change_counts(holder, -1)
+    if holders.count == 0 then
+      redis.call('DEL', key)
+      return
     end
     redis.call('HDEL', key, nonce)
-    -- The others may have died, and then the key should end with their leases. Among many holders it would
-    -- take too long to find the latest one at each release.
-    if all.count == 32 or all.count < 32 and holder.expiry >= all.latest then
-      return sweep()
+    -- The others may have died, and then the key should end with their leases. Among many holders it would take too
+    -- long to find the latest one at each release, so that is made up for when they have become few.
+    local have_become_few = holders.count == MANY_HOLDERS
+    local was_latest_of_few = holders.count < MANY_HOLDERS and holder.expiry_ms >= holders.latest_ms
+    if have_become_few or was_latest_of_few then
+      sweep()
+    else
+      redis.call('HSET', key, 'holders', summary_text())
     end
-    redis.call('HSET', key, 'holders', summarise())
   end
 
-  -- Returns the first free slots from `start` on, where slot 1 follows slot `limit`.
-  function all.free_slots(limit, start)
-    local slots = string.sub(all.slots, 1, limit) .. string.rep('0', limit - #all.slots)
-    local twice, free = slots .. slots, {}
-    local at = string.find(twice, '0', start, true)
-    while at and at < start + limit and #free < 16 do
-      free[#free + 1] = (at - 1) % limit + 1
-      at = string.find(twice, '0', at + 1, true)
+  -- Returns a list of the first free slots from `first_slot` on, where slot 1 follows slot `limit`.
+  function holders.free_slots(limit, first_slot)
+    local MAX_LISTED = 16
+    local slots = string.sub(holders.slots, 1, limit) .. string.rep('0', limit - #holders.slots)
+    local slots_twice = slots .. slots  -- So the search need not wrap around.
+    local free = {}
+    local index = string.find(slots_twice, '0', first_slot, true)
+    while index and index < first_slot + limit and #free < MAX_LISTED do
+      free[#free + 1] = (index - 1) % limit + 1
+      index = string.find(slots_twice, '0', index + 1, true)
     end
     return free
   end
 
-  if all.count > 0 and now_ms > all.soonest then
+  if holders.count > 0 and now_ms > holders.soonest_ms then
     sweep()
   end
-  return all
+  return holders
 end

@@ -1,65 +1,50 @@
--- What all scripts with queues know of the node, and of the lock that they are working on.
+-- What all scripts with queues know of this server, and of the lock that they are working on.
+-- KEYS must begin with the guard, followed by pairs of a lock and its fencing counter.
+--
+-- Defines: NONCE_LENGTH, NO_KEY, NO_FENCE, guard_key, now_us, now_ms, current_pass, largest_counter_text, floor_text,
+--          fence_limit, tag, lock_key, counter_key, lock_name, queue_key, cache, select_lock()
+
+local NONCE_LENGTH = 32  -- A nonce is the hexadecimal ID of one attempt, and of the lease that comes of it.
+local NO_KEY = -2        -- What PTTL answers for a missing key.
+local NO_FENCE = '0'     -- As a proposed fence, it turns fencing off: the fence is 0, and no counter is touched.
+
 local time = redis.call('TIME')
-local now_us = time[1] * 1000000 + time[2]
+local seconds, microseconds = time[1], time[2]
+local now_us = seconds * 1000000 + microseconds
 local now_ms = (now_us - now_us % 1000) / 1000
-local guard = redis.call('HMGET', KEYS[1], 'pass', 'hwm', 'floor')
 
--- At a cluster's seat, the keys and channels that are made here begin with its hash tag, too.
-local tag = string.sub(KEYS[1], 1, -1 - #'holdfast:guard')
+-- The guard is a hash that says whether this server may grant locks. It may, for a caller that shows its pass. The
+-- pass is empty during a quarantine, and changes whenever the server may have lost locks.
+local guard_key = KEYS[1]
+local guard = redis.call('HMGET', guard_key, 'pass', 'hwm', 'floor')
+local current_pass = guard[1]
+-- These two stay texts, because parsing takes time and most calls do not need them.
+local largest_counter_text = guard[2]  -- No counter on this server has ever been larger.
+local floor_text = guard[3]            -- New fences exceed it, because this server may have lost counters up to there.
 
--- `name` includes the key prefix. `known` has what has been read of the lock.
-local lock, counter, name, queue, known
-local function turn_to(n)
-  if lock ~= KEYS[2 * n] then
-    lock, counter, known = KEYS[2 * n], KEYS[2 * n + 1], {}
-    name = string.sub(lock, #tag + 1)
-    queue = tag .. 'holdfast:wait:' .. name
+-- A client's clock may be wrong by years, and one such fence would use up the range of the counters.
+local DAY_US = 86400 * 1000000
+local fence_limit = now_us + DAY_US
+
+-- On a cluster, the guard's key begins with a hash tag. So must all keys and channels that a script names itself.
+local tag = string.sub(guard_key, 1, -1 - #'holdfast:guard')
+
+-- The selected lock. The functions of the other parts work on it.
+local lock_key, counter_key, queue_key
+local lock_name  -- Includes the key prefix, but not the tag.
+local cache      -- What has been read of the lock so far: `holders` and `limit_record` (parts/shares.lua).
+
+-- Selects a lock by its position among the locks in KEYS.
+local function select_lock(position)
+  local key = KEYS[2 * position]
+  if key == lock_key then
+    return
   end
-end
-turn_to(1)
--- include peek
-
--- Sends a notice. Returns false if the user has no right to do so.
-local function tell(client, nonce, word)
-  local notice = nonce .. ':' .. word .. ':' .. guard[1] .. ':' .. lock
-  return type(redis.pcall(tag == '' and 'PUBLISH' or 'SPUBLISH', tag .. 'holdfast:to:' .. client, notice)) == 'number'
+  lock_key = key
+  counter_key = KEYS[2 * position + 1]
+  lock_name = string.sub(lock_key, #tag + 1)
+  queue_key = tag .. 'holdfast:wait:' .. lock_name
+  cache = {}
 end
 
--- Whether the client listens on this server. Replicas get all that is published, too, so nothing may be told
--- before that is known. nil if the user has no right to ask.
-local function listens(client)
-  local count = redis.pcall('PUBSUB', tag == '' and 'NUMSUB' or 'SHARDNUMSUB', tag .. 'holdfast:to:' .. client)[2]
-  return count and count > 0
-end
-
--- Notifies the first waiters: the first one with `word`, and the others with `behind`. The first one may have left by
--- the time it should ask, or its client may have died. So three are told, at most two of them in one client.
-local function tell_first(word, behind)
-  local seen, told = {}, 0
-  for _, waiter in ipairs(redis.call('ZRANGE', queue, '0', '999')) do
-    local nonce, client = string.match(waiter, '^(%x+):(%x+):')
-    if client and told < 3 and seen[client] ~= 2 and listens(client) then
-      tell(client, nonce, told == 0 and word or behind)
-      seen[client], told = (seen[client] or 0) + 1, told + 1
-    end
-  end
-end
-
--- A refused waiter polls again when the lock expires (in `left` ms), and within 10 s at the latest. The queue
--- expires 10 minutes after the latest such time, so its expiry shows for how long waiters may still sleep.
-local function keep_queue(left)
-  local ms = 600000 + (left >= 0 and math.min(left, 10000) or 10000)
-  if redis.call('PTTL', queue) < ms then
-    redis.call('PEXPIRE', queue, ms)
-  end
-end
-
--- The lock expires in `left` ms. Notifies the first waiters if they may expect a later time. (A holder that dies
--- hands nothing over.)
-local function announce_expiry(left)
-  local kept = left >= 0 and left < 10000 and redis.pcall('PTTL', queue)
-  if type(kept) == 'number' and kept - 600000 > left + 50 then
-    local word = string.format('in%d', left)
-    pcall(tell_first, word, word)
-  end
-end
+select_lock(1)

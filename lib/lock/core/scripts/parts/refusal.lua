@@ -1,58 +1,71 @@
--- Queues and answers a caller that does not get the lock at once. For `left`, see keep_queue().
-local function enqueue(place, ticket, client, owner, left)
-  redis.call('SET', tag .. 'holdfast:client:' .. client, owner, 'PX', '5000')
-  redis.call('ZADD', queue, ticket, place)
-  keep_queue(left)
-  redis.call('SET', KEYS[1] .. ':waits', '1', 'PX', '600000')
+-- Queues and answers a caller that does not get the lock at once. The answer is
+--   {'BUSY', left_ms, owner, fence, lock_position, queue_position, queue_length, holder_count, limit, now_us}
+--
+--   left_ms              when it is worth asking again, usually when the lock expires. -1 if it never does.
+--   owner, fence         of an exclusive holder. '' and 0 in all other cases, as for the key of another program.
+--   lock_position        which of the attempt's locks is busy, from 1
+--   queue_position       of the caller, from 1. A pause does not count. 0 if the caller has no entry.
+--   queue_length         also without a pause, and also 0 if the caller has no entry
+--   holder_count, limit  of readers (limit 0) or permits, else -1. holder_count is 0 for a lock that is free, but
+--                        not for this caller.
+--   now_us               this server's time
+--
+-- Takes:   guard_key, now_us, tag, queue_key, is_pause(), is_listening(), keep_queue()
+-- Defines: enqueue(), busy_answer()
+
+-- `left_ms` is the time after which the caller will ask again.
+local function enqueue(entry, ticket, client, owner, left_ms)
+  local PRESENCE_MS, WAITS_MS = '5000', '600000'
+  redis.call('SET', tag .. 'holdfast:client:' .. client, owner, 'PX', PRESENCE_MS)
+  redis.call('ZADD', queue_key, ticket, entry)
+  keep_queue(left_ms)
+  redis.call('SET', guard_key .. ':waits', '1', 'PX', WAITS_MS)  -- Makes release.lua look for queues.
 end
 
--- A server whose memory is full lets a script write on after any write command. So the queue is read first.
-local function drop_place(place)
-  if type(redis.pcall('ZRANK', queue, place)) == 'number' then
-    redis.pcall('ZREM', queue, place)
-  end
-end
-
--- Removes the places of dead clients just ahead of `rank`, which would else pile up while one holder keeps the lock.
--- Returns the new rank.
-local function drop_dead_before(rank)
-  for at = rank - 1, math.max(rank - 100, 0), -1 do
-    local ahead = redis.call('ZRANGE', queue, at, at)[1]
-    local client = string.match(ahead, '^%x+:(%x+):')
-    if not client or redis.call('GET', tag .. 'holdfast:client:' .. client) or listens(client) ~= false then
+-- The entries of dead clients would pile up while one holder keeps the lock. Removes those just ahead of the entry at
+-- `rank`, and returns its new rank.
+local function drop_dead_entries_before(rank)
+  local MAX_DROPPED = 100
+  local lowest_rank = math.max(rank - MAX_DROPPED, 0)
+  while rank > lowest_rank do
+    local entry_ahead = redis.call('ZRANGE', queue_key, rank - 1, rank - 1)[1]
+    local client = string.match(entry_ahead, '^%x+:(%x+):')
+    local lacks_presence_key = client and not redis.call('GET', tag .. 'holdfast:client:' .. client)
+    local is_dead = lacks_presence_key and is_listening(client) == false
+    if not is_dead then
       break
     end
-    redis.call('ZREM', queue, ahead)
-    rank = at
+    redis.call('ZREM', queue_key, entry_ahead)
+    rank = rank - 1
   end
   return rank
 end
 
--- Returns {'BUSY', pttl, owner, c, i, position, length of the queue, holders, limit, this node's time in µs}.
--- `held` is what GET has answered. Without a place, position and length are 0. Holders and limit are those of readers
--- or permits, else -1. Holders is 0 for a lock that is free, but not for this caller.
-local function busy(i, left, held, place)
-  local answer = {'BUSY', left, '', 0, i, 0, 0, -1, -1, now_us}
-  if type(held) == 'string' then
-    local by, digits, holder = string.match(held, '^(%x+):(%d+):(.*)$')
-    local c = by and #by == 32 and digits + 0
-    if c and c < 2 ^ 53 then
-      answer[3], answer[4] = string.sub(holder, 1, 256), c
-    end
-  elseif held then
-    local summary = redis.pcall('HGET', lock, 'holders')
-    local count, limit = string.match(type(summary) == 'string' and summary or '', '^(%d+):(%d+):')
-    answer[8], answer[9] = tonumber(count) or -1, tonumber(limit) or -1
-  else
-    answer[8] = 0
+-- Returns queue_position and queue_length for the entry at `rank`.
+local function measure_queue(entry, rank)
+  local pause_count = 0
+  if rank > 0 and is_pause(redis.call('ZRANGE', queue_key, '0', '0')[1]) then
+    pause_count = 1
   end
-  local rank = place and redis.call('ZRANK', queue, place)
+  local last_entry = redis.call('ZRANGE', queue_key, '-1', '-1')[1]
+  local last_rank = rank
+  if last_entry ~= entry then
+    last_rank = redis.call('ZRANK', queue_key, last_entry)
+  end
+  return rank + 1 - pause_count, last_rank + 1 - pause_count
+end
+
+-- Returns the answer for a caller with this `entry`, if it has one, and drops dead entries ahead of it.
+-- `holder` has the form of parts/describe_holder.lua.
+local function busy_answer(lock_position, left_ms, holder, entry)
+  local queue_position, queue_length = 0, 0
+  local rank = entry and redis.call('ZRANK', queue_key, entry)
   if rank then
-    rank = drop_dead_before(rank)
-    local way = rank > 0 and string.sub(redis.call('ZRANGE', queue, '0', '0')[1], 1, 4) == 'way:' and 1 or 0
-    local last = redis.call('ZRANGE', queue, '-1', '-1')[1]
-    answer[6] = rank + 1 - way
-    answer[7] = (last == place and rank or redis.call('ZRANK', queue, last)) + 1 - way
+    rank = drop_dead_entries_before(rank)
+    queue_position, queue_length = measure_queue(entry, rank)
   end
-  return answer
+  return {
+    'BUSY', left_ms, holder.owner, holder.fence, lock_position, queue_position, queue_length,
+    holder.count, holder.limit, now_us,
+  }
 end

@@ -1,33 +1,46 @@
--- The usual hand-over: the first in the queue is there, wants what the holder has, and gets the hint as its counter.
+-- The usual handover: the first waiter is there, wants what the holder has, and can get the proposed fence.
 -- This takes two thirds of the time of parts/hand_over.lua, which does all other cases.
+--
+-- Takes:   guard_key, current_pass, floor_text, fence_limit, tag, counter_key, queue_key, retention_ms, is_listening()
+-- Changes: largest_counter_text
+-- Defines: dequeue_successor()
 
--- Takes that caller out of the queue if its place ends with the pattern `kind` and has a ttl of `least_ttl` or more.
--- Raises the counter. Calls `grant(nonce, ttl, owner)`, which puts the caller in place of the holder and returns the
--- text for the notice.
--- Returns -1 if all is done, or the notice if it is for the client `own`, which gets it in the reply.
--- If the client cannot be told, returns false and the nonce that must be released now.
--- That client gets its place back when it asks again.
-local function pass_on(kind, hint, retention, least_ttl, grant, own)
-  local first = redis.pcall('ZRANGE', queue, '0', '0')[1]
-  local nonce, client, ttl = string.match(first or '', '^(%x+):(%x+):(%d+):' .. guard[1] .. kind)
-  if not nonce or ttl + 0 < least_ttl then
-    return false
+-- If this is the usual case, takes the first waiter out of the queue, and raises the counter to the proposed fence.
+-- Returns the waiter's nonce, client, ttl_ms and owner. The script must then put it in place of the holder, and notify
+-- it. In all other cases, changes nothing and returns nil.
+--   kind_pattern  must match what follows the pass in the waiter's entry
+--   least_ttl_ms  is the shortest TTL that the waiter may ask for
+--   own_client    is optional. That client is notified by the script's answer, so it need not listen.
+local function dequeue_successor(kind_pattern, least_ttl_ms, proposed_fence, own_client)
+  local entry = redis.pcall('ZRANGE', queue_key, '0', '0')[1]
+  local nonce, client, ttl_ms = string.match(entry or '', '^(%x+):(%x+):(%d+):' .. current_pass .. kind_pattern)
+  if not nonce or ttl_ms + 0 < least_ttl_ms then
+    return nil
   end
-  local found, c = redis.pcall('MGET', tag .. 'holdfast:client:' .. client, counter), hint + 0
-  local last = string.match(found[2] or '', '^%d+$')
-  local rises = last and c > last + 0 and c > (tonumber(guard[3]) or 0) and c <= now_us + 86400 * 1000000
-  if not (rises and found[1] and (client == own or listens(client)) and redis.pcall('ZREM', queue, first) == 1) then
-    return false
+
+  local found = redis.pcall('MGET', tag .. 'holdfast:client:' .. client, counter_key)
+  local owner, counter_text = found[1], found[2]
+  local counter = string.match(counter_text or '', '^%d+$')
+  local fence = proposed_fence + 0  -- Parses in half the time of tonumber().
+  local floor = tonumber(floor_text) or 0
+  local is_fence_usable = counter and fence > counter + 0 and fence > floor and fence <= fence_limit
+  if not is_fence_usable then
+    return nil
   end
-  redis.call('SET', counter, hint, 'PX', retention)
-  if c > (tonumber(guard[2]) or 0) then
-    redis.call('HSET', KEYS[1], 'hwm', hint)
-    guard[2] = hint
+  local is_present = owner and (client == own_client or is_listening(client))
+  if not is_present then
+    return nil
   end
-  local word = grant(nonce, ttl, found[1])
-  if client == own or tell(client, nonce, word) then
-    announce_expiry(ttl + 0)
-    return client == own and nonce .. ':' .. word .. ':' .. guard[1] .. ':' .. lock or -1
+
+  local removed_count = redis.pcall('ZREM', queue_key, entry)
+  if removed_count ~= 1 then
+    return nil
   end
-  return false, nonce
+  redis.call('SET', counter_key, proposed_fence, 'PX', retention_ms)
+  local largest_counter = tonumber(largest_counter_text) or 0
+  if fence > largest_counter then
+    redis.call('HSET', guard_key, 'hwm', proposed_fence)
+    largest_counter_text = proposed_fence
+  end
+  return nonce, client, ttl_ms, owner
 end

@@ -1,0 +1,43 @@
+-- The fencing counter of the selected lock.
+--
+-- Takes:   NO_FENCE, guard_key, floor_text, fence_limit, counter_key, retention_ms
+-- Changes: largest_counter_text
+-- Defines: read_counter(), write_counter(), next_fence()
+
+local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
+
+-- Returns the counter. One that is missing, invalid or unreadable counts as `default`, or else as the server's largest.
+local function read_counter(default)
+  local text = redis.pcall('GET', counter_key)
+  local counter = type(text) == 'string' and string.match(text, '^%d+$') and text + 0
+  if counter and counter < COUNTER_BOUND then
+    return counter
+  end
+  return default or tonumber(largest_counter_text) or 0
+end
+
+local function write_counter(fence_text)
+  redis.call('SET', counter_key, fence_text, 'PX', retention_ms)
+  local largest_counter = tonumber(largest_counter_text) or 0
+  if fence_text + 0 > largest_counter then
+    redis.call('HSET', guard_key, 'hwm', fence_text)
+    largest_counter_text = fence_text
+  end
+end
+
+-- Returns the fence of the next grant as text, or nil at the end of the counter's range.
+local function next_fence(proposed_text)
+  if proposed_text == NO_FENCE then
+    return NO_FENCE
+  end
+  local floor = tonumber(floor_text) or 0
+  local least_fence = math.max(read_counter(), floor) + 1
+  local proposed = proposed_text + 0
+  if proposed >= least_fence and proposed <= fence_limit then
+    return proposed_text
+  end
+  if least_fence >= COUNTER_BOUND then
+    return nil
+  end
+  return string.format('%.0f', least_fence)
+end

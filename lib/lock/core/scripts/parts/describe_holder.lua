@@ -1,0 +1,30 @@
+-- Takes:   NONCE_LENGTH, lock_key
+-- Defines: NOT_SHARED, describe_holder()
+
+local NOT_SHARED = -1
+
+-- Returns {owner, fence, count, limit} for a BUSY answer (parts/refusal.lua). `value` is what GET has answered for the
+-- lock: a text, an error for a key of another type, or nothing.
+local function describe_holder(value)
+  local COUNTER_BOUND = 2 ^ 53  -- Lua's numbers are exact below it.
+  local MAX_OWNER_LENGTH = 256
+  local holder = {owner = '', fence = 0, count = NOT_SHARED, limit = NOT_SHARED}
+  if not value then
+    holder.count = 0
+  elseif type(value) == 'string' then
+    local nonce, fence_text, owner = string.match(value, '^(%x+):(%d+):(.*)$')
+    local fence = nonce and #nonce == NONCE_LENGTH and fence_text + 0
+    if fence and fence < COUNTER_BOUND then
+      holder.owner = string.sub(owner, 1, MAX_OWNER_LENGTH)
+      holder.fence = fence
+    end
+  else
+    local summary = redis.pcall('HGET', lock_key, 'holders')  -- See parts/holders.lua.
+    if type(summary) == 'string' then
+      local count, limit = string.match(summary, '^(%d+):(%d+):')
+      holder.count = tonumber(count) or NOT_SHARED
+      holder.limit = tonumber(limit) or NOT_SHARED
+    end
+  end
+  return holder
+end

@@ -1,0 +1,14 @@
+-- Takes:   leases
+-- Defines: answer_each_lease()
+
+-- Answers each lease as if it came alone. Returns the answer, or an array of them for several leases.
+local function answer_each_lease(answer_lease)
+  if #leases == 1 then
+    return answer_lease(leases[1])
+  end
+  local answers = {}
+  for i, lease in ipairs(leases) do
+    answers[i] = answer_lease(lease)
+  end
+  return answers
+end

@@ -1,0 +1,20 @@
+-- Takes:   NO_FENCE, lock_key, cache, write_counter(), next_fence()
+-- Defines: grant_exclusive()
+
+-- Sets the lock if it is free, and returns the fence as text. Returns nil if it is not free, or if the counter is at
+-- the end of its range. If the server refuses to write, returns nil and its error.
+local function grant_exclusive(nonce, owner, ttl_ms, proposed_fence)
+  local fence = next_fence(proposed_fence)
+  if not fence then
+    return nil
+  end
+  local reply = redis.pcall('SET', lock_key, nonce .. ':' .. fence .. ':' .. owner, 'NX', 'PX', ttl_ms)
+  if not (reply and reply.ok) then
+    return nil, reply
+  end
+  cache.holders = nil
+  if proposed_fence ~= NO_FENCE then
+    write_counter(fence)
+  end
+  return fence
+end

@@ -1,0 +1,45 @@
+-- Grants the selected lock to a reader, or as a permit. `limit` is the number of permits, or 0 for a reader.
+--
+-- Takes:   NO_FENCE, now_ms, write_counter(), next_fence(), get_holders(), has_other_kind(), writer_block_ms()
+-- Defines: find_room(), grant_share(), grant_text()
+
+-- Returns a list of free slots for a further holder, which is to get the first one. Returns nil if it must wait.
+-- The search begins at `slot`. A negative slot is pinned: no other will do (S4).
+local function find_room(limit, slot)
+  local READER_SLOT = 0
+  local holders = get_holders()
+  if not holders or has_other_kind(holders, limit) or writer_block_ms() >= 0 then
+    return nil
+  end
+  if limit == 0 then
+    return {READER_SLOT}
+  end
+  -- After a resize, the permits on slots above the limit count, too (S6).
+  if holders.count >= limit then
+    return nil
+  end
+  local free_slots = holders.free_slots(limit, math.abs(slot))
+  local first_free, takes_any_slot = free_slots[1], slot > 0
+  if first_free and (takes_any_slot or first_free == -slot) then
+    return free_slots
+  end
+  return nil
+end
+
+-- Adds a holder on a slot that find_room() has found. Returns the fence as text.
+local function grant_share(nonce, owner, ttl_ms, proposed_fence, limit, slot)
+  local fence = next_fence(proposed_fence)
+  assert(fence, 'a fencing counter has reached the end of its range')
+  if proposed_fence ~= NO_FENCE then
+    write_counter(fence)
+  end
+  local holders = get_holders()
+  holders.limit = limit
+  holders.put(nonce, {fence = fence, expiry_ms = now_ms + ttl_ms, slot = slot, owner = owner})
+  return fence
+end
+
+-- Returns "fence,granted slot,further free slot,...".
+local function grant_text(fence, free_slots)
+  return string.format('%s' .. string.rep(',%d', #free_slots), fence, unpack(free_slots))
+end

@@ -1,0 +1,61 @@
+-- Notifies waiters. A notification is "nonce:news:pass:key of the lock", and its news is one of these:
+--   a fence          The waiter has the lock now. For readers and permits, slots follow (parts/grant_share.lua).
+--   in<ms>           The lock expires in so many ms.
+--   way, behind      The queue pauses (parts/pause.lua).
+--   out              The waiter must ask again.
+--
+-- Takes:   current_pass, tag, lock_key, queue_key, LONGEST_POLL_MS, QUEUE_SPARE_MS, is_listening()
+-- Defines: notification_text(), notify(), notify_first_waiters(), announce_expiry()
+
+local function notification_text(nonce, news)
+  return nonce .. ':' .. news .. ':' .. current_pass .. ':' .. lock_key
+end
+
+-- Returns false if the user has no permission to publish.
+local function notify(client, nonce, news)
+  local command = 'PUBLISH'
+  if tag ~= '' then
+    command = 'SPUBLISH'
+  end
+  local reply = redis.pcall(command, tag .. 'holdfast:to:' .. client, notification_text(nonce, news))
+  return type(reply) == 'number'
+end
+
+-- The first waiter may have left by the time it should ask, or its client may have died. So several are notified, and
+-- not all of them in one client.
+local function notify_first_waiters(news_for_first, news_for_others)
+  local MAX_NOTIFIED, MAX_PER_CLIENT = 3, 2
+  local LAST_RANK = '999'
+  local news = news_for_first
+  local notified_count, count_by_client = 0, {}
+  for _, entry in ipairs(redis.call('ZRANGE', queue_key, '0', LAST_RANK)) do
+    local nonce, client = string.match(entry, '^(%x+):(%x+):')
+    if client and count_by_client[client] ~= MAX_PER_CLIENT and is_listening(client) then
+      notify(client, nonce, news)
+      news = news_for_others
+      count_by_client[client] = (count_by_client[client] or 0) + 1
+      notified_count = notified_count + 1
+      if notified_count == MAX_NOTIFIED then
+        return
+      end
+    end
+  end
+end
+
+-- A holder that dies hands nothing over, so waiters must poll when the lock expires, in `left_ms`. Notifies the first
+-- ones if they may sleep for longer than that. Errors are ignored.
+local function announce_expiry(left_ms)
+  local TOLERANCE_MS = 50
+  if left_ms < 0 or left_ms >= LONGEST_POLL_MS then
+    return
+  end
+  local queue_left_ms = redis.pcall('PTTL', queue_key)
+  if type(queue_left_ms) ~= 'number' then
+    return
+  end
+  local longest_sleep_ms = queue_left_ms - QUEUE_SPARE_MS  -- See keep_queue().
+  if longest_sleep_ms > left_ms + TOLERANCE_MS then
+    local news = string.format('in%d', left_ms)
+    pcall(notify_first_waiters, news, news)
+  end
+end

@@ -1,0 +1,42 @@
+-- Lets a release pause the queue for clients that poll (parts/pause.lua), in place of a handover.
+--
+-- Takes:   now_ms, tag, lock_name, queue_key, PAUSE_TICKET, LAST_PAUSE, is_pause(), notify_first_waiters(),
+--          read_counter(), first_entry(), put_entry(), hand_over()
+-- Defines: pause_or_hand_over()
+
+-- Returns whether there is evidence of clients that poll. A scheduler only reads the lock until it is free, and sets no
+-- flag. So the record of a job counts as one (Q1, Q2).
+local function is_polled()
+  local flag_key = tag .. 'holdfast:way:polled:' .. lock_name
+  local job_key = tag .. 'holdfast:job:' .. lock_name
+  return redis.call('PTTL', flag_key) >= 0 or redis.call('PTTL', job_key) >= 0
+end
+
+-- Pauses the queue once in a period, if the lock was wanted when the period began. Otherwise hands the lock over.
+-- leave.lua explains the fields of `mode`.
+local function pause_or_hand_over(mode, proposed_fence)
+  local PERIOD_KEY_MS = '10000'  -- Outlasts a period.
+  local FIRST_PAUSE = 1
+  local pause_ms, period_us, holder_waited, if_polled = string.match(mode, '^(%d+):(%d+):(%d)(.*)$')
+  local period_key = tag .. 'holdfast:way:' .. period_us .. ':' .. lock_name
+
+  local may_have_pollers = if_polled == '' or is_polled()
+  if may_have_pollers then
+    local before_ticket
+    if holder_waited == '0' then
+      before_ticket = period_us + 0  -- Then a waiter must have wanted the lock before the period.
+    end
+    local first = first_entry(before_ticket)
+    if first and not is_pause(first) then
+      local reply = redis.pcall('SET', period_key, '1', 'NX', 'PX', PERIOD_KEY_MS)
+      local is_first_in_period = reply and reply.ok
+      if is_first_in_period then
+        -- include pause
+        --   brings: pause_queue()
+        pause_queue(tonumber(pause_ms), FIRST_PAUSE)
+        return
+      end
+    end
+  end
+  hand_over(proposed_fence)
+end

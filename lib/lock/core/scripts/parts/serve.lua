@@ -1,0 +1,76 @@
+-- The steps of a handover for one entry of the queue.
+--
+-- Takes:   NO_KEY, NO_FENCE, now_ms, current_pass, tag, lock_key, queue_key, cache, notify(), write_counter(),
+--          next_fence(), get_holders(), has_other_kind(), read_limit(), writer_block_ms(), put_entry()
+-- Defines: ASK_AGAIN, read_waiter(), serve_exclusive(), serve_shared()
+
+-- include grant_exclusive
+--   brings: grant_exclusive()
+
+local ASK_AGAIN = 'out'
+
+-- Returns the waiter of an entry. Its limit and slot are nil if it wants the lock alone.
+-- Returns nil if the entry is invalid or has an old pass, or if its client has no presence key.
+local function read_waiter(entry, ticket)
+  local ENTRY_PATTERN = '^(%x+):(%x+):(%d+):([^/]*)/?(%d*)/?(%-?%d*)$'
+  local nonce, client, ttl_ms, pass, limit, slot = string.match(entry, ENTRY_PATTERN)
+  if not nonce or pass ~= current_pass then
+    return nil
+  end
+  local owner = redis.call('GET', tag .. 'holdfast:client:' .. client)
+  if not owner then
+    return nil
+  end
+  return {
+    entry = entry, ticket = ticket, nonce = nonce, client = client, owner = owner, ttl_ms = ttl_ms,
+    limit = tonumber(limit), slot = tonumber(slot),
+  }
+end
+
+-- Grants the lock, if it is free, to a waiter that wants it alone. Returns the fence as text if the waiter has the lock
+-- now. The script's own caller is not notified. A waiter that cannot be granted or notified stays in the queue.
+local function serve_exclusive(waiter, proposed_fence, is_caller)
+  if redis.call('PTTL', lock_key) ~= NO_KEY then
+    return nil
+  end
+  -- This comes before the grant, because a server whose memory is full lets a script write on after its first write.
+  redis.call('ZREM', queue_key, waiter.entry)
+  local fence = grant_exclusive(waiter.nonce, waiter.owner, waiter.ttl_ms, proposed_fence)
+  if fence then
+    if is_caller or notify(waiter.client, waiter.nonce, fence) then
+      return fence
+    end
+    redis.call('DEL', lock_key)
+  end
+  put_entry(waiter.entry, waiter.ticket)
+  return nil
+end
+
+-- Grants the lock, if it has room, to a reader or as a permit. Returns whether the next waiter may be served, too.
+local function serve_shared(waiter, proposed_fence)
+  local nonce, limit = waiter.nonce, waiter.limit
+  local known_limit = limit > 0 and read_limit()
+  if known_limit and known_limit ~= limit then
+    -- The answer to its next attempt has the right number of permits (S6).
+    notify(waiter.client, nonce, ASK_AGAIN)
+    redis.call('ZREM', queue_key, waiter.entry)
+    return true
+  end
+
+  -- Redis pays for each function definition, so exclusive locks do without these.
+  -- include grant_share
+  --   brings: find_room(), grant_share(), grant_text()
+  local free_slots = find_room(limit, waiter.slot)
+  if not free_slots then
+    return false
+  end
+  redis.call('ZREM', queue_key, waiter.entry)  -- Before the grant, as in serve_exclusive().
+  local fence = grant_share(nonce, waiter.owner, waiter.ttl_ms, proposed_fence, limit, free_slots[1])
+  local holders = get_holders()
+  if notify(waiter.client, nonce, grant_text(fence, free_slots)) then
+    return limit == 0 or holders.count < limit
+  end
+  holders.remove(nonce, holders.find(nonce))
+  put_entry(waiter.entry, waiter.ticket)
+  return false
+end

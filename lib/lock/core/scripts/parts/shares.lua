@@ -1,0 +1,53 @@
+-- Reads what the server knows of the selected lock's readers and permits.
+--
+-- Takes:   NONCE_LENGTH, NO_KEY, now_ms, tag, lock_key, lock_name, cache, peek()
+-- Defines: get_holders(), has_other_kind(), read_limit(), writer_block_ms(), expires_in_ms()
+
+-- include holders
+--   brings: read_holders()
+
+-- Returns the lock's readers or permits, which may be none. Returns nil while the lock is held exclusively.
+local function get_holders()
+  if not cache.holders then
+    cache.holders = read_holders(lock_key)
+  end
+  return cache.holders
+end
+
+-- Returns whether readers keep a permit out, or permits a reader (S1). The newcomer's `limit` is 0 for a reader.
+local function has_other_kind(holders, limit)
+  local are_readers, is_reader = holders.limit == 0, limit == 0
+  return holders.count > 0 and are_readers ~= is_reader
+end
+
+-- Returns the number of permits that this server knows, or nil. Until a holder has confirmed the number
+-- (parts/store_limit.lua), the server only knows it from the attempts that it has granted (S6).
+local function read_limit()
+  if not cache.limit_record then
+    cache.limit_record = redis.call('GET', tag .. 'holdfast:limit:' .. lock_name) or ''
+  end
+  local holders = get_holders()
+  local stored_limit = string.match(cache.limit_record, '^(%d+):')
+  if stored_limit then
+    return tonumber(stored_limit)
+  end
+  if holders and holders.count > 0 and holders.limit > 0 then
+    return holders.limit
+  end
+  return nil
+end
+
+-- Returns for how long a writer that polls keeps new readers and permits out, or a negative number (S3).
+local function writer_block_ms()
+  return redis.call('PTTL', tag .. 'holdfast:wanted:' .. lock_name)
+end
+
+-- Returns the time until the lock expires, or NO_KEY if it is free. If its holders have been read and are permits,
+-- returns the time until the first of them expires.
+local function expires_in_ms()
+  local holders = cache.holders
+  if holders and holders.limit > 0 and holders.count > 0 then
+    return math.max(holders.soonest_ms - now_ms, 0)
+  end
+  return redis.call('PTTL', lock_key)
+end

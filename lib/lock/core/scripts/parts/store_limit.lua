@@ -1,0 +1,35 @@
+-- A server stores the number of permits of a lock as "limit:since_ms", in holdfast:limit:<name>. since_ms is a time at
+-- which a quorum had this limit. The later record wins, so a server learns of a resize that it has missed (S6).
+--
+-- Takes:   now_ms, tag, lock_name, cache, deadline_ms, get_holders(), read_limit()
+-- Defines: write_limit(), confirm_limit()
+
+local function write_limit(limit, since_ms)
+  local WEEK_MS = '604800000'  -- The record is kept for so long after the last use of a permit.
+  cache.limit_record = string.format('%d:%.0f', limit, since_ms)
+  redis.call('SET', tag .. 'holdfast:limit:' .. lock_name, cache.limit_record, 'PX', WEEK_MS)
+end
+
+-- The holder of a permit knows that a quorum had its limit at `lease.time`, which is 0 if that was long ago. Stores
+-- that limit, unless the server has a later record of another one.
+local function confirm_limit(lease)
+  read_limit()  -- Fills the cache.
+  local stored_limit, stored_since_ms = string.match(cache.limit_record, '^(%d+):(%d+)$')
+
+  -- The holder's idea of this server's clock may have drifted. The time from its request to the deadline has not.
+  local until_deadline_ms = math.max(deadline_ms - now_ms, 0)
+  local since_ms = math.max(lease.time - until_deadline_ms, 0)
+
+  local limit = lease.limit
+  if limit <= 0 then
+    -- A permit that was taken over by its token knows neither the limit nor the time.
+    limit = get_holders().limit
+  end
+
+  local is_later = not stored_limit or since_ms > tonumber(stored_since_ms)
+  if tonumber(stored_limit) == limit then
+    write_limit(limit, math.max(stored_since_ms, since_ms))
+  elseif limit > 0 and is_later then
+    write_limit(limit, since_ms)
+  end
+end

@@ -34,6 +34,7 @@ def compare_command(world: World, block: Block) -> None:
     text = re.sub(rb"-- include (\w+)\n",
                   lambda part: b"\n" + (scripts / f"parts/{part[1].decode()}.lua").read_bytes(),
                   (scripts / script).read_bytes())
+    text = re.sub(rb"(?m)^ *(--.*)?", b"", text)
     shown[1] = hashlib.sha1(text).hexdigest()
     lock = next(word.removeprefix("lock:") for word in shown if word.startswith("lock:"))
     nodes = ",".join(f"redis://{host}" for host in NODES)

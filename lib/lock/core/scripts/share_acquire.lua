@@ -40,9 +40,8 @@ local function queue_for_permit(lease)
     return nil
   end
 
-  local limit_text = string.format('%d', lease.limit)
-  local count, limit, soonest_ms = string.match(summary, '^(%d+):(%d+):(%d+)')  -- See parts/holders.lua.
-  local is_full = count == limit_text and limit == limit_text
+  local count_text, limit_text, soonest_ms = string.match(summary, '^(%d+):(%d+):(%d+)')  -- See parts/holders.lua.
+  local is_full = count_text and count_text == limit_text and limit_text + 0 == lease.limit
   if not is_full then
     return nil
   end

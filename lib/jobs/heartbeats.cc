@@ -18,9 +18,9 @@ constexpr milliseconds kSilentAfter = 3 * kHeartbeatInterval;
 constexpr milliseconds kSilentSchedulerListedFor = std::chrono::hours(1);
 // Reloads on different hosts count as one deployment if they are less than this time apart.
 constexpr milliseconds kLongestDeploy = std::chrono::minutes(10);
-constexpr std::size_t kSampledJobs = 4;
+constexpr std::size_t kSampledJobs = 4;  // How many hashes of job names a heartbeat contains.
 
-// The elements of heartbeat.lua's reply.
+// The elements of heartbeat.lua's reply: all heartbeats, one on each line, and the node's clock.
 enum HeartbeatReplyField { kHeartbeatLines, kHeartbeatClock, kHeartbeatReplySize };
 
 // Whether two schedulers read the same jobs file. Unrelated hosts may have different files under
@@ -37,8 +37,8 @@ bool HasSameFile(const SchedulerHeartbeat& responsible, const SchedulerHeartbeat
 
 }  // namespace
 
-// The key begins with kClientKeyPrefix, because older Holdfast versions do not take such keys for
-// locks.
+// The key begins with kClientKeyPrefix, so that older Holdfast versions do not mistake it for a
+// lock.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own) {
   Query query = {&kHeartbeatScript, {std::string(kClientKeyPrefix) + "schedulers:" + key_prefix}};
   if (own != nullptr) query.arguments = {own->Text(), absl::StrCat(kRunRecordRetention.count())};
@@ -110,7 +110,7 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   SchedulerHeartbeat latest = has_heartbeat ? found->second : responsible;
   JobTime& last_seen_at = latest.scheduler.seen;
   last_seen_at = std::max(last_seen_at, responsible.scheduler.seen);
-  // After a reload that included the job, the scheduler would have updated the job record.
+  // A reload that kept the job would have updated `responsible`. So a later reload has removed it.
   const bool has_job = latest.loaded_at <= responsible.loaded_at;
   if (has_job && IsAlive(latest)) return std::nullopt;
 
@@ -119,15 +119,15 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   const auto job_count = static_cast<std::int64_t>(responsible.scheduler.jobs);
   absence.is_unattended =
       absence.since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob <= read_at_;
-  // Reloads on other hosts count only during a deployment, in which the responsible scheduler has
-  // stopped cleanly or reloaded, too. They do not count after its crash.
+  // A reload on another host proves that the job was removed only during a deployment, in which the
+  // responsible scheduler has stopped cleanly or reloaded, too. It proves nothing after a crash.
   const bool may_be_deployment = latest.stopped || !has_job;
   const JobTime dropped_at =
       LoadThatDroppedJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
   absence.is_drop_certain = LoadThatDroppedJob(responsible, state.last_loaded_at(), absence,
                                                /*any_host=*/false) != JobTime();
   absence.is_dropped = dropped_at != JobTime();
-  // If the nodes no longer keep the scheduler's heartbeat, it may have run the job until the drop.
+  // Without its last heartbeat, assume that the scheduler ran the job until the job was removed.
   if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
   return absence;
 }
@@ -156,7 +156,8 @@ JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
     if (other.loaded_at == JobTime() || !HasSameFile(responsible, other)) continue;
     const bool may_have_job = other.loaded_at <= last_load_with_job;
     if (may_have_job) {
-      // Such a scheduler may yet take the job over, and until then the job is not dropped.
+      // This live scheduler may still have the job and take it over, so the job does not count as
+      // removed yet.
       if (IsAlive(other) && !absence.is_unattended) return {};
       continue;
     }

@@ -1,8 +1,8 @@
 // The heartbeats of all schedulers, and what they show about a job: whether a live scheduler still
 // has it, and whether it was removed from its file (J14 to J17 in docs/internals/jobs.md).
 //
-// A *load* is a start or reload of a scheduler. Of all schedulers that have a job, the job record
-// names one, its *responsible scheduler*. If that one goes away, another one takes over.
+// Of all schedulers that have a job, the job record names one, the job's *responsible scheduler*.
+// If that one goes away, another one takes over.
 #ifndef HOLDFAST_JOBS_HEARTBEATS_H_
 #define HOLDFAST_JOBS_HEARTBEATS_H_
 
@@ -17,15 +17,15 @@
 namespace holdfast::core {
 
 inline constexpr milliseconds kHeartbeatInterval{5'000};
-// The time within which another scheduler takes over from a responsible scheduler that is gone
-// (J15). It is longer by kPeriodicSyncTimePerJob for each job.
+// If the scheduler that is responsible for a job is gone, another one takes over within this time,
+// plus kPeriodicSyncTimePerJob for each job of the one that is gone (J15).
 inline constexpr milliseconds kTakeoverTime{40'000};
-// The periodic sync of all jobs takes one job in this time. That limits the requests of an idle
-// scheduler with very many jobs.
+// A scheduler periodically syncs all its jobs with the nodes, at a rate of one job in this time.
+// That limits the requests of an idle scheduler with very many jobs.
 inline constexpr milliseconds kPeriodicSyncTimePerJob{21};
 
 // Returns the query that writes the heartbeat `own`, unless it is null, and reads all heartbeats.
-// It is meant for the first group of nodes.
+// If there are several groups of nodes, send it to the first group.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own = nullptr);
 
 // Returns a hash of a job's name that is the same on all machines, and in all versions.
@@ -36,14 +36,14 @@ std::string SampleOfJobs(const std::vector<std::string_view>& names);
 
 // Describes a job whose responsible scheduler has stopped, is silent, or no longer has the job.
 struct SchedulerAbsence {
-  JobTime since{};
+  JobTime since{};  // When that scheduler was last known to have the job.
   // Whether the absence has lasted so long that any other scheduler with the job's schedule would
   // have taken over. So there is none (J15).
   bool is_unattended = false;
   // Whether schedulers have loaded the job's file again, and the job was no longer in it (J17).
   bool is_dropped = false;
-  // Whether the responsible scheduler's own host has dropped the job. Another host might only have
-  // an outdated copy of the file.
+  // Whether the job is missing from the file on the responsible scheduler's own host. Another host
+  // might only have an outdated copy of the file.
   bool is_drop_certain = false;
 };
 
@@ -57,24 +57,28 @@ class Heartbeats {
   bool has_quorum() const { return read_at_ != JobTime(); }
   // Returns the schedulers that were seen in the last hour and have not stopped, sorted by host.
   std::vector<SchedulerRecord> Schedulers() const;
-  // Returns nullopt if the job's responsible scheduler is alive and has the job, or if the job has
-  // none. `state` must have been read after these heartbeats. That has no assertion, because a
-  // JobState does not know when it was read.
+  // Returns how the scheduler that is responsible for the job has left it. Returns nullopt if that
+  // scheduler is alive and has the job, or if no scheduler is responsible. `state` must have been
+  // read after these heartbeats. No assertion checks that, because a JobState does not know when it
+  // was read.
   std::optional<SchedulerAbsence> AbsenceOf(const JobState& state) const;
-  // Whether that scheduler is alive, and has not reloaded its jobs since it became responsible.
+  // Whether `responsible` is alive, and has not reloaded its jobs since it took on the job.
   bool StillHasJob(const ResponsibleScheduler& responsible) const;
-  // Returns a live scheduler's report that a user has a job of this name without owning it (J19).
+  // If a live scheduler reports that a user's job of this name is ignored, because the name belongs
+  // to somebody else, returns that user and the scheduler's host (J19).
   std::optional<JobRecord::Conflict> ConflictOf(std::string_view job) const;
 
  private:
+  // Whether the scheduler has not stopped, and its heartbeat is recent.
   bool IsAlive(const SchedulerHeartbeat& heartbeat) const;
-  // Returns the latest start or reload that shows that the job was removed from its file, or zero.
-  // `last_load_with_job` is the latest one that included the job. Schedulers on other hosts than
-  // the responsible scheduler's count only with `any_host`.
+  // Returns when a scheduler last read the job's file and did not find the job in it, or zero.
+  // `last_load_with_job` is when one last found it. Only schedulers on the host of `responsible`
+  // count, unless `any_host` is set.
   JobTime LoadThatDroppedJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
                              const SchedulerAbsence& absence, bool any_host) const;
 
-  JobTime read_at_{};  // By the clocks of the nodes. Zero if no quorum has answered.
+  // When the heartbeats were read, by the nodes' clocks. Zero if no quorum has answered.
+  JobTime read_at_{};
   std::map<std::string, SchedulerHeartbeat> heartbeats_;  // By the scheduler's ID.
 };
 

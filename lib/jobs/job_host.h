@@ -14,8 +14,8 @@ namespace holdfast::core {
 
 // An attempt to acquire the lock of a job for a scheduled time, and then to run the job.
 struct JobAttempt {
-  std::uint64_t id = 0;
-  std::string job = {};
+  std::uint64_t id = 0;  // The listener passes it back when it reports on the attempt.
+  std::string job = {};  // The job's name.
   JobTime planned{};     // The scheduled time.
   milliseconds wait{0};  // How long the attempt may wait for the lock.
   bool late = false;     // Whether the run catches up on a missed time.
@@ -23,14 +23,14 @@ struct JobAttempt {
   std::string user = {};
 };
 
-// No function of JobListener or JobHost may call the scheduler before it returns. SchedulerCore
-// asserts that.
+// Runs a scheduler's jobs, and writes its log. No function of this class may call the scheduler
+// before it returns. SchedulerCore asserts that.
 class JobListener {
  public:
   virtual ~JobListener() = default;
 
-  // Begins an attempt. The listener later reports its progress to the SchedulerCore, with
-  // MayStart(), OnRun() and OnAttemptOver().
+  // Begins to acquire the job's lock, and then to run the job. The listener later reports its
+  // progress to the SchedulerCore, with MayStart(), OnRun() and OnAttemptOver().
   virtual void StartAttempt(const JobAttempt& attempt) = 0;
 
   // Reports a run that another host or process has started.
@@ -43,6 +43,8 @@ class JobListener {
   virtual void OnLogLine(const std::string& job, const std::string& text) = 0;
 };
 
+// Gives a scheduler its clock and its access to the nodes. No function of this class may call the
+// scheduler before it returns. SchedulerCore asserts that.
 class JobHost {
  public:
   virtual ~JobHost() = default;
@@ -55,8 +57,8 @@ class JobHost {
   virtual int GroupOf(const std::string& job) = 0;
   // Runs a script on the nodes of a group, and later passes their answers to `done`.
   virtual void Send(int group, Query query, QueryDone done) = 0;
-  // Makes the client check and admit again the nodes that have lost their data while they were
-  // connected. Until then, these nodes do not vote.
+  // Makes the client run admit.lua again on the nodes that have lost their data while they were
+  // connected. These nodes do not vote until that check has been made.
   virtual void Readmit() = 0;
 };
 

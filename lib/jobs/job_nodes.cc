@@ -14,8 +14,8 @@ namespace {
 // How long a host normally needs, at most, to report that it has started a run.
 constexpr milliseconds kTimeToReport{1'000};
 
-// A job counts as blocked if it has run for a time this far in the future. Smaller differences are
-// explained by the clocks of the nodes, and pass by themselves.
+// A job counts as blocked by a wrong clock if it has a run this far in the future. A smaller lead
+// comes from normal differences between the nodes' clocks, and passes by itself.
 constexpr milliseconds kBlockedBeyond{5'000};
 
 // If this many runs have started and ended since a pause, the job must have been resumed (J9).
@@ -25,20 +25,20 @@ constexpr std::ptrdiff_t kRunsThatImplyResume = 10;
 enum JobReplyField {
   kJobReplyLockValue,
   kJobReplyLockTtl,
-  kJobReplyEntries,
-  kJobReplyRecord,
-  kJobReplyClock,
-  kJobReplyPass,
-  kJobReplyQuarantineEnd,
-  kJobReplyLostUpTo,
-  kJobReplySize,
+  kJobReplyEntries,        // The votes for runs, and the refused times, as lines of text.
+  kJobReplyRecord,         // The job's schedule, pause state and history.
+  kJobReplyClock,          // The node's Unix time, in ms.
+  kJobReplyPass,           // The token that lets clients use the node. Empty in quarantine.
+  kJobReplyQuarantineEnd,  // When the quarantine after a loss of data ends.
+  kJobReplyLostUpTo,       // The latest scheduled time whose vote the node may have lost.
+  kJobReplySize,           // The number of elements.
 };
 
 // What Redis's PTTL returns for a key that does not exist.
 constexpr std::int64_t kTtlOfMissingLock = -2;
 
-// Older Holdfast versions pause and resume a job only by a line among its run records. Returns such
-// a pause or resume, if the node's job record lacks it (J9).
+// Older Holdfast versions store a pause or resume only as a line among the node's votes for runs.
+// Returns such a pause or resume, if the node's job record lacks it (J9).
 std::optional<JobPause> PauseByOlderVersion(const JobNode& node) {
   const std::vector<RunEntry>& lines = node.entries.lines();
   const JobPause& stored = node.state.pause();
@@ -51,8 +51,8 @@ std::optional<JobPause> PauseByOlderVersion(const JobNode& node) {
     }
   }
   if (!stored.paused || lines.empty() || lines.front().is_pause()) return std::nullopt;
-  // The job record says "paused", but the pause line is gone. Only a resume removes that line, so
-  // there was one, and its own line has been trimmed since.
+  // The job record says "paused", but the line that enforces the pause is gone. Only a resume
+  // removes that line. So the job was resumed, and the resume's own line has been trimmed since.
   return JobPause{version_at(lines.back().began), /*paused=*/false, lines.back().began};
 }
 
@@ -100,7 +100,8 @@ void JobNode::Update(const QueryAnswer& answer) {
   lock_owner = is_holdfast_lock ? lock_parts.back() : "";
   now = ParseJobTime(reply[kJobReplyClock].text());
 
-  // The guard has a pass only while the node is out of quarantine.
+  // The node's guard hash holds a pass, a token that lets clients use the node, only while the node
+  // is out of quarantine.
   const holdfast::Reply pass = reply[kJobReplyPass];
   const holdfast::Reply quarantine_end = reply[kJobReplyQuarantineEnd];
   has_failed_admission = status.vote == Vote::kError || status.vote == Vote::kDenied;
@@ -108,7 +109,7 @@ void JobNode::Update(const QueryAnswer& answer) {
   awaits_admission = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
   incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
-  // A node without a guard may have lost its run records for all times that it accepts.
+  // A node without its guard hash may have lost all data, and so its votes for any time until now.
   lost_up_to = has_guard ? ParseJobTime(reply[kJobReplyLostUpTo].text()) : now + kJobClockSlack;
 }
 
@@ -118,11 +119,12 @@ bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
 }
 
 JobTime JobNode::RefusesUpTo(Unknown unknown) const {
-  // With `unknown: run`, the node also accepts times whose run records it may have lost (J13).
+  // With `unknown: run`, the node also accepts times for which it may have lost its vote (J13).
   const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : lost_up_to;
   const JobTime too_old = std::max(forgotten, now - kOldestJobTime);
   for (const RunEntry& line : entries.lines()) {
-    // An attempt that still has the lock, or has only just voted, withdraws if it fails (J4).
+    // An attempt that still has the lock, or has only just got this vote, may yet fail and withdraw
+    // the vote (J4).
     const bool may_be_withdrawn =
         line.is_run_record() && (line.nonce == lock_nonce || IsAwaitingStartReport(line));
     if (!line.is_pause() && !may_be_withdrawn) return std::max(too_old, line.scheduled_time);
@@ -168,8 +170,8 @@ JobTime JobNodes::AcceptedAfter(Unknown unknown) const {
   const auto refuses_up_to = [unknown](const JobNode& node) {
     return node.is_open ? node.RefusesUpTo(unknown) : JobTime::max();
   };
-  // An open node refuses times up to 1 s ahead of its clock at most, unless that clock was wrong
-  // (J3). So the result is capped a little beyond that.
+  // A voting node refuses times at most 1 s ahead of its clock, unless that clock was wrong (J3).
+  // So the result is capped a little beyond that.
   return std::min(LatestOfEarliestQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
@@ -193,8 +195,8 @@ std::optional<StartedRun> JobNodes::RunHoldingLock(const JobState& state) const 
     return !nonce.empty() &&
            QuorumAgrees([&](const JobNode& node) { return node.lock_nonce == nonce; });
   };
-  // Both places are searched. After a rolling restart, only the job record has the run. Before its
-  // host has reported the start, only the nodes' run records have it.
+  // The run is looked up in the job record, and then in the nodes' votes. After a rolling restart,
+  // only the job record has it. Before its host has reported the start, only the votes have it.
   for (const auto& [planned, run] : state.runs()) {
     if (holds_lock(run.nonce)) return run.run.ended ? std::nullopt : std::optional(run);
   }
@@ -226,15 +228,14 @@ std::string JobNodes::WhyNodesDoNotVote() const {
 void JobNodes::MergeInto(JobState& state) const {
   for (const JobNode& node : nodes_) {
     JobState facts = node.state;
-    // A run record without an end may still be withdrawn, so it does not prove a run (J2).
+    // A vote for a run that has not ended may still be withdrawn, so it does not prove a run (J2).
     for (const RunEntry& line : node.entries.lines()) {
       if (line.is_run_record() && !line.ended.empty()) facts.MergeFact(line.AsRun());
     }
     state.Merge(std::move(facts));
   }
-  // An older Holdfast version removes from the job record when a scheduler last loaded the job.
-  // That time may have been later than the one in `state`, so the present time takes its place
-  // (J17).
+  // An older Holdfast version erases the record's time of the last scheduler start or reload. The
+  // erased time may have been later than the one in `state`, so the current time is used (J17).
   const auto lacks_load_time = [](const JobNode& node) {
     return node.state.schedule().number > 0 && node.state.last_loaded_at() == JobTime();
   };
@@ -243,8 +244,8 @@ void JobNodes::MergeInto(JobState& state) const {
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = PauseByOlderVersion(node);
     if (!command) continue;
-    // If the job has kept running, this node has missed a resume, whose line the other nodes have
-    // trimmed since (J9).
+    // If the job has kept running since the pause, it was resumed. This node has missed the resume,
+    // and the other nodes have since trimmed its line (J9).
     if (command->paused && HasKeptRunningSince(state, command->at, QuorumClock())) {
       command = JobPause{command->version + 1, /*paused=*/false, command->at};
     }

@@ -2,8 +2,8 @@
 //
 // Each node has the job's lock, its *run records*, which are the node's votes for attempts to run
 // the job, and a copy of the *job record*, which holds the schedule and history. The node's *guard*
-// is a key that shows when it may have lost data. A node is *open*, and votes, once the quarantine
-// after such a loss has ended. Numbers such as J3 refer to the rules in docs/internals/jobs.md.
+// is a hash that shows when the node may have lost data. After such a loss, the node is in
+// *quarantine*, and does not vote. Numbers such as J3 refer to the rules in docs/internals/jobs.md.
 #ifndef HOLDFAST_JOBS_JOB_NODES_H_
 #define HOLDFAST_JOBS_JOB_NODES_H_
 
@@ -34,38 +34,48 @@ struct JobNode {
   // keep their values.
   void Update(const QueryAnswer& answer);
 
-  // Whether the run record is so new that its host may be about to report the start of the run.
+  // Whether this node's vote `run_record` is so new that the host that got it may be about to
+  // report the start of its run.
   bool IsAwaitingStartReport(const RunEntry& run_record) const;
-  // Returns the time up to which the node will never vote, unless a stalled host withdraws its run
-  // record. With Unknown::kRun, the node also votes for times whose records it may have lost.
+  // Returns the scheduled time up to which the node will never vote for a run, unless a stalled
+  // host withdraws an earlier vote. Times whose votes the node may have lost count as refused,
+  // except with Unknown::kRun.
   JobTime RefusesUpTo(Unknown unknown) const;
-  // Returns the time after which the node cannot have lost or trimmed any run record.
+  // Returns the scheduled time after which the node certainly still has all its votes for runs.
   JobTime RemembersAfter() const;
 
+  // Whether the node has sent a valid reply, and the client may use the node.
   bool answered = false;
   std::string failure_text = {};  // The node's name, and why it does not answer or vote.
-  // Whether all nodes look new, and so wait once before their first use.
+  // Whether all nodes look newly installed, and so grant no locks until a one-time wait has passed.
   bool awaits_first_use = false;
   JobTime now{};  // The node's clock.
   // A text that changes when the node restarts, loses its data, or leaves its quarantine.
   std::string incarnation = {};
+  // Whether the node has its guard hash, the key whose absence shows that the node has lost its
+  // data.
   bool has_guard = false;
   bool is_open = false;  // Whether the node is out of quarantine, and so votes.
-  // Whether the node stays closed until a client admits it again, however long one waits.
+  // Whether the node will not vote again by itself, however long one waits. A client must first
+  // check it with admit.lua.
   bool awaits_admission = false;
-  JobTime lost_up_to{};  // The node may have lost its run records for times up to this one (J3).
-  // Whether the client's check of the node has failed, so that a loss of data may be undetected.
+  // The node may have lost its votes for scheduled times up to this one (J3).
+  JobTime lost_up_to{};
+  // Whether the client has failed to check the node for a loss of data, so that one may be
+  // undetected.
   bool has_failed_admission = false;
-  bool is_locked = false;
-  std::string lock_nonce = {};  // Identifies the attempt with the lock. Empty for a foreign lock.
-  std::string lock_owner = {};
+  bool is_locked = false;  // Whether the job's lock is held on this node.
+  // The random ID of the attempt that holds the lock. Empty if no Holdfast client holds it.
+  std::string lock_nonce = {};
+  std::string lock_owner = {};  // The holder's description of itself, for messages.
   // The stored texts of `entries` and `state`. A write succeeds only if the node still has them.
   std::string entries_text = {};
   std::string state_text = {};
-  RunEntries entries = {};
-  JobState state = {};  // The node's copy of the job record.
+  RunEntries entries = {};  // The node's votes for runs, and the scheduled times that it refuses.
+  JobState state = {};      // The node's copy of the job record.
 };
 
+// The answers of all nodes about one job, and what a quorum of them proves.
 class JobNodes {
  public:
   JobNodes() = default;
@@ -94,15 +104,16 @@ class JobNodes {
   JobTime QuorumClock() const;
   // Returns the scheduled time up to which so many nodes refuse to vote that no quorum is left.
   JobTime RefusedUpTo(Unknown unknown = Unknown::kSkip) const;
-  // Returns the scheduled time up to which so many nodes have run records or cutoffs that no quorum
-  // is left. Run records count even if they may still be withdrawn.
+  // Returns the scheduled time up to which so many nodes have already voted or refuse to vote that
+  // no quorum is left for a new attempt. Votes count even if they may still be withdrawn.
   JobTime RecordedUpTo() const;
-  // Returns the time after which a quorum of open nodes accepts all scheduled times. The result is
-  // at most 2 s ahead of Clock().
+  // Returns the time after which a quorum of voting nodes accepts all scheduled times. The result
+  // is at most 2 s ahead of QuorumClock().
   JobTime AcceptedAfter(Unknown unknown) const;
-  // Returns the time up to which so many nodes may have lost data that no quorum is left, or zero.
+  // Returns the scheduled time up to which each possible quorum includes a node that may have lost
+  // its votes for runs, or zero.
   JobTime ForgottenUpTo() const;
-  // Returns the scheduled time after which a quorum cannot have lost or trimmed any run record.
+  // Returns the scheduled time after which a quorum certainly still has all its votes for runs.
   JobTime RememberedAfter() const;
   // A wrong clock can record a run in the future, which blocks the job (J11). If that has happened,
   // returns the time up to which the job counts as run.
@@ -111,24 +122,27 @@ class JobNodes {
   std::optional<StartedRun> RunHoldingLock(const JobState& state) const;
   // Returns why some nodes do not vote, for a message.
   std::string WhyNodesDoNotVote() const;
-  // If new servers are waiting before their first use, returns the message about that, or else "".
+  // Newly installed servers grant no locks during a one-time wait. Returns the message about that
+  // wait while it lasts, or else "".
   std::string FirstUseWaitText() const;
 
-  // Merges into `state` the nodes' job records, the runs that have ended (J2), and the pauses and
-  // resumes by older Holdfast versions (J9).
+  // Merges into `state` the nodes' job records, the runs whose end a node has stored (J2), and the
+  // pauses and resumes that older Holdfast versions have stored outside the job record (J9).
   void MergeInto(JobState& state) const;
 
  private:
+  // Selects one time from a node's answer, such as its clock.
   using TimeOfNode = std::function<JobTime(const JobNode&)>;
 
   // Returns the `n`-th latest of the nodes' times, counted from 1. Zero if fewer have answered.
   JobTime NthLatest(int n, const TimeOfNode& time_of) const;
-  // Returns the earliest time that the times of a quorum do not exceed. Zero without a quorum.
+  // Sorts the nodes' times, earliest first, and returns the one at which a quorum is complete.
+  // Returns zero if no quorum has answered.
   JobTime LatestOfEarliestQuorum(const TimeOfNode& time_of) const;
   // The smallest number of refusing nodes that leaves no quorum.
   int blocking_count() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
 
-  int quorum_ = 1;
+  int quorum_ = 1;  // How many nodes make a quorum.
   std::vector<JobNode> nodes_;
 };
 

@@ -12,22 +12,26 @@ namespace {
 
 using VerdictKind = JobVerdict::Kind;
 
+// The resolution of JobTime. Subtracting it gives the moment just before a time.
 constexpr milliseconds kSmallestTimeStep{1};
 // With `missed: none`, a run that is later than this is given up.
 constexpr milliseconds kLateAfter{60'000};
-// A run is superseded, that is given up for a later one, only if it is at least this late. A job
-// that is due every second must not lose a run to each short delay.
+// A run is given up in favor of a later one only if it is at least this late. A job that is due
+// every second must not lose a run to each short delay.
 constexpr milliseconds kSupersededAfter{3'000};
-// Right after a superseded run, the next one may be this late. Otherwise, with slow nodes, giving
-// up one run could take until the next one is superseded, too.
+// After one run was given up in favor of a later one, the next run may be this late. Otherwise,
+// with slow nodes, giving up one run could take so long that the next one is given up, too.
 constexpr milliseconds kSupersededAgainAfter{10'000};
 // With `missed: all`, at most this many runs are caught up.
 constexpr std::size_t kMostCaughtUp = 100;
-// Older runs are not caught up. That leaves an attempt one minute before the nodes refuse its time.
+// Runs that are older than this are not caught up. That leaves an attempt one minute before the
+// nodes refuse its scheduled time as too old.
 constexpr milliseconds kOldestCaughtUp = kOldestJobTime - std::chrono::minutes(1);
 
+// Returns the verdict to wait. `why` is for the log, and is empty for a routine wait.
 JobVerdict WaitFor(std::string why) { return {.kind = VerdictKind::kWait, .why = std::move(why)}; }
 
+// Returns the log text that says that `run` is still in progress, on which host, and since when.
 std::string StillRunningText(const JobRecord::Run& run) {
   return absl::StrCat("the previous run is still in progress, by ", Visible(run.owner), " since ",
                       JobTimeText(run.began));
@@ -44,8 +48,8 @@ JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at
   return std::max(due_at, ended.value_or(due_at)) + kLateAfter;
 }
 
-// Whether the job record has a run that a host's own timer, such as cron, started just after the
-// scheduled `time`. Such a run counts as the run for that time (J18).
+// Whether the job record has a run that cron or a systemd timer started just after the scheduled
+// `time`. Such a run counts as the run for that time (J18).
 bool HasTimerRunFor(const JobState& state, const NextJobTime& next_time_after, JobTime time) {
   const auto run = state.runs().upper_bound(time);
   return run != state.runs().end() && CountsAsRunFor(run->first, time) &&
@@ -78,8 +82,8 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   std::optional<StartedRun> running = situation_.nodes.RunHoldingLock(situation_.state);
   if (!running && spec.overlap != Overlap::kAllow) running = own_run;
   const bool is_previous_running = running && running->run.planned < situation_.time;
-  // A previous run that began after this one was due is part of a catch-up. Then this run is not
-  // skipped, but is next in line (J4).
+  // If the previous run began only after this one was due, the job is catching up on missed runs.
+  // Then this run is not skipped, but is next in line (J4).
   if (spec.overlap == Overlap::kSkip && is_previous_running && running->run.began <= due_at) {
     JobVerdict skip = GiveUp(due_up_to, GapReason::kOverlap);
     skip.why = StillRunningText(running->run);
@@ -96,7 +100,8 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   const bool is_next_run_due = situation_.next_time_after(situation_.time) <= due_up_to;
   if (is_previous_running) return WaitFor(StillRunningText(running->run));
   // The run in progress is for this time or a later one. Older Holdfast versions do not report the
-  // start of a run, and later scheduled times must not wait for its end.
+  // start of a run, so this time is given up. Otherwise the next due run would wait until that run
+  // ends.
   if (running && is_next_run_due) return GiveUp(situation_.time, GapReason::kOvertaken);
   // Missed runs are caught up one after the other, even if runs may overlap.
   const bool is_catching_up = own_run && is_next_run_due && due_at <= situation_.behind_since;
@@ -106,8 +111,6 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   return verdict;
 }
 
-// If some scheduler has begun to give up the pending run, continues that, with the reason from its
-// cutoff. The cause, such as an overlapping run, may be gone by now.
 std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   const RunEntry* nearest = nullptr;
   for (const JobNode& node : situation_.nodes.all()) {
@@ -123,8 +126,6 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   return GiveUp(nearest->scheduled_time, nearest->gap_reason().value_or(GapReason::kOvertaken));
 }
 
-// Skips the runs that became due during a catch-up, if the last run took longer than the job's
-// interval. Otherwise the catch-up would never end.
 std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime now) const {
   const JobTime due_at = situation_.time + spec.delay;
   const bool catches_up = spec.missed == Missed::kAll && spec.overlap == Overlap::kSkip;
@@ -138,8 +139,6 @@ std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime n
   return GiveUp(ended - spec.delay, GapReason::kOverlap);
 }
 
-// Gives up the pending run if it is too old for the nodes, if later runs supersede it, or if
-// `start_by` has passed.
 std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime now,
                                                  JobTime start_by) const {
   const JobTime due_up_to = now - spec.delay;
@@ -161,7 +160,6 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
   return std::nullopt;
 }
 
-// Asks for an attempt if a quorum would grant the lock and vote for the pending time.
 JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const {
   const JobNodes& nodes = situation_.nodes;
   if (!nodes.QuorumAgrees(&JobNode::is_open))
@@ -170,9 +168,9 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return node.is_open && node.RefusesUpTo(unknown) < situation_.time;
   };
   const bool is_contested = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
-  // If some nodes refuse this time, the run needs the others, and one of those may be of no use.
-  // That must not hold up the next run, which the refusing nodes would accept (J4). Some faults
-  // show only in failed attempts, such as a node that refuses writes.
+  // If some nodes refuse this time, the run depends on the other nodes, and one of those may be
+  // faulty. Waiting for it must not hold up the next run, which the refusing nodes would accept
+  // (J4). Some faults, such as refused writes, show only in failed attempts.
   const auto is_usable = [](const JobNode& node) {
     const bool has_foreign_lock = node.is_locked && node.lock_nonce.empty();
     return node.is_open && !has_foreign_lock;
@@ -201,9 +199,9 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
 }
 
 JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
-  // All times of a gap have the same outcome, so the gap ends where the evidence changes: at the
-  // next outcome, at the cutoff that the last sync wrote, where the nodes' memory begins, and at a
-  // run record.
+  // Times that are given up together get the same outcome. So the range ends where the evidence
+  // changes: before a time with a recorded outcome, at the end of the range that is already being
+  // given up, at the last time that the nodes may have forgotten, and before a time with a vote.
   end = std::min(end, situation_.state.NextTimeWithOutcome(situation_.time) - kSmallestTimeStep);
   if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time)
     end = std::min(end, situation_.gap_being_given_up->last);
@@ -218,8 +216,9 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
     }
   }
   JobTime last = std::max(situation_.time, LatestScheduledTime(end));
-  // A time that a host's own timer may have run must not count as missed. So it is left out of the
-  // gap, or gets an unknown outcome if it is the gap's only time (J18).
+  // Cron or a systemd timer may have started the run for `last`, which then must not count as
+  // missed. So `last` is left out of the range, or gets an unknown outcome if it is the only time
+  // (J18).
   if (HasTimerRunFor(situation_.state, situation_.next_time_after, last) ||
       HasVoteForTimerRun(last)) {
     if (last == situation_.time) reason = GapReason::kUnreported;
@@ -228,8 +227,6 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   return DetermineOutcome({situation_.state.settled_up_to(), situation_.time, last, reason});
 }
 
-// Whether some node has voted for a run that a host's own timer started just after the scheduled
-// `time`. The job record does not show such a run until it has ended (J18).
 bool JobRules::HasVoteForTimerRun(JobTime time) const {
   const auto serves_time = [&](const RunEntry& line) {
     return line.is_run_record() && CountsAsRunFor(line.scheduled_time, time) &&
@@ -241,8 +238,8 @@ bool JobRules::HasVoteForTimerRun(JobTime time) const {
   return situation_.nodes.Count(has_such_run) > 0;
 }
 
-// Determines the outcome of runs that are given up. Every run needs run records on a quorum. So if
-// a quorum has never voted for these times, and never will, they certainly have no run (J5).
+// Every run needs the votes of a quorum. So if a quorum has never voted for the times in `gap`, and
+// never will, these times certainly have no run (J5).
 JobVerdict JobRules::DetermineOutcome(JobGap gap) const {
   const auto has_run_record = [&](const JobNode& node) {
     return node.entries.HasRunRecordIn(gap.first, gap.last);
@@ -257,7 +254,7 @@ JobVerdict JobRules::DetermineOutcome(JobGap gap) const {
            gap.last <= node.now + kJobClockSlack;
   };
   if (situation_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kWriteCutoff, gap};
-  // No further cutoff can be written, so it stays unknown whether the job has run.
+  // No further node can be made to refuse these times, so it stays unknown whether the job has run.
   gap.reason =
       situation_.nodes.Count(has_run_record) > 0 ? GapReason::kUnreported : GapReason::kForgotten;
   return {VerdictKind::kRecordGap, gap};

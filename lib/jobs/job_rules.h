@@ -1,8 +1,8 @@
 // Decides what to do about a job's *pending time*, its oldest scheduled time without an outcome:
 // run the job, wait, or give the run up (J4 and J5 in docs/internals/jobs.md).
 //
-// To *close* scheduled times is to give their runs up. First the nodes get a *cutoff*, a line that
-// makes them refuse these times. Then the times enter the job record as a *gap*, with the reason.
+// A scheduler *gives up* runs in two steps. First the nodes get a *cutoff*, a line that makes them
+// refuse the times of these runs. Then the times enter the job record as a *gap*, with the reason.
 #ifndef HOLDFAST_JOBS_JOB_RULES_H_
 #define HOLDFAST_JOBS_JOB_RULES_H_
 
@@ -19,6 +19,7 @@ namespace holdfast::core {
 // A job's schedule, as a function that returns the first scheduled time after its argument. After
 // the last scheduled time, it returns kJobNever.
 using NextJobTime = std::function<JobTime(JobTime)>;
+// A time so far in the future that it stands for "never".
 inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 
 // The definition of a job, as one scheduler has it.
@@ -27,71 +28,90 @@ struct JobSpec {
   std::string times = {};  // The schedule as it is stored: "<zone> <times>". Empty if disabled.
   NextJobTime next_time_after = {};  // Computes the scheduled times. Null if the job is disabled.
   milliseconds delay{0};             // A run is due this long after its scheduled time.
-  Overlap overlap = Overlap::kSkip;
-  Missed missed = Missed::kLatest;
-  Unknown unknown = Unknown::kSkip;
-  std::string origin = {};  // Where the job is defined, such as a file and a line.
-  std::string user = {};    // The user whose crontab has the job. Empty for a system file (J19).
+  Overlap overlap = Overlap::kSkip;  // What to do if the previous run is still in progress.
+  Missed missed = Missed::kLatest;   // Which missed runs to catch up.
+  Unknown unknown = Unknown::kSkip;  // Whether to run a time whose records the nodes may have lost.
+  std::string origin = {};           // Where the job is defined, such as a file and a line.
+  std::string user = {};  // The user whose crontab has the job. Empty for a system file (J19).
 };
 
-// Returns the first scheduled time that has no outcome, and notes in `state` that all earlier ones
-// have one.
+// Returns the first scheduled time that is recorded neither as run nor as given up. Notes in
+// `state` that all earlier times are.
 JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after);
 
-// What a scheduler does about a job's pending time.
+// What a scheduler does about the oldest scheduled run of a job that has no outcome yet.
 struct JobVerdict {
   enum class Kind {
-    kAttempt,      // Try to run the job.
-    kWait,         // Sync again soon.
-    kWriteCutoff,  // Sync again, and make the nodes refuse the times of `gap`.
-    kRecordGap,    // Add `gap` to the job record, because the nodes have decided its outcome.
+    kAttempt,  // Try to run the job.
+    // Read the nodes again soon.
+    kWait,
+    kWriteCutoff,  // Begin to give up the runs of `gap`: make the nodes refuse their times.
+    // Finish giving up the runs of `gap`: add it to the job's history.
+    kRecordGap,
   };
   Kind kind = Kind::kWait;
-  JobGap gap = {};
+  JobGap gap = {};       // With kWriteCutoff and kRecordGap: the scheduled times that are given up.
   std::string why = {};  // An explanation for the log. Empty for a wait that is routine.
-  // With kAttempt: the run must not start after this time. ScheduledJob::MayStart() enforces that.
-  // It has no assertion, because the clock moves on between that call and the start.
+  // With kAttempt: the run must not start after this time. ScheduledJob::MayStart() enforces the
+  // deadline. No assertion checks it at the start itself, because the clock has moved on by then.
   JobTime start_by = JobTime::max();
-  bool is_contested = false;   // With kAttempt: whether some open node refuses the scheduled time.
+  // With kAttempt: whether some node that can vote refuses the run's scheduled time.
+  bool is_contested = false;
   bool lacks_servers = false;  // With kWait: whether too few nodes can vote.
 };
 
-// Makes one decision about a job's pending time, from the answers of a quorum.
+// Decides whether to start, put off or give up the oldest run of a job that has no outcome yet.
 class JobRules {
  public:
+  // The facts on which the decision rests.
   struct Situation {
-    const JobState& state;
-    const JobNodes& nodes;
-    const NextJobTime& next_time_after;
-    JobTime time;  // The oldest scheduled time without an outcome.
-    // The scheduled times that the last sync has asked the nodes to refuse.
+    const JobState& state;               // The job's schedule, pause state and history.
+    const JobNodes& nodes;               // The nodes' latest answers about the job.
+    const NextJobTime& next_time_after;  // The job's schedule.
+    JobTime time;                        // The oldest scheduled time without an outcome.
+    // The scheduled times that this scheduler has just asked the nodes to refuse, to give them up.
     std::optional<JobGap> gap_being_given_up;
-    // Since when some run has been due without a break. Runs that were due before then were missed.
+    // When the job fell behind its schedule: some run has been due ever since. Runs that were due
+    // before then count as missed.
     JobTime behind_since = kJobNever;
-    // How long the attempts for `time` took that failed while some node refused that time.
+    // The total duration of the failed attempts for `time`. An attempt counts only if some node was
+    // refusing `time`.
     milliseconds failed_attempts_duration{0};
   };
   explicit JobRules(const Situation& situation) : situation_(situation) {}
 
-  // The pending time must be due at `now`. `own_run` is this scheduler's run in progress, if any.
+  // Decides about the run for Situation::time, which must be due at `now`. `own_run` is this
+  // scheduler's run in progress, if any.
   JobVerdict Decide(const JobSpec& spec, JobTime now,
                     const std::optional<StartedRun>& own_run) const;
-  // Gives up the runs from the pending time up to `end`. If the nodes' evidence about these runs
-  // differs, the verdict covers only the first of them.
+  // Gives up the runs from Situation::time up to `end`. If these runs would get different outcomes,
+  // the verdict covers only the first ones, which share an outcome.
   JobVerdict GiveUp(JobTime end, GapReason reason) const;
 
  private:
+  // If some scheduler has begun to give up the due run, continues that, with the reason that it has
+  // stored on the nodes. The cause, such as an overlapping run, may be gone by now.
   std::optional<JobVerdict> ContinueGivingUp() const;
+  // Skips the runs that became due during a catch-up, if the last run took longer than the job's
+  // interval. Otherwise the catch-up would never end.
   std::optional<JobVerdict> SkipIfOverrun(const JobSpec& spec, JobTime now) const;
+  // Gives up the due run if it is too old for the nodes, if later runs are due in its place, or if
+  // `start_by` has passed.
   std::optional<JobVerdict> GiveUpIfLate(const JobSpec& spec, JobTime now, JobTime start_by) const;
+  // Asks for an attempt if a quorum would grant the lock and vote for the due run. Otherwise waits,
+  // or gives the run up if it would hold up the next one.
   JobVerdict AttemptOrWait(bool is_next_run_due, Unknown unknown) const;
+  // Whether some node has voted for a run that cron or a systemd timer started just after the
+  // scheduled `time`. The job record does not show such a run until it has ended (J18).
   bool HasVoteForTimerRun(JobTime time) const;
+  // Decides whether the given-up times in `gap` certainly have no run, or have an unknown outcome.
+  // Returns kWriteCutoff if more nodes must refuse these times first.
   JobVerdict DetermineOutcome(JobGap gap) const;
-  // Returns the `n`-th latest scheduled time from the pending time up to `end`. Zero if there are
-  // fewer.
+  // Returns the `n`-th latest scheduled time between Situation::time and `end`, or zero if there
+  // are fewer than `n`.
   JobTime LatestScheduledTime(JobTime end, std::size_t n = 1) const;
 
-  Situation situation_;
+  Situation situation_;  // The facts on which the decision rests.
 };
 
 }  // namespace holdfast::core

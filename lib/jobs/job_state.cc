@@ -14,13 +14,14 @@
 namespace holdfast::core {
 namespace {
 
+// Whether a run that is not recorded was skipped, was missed, or has an unknown outcome.
 using GapKind = JobRecord::Gap::Kind;
 
 // How a GapReason is stored, and how it is shown to users.
 struct GapRow {
-  std::string_view word;
-  GapKind kind;
-  const char* text;
+  std::string_view word;  // As stored on the nodes.
+  GapKind kind;           // Skipped, missed or unknown.
+  const char* text;       // The explanation for users.
 };
 
 // One row for each GapReason, in the order of that enum.
@@ -57,30 +58,32 @@ void FitIntoField(std::string& text, std::string_view separators = "\n") {
       text.begin(), text.end(), [&](char c) { return separators.find(c) != separators.npos; }, ' ');
 }
 
+// The most characters that are stored of the place where a job is defined, "<file>:<line>".
 constexpr std::size_t kLongestOrigin = 300;
 
-// Returns the file of a job's origin, which is "<file>:<line>".
+// Returns the file from "<file>:<line>", the place where a job is defined.
 std::string_view FileOfOrigin(std::string_view origin) {
   return origin.substr(0, origin.rfind(':'));
 }
 
-// The fields of a heartbeat, which tabs separate. The last one is absent if there are no conflicts.
+// The tab-separated fields of a scheduler's heartbeat, in their stored order.
 enum HeartbeatField {
-  kBeatTime,
-  kBeatId,
+  kBeatTime,  // When the heartbeat was written.
+  kBeatId,    // The scheduler's ID.
   kBeatHost,
   kBeatPid,
-  kBeatVersion,
-  kBeatFile,
-  kBeatJobs,
-  kBeatJobsStandingBy,
-  kBeatLoadTime,
-  kBeatSample,
-  kBeatStopped,
-  kBeatConflicts,
+  kBeatVersion,         // The scheduler's Holdfast version.
+  kBeatFile,            // The path of its jobs file.
+  kBeatJobs,            // How many jobs it has.
+  kBeatJobsStandingBy,  // How many of these it does not run, because another definition applies.
+  kBeatLoadTime,        // When it last started or reloaded its jobs.
+  kBeatSample,          // The hashes of a few of its jobs' names.
+  kBeatStopped,         // "1" if it has shut down.
+  kBeatConflicts,       // The jobs that are ignored because their name is taken. May be absent.
 };
 
-// Parses the conflicts in a heartbeat: "<hash>=<user>:<hash>=<user>". A user's name has no colon.
+// Parses a heartbeat's list of the jobs that are ignored because their name is taken: "<hash of
+// name>=<user>:<hash of name>=<user>". A user's name has no colon.
 std::map<std::uint64_t, std::string> ParseConflicts(const std::string& text) {
   std::map<std::uint64_t, std::string> conflicts;
   for (const absl::string_view entry : absl::StrSplit(text, ':')) {
@@ -91,7 +94,7 @@ std::map<std::uint64_t, std::string> ParseConflicts(const std::string& text) {
   return conflicts;
 }
 
-// Of two copies of a run, a merge keeps that with the higher rank, and so prefers one with an end.
+// Orders two copies of one run. A merge keeps the higher one, and so prefers a copy with an end.
 auto RankOfRun(const StartedRun& started) {
   const JobRecord::Run& run = started.run;
   return std::tie(run.ended, run.began, run.overlaps, run.fence, started.nonce, run.outcome,
@@ -103,8 +106,8 @@ class RecordLine {
  public:
   explicit RecordLine(std::string_view line) : line_(line) {}
 
-  // Whether the line begins with `head`, followed by `field_count` fields. Colons separate the
-  // fields, but the last one may contain colons. If so, the Next functions return these fields.
+  // Whether the line begins with `head`, followed by `field_count` fields. If it does, the Next
+  // functions return these fields. Colons separate the fields, but the last one may contain colons.
   bool Matches(std::string_view head, int field_count) {
     if (!line_.starts_with(head)) return false;
     fields_ =
@@ -118,6 +121,7 @@ class RecordLine {
     return field;
   }
   std::int64_t NextNumber() { return StoredNumber(NextText()); }
+  // Reads the next field as a boolean, which is stored as 0 or 1.
   bool NextFlag() { return NextNumber() != 0; }
   JobTime NextTime() { return ParseJobTime(NextText()); }
 
@@ -127,6 +131,7 @@ class RecordLine {
   std::size_t next_field_ = 0;
 };
 
+// Parses the fields of a line that begins with "run:".
 StartedRun ReadRunLine(RecordLine& line) {
   StartedRun started;
   JobRecord::Run& run = started.run;
@@ -205,8 +210,8 @@ std::string ResponsibleScheduler::User() const {
 
 bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view job_origin) const {
   if (User() == user) return true;
-  // Without a stored user, the same file implies the same owner. The path alone does not show the
-  // user if it is a link to a crontab, or if the file is not named after its user.
+  // Without a stored user, the same file implies the same owner. User() cannot derive the user from
+  // a path that is a link to a crontab, or from a file that is not named after its user.
   const std::string origin_as_stored = Printable(job_origin, kLongestOrigin);
   return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
 }
@@ -251,7 +256,7 @@ void JobState::ParseLine(std::string_view text) {
   } else if (line.Matches("listed:", /*field_count=*/1)) {
     last_loaded_at_ = line.NextTime();
   } else if (line.Matches("sponsor:", /*field_count=*/3)) {
-    // This line names the job's responsible scheduler.
+    // "sponsor" is the stored word for the scheduler that is responsible for the job.
     const std::int64_t number = line.NextNumber();
     const JobTime since = line.NextTime();
     const std::pair<std::string, std::string> origin_and_heartbeat =
@@ -324,8 +329,8 @@ void JobState::Merge(JobState other) {
   MergeFact(other.pause_);
   last_success_ = std::max(last_success_, other.last_success_);
   trimmed_failure_ = std::max(trimmed_failure_, other.trimmed_failure_);
-  // The runs and gaps that this merge trims must not count as unknown outcomes. They may come from
-  // an outdated copy, and be known by now. So this value is restored at the end.
+  // History that this merge trims must not raise `trimmed_unknown_`: an outdated copy may call an
+  // outcome unknown that is known by now. So this value is restored at the end.
   const JobTime trimmed_unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
   NoteLoadAt(other.last_loaded_at_);
   if (other.responsible_.rank() > responsible_.rank()) responsible_ = other.responsible_;
@@ -350,7 +355,7 @@ void JobState::MergeFact(StartedRun started) {
   if (run.ended && run.outcome == "ok") last_success_ = std::max(last_success_, *run.ended);
   const auto [position, is_new] = runs_.try_emplace(run.planned, started);
   StartedRun& stored = position->second;
-  // If either copy says that the run may be a repeat, that warning stays (J13).
+  // If either copy warns that the job may have run twice for this time, the warning stays (J13).
   run.may_repeat |= stored.run.may_repeat;
   stored.run.may_repeat = run.may_repeat;
   if (!is_new && RankOfRun(started) > RankOfRun(stored)) stored = started;
@@ -358,7 +363,6 @@ void JobState::MergeFact(StartedRun started) {
   if (runs_.size() > kMostRunsOrGaps) TrimOldestRun();
 }
 
-// Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
 void JobState::TrimOldestRun() {
   const auto& [planned, oldest] = *runs_.begin();
   trimmed_failure_ = std::max(trimmed_failure_, oldest.failed_at());
@@ -368,12 +372,11 @@ void JobState::TrimOldestRun() {
   runs_.erase(runs_.begin());
 }
 
-// Whether the gap has only one scheduled time, and a run for that time is recorded after all.
 bool JobState::HasRunFor(const JobGap& gap) const {
   const auto run = runs_.lower_bound(gap.first);
   if (gap.first != gap.last || run == runs_.end()) return false;
-  // A run that a host's own timer started just after that time counts, too (J18). Until its end,
-  // the time is given up as unreported, or by older Holdfast versions as overtaken.
+  // A run that cron or a systemd timer started just after that time counts, too (J18). Until that
+  // run ends, the time is recorded as kUnreported, or by older Holdfast versions as kOvertaken.
   const bool was_claimed =
       gap.reason == GapReason::kUnreported || gap.reason == GapReason::kOvertaken;
   return run->first == gap.first || (was_claimed && CountsAsRunFor(run->first, gap.first));
@@ -384,11 +387,11 @@ void JobState::MergeFact(const JobGap& gap) {
   TidyGaps();
 }
 
-// Whether two gaps have the same reason, and overlap or have nothing between them.
 bool JobState::CanJoin(const JobGap& earlier, const JobGap& later) const {
   if (earlier.reason != later.reason || later.after > earlier.last) return false;
   if (later.first <= earlier.last) return true;
-  // A run that a host has claimed keeps a gap of its own, because that host may still report it.
+  // A time that a host has claimed is not joined to others, because that host may still report its
+  // run, which then replaces the gap.
   if (later.reason == GapReason::kUnreported) return false;
   // A run of another schedule may lie between the gaps. If they are older than all runs that the
   // record still has, that cannot be ruled out.
@@ -397,7 +400,6 @@ bool JobState::CanJoin(const JobGap& earlier, const JobGap& later) const {
   return !has_run_between;
 }
 
-// Joins adjacent gaps, removes those that a run or another gap replaces, and trims the oldest.
 void JobState::TidyGaps() {
   std::sort(gaps_.begin(), gaps_.end(), [](const JobGap& a, const JobGap& b) {
     return std::tie(a.reason, a.first, a.after) < std::tie(b.reason, b.first, b.after);
@@ -441,8 +443,8 @@ void JobState::MergeFact(const JobSchedule& schedule, JobTime settled) {
   schedule_ = schedule;
 }
 
-// A reset removes all that is dated after it. Merge() applies it to both copies, so that a copy
-// that has missed the reset does not bring those facts back (J11).
+// A reset removes all facts that are dated after it. Merge() applies the reset to both copies, so
+// that a copy that has missed it does not bring those facts back (J11).
 void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;

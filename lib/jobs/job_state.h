@@ -1,9 +1,9 @@
 // The *job record*: a job's schedule, pause state and history. Each node and each scheduler has a
 // copy. It holds only facts, so copies can be merged in any order.
 //
-// Each scheduled time gets one *outcome*: a run, or a *gap*, which says why there was none. A
-// *load* is a start or reload of a scheduler. Numbers such as J15 refer to the rules in
-// docs/internals/jobs.md, which also describes the stored text.
+// Each scheduled time gets one *outcome*: a run, or a *gap*, which says why there was none.
+// Numbers such as J15 refer to the rules in docs/internals/jobs.md, which also describes the stored
+// text.
 #ifndef HOLDFAST_JOBS_JOB_STATE_H_
 #define HOLDFAST_JOBS_JOB_STATE_H_
 
@@ -43,27 +43,29 @@ enum class GapReason : std::uint8_t {
   kPaused,           // The job was paused.
 };
 
-// Convert between a reason and the word that is stored for it.
+// Convert between a reason and the word that stands for it on the nodes, such as "late".
 std::string_view GapWord(GapReason reason);
 std::optional<GapReason> ParseGapWord(std::string_view word);
 
-// The scheduled times from `first` to `last`, which have no run.
+// A gap in a job's history: consecutive scheduled times, from `first` to `last`, without a run.
 struct JobGap {
-  // No scheduled time lies between this time and `first`. That shows whether two gaps are adjacent.
+  // A time before `first`, with no scheduled time between the two. It shows whether this gap
+  // directly follows another one.
   JobTime after{};
   JobTime first{};
   JobTime last{};
   GapReason reason = GapReason::kForgotten;
 
+  // Converts the gap to the type that the public API returns.
   JobRecord::Gap AsPublicGap() const;
 };
 
 // A run that is known to have started.
 struct StartedRun {
-  JobRecord::Run run = {};
-  std::string nonce = {};  // The random ID in the value of the run's lock.
+  JobRecord::Run run = {};  // Its times, fencing token, host and result.
+  std::string nonce = {};   // The random ID in the value of the run's lock.
 
-  // Returns the end of a run that has failed, or zero.
+  // Returns when the run ended if it has failed, or else zero.
   JobTime failed_at() const {
     return run.outcome.empty() || run.outcome == "ok" ? JobTime() : run.ended.value_or(JobTime());
   }
@@ -74,7 +76,9 @@ struct JobSchedule {
   std::int64_t number = 0;  // Grows with each change. 0 if no scheduler has registered the job.
   JobTime since{};          // When this schedule took effect.
   milliseconds delay{0};    // A run is due this long after its scheduled time.
-  std::string times = {};   // "<zone> <times>". Empty for a job that is disabled or retired.
+  // The time zone and the schedule's expression, as "<zone> <times>". Empty for a job that is
+  // disabled, or that an operator has retired.
+  std::string times = {};
 
   // A merge keeps the copy with the higher rank: the higher number, and then the earlier `since`.
   auto rank() const { return std::tuple(number, -since.time_since_epoch(), times, delay); }
@@ -83,18 +87,19 @@ struct JobSchedule {
 // The last pause or resume of a job.
 struct JobPause {
   std::int64_t version = 0;  // Grows with each pause or resume. 0 if there has been none.
-  bool paused = false;
-  JobTime at{};
-  std::string by = {};  // Who has paused or resumed the job.
+  bool paused = false;       // True for a pause, false for a resume.
+  JobTime at{};              // When the job was paused or resumed.
+  std::string by = {};       // Who has paused or resumed the job.
 
   // A merge keeps the copy with the higher rank.
   auto rank() const { return std::tie(version, paused, at, by); }
 };
 
-// The last reset of a job, which removes the outcomes that a wrong clock has put in the future.
+// An operator's last reset of a job. A reset removes the runs and other history that a wrong clock
+// has dated in the future.
 struct JobReset {
   std::int64_t number = 0;  // Grows with each reset. 0 if there has been none.
-  JobTime at{};
+  JobTime at{};             // When the job was reset, by the nodes' clocks.
 
   // A merge keeps the copy with the higher rank.
   auto rank() const { return std::tie(number, at); }
@@ -105,24 +110,27 @@ struct SchedulerHeartbeat {
   static std::optional<SchedulerHeartbeat> Parse(std::string_view line);
   std::string Text() const;
 
-  std::string id = {};
-  SchedulerRecord scheduler = {};
-  // The scheduler's last start or reload that the records of all its jobs show. Zero if none yet.
+  std::string id = {};             // Identifies the scheduler that has written the heartbeat.
+  SchedulerRecord scheduler = {};  // Its host, PID, jobs file and time of last contact.
+  // When the scheduler last started or reloaded its jobs. A written heartbeat has this time only
+  // once the records of all these jobs have it. Zero until the first such time.
   JobTime loaded_at{};
   std::string job_name_sample = {};  // Hashes of some of its jobs' names, separated by blanks.
-  bool stopped = false;
-  // The users who have a job whose name belongs to somebody else, by the hash of that name (J19).
+  bool stopped = false;              // Whether the scheduler has shut down cleanly.
+  // The jobs that are ignored because another user or a system file has a job of the same name.
+  // Maps the hash of the name to the user whose job is ignored (J19).
   std::map<std::uint64_t, std::string> conflicts = {};
 };
 
-// The path of a user's crontab contains this text.
+// The folder of the users' crontabs. A file whose path contains this text is such a crontab.
 inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 
 // Of all schedulers that have a job's schedule, the one that the job record names. Its heartbeat
 // shows that the job still has a scheduler. If it goes away, another one takes over (J15).
 struct ResponsibleScheduler {
   std::int64_t number = 0;  // Grows with each takeover. 0 if there has been no such scheduler.
-  JobTime since{};          // The JobSchedule::since of the schedule that it is responsible for.
+  // When its schedule took effect, which identifies that schedule.
+  JobTime since{};
   std::string origin = {};  // Where its definition of the job is, such as a file and a line.
   SchedulerHeartbeat heartbeat = {};  // Its heartbeat at the time when it became responsible.
   // The user whose crontab has the job (J19). Empty for a system file, and if an older Holdfast
@@ -131,7 +139,8 @@ struct ResponsibleScheduler {
 
   // Returns the user who owns the job, or "" for a system file.
   std::string User() const;
-  // Whether a job of `user` that is defined at `job_origin` has the same owner as this scheduler's.
+  // Whether the job that `user` has defined at `job_origin` belongs to the same user as this
+  // scheduler's job, or both belong to the system.
   bool HasOwner(const std::string& user, std::string_view job_origin) const;
 
   // A merge keeps the copy with the higher rank.
@@ -140,21 +149,22 @@ struct ResponsibleScheduler {
   }
 };
 
-// Whether a run for `time` was started by hand or by a host's own timer, such as cron, rather than
-// by a scheduler. Scheduled times are whole seconds, while such a run takes its time from the
+// Whether a run for `time` was started by hand, by cron or by a systemd timer, rather than by a
+// Holdfast scheduler. Scheduled times are whole seconds, while such a run takes its time from the
 // clock.
 inline bool IsTimerOrManualRun(JobTime time) {
   return time.time_since_epoch().count() % 1'000 != 0;
 }
 
-// Whether a run for `planned`, which a host's own timer has started, counts as the run for the
-// scheduled `time` (J18). The caller checks that no other scheduled time lies between the two.
+// Cron or a systemd timer may start a job too, and gives the run the current time, `planned`.
+// Returns whether such a run follows the scheduled `time` closely enough to count as its run (J18).
+// The caller checks that no other scheduled time lies between the two.
 bool CountsAsRunFor(JobTime planned, JobTime time);
 
-// One copy of a job record.
+// One copy of a job record, which holds the job's schedule, pause state and history.
 class JobState {
  public:
-  // The number of runs, and of gaps, that a job record keeps. Older ones are trimmed.
+  // The history keeps this many runs, and as many gaps without a run. Older ones are trimmed.
   static constexpr std::size_t kMostRunsOrGaps = 20;
 
   // Parses a stored job record. Ignores lines that it does not understand.
@@ -172,60 +182,69 @@ class JobState {
   void MergeFact(JobPause pause);
   void MergeFact(const JobSchedule& schedule, JobTime settled);
   void MergeFact(const JobReset& reset);
-  // Makes the scheduler with this heartbeat responsible for the present schedule.
+  // Names the scheduler with this heartbeat as the one that looks after the current schedule.
+  // `origin` is the file and line of its job, and `user` is the owner of that crontab, if any.
   void SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
                                std::string user = "");
-  // Notes that a scheduler had the job when it started or reloaded at `time`.
+  // Notes that a scheduler started or reloaded at `time`, and that this job was among its jobs.
   void NoteLoadAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }
-  // Notes that all scheduled times up to `time` have an outcome.
+  // Notes that each scheduled time up to `time` is settled: it has a run, or a reason for none.
   void SettleUpTo(JobTime time) { settled_up_to_ = std::max(settled_up_to_, time); }
 
   const JobSchedule& schedule() const { return schedule_; }
-  // All times of the schedule up to this one have an outcome.
+  // Each scheduled time up to this one has a recorded run, or a recorded reason for having none.
   JobTime settled_up_to() const { return settled_up_to_; }
   const JobPause& pause() const { return pause_; }
   const JobReset& reset() const { return reset_; }
+  // When the last successful run ended, or zero.
   JobTime last_success() const { return last_success_; }
-  // The last failure and the last unknown outcome among the runs and gaps that were trimmed.
+  // The end of the latest failed run that was trimmed from the history, or zero.
   JobTime trimmed_failure() const { return trimmed_failure_; }
+  // The latest scheduled time with an unknown outcome that was trimmed from the history, or zero.
   JobTime trimmed_unknown() const { return trimmed_unknown_; }
   // Returns null if no scheduler has become responsible for the present schedule.
   const ResponsibleScheduler* responsible_scheduler() const {
     return responsible_.number > 0 && responsible_.since == schedule_.since ? &responsible_
                                                                             : nullptr;
   }
-  // The latest start or reload of any scheduler that included the job (J17).
+  // When a scheduler last started or reloaded with this job among its jobs (J17).
   JobTime last_loaded_at() const { return last_loaded_at_; }
   const std::map<JobTime, StartedRun>& runs() const { return runs_; }  // By scheduled time.
   const std::vector<JobGap>& gaps() const { return gaps_; }            // Sorted by `last`.
 
-  // If the scheduled `time` has a run, returns `time`. If it is in a gap, returns the gap's last
-  // time. Returns zero if it has no outcome.
+  // If the scheduled `time` has a run, returns `time`. If it lies in a recorded gap, a range of
+  // times without a run, returns the end of that range. Otherwise returns zero.
   JobTime LastTimeOfOutcome(JobTime time) const;
-  // Returns the first scheduled time after `time` at which a run is recorded or a gap begins, or
+  // Returns the first scheduled time after `time` that is recorded as run or as not run, or
   // JobTime::max().
   JobTime NextTimeWithOutcome(JobTime time) const;
   // Returns the latest scheduled time that has certainly been run or given up.
   JobTime LatestDecidedTime() const;
 
  private:
+  // Adds the fact in one line of a stored job record.
   void ParseLine(std::string_view text);
+  // Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
   void TrimOldestRun();
+  // Joins adjacent entries of `gaps_`, removes those that a run or another entry replaces, and
+  // trims the oldest.
   void TidyGaps();
+  // Whether two gaps have the same reason, and overlap or have nothing between them.
   bool CanJoin(const JobGap& earlier, const JobGap& later) const;
+  // Whether the gap has only one scheduled time, and a run for that time is recorded after all.
   bool HasRunFor(const JobGap& gap) const;
 
   JobSchedule schedule_;
-  JobTime settled_up_to_{};
-  JobPause pause_;
-  JobReset reset_;
-  JobTime last_success_{};
-  JobTime trimmed_failure_{};
-  JobTime trimmed_unknown_{};
-  ResponsibleScheduler responsible_;
-  JobTime last_loaded_at_{};
-  std::map<JobTime, StartedRun> runs_;
-  std::vector<JobGap> gaps_;
+  JobTime settled_up_to_{};    // Each scheduled time up to this one has a recorded outcome.
+  JobPause pause_;             // The last pause or resume.
+  JobReset reset_;             // The last reset by an operator.
+  JobTime last_success_{};     // When the last successful run ended.
+  JobTime trimmed_failure_{};  // The end of the latest failed run that was trimmed from `runs_`.
+  JobTime trimmed_unknown_{};  // The latest time with an unknown outcome that was trimmed.
+  ResponsibleScheduler responsible_;    // Outdated if it is for another schedule than `schedule_`.
+  JobTime last_loaded_at_{};            // When a scheduler last started or reloaded with this job.
+  std::map<JobTime, StartedRun> runs_;  // The latest runs, by scheduled time.
+  std::vector<JobGap> gaps_;  // The latest ranges of scheduled times without a run, oldest first.
 };
 
 }  // namespace holdfast::core

@@ -14,7 +14,8 @@ namespace {
 // writes, up to this number of rounds.
 constexpr int kMostWriteRounds = 5;
 
-// Returns the run records and cutoffs that the node should have, to agree with the job record.
+// Returns the text that the node's list of votes and refused times should have, so that it agrees
+// with the job record `state`.
 std::string WantedEntries(const JobNode& node, const JobState& state,
                           const std::optional<JobGap>& gap_to_give_up) {
   RunEntries entries = node.entries;
@@ -24,8 +25,8 @@ std::string WantedEntries(const JobNode& node, const JobState& state,
   if (has_missed_reset) entries.DropAfter(latest_allowed);
   const JobPause& pause = state.pause();
   entries.UpdatePauseLines(pause);
-  // The earlier cutoff is added first, because on an empty node it could not be inserted below the
-  // later one.
+  // The node must refuse all times that have an outcome. The earlier of these two lines is added
+  // first, because a line that is older than all others cannot be inserted.
   if (state.settled_up_to() <= latest_allowed)
     entries.AddSettledCutoff(state.settled_up_to(), node.now);
   if (state.LatestDecidedTime() <= latest_allowed)
@@ -49,6 +50,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
         gap_to_give_up_(gap_to_give_up),
         done_(std::move(done)) {}
 
+  // Starts the sync by reading the job from all nodes.
   void Read() {
     send_(read_query_, [self = shared_from_this()](const QueryResult& result) {
       self->nodes_ = JobNodes(result);
@@ -80,8 +82,8 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     if (unanswered_writes_ == 0) Finish(/*is_complete=*/true);
   }
 
-  // Replaces both texts on one node, if they are still as they were read. The node answers with
-  // what it stores afterwards.
+  // Replaces the list of votes and the job record on one node, if both are still as they were read.
+  // The node answers with what it stores afterwards.
   void Write(int node_index, std::string entries_text, const std::string& state_text) {
     const JobNode& node = nodes_.all()[node_index];
     Query write = read_query_;
@@ -94,6 +96,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     });
   }
 
+  // Takes one node's answer to a write. After the last answer, merges again.
   void OnWritten(int node_index, const QueryResult& result) {
     nodes_.all()[node_index].Update(result.nodes.empty() ? QueryAnswer()
                                                          : result.nodes[node_index]);
@@ -101,18 +104,20 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     if (unanswered_writes_ == 0) MergeAndWrite();
   }
 
+  // Ends the sync. `is_complete` says whether a quorum has answered, and all answering nodes are up
+  // to date.
   void Finish(bool is_complete) {
     Assert(unanswered_writes_ == 0, "a sync ends only when all its writes are answered");
     done_({std::move(nodes_), is_complete});
   }
 
-  const SendJobQuery send_;
+  const SendJobQuery send_;  // Runs a query on the job's nodes.
   const Query read_query_;
-  JobState& state_;
-  const std::optional<JobGap> gap_to_give_up_;
-  JobSyncDone done_;
-  JobNodes nodes_;
-  int write_rounds_ = 0;
+  JobState& state_;                             // The caller's copy of the job record.
+  const std::optional<JobGap> gap_to_give_up_;  // The scheduled times that the nodes are to refuse.
+  JobSyncDone done_;                            // Gets the result of the sync.
+  JobNodes nodes_;                              // The latest answer of each node.
+  int write_rounds_ = 0;  // How often the sync has written to the nodes that differ.
   int unanswered_writes_ = 0;
 };
 
@@ -124,7 +129,7 @@ bool ApplyChange(JobChange change, const std::string& by, const JobNodes& nodes,
     state.MergeFact(JobReset{state.reset().number + 1, now});
   } else if (change == JobChange::kRetire) {
     const JobSchedule& schedule = state.schedule();
-    // A retired job can be retired again if it has run since.
+    // A job that is already retired is retired once more if it has run since then.
     const bool is_retired = schedule.number > 0 && schedule.times.empty();
     const bool has_nothing_to_retire =
         is_retired ? state.LatestDecidedTime() <= schedule.since : state.Text().empty();

@@ -16,30 +16,33 @@
 
 namespace holdfast::core {
 
-// Runs a query on the nodes of the job. It must call back later, not from within the call. That has
-// no assertion here, because another thread may rightly call back before the call has returned.
+// Runs a query on the nodes of the job. It must call back later, not from within the call. No
+// assertion checks that, because another thread may rightly call back before the call has returned.
 using SendJobQuery = std::function<void(Query, QueryDone)>;
 
+// The result of SyncJob(), which merges a job's record with the copies on the nodes.
 struct JobSyncResult {
   JobNodes nodes = {};  // What the nodes store after the sync.
   // Whether a quorum has answered, and all nodes that answered are up to date.
   bool is_complete = false;
 };
+// Called once, when SyncJob() has finished.
 using JobSyncDone = absl::AnyInvocable<void(JobSyncResult)>;
 
-// Reads the nodes, merges their job records into `state`, and writes back what they lack. With
-// `gap_to_give_up`, the nodes also refuse the scheduled times of that gap from then on. If no
-// quorum answers, nothing changes.
+// Reads the nodes, merges their job records into `state`, and writes back what they lack. If
+// `gap_to_give_up` is set, the nodes refuse its scheduled times from then on. If no quorum answers,
+// nothing changes.
 //
-// `state` may be changed during the sync. It must live until `done` is called, which no assertion
-// can check through a reference.
+// The caller may change `state` during the sync, but must keep it alive until `done` is called. No
+// assertion can check the lifetime of a reference.
 void SyncJob(SendJobQuery send, const std::string& lock_key, JobState& state,
              const std::optional<JobGap>& gap_to_give_up, JobSyncDone done);
 
 using detail::JobChange;
 
+// The result of an operator's pause, resume, reset or retirement of a job.
 struct JobChangeResult {
-  JobNodes nodes = {};
+  JobNodes nodes = {};  // The nodes' last answers about the job.
   // Whether there was anything to change. nullopt if no quorum has confirmed the new state.
   std::optional<bool> changed = {};
 };

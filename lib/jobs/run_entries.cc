@@ -12,20 +12,21 @@ namespace holdfast::core {
 namespace {
 
 constexpr std::size_t kMostRunEntries = 20;  // fire.lua keeps the same number of lines.
-// A cutoff for runs that were given up has this text, followed by the reason.
+// When runs are given up, the `result` of the line that refuses them is this text and the reason.
 constexpr std::string_view kClosedFor = "closed ";
-// The time of the pause line is so far in the future that the node refuses all scheduled times.
+// The scheduled time of the line that pauses a job. It is so far in the future that the node
+// refuses all real times.
 constexpr JobTime kPausedUntil{milliseconds(kCounterBound - 1)};
 
 // The fields of a line, which colons separate. The last field may contain colons.
 enum RunEntryField {
-  kEntryTime,
-  kEntryNonce,
-  kEntryFence,
-  kEntryBegan,
-  kEntryEnded,
-  kEntryHow,
-  kEntryOwner,
+  kEntryTime,   // The scheduled time.
+  kEntryNonce,  // The attempt's random ID. Empty in a line without a run.
+  kEntryFence,  // The run's fencing token.
+  kEntryBegan,  // When the run began.
+  kEntryEnded,  // When the run ended. Empty until then.
+  kEntryHow,    // How the run ended, or why a line without a run was written.
+  kEntryOwner,  // Who has started the run, or has paused or resumed the job.
   kEntryFieldCount,
 };
 
@@ -40,7 +41,8 @@ StartedRun RunEntry::AsRun() const {
   const auto end = ended.empty() ? std::nullopt : std::optional(ParseJobTime(ended));
   JobRecord::Run run = {scheduled_time, began, end,
                         result,         owner, ParseNumber<std::uint64_t>(fence).value_or(0)};
-  // fire.lua writes a zero before the fencing token if the run may be a repeat (J13).
+  // fire.lua writes a zero before the fencing token if the job may already have run for this time,
+  // because the node has lost data (J13).
   run.may_repeat = fence.size() > 1 && fence.front() == '0';
   return {std::move(run), nonce};
 }
@@ -92,8 +94,8 @@ JobTime RunEntries::OldestTime() const {
   return lines_.empty() || lines_.back().is_pause() ? JobTime() : lines_.back().scheduled_time;
 }
 
-// The cutoff is added even below a later run record. That record also makes the node refuse `time`,
-// but it may be withdrawn (J5).
+// The line is added even if the node has voted for a later run. That vote also makes the node
+// refuse `time`, but it may be withdrawn (J5).
 void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffFrom(time)) return;
   Insert({.scheduled_time = time,
@@ -118,11 +120,11 @@ void RunEntries::Insert(RunEntry cutoff) {
   auto older = std::find_if(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
     return line.scheduled_time < cutoff.scheduled_time;
   });
-  // The oldest line proves that no run record after it was trimmed from the list. A cutoff below
-  // that line would fake such a proof for earlier times (J5).
+  // Readers trust that no vote later than the oldest line was trimmed from the list. A new line
+  // that is older still would extend that trust to times whose votes may be gone (J5).
   if (older == lines_.end() && OldestTime() != JobTime()) return;
-  // A row of equal cutoffs would push the run records out of the list. So a cutoff replaces an
-  // equal one just below it, unless that is the oldest line.
+  // Many cutoff lines with the same reason would push the votes for runs out of the list. So a
+  // cutoff replaces the next older line if that is such a cutoff, and is not the oldest line.
   const bool replaces_older =
       lines_.end() - older > 1 && older->is_cutoff() && older->result == cutoff.result;
   if (replaces_older) older = lines_.erase(older);

@@ -17,57 +17,65 @@
 
 namespace holdfast::core {
 
-// One line. It is a run record if it has a nonce, the random ID of an attempt.
+// One line of a node's votes on a job. A line with a nonce is a vote for a run. A line without one
+// makes the node refuse scheduled times.
 struct RunEntry {
   JobTime scheduled_time{};
-  std::string nonce = {};
+  std::string nonce = {};  // The random ID of the attempt that the node has voted for.
   // The run's fencing token. A pause or resume line has the version of that change here instead, or
   // nothing if an older Holdfast version wrote the line.
   std::string fence = {};
-  JobTime began{};
+  JobTime began{};          // When the run began, or when a line without a run was written.
   std::string ended = {};   // In Unix milliseconds. Empty until the run has ended.
   std::string result = {};  // How the run ended, or why a line without a run was written.
-  std::string owner = {};
+  std::string owner = {};   // Who has started the run, or has paused or resumed the job.
 
+  // Whether the line is the node's vote for an attempt to run the job.
   bool is_run_record() const { return !nonce.empty(); }
   bool is_pause() const { return !is_run_record() && result == "paused"; }
   bool is_resume() const { return !is_run_record() && result == "resumed"; }
+  // Whether the line makes the node refuse all scheduled times up to `scheduled_time`, for good.
   bool is_cutoff() const { return !is_run_record() && !is_pause(); }
-  // If a scheduler wrote this cutoff to give up runs, returns its reason.
+  // If a scheduler wrote this line to give up runs, returns why it gave them up.
   std::optional<GapReason> gap_reason() const;
+  // Returns the run that this line is a vote for.
   StartedRun AsRun() const;
 };
 
+// One node's votes for the runs of a job, and the lines that make it refuse scheduled times.
 class RunEntries {
  public:
   static RunEntries Parse(std::string_view text);
   std::string Text() const;
 
   const std::vector<RunEntry>& lines() const { return lines_; }  // The latest line comes first.
-  // Whether there is a cutoff at `time` or later, so that the node will never vote for `time`.
+  // Whether a cutoff line at `time` or later makes sure that the node will never vote for `time`.
   bool HasCutoffFrom(JobTime time) const;
+  // Whether the node has voted for a run at some scheduled time from `first` to `last`.
   bool HasRunRecordIn(JobTime first, JobTime last) const;
-  // Return the scheduled time of the latest or the oldest line other than the pause line, or zero.
+  // Return the scheduled time of the latest or the oldest line, or zero. The line that pauses the
+  // job does not count.
   JobTime LatestTime() const;
   JobTime OldestTime() const;
 
-  // Each of the next three functions adds a cutoff at `time`, unless it is needless or would come
-  // below the oldest line.
+  // Each of the next three functions adds a cutoff, a line that makes the node refuse all scheduled
+  // times up to `time`. It adds none that is needless, or older than all other lines.
   //
-  // The runs up to `time` are given up for `reason`.
+  // Adds a cutoff because the runs up to `time` are given up for `reason`.
   void AddGapCutoff(JobTime time, GapReason reason, JobTime now);
-  // The runs up to `time` already have an outcome in the job record.
+  // Adds a cutoff because the job record already has an outcome for the runs up to `time`.
   void AddSettledCutoff(JobTime time, JobTime now);
-  // The job was resumed at `time`, and does not catch up on the pause.
+  // Adds a cutoff because the job was resumed at `time`, and must not catch up on the pause.
   void AddResumeCutoff(JobTime time, const JobPause& pause);
 
-  // Adds or removes the pause line, as `pause` says. Also writes its version into the resume lines
-  // that have none, which shows that the job record has taken them over.
+  // Adds or removes the line that pauses the job, as `pause` says. Resume lines from older Holdfast
+  // versions get `pause.version`, which marks them as imported into the job record.
   void UpdatePauseLines(const JobPause& pause);
-  // For a reset of the job: removes the run records and cutoffs for times after `time`.
+  // For a reset of the job: removes the lines for scheduled times after `time`, but keeps a pause.
   void DropAfter(JobTime time);
 
  private:
+  // Inserts the line in the order of scheduled times, unless it would become the oldest of several.
   void Insert(RunEntry cutoff);
 
   std::vector<RunEntry> lines_;

@@ -11,6 +11,7 @@ namespace {
 
 using std::chrono::seconds;
 
+// The job is to be synced with the nodes again without delay.
 constexpr ScheduledJob::NextStep kSyncAtOnce = {.sync_at = JobTime()};
 // The job needs no sync of its own, apart from the scheduler's periodic sync of all jobs.
 constexpr ScheduledJob::NextStep kNothingToDo = {.sync_at = kJobNever};
@@ -21,15 +22,17 @@ constexpr milliseconds kLongestJobPoll{2'000};
 // The bounds of the time for which an attempt waits for the job's lock.
 constexpr milliseconds kShortestLockWait{1'000};
 constexpr milliseconds kLongestLockWait{10'000};
-// An attempt that takes longer than this is in a stopped process, and must not hold up the job.
+// An attempt that has not started its run after this time is assumed to be in a suspended process,
+// and must not hold up the job.
 constexpr milliseconds kAttemptStalledAfter{60'000};
+// The longest time between a failed attempt to run a job and the next attempt.
 constexpr milliseconds kLongestRetryPause{30'000};
-constexpr milliseconds kShortestLoggedWait{
-    1'000};  // A shorter wait is not worth a line in the log.
+// A due run that has waited for less than this is not worth a line in the log.
+constexpr milliseconds kShortestLoggedWait{1'000};
 // The bounds of the time after which a log line is repeated.
 constexpr milliseconds kShortestLogRepeatInterval{10'000};
 constexpr milliseconds kLongestLogRepeatInterval = std::chrono::hours(1);
-// A run that starts more than this after it was due is reported as a catch-up.
+// A run that starts later than this after its due time is reported as catching up on a missed run.
 constexpr milliseconds kCatchUpAfter{60'000};
 // How long a newly added job waits for the schedulers' heartbeats, and how often it checks.
 constexpr milliseconds kLongestWaitForHeartbeats{3'000};
@@ -76,8 +79,8 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_.failed_attempts_duration = {};
   if (!nodes.has_quorum()) return AwaitServers(nodes);
 
-  // The nodes' clocks limit the present time, because a host whose clock is ahead must not give up
-  // runs that are still to come.
+  // The current time is capped by the nodes' clocks, because a host whose clock is ahead must not
+  // give up runs that are still to come.
   const JobTime agreed_now = std::min(now, nodes.QuorumClock() + kJobClockSlack);
   effective_from_ = std::min(effective_from_, agreed_now);
   if (!has_checked_for_removal_) {
@@ -89,9 +92,9 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
 
   SwitchToOwnersDefinition();
   if (MustYieldName(nodes)) return YieldNameToOwner();
-  // A retired job does not take its name back from a new owner before it is loaded again (J19).
+  // After its retirement, this job leaves its name to a new owner until the next reload (J19).
   if (was_retired_ && HasOtherOwner()) return LeaveRecordAlone();
-  // StandBy() sets it again if the stored schedule is still disabled or retired.
+  // StandBy() sets this flag again if the stored schedule is still disabled or retired.
   was_retired_ = false;
   if (OutranksOwner()) {
     DisplaceOwner();
@@ -114,8 +117,6 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   return next;
 }
 
-// If the host's clock was set back, times that were noted earlier are in the future. This function
-// moves them to the present, so that the job does not wait for the clock to catch up.
 void ScheduledJob::AdjustToClockSetBack(JobTime now) {
   for (JobTime* const time :
        {&effective_from_, &missed_before_, &pending_.waiting_since, &last_logged_at_}) {
@@ -124,22 +125,18 @@ void ScheduledJob::AdjustToClockSetBack(JobTime now) {
   if (pending_.retry_at > now + kLongestRetryPause) pending_.retry_at = now;
 }
 
-// Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
 bool ScheduledJob::IsOwnScheduleStored() const {
   const JobSchedule& stored = state_.schedule();
   return stored.times == spec_.times && (!spec_.next_time_after || stored.delay == spec_.delay);
 }
 
-// Only the schedulers' heartbeats show whether a job had been removed from its file. So a newly
-// added job waits briefly for them before its first decision.
 bool ScheduledJob::MustWaitForHeartbeats(JobTime now) const {
   return state_.responsible_scheduler() != nullptr && !schedulers_.heartbeats.has_quorum() &&
          now < first_synced_at_ + kLongestWaitForHeartbeats;
 }
 
-// A job that was removed from its file and has been added again must not catch up on the runs in
-// between. If the removal is certain, the job is treated as retired, and is registered again.
-// Otherwise these runs are recorded as missed (J17).
+// If the removal is certain, the stored schedule is retired, and the job is registered again.
+// Otherwise the runs since the removal are recorded as missed (J17).
 void ScheduledJob::PreventCatchUpAfterRemoval() {
   const std::optional<SchedulerAbsence> absence = schedulers_.heartbeats.AbsenceOf(state_);
   const bool was_dropped = absence && absence->is_dropped;
@@ -156,8 +153,6 @@ void ScheduledJob::PreventCatchUpAfterRemoval() {
   if (was_dropped || was_restored_by_reload) missed_before_ = effective_from_;
 }
 
-// Whether the stored schedule is known to belong to another owner than this scheduler's job. An
-// owner is a user with a crontab, or the system.
 bool ScheduledJob::HasOtherOwner() const {
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
   return responsible != nullptr && !responsible->HasOwner(spec_.user, spec_.origin);
@@ -167,8 +162,6 @@ bool ScheduledJob::OutranksOwner() const {
   return HasOtherOwner() && Outranks(spec_.user, state_.responsible_scheduler()->User());
 }
 
-// If this scheduler has jobs of this name from several unprivileged users, switches to the job of
-// the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
 void ScheduledJob::SwitchToOwnersDefinition() {
   if (!HasOtherOwner() || OutranksOwner()) return;
   const auto owners_spec =
@@ -176,8 +169,6 @@ void ScheduledJob::SwitchToOwnersDefinition() {
   if (owners_spec != rivals_.end()) std::swap(spec_, *owners_spec);
 }
 
-// Whether this job comes from a user's crontab, and must be ignored because a system file or
-// another user may still have a job of its name (J19).
 bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   if (spec_.user.empty() || OutranksOwner()) return false;
   const bool is_switched_off = state_.schedule().times.empty();
@@ -193,8 +184,6 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
   return !is_dropped && !(is_switched_off && absence.is_unattended);
 }
 
-// Whether the previous owner's scheduler may not have seen yet that its job was retired. If this
-// job took the name before then, that scheduler would displace it. So a live one gets time to sync.
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
   if (!yielded_to_ || !schedulers_.heartbeats.StillHasJob(*yielded_to_)) return false;
   const auto job_count = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
@@ -202,7 +191,6 @@ bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
          state_.schedule().since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob;
 }
 
-// Leaves the job's name to its owner, and logs the conflict.
 ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
   is_yielding_ = true;
   if (state_.responsible_scheduler() != nullptr) yielded_to_ = *state_.responsible_scheduler();
@@ -215,8 +203,8 @@ ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
   return LeaveRecordAlone();
 }
 
-// Stands by without changing the job record, which belongs to another owner. Even adding the time
-// of this scheduler's last reload would hide that the owner has removed the job (J17).
+// Not even the time of this scheduler's last reload is written to the job record. That time would
+// hide that the owner has removed the job from its file (J17).
 ScheduledJob::NextStep ScheduledJob::LeaveRecordAlone() {
   is_standing_by_ = true;
   recorded_load_ = schedulers_.self.loaded_at;
@@ -225,8 +213,6 @@ ScheduledJob::NextStep ScheduledJob::LeaveRecordAlone() {
   return kNothingToDo;
 }
 
-// Begins to take the job's name from a user of lower rank (J19). The job record changes later, in
-// RegisterSchedule() and RecordLoadAndResponsibility().
 void ScheduledJob::DisplaceOwner() {
   Assert(state_.responsible_scheduler() != nullptr, "only a known owner is displaced");
   const ResponsibleScheduler& owner = *state_.responsible_scheduler();
@@ -235,7 +221,6 @@ void ScheduledJob::DisplaceOwner() {
   Log(absl::StrCat("the job displaces that of the same name at ", owner.origin), Repeat::kNever);
 }
 
-// Begins to take the name for a user's job, if another owner has given that name up (J19).
 void ScheduledJob::TakeNameIfGivenUp(JobTime now) {
   if (spec_.user.empty()) return;
   const bool has_no_owner = state_.responsible_scheduler() == nullptr;
@@ -247,8 +232,6 @@ void ScheduledJob::TakeNameIfGivenUp(JobTime now) {
   RetireStoredSchedule();
 }
 
-// Replaces the stored schedule with an empty one. That one is dated just before this scheduler's
-// definition of the job, so that RegisterSchedule() replaces it in turn.
 void ScheduledJob::RetireStoredSchedule() {
   const JobSchedule empty_schedule = {.number = state_.schedule().number + 1,
                                       .since = effective_from_ - milliseconds(1)};
@@ -263,12 +246,10 @@ std::string ScheduledJob::ConflictingUser() const {
   return "";
 }
 
-// Notes in the job record that this scheduler had the job at its last start or reload (J17), and
-// makes it the job's responsible scheduler if necessary (J15). Returns whether the record changed.
 bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
   const JobTime loaded_at = schedulers_.self.loaded_at;
   if (state_.schedule().number == 0) {
-    // A job that has never been enabled gets no record, so there is no write to wait for.
+    // A job that has never been enabled gets no job record, so the reload need not be stored.
     if (!spec_.next_time_after) recorded_load_ = loaded_at;
     return false;
   }
@@ -287,8 +268,8 @@ bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
   return has_changed;
 }
 
-// A scheduler that has the stored schedule takes over from a responsible scheduler that has another
-// owner, has loaded its jobs earlier, is gone, or no longer has the job (J15).
+// A scheduler that has the stored schedule takes over if the responsible scheduler has the job from
+// another user, has loaded its jobs earlier, is gone, or no longer has the job (J15).
 bool ScheduledJob::MustBecomeResponsible() const {
   if (!IsOwnScheduleStored()) return false;
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
@@ -298,7 +279,6 @@ bool ScheduledJob::MustBecomeResponsible() const {
   return is_another_scheduler && schedulers_.heartbeats.AbsenceOf(state_).has_value();
 }
 
-// Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
 bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   if (state_.schedule().times.empty()) return false;  // A disabled or retired job stays off.
   // After an outage, the other schedulers need time to show that they are alive.
@@ -314,8 +294,6 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   return pending_time + state_.schedule().delay + kTakeoverTime < nodes.QuorumClock();
 }
 
-// Registers the schedule, or else handles the oldest scheduled time without an outcome. `now` is
-// the host's time, but no further ahead of the nodes' clocks than the nodes accept.
 ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, JobTime now) {
   Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
@@ -348,8 +326,6 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   return ApplyVerdict(rules.Decide(spec_, now, own_run));
 }
 
-// Logs that a wrong clock has blocked the job (J11). The next sync is when that line is to be
-// repeated, or when the block ends.
 ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
                                                       JobTime blocked_until) {
   Log(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
@@ -361,14 +337,12 @@ ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
   return {.sync_at = std::min(log_again_at, unblocked_at)};
 }
 
-// Replaces the stored schedule with this scheduler's, unless the stored one is newer. The due runs
-// of the old schedule are given up first, which may take several syncs (J6).
 ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   Assert(!IsOwnScheduleStored(), "a schedule is registered only if the stored one differs");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule stored = state_.schedule();
-  // The schedule that was deployed last applies (J7). But an owner of higher rank wins, whichever
-  // job was loaded first (J19).
+  // The schedule that was deployed last applies (J7). But a job whose file outranks the stored
+  // owner's crontab wins, whichever was loaded first (J19).
   const bool displaces_owner = OutranksOwner();
   const bool is_stored_newer = stored.number > 0 && stored.since >= effective_from_;
   if (is_stored_newer && !displaces_owner) return StandBy();
@@ -388,10 +362,10 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   }
   if (stored.number == 0) settled = SettledTimeOfFirstSchedule(nodes);
   if (displaces_owner) {
-    // A scheduler of an older Holdfast version may have replaced this job's schedule with the
-    // user's. The runs that were due since then are still caught up.
+    // A scheduler of an older Holdfast version may have replaced this job's schedule with that of
+    // the displaced user. The runs that were due since then are still caught up.
     settled = std::max(settled, state_.settled_up_to());
-    // Such a scheduler stands by only for a schedule that is newer than its own.
+    // That older scheduler stops running the job only if the stored schedule is newer than its own.
     effective_from_ = std::max(effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
@@ -407,7 +381,6 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   return kSyncAtOnce;
 }
 
-// Leaves the job to the schedulers of the stored schedule, which is newer than this one's (J7).
 ScheduledJob::NextStep ScheduledJob::StandBy() {
   const JobSchedule& stored = state_.schedule();
   is_standing_by_ = true;
@@ -420,10 +393,9 @@ ScheduledJob::NextStep ScheduledJob::StandBy() {
   return kNothingToDo;
 }
 
-// Returns the time after which the runs of a job begin that has no stored schedule yet (J6).
 JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
-  // Older Holdfast versions store no schedule. A run for a scheduled time shows that the job had
-  // one, so the job catches up from there.
+  // Older Holdfast versions store no schedule. A run that a scheduler has started shows that the
+  // job already had a schedule, so the job catches up from that run on.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.RecordedUpTo());
   if (last_run != JobTime() && !IsTimerOrManualRun(last_run))
     return std::min(last_run, effective_from_);
@@ -431,7 +403,6 @@ JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
   return std::max(effective_from_, nodes.AcceptedAfter(spec_.unknown));
 }
 
-// Returns the reason to record for runs that a change of the schedule makes obsolete.
 GapReason ScheduledJob::GapReasonForScheduleChange() const {
   return state_.pause().paused ? GapReason::kPaused : GapReason::kScheduleChanged;
 }
@@ -464,8 +435,6 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
   return kSyncAtOnce;
 }
 
-// Waits for enough nodes to be available. The job polls only while a run is due, because the
-// scheduler syncs all jobs when the nodes return.
 ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.next_time_after) return kNothingToDo;
   const bool has_same_times = state_.schedule().times == spec_.times;
@@ -477,8 +446,6 @@ ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   return PostponeRun(nodes.WhyNodesDoNotVote(), "servers");
 }
 
-// Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category` count
-// as the same wait, although the details in `why` keep changing.
 ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const char* category) {
   const JobTime now = host_.Now();
   const milliseconds waited = now - pending_.waiting_since;
@@ -493,7 +460,7 @@ ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const c
     Log(lead + why, Repeat::kWithBackoff, topic);
   }
   const milliseconds poll_interval = std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll);
-  // The next run may take the place of the waiting one, so the poll must not make it late.
+  // When the next run is due, it may replace the waiting one. So the job is synced by then.
   return {.sync_at = std::min(now + poll_interval, NextDueAfter(now))};
 }
 
@@ -565,7 +532,6 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
   pending_.wait_reason = error;
 }
 
-// Reports the new outcomes in the job record to the listener, apart from this scheduler's own runs.
 void ScheduledJob::ReportOutcomes() {
   if (!reported_up_to_) return;
   const JobTime after = *reported_up_to_;
@@ -581,7 +547,8 @@ void ScheduledJob::ReportOutcomes() {
   std::erase_if(times_run_here_, [&](JobTime planned) { return planned <= up_to; });
   for (JobGap gap : state_.gaps()) {
     if (gap.last <= after || gap.first > up_to) continue;
-    // Of a gap that has grown since it was reported, only the new part is reported.
+    // If a range of times without a run has grown since it was reported, only the new part is
+    // reported.
     if (gap.first <= after)
       gap.first = spec_.next_time_after ? spec_.next_time_after(after) : gap.last;
     gap.first = std::min(gap.first, gap.last);
@@ -590,9 +557,6 @@ void ScheduledJob::ReportOutcomes() {
   }
 }
 
-// Writes a line to the log, unless it equals the previous line. With Repeat::kWithBackoff, an equal
-// line is written again when later runs are due, ever more rarely. Lines with the same nonempty
-// `topic` count as equal, whatever their text.
 void ScheduledJob::Log(const std::string& text, Repeat repeat, const std::string& topic) {
   const JobTime now = host_.Now();
   const std::size_t hash = std::hash<std::string>()(topic.empty() ? text : topic);
@@ -607,12 +571,10 @@ void ScheduledJob::Log(const std::string& text, Repeat repeat, const std::string
   listener_.OnLogLine(spec_.name, text);
 }
 
-// Returns the earliest time at which the last log line may be written again.
 JobTime ScheduledJob::NextLogRepeatAt() const {
   return std::max(NextDueAfter(last_logged_at_), last_logged_at_ + log_repeat_interval_);
 }
 
-// Returns the first moment after `time` at which a run is due, including the job's delay.
 JobTime ScheduledJob::NextDueAfter(JobTime time) const {
   return spec_.next_time_after ? spec_.next_time_after(time - spec_.delay) + spec_.delay
                                : kJobNever;

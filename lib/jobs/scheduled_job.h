@@ -2,9 +2,8 @@
 // schedule and history. After each *sync*, which merges that copy with those of the nodes, it
 // decides whether to register the schedule, to run the job, to give a run up, or to wait.
 //
-// A *load* is a start or reload of the scheduler. A scheduled time is *pending* until it has an
-// outcome. The job's *owner* is the system, or the user whose crontab has the job.
-// Numbers such as J6 refer to the rules in docs/internals/jobs.md.
+// A scheduled time is *pending* until it has an outcome. The job's *owner* is the system, or the
+// user whose crontab has the job. Numbers such as J6 refer to the rules in docs/internals/jobs.md.
 #ifndef HOLDFAST_JOBS_SCHEDULED_JOB_H_
 #define HOLDFAST_JOBS_SCHEDULED_JOB_H_
 
@@ -23,20 +22,23 @@ namespace holdfast::core {
 
 // What a scheduler knows about itself and the other schedulers.
 struct KnownSchedulers {
-  // This scheduler. Unlike the heartbeat that it sends, this copy has the time of its last start or
-  // reload even before all job records show that time.
+  // This scheduler's description of itself. Its `loaded_at` is always that of the last start or
+  // reload, while the heartbeat that is sent may still have an earlier one.
   SchedulerHeartbeat self = {};
-  Heartbeats heartbeats = {};
-  // Since when each heartbeat of this scheduler has reached a quorum. kJobNever after a failure.
+  Heartbeats heartbeats = {};  // The latest heartbeats of all schedulers, as read from the nodes.
+  // Since when all heartbeats of this scheduler have reached a quorum. kJobNever if the last one
+  // failed.
   JobTime heartbeats_known_since = kJobNever;
 };
 
+// One job of one scheduler. Decides when the job is registered, is run, or gives up a run.
 class ScheduledJob {
  public:
   // What the scheduler does next for this job.
   struct NextStep {
     JobTime sync_at = kJobNever;  // When to sync the job again. Zero means at once.
-    bool wants_attempt = false;   // If set, the scheduler calls BeginAttempt() or AwaitSlot().
+    // Whether the scheduler should try to run the job now.
+    bool wants_attempt = false;
   };
 
   ScheduledJob(JobHost& host, JobListener& listener, const KnownSchedulers& schedulers)
@@ -45,47 +47,54 @@ class ScheduledJob {
   // Sets or replaces the job's definition, whose name must not change. `defined_at` is when the
   // scheduler got it. `rivals` are the jobs of the same name in the crontabs of other users.
   void Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals);
-  // Notes that the scheduler no longer has the job. Define() may bring it back.
+  // Notes that the job was removed from the scheduler. A later Define() adds it again.
   void OnRemoved() {
     has_checked_for_removal_ = false;
     was_added_by_reload_ = true;
   }
   const JobSpec& spec() const { return spec_; }
-  // Whether the scheduler only syncs the job, because another schedule or owner is in force.
+  // Whether this scheduler does not run the job, because the nodes store a newer schedule for it,
+  // or its name belongs to another owner.
   bool is_standing_by() const { return is_standing_by_; }
-  // Returns a user who has a job of this name without owning the name, or "" (J19).
+  // Returns a user whose job of this name is ignored because the name belongs to somebody else, or
+  // "" (J19).
   std::string ConflictingUser() const;
-  // Whether the job record on a quorum shows the scheduler's last start or reload.
+  // Whether a quorum's job records have the time of this scheduler's last start or reload.
   bool is_last_load_recorded() const { return recorded_load_ == schedulers_.self.loaded_at; }
 
   // This scheduler's copy of the job record, which a sync updates.
   JobState& state() { return state_; }
-  // The scheduled times that the next sync makes the nodes refuse, because they are given up.
+  // The scheduled times that are being given up. The next sync makes the nodes refuse them.
   const std::optional<JobGap>& gap_to_give_up() const { return gap_to_give_up_; }
 
   // Decides what to do next, from the nodes' answers to the sync that has just ended.
   NextStep Decide(const JobNodes& nodes);
-  // Has the listener attempt the pending run, after Decide() has asked for that. The job must be
-  // enabled, and must have no current attempt.
+  // Asks the listener to acquire the lock and start the due run, after Decide() has asked for that.
+  // The job must be enabled, and must have no current attempt.
   void BeginAttempt(std::uint64_t id);
   // Puts off the attempt that Decide() has asked for, because too many are in progress.
   NextStep AwaitSlot(bool is_at_max_running);
 
-  // SchedulerCore's functions of the same names pass the progress of an attempt on to these.
+  // Whether the attempt, which has acquired the lock, may still start its run.
   bool MayStart(std::uint64_t id);
+  // Records that the attempt's run has started or ended.
   void OnRun(std::uint64_t id, const StartedRun& run);
+  // Records the end of an attempt. If its run has not started, sets the time for a retry.
   void OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start);
 
  private:
   // The oldest scheduled time without an outcome, and this scheduler's efforts to run it.
   struct PendingRun {
-    JobTime time{};
-    JobTime waiting_since{};    // When this scheduler began to handle the time, by its own clock.
+    JobTime time{};  // The scheduled time of the run.
+    // When this scheduler first found the run due, by its own clock.
+    JobTime waiting_since{};
     JobTime start_by{};         // The run is too late if it has not started by then.
     JobTime retry_at{};         // The earliest start of the next attempt, by the scheduler's clock.
     bool failed_start = false;  // Whether the last attempt could not start the job's command.
-    bool is_contested = false;  // Whether some node refused the time at the last decision to run.
-    // The total duration of the attempts that failed while some node refused the time.
+    // Whether some node refused the run's time when the last attempt was decided on.
+    bool is_contested = false;
+    // The total duration of the failed attempts. An attempt counts only if some node was refusing
+    // the run's time.
     milliseconds failed_attempts_duration{0};
     std::string wait_reason = {};  // The last reason why the run had to wait, for the log.
   };
@@ -95,92 +104,148 @@ class ScheduledJob {
     JobTime began{};
   };
 
+  // If the host's clock was set back, the times that the job has noted are in the future. Moves
+  // them to `now`, so that the job does not wait for the clock to catch up.
   void AdjustToClockSetBack(JobTime now);
+  // Whether the job record has this scheduler's schedule. The delay of a disabled job is ignored.
   bool IsOwnScheduleStored() const;
 
-  // The first decision after the job was added.
+  // Whether a newly added job must still wait for the schedulers' heartbeats before its first
+  // decision. Only they show whether the job had been removed from its file.
   bool MustWaitForHeartbeats(JobTime now) const;
+  // If the job was removed from its file and has been added again, keeps it from catching up on the
+  // runs in between (J17).
   void PreventCatchUpAfterRemoval();
 
-  // Which owner gets a name that several have.
+  // Whether the stored schedule is known to belong to another owner than this scheduler's job does.
+  // An owner is a user with a crontab, or the system.
   bool HasOtherOwner() const;
+  // Whether this job takes its name away from the stored owner. A system file does so from any
+  // crontab, and root's crontab from that of another user (J19).
   bool OutranksOwner() const;
+  // If this scheduler has jobs of this name from several unprivileged users, switches to the job of
+  // the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
   void SwitchToOwnersDefinition();
+  // Whether this job comes from a user's crontab, and must be ignored because a system file or
+  // another user may still have a job of its name (J19).
   bool MustYieldName(const JobNodes& nodes);
+  // Whether the scheduler of the name's previous owner is alive, and may not have seen yet that its
+  // job was retired. If this job took the name now, that scheduler would take it back.
   bool OwnerMayMissRetirement(const JobNodes& nodes) const;
+  // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
   NextStep YieldNameToOwner();
+  // Neither runs the job nor changes its record, which belongs to another user or a system file.
   NextStep LeaveRecordAlone();
+  // Begins to take the job's name from a user whose crontab ranks below this job's file (J19). The
+  // job record changes later, in RegisterSchedule() and RecordLoadAndResponsibility().
   void DisplaceOwner();
+  // Begins to take the name for a user's job, if the name's previous owner has stopped using it
+  // (J19).
   void TakeNameIfGivenUp(JobTime now);
+  // Replaces the stored schedule with an empty one. The empty one is dated just before this
+  // scheduler's definition of the job, so that RegisterSchedule() replaces it in turn.
   void RetireStoredSchedule();
 
-  // Which scheduler is responsible for the stored schedule.
+  // Notes in the job record that this scheduler had the job at its last start or reload (J17), and
+  // makes it the job's responsible scheduler if necessary (J15). Returns whether the record
+  // changed.
   bool RecordLoadAndResponsibility(const JobNodes& nodes);
+  // Whether the job record should name this scheduler as the one that looks after the job (J15).
   bool MustBecomeResponsible() const;
+  // Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
   bool IsStoredScheduleAbandoned(const JobNodes& nodes);
 
-  // Registering the schedule, and running or giving up its times.
+  // Registers the schedule, or else handles the oldest scheduled time without an outcome. A quorum
+  // must have answered. `now` is the host's time, capped at the latest time that the nodes accept.
   NextStep DecideWithQuorum(const JobNodes& nodes, JobTime now);
+  // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Asks for
+  // a sync when the log line is to be repeated, or when the block ends.
   NextStep WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
+  // Replaces the stored schedule with this scheduler's, unless the stored one is newer. The due
+  // runs of the old schedule are given up first, which may take several syncs (J6).
   NextStep RegisterSchedule(const JobNodes& nodes);
+  // Leaves the job to the schedulers that have the stored schedule, which is newer than this
+  // scheduler's (J7).
   NextStep StandBy();
+  // For a job that has no stored schedule yet: returns the time after which its runs begin (J6).
   JobTime SettledTimeOfFirstSchedule(const JobNodes& nodes) const;
+  // Returns the reason to record for runs that a change of the schedule makes obsolete.
   GapReason GapReasonForScheduleChange() const;
+  // Carries out what JobRules has decided about the due run: to attempt it, wait, or give it up.
   NextStep ApplyVerdict(JobVerdict verdict);
+  // Waits for enough nodes to be available. The job polls only while a run is due, because the
+  // scheduler syncs all jobs when the nodes return.
   NextStep AwaitServers(const JobNodes& nodes);
+  // Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category`
+  // count as the same wait, although the details in `why` keep changing.
   NextStep PostponeRun(const std::string& why, const char* category = nullptr);
+  // Makes `time` the scheduled time that the job works on. A new time resets `pending_`.
   void SetPendingTime(JobTime time);
   bool IsCurrentAttempt(std::uint64_t id) const;
+  // Returns the first moment after `time` at which a run is due, including the job's delay.
   JobTime NextDueAfter(JobTime time) const;
 
-  // Reports to the listener.
+  // Reports to the listener the runs of other hosts, and the times without a run, that are new in
+  // the job record.
   void ReportOutcomes();
+  // Whether a log line is written again if it equals the previous one: never, or ever more rarely.
   enum class Repeat { kNever, kWithBackoff };
+  // Writes a line to the log, unless it equals the previous line. With Repeat::kWithBackoff, an
+  // equal line is written again when later runs are due, ever more rarely. Lines with the same
+  // nonempty `topic` count as equal, whatever their text.
   void Log(const std::string& text, Repeat repeat, const std::string& topic = "");
+  // Returns the earliest time at which the last log line may be written again.
   JobTime NextLogRepeatAt() const;
 
-  JobHost& host_;
-  JobListener& listener_;
-  const KnownSchedulers& schedulers_;
+  JobHost& host_;                      // Provides the clock, and parses stored schedules.
+  JobListener& listener_;              // Runs the job, and writes the log.
+  const KnownSchedulers& schedulers_;  // This scheduler, and the heartbeats of all schedulers.
 
-  // The job as this scheduler has it.
+  // The job's definition, as this scheduler has it.
   JobSpec spec_;
   JobTime effective_from_{};  // A schedule that this scheduler registers applies from this time on.
   bool was_added_by_reload_ = false;  // Whether the job was added after the scheduler's start.
-  // Whether PreventCatchUpAfterRemoval() has run since the job was added.
+  // Whether the scheduler has checked, since the job was added, if it had been removed earlier.
   bool has_checked_for_removal_ = false;
   JobTime first_synced_at_ = kJobNever;  // When a quorum first answered a sync of the job.
-  // Runs that were due before this time count as missed, because the job had been removed (J17).
+  // Runs that were due before this time are not caught up, because the job was missing from its
+  // file at the time (J17).
   JobTime missed_before_{};
-  // This scheduler's latest start or reload that a quorum's job records show, or need not show.
+  // The time of this scheduler's latest start or reload that a quorum has stored in the job record,
+  // or that does not need to be stored there.
   JobTime recorded_load_{};
+  // Whether this scheduler does not run the job, because a newer schedule or another owner has it.
   bool is_standing_by_ = false;
-  // Whether the job was retired, or disabled by another host, since this scheduler last loaded it.
+  // Whether an operator has retired the job, or another host has disabled it, since this scheduler
+  // last loaded it.
   bool was_retired_ = false;
 
-  // Several owners may have a job of the same name, but only one of these jobs runs (J19).
-  std::vector<JobSpec> rivals_;  // The jobs of that name that this scheduler has from other users.
-  // A scheduler of an older Holdfast version from which this job has taken the name. That version
-  // reports no conflicts, so this scheduler does so in its place.
+  // The jobs of the same name that this scheduler has from other users' crontabs. Of all jobs with
+  // one name, only one runs (J19).
+  std::vector<JobSpec> rivals_;
+  // The scheduler from whose job this job has taken the name, if it runs an older Holdfast version.
+  // Such a version does not report the name conflict, so this scheduler does.
   std::optional<ResponsibleScheduler> displaced_scheduler_;
-  // Whether `spec_` is ignored, because its name belongs to another owner.
+  // Whether this job is ignored, because its name belongs to another user or a system file.
   bool is_yielding_ = false;
   // While `is_yielding_` is set: the last known scheduler of that other owner.
   std::optional<ResponsibleScheduler> yielded_to_;
 
-  JobState state_;
+  JobState state_;  // This scheduler's copy of the job record.
+  // The scheduled times that the next sync makes the nodes refuse.
   std::optional<JobGap> gap_to_give_up_;
-  PendingRun pending_;
-  // Since when some run has been due without a break. kJobNever while the job is up to date.
+  PendingRun pending_;  // The oldest run without an outcome, once it is due.
+  // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
+  // is due.
   JobTime behind_since_ = kJobNever;
   std::optional<Attempt> attempt_;  // The current attempt, until its run starts or it fails.
   // This scheduler's runs of the job that are in progress, by the ID of their attempt.
   std::map<std::uint64_t, StartedRun> own_runs_;
 
   // The scheduled times that this scheduler has run, so that it does not report them as run
-  // elsewhere. ReportOutcomes() removes those that it has passed.
+  // elsewhere. ReportOutcomes() removes those up to `reported_up_to_`.
   std::vector<JobTime> times_run_here_;
-  // The listener knows the outcomes up to this scheduled time.
+  // The outcomes of all runs up to this scheduled time have been reported to the listener.
   std::optional<JobTime> reported_up_to_;
   std::size_t last_log_hash_ = 0;  // Identifies the last log line, so that it is not repeated.
   JobTime last_logged_at_{};

@@ -9,17 +9,18 @@ namespace holdfast::core {
 namespace {
 
 constexpr std::size_t kMostSyncsInProgress = 64;
-// Limits the attempts that have not started their run yet. Each has a process or a thread, and of
-// all hosts' attempts at one run, only one succeeds.
+// Limits the attempts that have not started their run yet. Each occupies a process or a thread, and
+// most are in vain, because only one host gets each run.
 constexpr std::size_t kMostStartingAttempts = 32;
 
-// The clock is read at least this often, because it may be set, and the host may be suspended.
+// The longest time between two rounds of periodic work. It also limits how long the scheduler
+// sleeps, because the clock may be set, or the host suspended.
 constexpr milliseconds kLongestTick{10'000};
 // While nodes fail, the periodic sync and the heartbeat are repeated at this shorter interval.
 constexpr milliseconds kDegradedTick{1'000};
-// All schedulers' heartbeats share one key, so the size of each is limited. Further conflicts about
-// job names are reported once the first ones are resolved.
+// All schedulers' heartbeats share one key, so the next three constants limit the size of each.
 constexpr std::size_t kLongestFileName = 300;
+// Further conflicts about job names are reported once the first ones are resolved.
 constexpr std::size_t kMostReportedConflicts = 20;
 constexpr std::size_t kLongestUserName = 32;
 // A sync that could not update all nodes that answered is repeated after this time.
@@ -68,7 +69,8 @@ void SchedulerCore::Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> r
   }
   Entry& entry =
       entries_.try_emplace(spec.name, Entry{{host_, listener_, schedulers_}}).first->second;
-  // The job's timer points to the name in the old definition, so it is removed before that is.
+  // The job's timer points to the name inside the old definition. So the timer is removed before
+  // Define() replaces that definition.
   SetSyncTime(entry, kJobNever);
   entry.is_removed = false;
   have_jobs_changed_ = true;
@@ -102,7 +104,6 @@ void SchedulerCore::UseNodes(std::string key_prefix, milliseconds max_ttl) {
   SyncAllSoon();
 }
 
-// Erases a removed job that has nothing in progress or left to record. Returns whether it did.
 bool SchedulerCore::EraseIfDone(Entry& entry) {
   if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run || entry.attempt_count > 0)
     return false;
@@ -111,7 +112,6 @@ bool SchedulerCore::EraseIfDone(Entry& entry) {
   return true;
 }
 
-// Sets the time of the job's next sync. kJobNever cancels that sync.
 void SchedulerCore::SetSyncTime(Entry& entry, JobTime time) {
   const std::string_view name = entry.job.spec().name;
   const bool had_timer = sync_timers_.erase({entry.sync_at, name}) > 0;
@@ -120,7 +120,6 @@ void SchedulerCore::SetSyncTime(Entry& entry, JobTime time) {
   if (time < kJobNever) sync_timers_.emplace(time, name);
 }
 
-// Has the job synced as soon as possible. A sync in progress is outdated, and will be repeated.
 void SchedulerCore::SyncSoon(Entry& entry) {
   entry.has_changed_during_sync = entry.is_syncing;
   // The timer gets the present time rather than zero, so that a busy job cannot starve the others.
@@ -153,7 +152,6 @@ JobTime SchedulerCore::Advance() {
   return std::min({next_heartbeat_at, last_tick_at_ + tick_interval, next_sync_at});
 }
 
-// Does the periodic work: lets the periodic sync take its next jobs, and readmits nodes.
 void SchedulerCore::Tick(JobTime now, milliseconds interval) {
   // These checks visit all jobs, so they are too slow for each Advance().
   if constexpr (kAssertions) {
@@ -169,7 +167,6 @@ void SchedulerCore::Tick(JobTime now, milliseconds interval) {
   }
 }
 
-// For each free slot, syncs one of the jobs that wait for a slot. The sync may lead to an attempt.
 void SchedulerCore::SyncJobsAwaitingSlot() {
   while (!awaiting_slot_.empty() && HasSlot(reserved_slots_) && !is_stopped_) {
     const auto found = entries_.find(awaiting_slot_.front());
@@ -193,7 +190,6 @@ void SchedulerCore::SyncDueJobs() {
   }
 }
 
-// Treats the present set of jobs as a start or reload, and updates the heartbeat's summary of it.
 void SchedulerCore::NoteLoad() {
   std::vector<std::string_view> names;
   for (const auto& [name, entry] : entries_) {
@@ -205,8 +201,6 @@ void SchedulerCore::NoteLoad() {
   self.loaded_at = std::max(host_.Now(), self.loaded_at + milliseconds(1));
 }
 
-// Sends a heartbeat if one is due (J14). Returns when the next one is due, or kJobNever while one
-// is in progress or none will follow.
 JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
   if (schedulers_.self.id.empty() || schedulers_.self.stopped || is_sending_heartbeat_)
     return kJobNever;
@@ -214,8 +208,9 @@ JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
       schedulers_.heartbeats.has_quorum() ? kHeartbeatInterval : kDegradedTick;
   const bool is_due =
       is_stopped_ || now < last_heartbeat_at_ || now >= last_heartbeat_at_ + interval;
-  // Once the heartbeat shows a start or reload, others conclude that this scheduler lacks each job
-  // whose record does not show it. So the records of all its jobs must show it first (J17).
+  // Once the heartbeat announces a reload, other schedulers conclude that this one has dropped each
+  // job whose record lacks the time of that reload. So the records of all its jobs must have that
+  // time first (J17).
   const auto shows_load = [](const auto& name_and_entry) {
     const Entry& entry = name_and_entry.second;
     return entry.is_removed || entry.job.is_last_load_recorded();
@@ -257,12 +252,11 @@ void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   } else {
     schedulers_.heartbeats_known_since = kJobNever;
   }
-  // The other heartbeats may show that a conflict about a job's name has ended, because the
-  // displaced scheduler is gone. Then the next heartbeat reports that at once (J19).
+  // A conflict about a job's name ends when the scheduler that lost the name is gone. If the
+  // heartbeats show such a change, the next heartbeat reports it at once (J19).
   if (Conflicts() != reported_conflicts_) last_heartbeat_at_ = {};
 }
 
-// Returns the users who have a job whose name belongs to somebody else, by the hash of that name.
 std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
   std::map<std::uint64_t, std::string> conflicts;
   for (const auto& [name, entry] : entries_) {
@@ -274,7 +268,6 @@ std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
   return conflicts;
 }
 
-// Syncs the next jobs of the periodic sync, which cycles through all jobs by name (J1).
 void SchedulerCore::ContinuePeriodicSync() {
   periodic_syncs_left_ = is_stopped_ ? 0 : std::min(periodic_syncs_left_, entries_.size());
   while (periodic_syncs_left_ > 0 && syncs_in_progress_ < kMostSyncsInProgress) {
@@ -286,7 +279,6 @@ void SchedulerCore::ContinuePeriodicSync() {
   }
 }
 
-// Starts a sync of the job. With `is_for_slot`, a slot stays reserved until that sync has ended.
 void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
   // If a sync is in progress, another one follows, but the first one's result is still used.
   // Otherwise a slow node could prevent all decisions.
@@ -315,7 +307,7 @@ void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
 }
 
 void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
-  // Decide() may replace the job's definition, into which a timer would point.
+  // A timer would point to the name inside the job's definition, which Decide() may replace.
   Assert(entry.sync_at == kJobNever, "a job gets no timer during its sync");
   if (entry.has_changed_during_sync) {
     entry.has_changed_during_sync = false;
@@ -346,7 +338,6 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   SetSyncTime(entry, entry.needs_another_sync ? now : std::max(next.sync_at, now));
 }
 
-// Notes what a sync has shown about the nodes of a group: which have restarted, and which vote.
 void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
   std::vector<std::string>& incarnations = node_incarnations_[group];
   const bool is_first_sync = incarnations.empty();
@@ -363,7 +354,7 @@ void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
     if (has_changed && !node.incarnation.empty() && !is_first_sync)
       periodic_syncs_left_ = entries_.size();
   }
-  // A node that was open when it was read counts as healthy, even if a write has failed since.
+  // A node that could vote when it was read counts as healthy, even if a write has failed since.
   // Otherwise a node that refuses writes would seem to come and go.
   if (open_count < nodes.quorum()) {
     unhealthy_groups_[group] = Health::kNoQuorum;
@@ -375,8 +366,6 @@ void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
   LogHealthChange(group, nodes);
 }
 
-// Logs a change in the health of the worst group. `nodes` are those of `group`, which has just
-// answered a sync.
 void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   Health health = Health::kAllVote;
   for (const auto& [unhealthy_group, its_health] : unhealthy_groups_)
@@ -385,8 +374,8 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
     LogRecovery(health, nodes);
     return;
   }
-  // Lines about failing nodes are spaced out. But a loss of the quorum is logged at once if the
-  // last such line only said that some nodes fail.
+  // Log lines about failing nodes are rate-limited. But a loss of the quorum is logged at once if
+  // the last such line only said that some nodes fail.
   const bool was_logged_recently =
       std::chrono::abs(host_.Now() - failure_logged_at_) < kOutageLogInterval;
   const bool may_log = !was_logged_recently || health > last_logged_failure_;
@@ -469,7 +458,6 @@ void SchedulerCore::OnAttemptOver(std::uint64_t attempt_id, const std::string& e
   if (!was_erased) SyncSoon(entry);
 }
 
-// Checks that the timers and the counts of syncs agree with the jobs.
 void SchedulerCore::CheckSyncInvariants() const {
   std::size_t syncing_jobs = 0;
   std::size_t jobs_with_timer = 0;
@@ -488,7 +476,6 @@ void SchedulerCore::CheckSyncInvariants() const {
   Assert(reserved_slots_ <= syncing_jobs, "a slot is reserved only during a sync");
 }
 
-// Checks that the counts of attempts agree with the attempts, and stay within their limits.
 void SchedulerCore::CheckAttemptInvariants() const {
   std::map<const Entry*, int> attempts_by_job;
   std::size_t attempts_without_run = 0;

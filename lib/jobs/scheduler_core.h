@@ -3,7 +3,7 @@
 // and the simulator all run this class.
 //
 // A *sync* merges the scheduler's copy of a job's record with the copies on the nodes. An *attempt*
-// tries to acquire a job's lock and run the job. A *slot* is room for one more attempt.
+// tries to acquire a job's lock and run the job.
 // Numbers such as J17 refer to the rules in docs/internals/jobs.md.
 #ifndef HOLDFAST_JOBS_SCHEDULER_CORE_H_
 #define HOLDFAST_JOBS_SCHEDULER_CORE_H_
@@ -23,16 +23,17 @@
 namespace holdfast::core {
 
 struct SchedulerCoreOptions {
-  std::string key_prefix = {};
-  milliseconds max_ttl{0};      // The longest TTL of a lock, and so the length of a quarantine.
+  std::string key_prefix = {};  // Put before a job's name to form the key of its lock.
+  // The longest TTL of a lock. A node that has lost its data does not vote for this long.
+  milliseconds max_ttl{0};
   std::size_t max_running = 0;  // The most attempts and runs at a time. 0 means no limit.
 };
 
-// The other functions only note what has to be done, and Advance() does it. So call Advance() after
-// each of them, and after each answer of the nodes.
+// Schedules the jobs of one process. Most functions only note what has to be done, and Advance()
+// does it. So call Advance() after each of them, and after each answer of the nodes.
 //
-// The scheduler must not be destroyed while it waits for answers. That has no assertion, because a
-// destructor cannot throw.
+// The scheduler must not be destroyed while it waits for answers. No assertion checks that, because
+// a destructor cannot throw.
 class SchedulerCore {
  public:
   SchedulerCore(JobHost& host, JobListener& listener, SchedulerCoreOptions options)
@@ -41,15 +42,18 @@ class SchedulerCore {
   // Starts the heartbeat. Put() the first jobs before the next Advance(), or other schedulers
   // conclude that they were removed from this scheduler's file.
   void StartHeartbeat(std::string id, SchedulerRecord self);
-  // Sets whether some jobs could not be read. While that is so, the heartbeat does not show a
-  // reload, so nobody concludes that the missing jobs were removed (J17).
+  // Sets whether some job definitions could not be read. While that is so, the heartbeat does not
+  // announce a reload, so nobody concludes that the missing jobs were removed (J17).
   void SetIncomplete(bool is_incomplete);
 
   // Adds a job, or replaces its definition. `defined_at` is when the scheduler got the definition.
-  // Runs in progress continue, also after Remove().
-  // `rivals` are jobs in the crontabs of other users, and must have the same name. If the name
-  // belongs to one of these users, that job replaces `spec`, unless `spec` outranks it (J19).
+  // Runs in progress continue.
+  //
+  // `rivals` are jobs of the same name in the crontabs of other users. If the job record gives the
+  // name to one of these users, that user's job runs instead of `spec`, unless `spec` is from a
+  // system file or root's crontab (J19).
   void Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals = {});
+  // Removes a job, if it exists. Its runs in progress continue, and their ends are recorded.
   void Remove(const std::string& name);
   // Starts no further runs. The ends of the runs in progress are still recorded.
   void Stop();
@@ -58,11 +62,12 @@ class SchedulerCore {
 
   // Whether a sync or a heartbeat waits for the nodes' answers.
   bool is_syncing() const { return syncs_in_progress_ > 0; }
-  // Syncs all jobs, because the host has connected again, perhaps to other nodes. is_syncing() must
-  // be false.
+  // Call this when the host has connected again, perhaps to other nodes. All jobs are then synced
+  // with these nodes. is_syncing() must be false.
   void UseNodes(std::string key_prefix, milliseconds max_ttl);
 
-  // Starts the syncs and the heartbeat that are due. Returns when the next call is due.
+  // Starts the work that is due: syncs of jobs with the nodes, and the heartbeat. Returns when to
+  // call it again.
   JobTime Advance();
 
   // The listener reports the progress of an attempt with the next three functions. `attempt_id`
@@ -80,57 +85,87 @@ class SchedulerCore {
   // A job, and the state of its syncs and attempts.
   struct Entry {
     ScheduledJob job;
-    JobTime sync_at = kJobNever;
-    int attempt_count = 0;  // How many of the job's attempts are not over yet.
+    JobTime sync_at = kJobNever;  // When the job is next synced with the nodes.
+    int attempt_count = 0;        // How many of the job's attempts are not over yet.
     bool is_syncing = false;
     bool needs_another_sync = false;  // Whether another sync became due during the one in progress.
-    // Whether the job was redefined, or an attempt has reported, since the current sync began.
+    // Whether the job was redefined, or one of its attempts has made progress, since the current
+    // sync began.
     bool has_changed_during_sync = false;
     // Whether a run's start or end was reported after the last sync began.
     bool has_unsynced_run = false;
-    bool is_removed = false;   // A removed job stays until its runs have ended and were synced.
-    bool awaits_slot = false;  // Whether the job is queued in `awaiting_slot_`.
+    bool is_removed = false;  // A removed job stays until its runs have ended and were synced.
+    // Whether the job's due run is queued until fewer attempts are in progress.
+    bool awaits_slot = false;
   };
   // How many nodes can vote: all, a quorum, or fewer. A later value is worse.
   enum class Health { kAllVote, kDegraded, kNoQuorum };
+  // An attempt to acquire a job's lock and run the job. It lasts until that run has ended.
   struct Attempt {
-    Entry* entry = nullptr;
+    Entry* entry = nullptr;  // The job.
     bool has_started_run = false;
   };
-  class ReentryCheck;
+  class ReentryCheck;  // Asserts that no callback calls back into the scheduler.
 
+  // Sets the time of the job's next sync. kJobNever cancels that sync.
   void SetSyncTime(Entry& entry, JobTime time);
+  // Schedules a sync of the job for now. A sync in progress counts as outdated, and is repeated.
   void SyncSoon(Entry& entry);
   void SyncAllSoon();
+  // Lets the periodic sync take its next batch of jobs, and has the client check the nodes that
+  // have lost their data. `interval` is the time between two calls.
   void Tick(JobTime now, milliseconds interval);
+  // Syncs as many of the jobs with a queued run as there is room for attempts. Each sync may lead
+  // to an attempt.
   void SyncJobsAwaitingSlot();
+  // Starts the syncs whose time has come, up to the limit on syncs in progress.
   void SyncDueJobs();
+  // Syncs the next jobs of the periodic sync, which cycles through all jobs by name (J1).
   void ContinuePeriodicSync();
+  // Starts to merge the job's record with the nodes' copies. With `is_for_slot`, room for one
+  // attempt stays reserved until the sync has ended.
   void Sync(Entry& entry, bool is_for_slot);
+  // Lets the job decide what to do after its sync, starts or queues its attempt, and schedules its
+  // next sync.
   void OnSynced(Entry& entry, const JobSyncResult& result);
+  // Erases a removed job that has nothing in progress or left to record. Returns whether it did.
   bool EraseIfDone(Entry& entry);
 
+  // Notes that the scheduler has just started or reloaded its jobs: updates the time, the job count
+  // and the sample of job names for the heartbeat.
   void NoteLoad();
+  // Sends a heartbeat if one is due (J14). Returns when the next one is due, or kJobNever while one
+  // is in progress or none will follow.
   JobTime SendHeartbeatIfDue(JobTime now);
   void SendHeartbeat();
   void OnHeartbeatAnswered(const QueryResult& result);
+  // Returns the jobs that are ignored because their name belongs to somebody else. Maps the hash of
+  // the name to the user whose job is ignored.
   std::map<std::uint64_t, std::string> Conflicts() const;
 
+  // Notes what a sync has shown about the nodes of a group: which have restarted, and which vote.
   void ObserveNodes(int group, const JobNodes& nodes);
+  // Logs a change in how many nodes can vote, in the group that is worst off. `nodes` are the
+  // answers of `group` to the sync that has just ended.
   void LogHealthChange(int group, const JobNodes& nodes);
+  // Logs that more nodes can vote than the log last said.
   void LogRecovery(Health health, const JobNodes& nodes);
 
-  // `reserved` counts slots that are promised to jobs whose sync is in progress.
+  // Whether the attempts in progress, plus `reserved` future ones, have reached `max_running`.
   bool IsAtMaxRunning(std::size_t reserved = 0) const;
+  // Whether another attempt may begin, if room is kept for `reserved` future ones.
   bool HasSlot(std::size_t reserved = 0) const;
+  // Counts a new attempt to run the job, and has the listener start it.
   void BeginAttempt(Entry& entry);
   Attempt& AttemptWithId(std::uint64_t attempt_id);
 
+  // Checks that the timers and the counts of syncs agree with the jobs.
   void CheckSyncInvariants() const;
+  // Checks that the counts of attempts agree with the attempts, and stay within their limits.
   void CheckAttemptInvariants() const;
 
-  JobHost& host_;
-  JobListener& listener_;
+  JobHost& host_;          // Provides the clock, and the access to the nodes.
+  JobListener& listener_;  // Runs the jobs, and writes the log.
   SchedulerCoreOptions options_;
   std::map<std::string, Entry> entries_;  // By the job's name.
   // The `sync_at` and name of each job that has a sync scheduled. The names point into the jobs.
@@ -141,34 +176,38 @@ class SchedulerCore {
   std::uint64_t last_attempt_id_ = 0;
   std::size_t starting_attempt_count_ = 0;  // How many attempts have not started their run yet.
   std::size_t syncs_in_progress_ = 0;  // How many syncs are in progress. A heartbeat counts as one.
-  // How many of the syncs in progress are of jobs that have been promised a slot.
+  // How many attempts have room reserved, for queued jobs whose sync is in progress.
   std::size_t reserved_slots_ = 0;
 
-  // The heartbeat, which shows other schedulers that this one is alive (J14).
+  // This scheduler, and the heartbeats by which all schedulers show that they are alive (J14).
   KnownSchedulers schedulers_;
-  JobTime published_load_{};  // The start or reload that the heartbeat shows.
+  // The time of the start or reload that this scheduler's heartbeat announces.
+  JobTime published_load_{};
   // When the last heartbeat was sent. Zero makes the next one due at once.
   JobTime last_heartbeat_at_{};
-  std::map<std::uint64_t, std::string> reported_conflicts_;  // As sent in the last heartbeat.
+  // The conflicts about job names that the last heartbeat has reported.
+  std::map<std::uint64_t, std::string> reported_conflicts_;
   bool have_jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
-  bool is_incomplete_ = false;      // Whether some jobs could not be read at the last load.
+  // Whether some job definitions could not be read at the last start or reload.
+  bool is_incomplete_ = false;
   bool is_sending_heartbeat_ = false;
 
-  // The periodic sync, which takes all jobs in turn, some at each tick (J1).
-  std::string last_periodic_job_;  // The name of the job that the periodic sync took last.
-  // How many more jobs the periodic sync takes without waiting for the next tick.
+  // The periodic sync takes all jobs in turn, in batches (J1). This is the name of the last job
+  // that it took.
+  std::string last_periodic_job_;
+  // How many jobs are left in the periodic sync's current batch.
   std::size_t periodic_syncs_left_ = 0;
-  JobTime last_tick_at_{};
+  JobTime last_tick_at_{};  // When Tick() last ran.
 
-  // What the syncs have shown about the nodes.
-  // The last JobNode::incarnation, by group and node.
+  // For each group and node: the last JobNode::incarnation, which changes when the node restarts.
   std::map<int, std::vector<std::string>> node_incarnations_;
   std::map<int, Health> unhealthy_groups_;   // The groups in which some node does not vote.
   Health logged_health_ = Health::kAllVote;  // What the log last said about the nodes.
-  // What the last log line about failing nodes said, and when it was written.
+  // How many nodes could vote, according to the last log line about failing nodes.
   Health last_logged_failure_ = Health::kAllVote;
-  JobTime failure_logged_at_{};
-  bool needs_readmission_ = false;  // Whether the next tick calls JobHost::Readmit().
+  JobTime failure_logged_at_{};  // When that line was written.
+  // Whether some node has lost its data, and will not vote until JobHost::Readmit() is called.
+  bool needs_readmission_ = false;
 
   bool is_stopped_ = false;
   bool is_in_call_ = false;  // Whether a call of this class, or a callback into it, is in progress.

@@ -282,7 +282,7 @@ bool ScheduledJob::MustBecomeResponsible() const {
 bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
   if (state_.schedule().times.empty()) return false;  // A disabled or retired job stays off.
   // After an outage, the other schedulers need time to show that they are alive.
-  if (host_.Now() < schedulers_.heartbeats_known_since + kTakeoverTime) return false;
+  if (host_.Now() < schedulers_.heartbeats_succeed_since + kTakeoverTime) return false;
   if (state_.responsible_scheduler() != nullptr) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).is_unattended;
   }
@@ -470,7 +470,7 @@ void ScheduledJob::SetPendingTime(JobTime time) {
 
 // The scheduler syncs the job again as soon as it has room for an attempt. Until then, the decision
 // changes only when the next run is due, or when this run has become too late.
-ScheduledJob::NextStep ScheduledJob::AwaitSlot(bool is_at_max_running) {
+ScheduledJob::NextStep ScheduledJob::AwaitRoomForAttempt(bool is_at_max_running) {
   if (is_at_max_running) {
     pending_.wait_reason = "this host is running its maximum number of jobs";
     Log(absl::StrCat("the run of ", JobTimeText(pending_.time),

@@ -28,7 +28,7 @@ struct KnownSchedulers {
   Heartbeats heartbeats = {};  // The latest heartbeats of all schedulers, as read from the nodes.
   // Since when all heartbeats of this scheduler have reached a quorum. kJobNever if the last one
   // failed.
-  JobTime heartbeats_known_since = kJobNever;
+  JobTime heartbeats_succeed_since = kJobNever;
 };
 
 // One job of one scheduler. Decides when the job is registered, is run, or gives up a run.
@@ -73,7 +73,7 @@ class ScheduledJob {
   // The job must be enabled, and must have no current attempt.
   void BeginAttempt(std::uint64_t id);
   // Puts off the attempt that Decide() has asked for, because too many are in progress.
-  NextStep AwaitSlot(bool is_at_max_running);
+  NextStep AwaitRoomForAttempt(bool is_at_max_running);
 
   // Whether the attempt, which has acquired the lock, may still start its run.
   bool MayStart(std::uint64_t id);

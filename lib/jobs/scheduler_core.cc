@@ -15,9 +15,9 @@ constexpr std::size_t kMostStartingAttempts = 32;
 
 // The longest time between two rounds of periodic work. It also limits how long the scheduler
 // sleeps, because the clock may be set, or the host suspended.
-constexpr milliseconds kLongestTick{10'000};
+constexpr milliseconds kLongestPeriodicWorkInterval{10'000};
 // While nodes fail, the periodic sync and the heartbeat are repeated at this shorter interval.
-constexpr milliseconds kDegradedTick{1'000};
+constexpr milliseconds kIntervalWhileNodesFail{1'000};
 // All schedulers' heartbeats share one key, so the next three constants limit the size of each.
 constexpr std::size_t kLongestFileName = 300;
 // Further conflicts about job names are reported once the first ones are resolved.
@@ -59,7 +59,7 @@ void SchedulerCore::StartHeartbeat(std::string id, SchedulerRecord self) {
 
 void SchedulerCore::SetIncomplete(bool is_incomplete) {
   const ReentryCheck check(*this);
-  is_incomplete_ = is_incomplete;
+  has_unreadable_jobs_ = is_incomplete;
 }
 
 void SchedulerCore::Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> rivals) {
@@ -67,8 +67,8 @@ void SchedulerCore::Put(JobSpec spec, JobTime defined_at, std::vector<JobSpec> r
   if constexpr (kAssertions) {
     for (const JobSpec& rival : rivals) Assert(rival.name == spec.name, "rivals share one name");
   }
-  Entry& entry =
-      entries_.try_emplace(spec.name, Entry{{host_, listener_, schedulers_}}).first->second;
+  JobEntry& entry =
+      entries_.try_emplace(spec.name, JobEntry{{host_, listener_, schedulers_}}).first->second;
   // The job's timer points to the name inside the old definition. So the timer is removed before
   // Define() replaces that definition.
   SetSyncTime(entry, kJobNever);
@@ -82,11 +82,11 @@ void SchedulerCore::Remove(const std::string& name) {
   const ReentryCheck check(*this);
   const auto found = entries_.find(name);
   if (found == entries_.end()) return;
-  Entry& entry = found->second;
+  JobEntry& entry = found->second;
   entry.is_removed = true;
   entry.job.OnRemoved();
   have_jobs_changed_ = true;
-  EraseIfDone(entry);
+  EraseIfRemovedAndIdle(entry);
 }
 
 void SchedulerCore::Stop() {
@@ -104,7 +104,7 @@ void SchedulerCore::UseNodes(std::string key_prefix, milliseconds max_ttl) {
   SyncAllSoon();
 }
 
-bool SchedulerCore::EraseIfDone(Entry& entry) {
+bool SchedulerCore::EraseIfRemovedAndIdle(JobEntry& entry) {
   if (!entry.is_removed || entry.is_syncing || entry.has_unsynced_run || entry.attempt_count > 0)
     return false;
   SetSyncTime(entry, kJobNever);
@@ -112,7 +112,7 @@ bool SchedulerCore::EraseIfDone(Entry& entry) {
   return true;
 }
 
-void SchedulerCore::SetSyncTime(Entry& entry, JobTime time) {
+void SchedulerCore::SetSyncTime(JobEntry& entry, JobTime time) {
   const std::string_view name = entry.job.spec().name;
   const bool had_timer = sync_timers_.erase({entry.sync_at, name}) > 0;
   Assert(had_timer == (entry.sync_at < kJobNever), "a job has a timer if it has a sync time");
@@ -120,7 +120,7 @@ void SchedulerCore::SetSyncTime(Entry& entry, JobTime time) {
   if (time < kJobNever) sync_timers_.emplace(time, name);
 }
 
-void SchedulerCore::SyncSoon(Entry& entry) {
+void SchedulerCore::SyncSoon(JobEntry& entry) {
   entry.has_changed_during_sync = entry.is_syncing;
   // The timer gets the present time rather than zero, so that a busy job cannot starve the others.
   if (!entry.is_syncing) SetSyncTime(entry, std::min(entry.sync_at, host_.Now()));
@@ -133,64 +133,67 @@ void SchedulerCore::SyncAllSoon() {
 JobTime SchedulerCore::Advance() {
   const ReentryCheck check(*this);
   const JobTime now = host_.Now();
-  const milliseconds tick_interval =
-      std::min(options_.max_ttl / 3, unhealthy_groups_.empty() ? kLongestTick : kDegradedTick);
+  const milliseconds work_interval =
+      std::min(options_.max_ttl / 3,
+               unhealthy_groups_.empty() ? kLongestPeriodicWorkInterval : kIntervalWhileNodesFail);
   if (have_jobs_changed_) {
     have_jobs_changed_ = false;
-    NoteLoad();
+    NoteStartOrReload();
   }
   const JobTime next_heartbeat_at = SendHeartbeatIfDue(now);
   // After the clock was set back, the jobs' timers would fire too late.
-  const bool was_clock_set_back = now < last_tick_at_;
+  const bool was_clock_set_back = now < last_periodic_work_at_;
   if (was_clock_set_back) SyncAllSoon();
-  if (was_clock_set_back || now >= last_tick_at_ + tick_interval) Tick(now, tick_interval);
-  SyncJobsAwaitingSlot();
+  if (was_clock_set_back || now >= last_periodic_work_at_ + work_interval)
+    DoPeriodicWork(now, work_interval);
+  SyncJobsWithQueuedRun();
   SyncDueJobs();
   ContinuePeriodicSync();
   const bool may_start_sync = !sync_timers_.empty() && syncs_in_progress_ < kMostSyncsInProgress;
   const JobTime next_sync_at = may_start_sync ? sync_timers_.begin()->first : kJobNever;
-  return std::min({next_heartbeat_at, last_tick_at_ + tick_interval, next_sync_at});
+  return std::min({next_heartbeat_at, last_periodic_work_at_ + work_interval, next_sync_at});
 }
 
-void SchedulerCore::Tick(JobTime now, milliseconds interval) {
+void SchedulerCore::DoPeriodicWork(JobTime now, milliseconds interval) {
   // These checks visit all jobs, so they are too slow for each Advance().
   if constexpr (kAssertions) {
     CheckSyncInvariants();
     CheckAttemptInvariants();
   }
-  last_tick_at_ = now;
-  const auto jobs_per_tick = static_cast<std::size_t>(interval / kPeriodicSyncTimePerJob);
-  periodic_syncs_left_ = std::max<std::size_t>({periodic_syncs_left_, 1, jobs_per_tick});
+  last_periodic_work_at_ = now;
+  const auto jobs_per_batch = static_cast<std::size_t>(interval / kPeriodicSyncTimePerJob);
+  periodic_syncs_left_ = std::max<std::size_t>({periodic_syncs_left_, 1, jobs_per_batch});
   if (needs_readmission_) {
     needs_readmission_ = false;
     host_.Readmit();
   }
 }
 
-void SchedulerCore::SyncJobsAwaitingSlot() {
-  while (!awaiting_slot_.empty() && HasSlot(reserved_slots_) && !is_stopped_) {
-    const auto found = entries_.find(awaiting_slot_.front());
-    awaiting_slot_.pop_front();
+void SchedulerCore::SyncJobsWithQueuedRun() {
+  while (!jobs_with_queued_run_.empty() && HasRoomForAttempt(reserved_attempt_count_) &&
+         !is_stopped_) {
+    const auto found = entries_.find(jobs_with_queued_run_.front());
+    jobs_with_queued_run_.pop_front();
     if (found == entries_.end()) continue;
-    found->second.awaits_slot = false;
-    Sync(found->second, /*is_for_slot=*/true);
+    found->second.has_queued_run = false;
+    StartSync(found->second, /*reserves_attempt=*/true);
   }
 }
 
 void SchedulerCore::SyncDueJobs() {
   while (syncs_in_progress_ < kMostSyncsInProgress && !sync_timers_.empty() &&
          sync_timers_.begin()->first <= host_.Now()) {
-    Entry& entry = entries_.at(std::string(sync_timers_.begin()->second));
+    JobEntry& entry = entries_.at(std::string(sync_timers_.begin()->second));
     // After Stop(), a job is synced only to record the start or end of a run.
     if (is_stopped_ && !entry.has_unsynced_run) {
       SetSyncTime(entry, kJobNever);
     } else {
-      Sync(entry, /*is_for_slot=*/false);
+      StartSync(entry, /*reserves_attempt=*/false);
     }
   }
 }
 
-void SchedulerCore::NoteLoad() {
+void SchedulerCore::NoteStartOrReload() {
   std::vector<std::string_view> names;
   for (const auto& [name, entry] : entries_) {
     if (!entry.is_removed) names.push_back(name);
@@ -205,20 +208,21 @@ JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
   if (schedulers_.self.id.empty() || schedulers_.self.stopped || is_sending_heartbeat_)
     return kJobNever;
   const milliseconds interval =
-      schedulers_.heartbeats.has_quorum() ? kHeartbeatInterval : kDegradedTick;
+      schedulers_.heartbeats.has_quorum() ? kHeartbeatInterval : kIntervalWhileNodesFail;
   const bool is_due =
       is_stopped_ || now < last_heartbeat_at_ || now >= last_heartbeat_at_ + interval;
   // Once the heartbeat announces a reload, other schedulers conclude that this one has dropped each
   // job whose record lacks the time of that reload. So the records of all its jobs must have that
   // time first (J17).
   const auto shows_load = [](const auto& name_and_entry) {
-    const Entry& entry = name_and_entry.second;
+    const JobEntry& entry = name_and_entry.second;
     return entry.is_removed || entry.job.is_last_load_recorded();
   };
-  const bool has_load_to_publish = !is_incomplete_ && published_load_ != schedulers_.self.loaded_at;
+  const bool has_load_to_publish =
+      !has_unreadable_jobs_ && announced_loaded_at_ != schedulers_.self.loaded_at;
   const bool publishes_load = has_load_to_publish && (is_due || syncs_in_progress_ == 0) &&
                               std::ranges::all_of(entries_, shows_load);
-  if (publishes_load) published_load_ = schedulers_.self.loaded_at;
+  if (publishes_load) announced_loaded_at_ = schedulers_.self.loaded_at;
   if (!is_due && !publishes_load) return last_heartbeat_at_ + interval;
   last_heartbeat_at_ = now;
   schedulers_.self.stopped = is_stopped_;
@@ -229,12 +233,12 @@ JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
 void SchedulerCore::SendHeartbeat() {
   Assert(!is_sending_heartbeat_, "one heartbeat is in progress at most");
   SchedulerHeartbeat heartbeat = schedulers_.self;
-  heartbeat.loaded_at = published_load_;
+  heartbeat.loaded_at = announced_loaded_at_;
   for (const auto& [name, entry] : entries_) {
     if (entry.job.is_standing_by()) ++heartbeat.scheduler.standing_by;
   }
-  reported_conflicts_ = Conflicts();
-  heartbeat.conflicts = reported_conflicts_;
+  reported_name_conflicts_ = JobNameConflicts();
+  heartbeat.conflicts = reported_name_conflicts_;
   is_sending_heartbeat_ = true;
   ++syncs_in_progress_;
   host_.Send(kHeartbeatGroup, HeartbeatQuery(options_.key_prefix, &heartbeat),
@@ -248,16 +252,17 @@ void SchedulerCore::OnHeartbeatAnswered(const QueryResult& result) {
   --syncs_in_progress_;
   schedulers_.heartbeats = Heartbeats(result);
   if (schedulers_.heartbeats.has_quorum()) {
-    schedulers_.heartbeats_known_since = std::min(schedulers_.heartbeats_known_since, host_.Now());
+    schedulers_.heartbeats_succeed_since =
+        std::min(schedulers_.heartbeats_succeed_since, host_.Now());
   } else {
-    schedulers_.heartbeats_known_since = kJobNever;
+    schedulers_.heartbeats_succeed_since = kJobNever;
   }
   // A conflict about a job's name ends when the scheduler that lost the name is gone. If the
   // heartbeats show such a change, the next heartbeat reports it at once (J19).
-  if (Conflicts() != reported_conflicts_) last_heartbeat_at_ = {};
+  if (JobNameConflicts() != reported_name_conflicts_) last_heartbeat_at_ = {};
 }
 
-std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
+std::map<std::uint64_t, std::string> SchedulerCore::JobNameConflicts() const {
   std::map<std::uint64_t, std::string> conflicts;
   for (const auto& [name, entry] : entries_) {
     const std::string user = entry.job.ConflictingUser();
@@ -271,15 +276,15 @@ std::map<std::uint64_t, std::string> SchedulerCore::Conflicts() const {
 void SchedulerCore::ContinuePeriodicSync() {
   periodic_syncs_left_ = is_stopped_ ? 0 : std::min(periodic_syncs_left_, entries_.size());
   while (periodic_syncs_left_ > 0 && syncs_in_progress_ < kMostSyncsInProgress) {
-    auto next = entries_.upper_bound(last_periodic_job_);
+    auto next = entries_.upper_bound(last_periodically_synced_job_);
     if (next == entries_.end()) next = entries_.begin();
-    last_periodic_job_ = next->first;
-    Sync(next->second, /*is_for_slot=*/false);
+    last_periodically_synced_job_ = next->first;
+    StartSync(next->second, /*reserves_attempt=*/false);
     --periodic_syncs_left_;
   }
 }
 
-void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
+void SchedulerCore::StartSync(JobEntry& entry, bool reserves_attempt) {
   // If a sync is in progress, another one follows, but the first one's result is still used.
   // Otherwise a slow node could prevent all decisions.
   entry.needs_another_sync = entry.is_syncing;
@@ -290,23 +295,23 @@ void SchedulerCore::Sync(Entry& entry, bool is_for_slot) {
   entry.is_syncing = true;
   entry.has_unsynced_run = false;
   ++syncs_in_progress_;
-  if (is_for_slot) ++reserved_slots_;
+  if (reserves_attempt) ++reserved_attempt_count_;
   const auto send = [this, group](Query query, QueryDone done) {
     host_.Send(group, std::move(query), std::move(done));
   };
   SyncJob(send, options_.key_prefix + name, entry.job.state(), entry.job.gap_to_give_up(),
-          [this, &entry, group, is_for_slot](const JobSyncResult& result) {
+          [this, &entry, group, reserves_attempt](const JobSyncResult& result) {
             const ReentryCheck check(*this);
             Assert(entry.is_syncing, "a sync ends once");
             entry.is_syncing = false;
             --syncs_in_progress_;
-            if (is_for_slot) --reserved_slots_;
-            ObserveNodes(group, result.nodes);
+            if (reserves_attempt) --reserved_attempt_count_;
+            TrackNodeRestartsAndHealth(group, result.nodes);
             OnSynced(entry, result);
           });
 }
 
-void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
+void SchedulerCore::OnSynced(JobEntry& entry, const JobSyncResult& result) {
   // A timer would point to the name inside the job's definition, which Decide() may replace.
   Assert(entry.sync_at == kJobNever, "a job gets no timer during its sync");
   if (entry.has_changed_during_sync) {
@@ -315,7 +320,7 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
     return;
   }
   if (entry.is_removed) {
-    EraseIfDone(entry);
+    EraseIfRemovedAndIdle(entry);
     return;
   }
   if (is_stopped_) return;
@@ -324,12 +329,12 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   // The health check learns of conflicts about a job's name from the heartbeat, so a change makes
   // the next heartbeat due at once (J19).
   if (entry.job.ConflictingUser() != conflicting_user) last_heartbeat_at_ = {};
-  if (next.wants_attempt && HasSlot()) {
+  if (next.wants_attempt && HasRoomForAttempt()) {
     BeginAttempt(entry);
   } else if (next.wants_attempt) {
-    next = entry.job.AwaitSlot(IsAtMaxRunning());
-    if (!entry.awaits_slot) awaiting_slot_.push_back(entry.job.spec().name);
-    entry.awaits_slot = true;
+    next = entry.job.AwaitRoomForAttempt(IsAtMaxRunning());
+    if (!entry.has_queued_run) jobs_with_queued_run_.push_back(entry.job.spec().name);
+    entry.has_queued_run = true;
   }
   const JobTime now = host_.Now();
   if (result.nodes.has_quorum() && !result.is_complete) {
@@ -338,7 +343,7 @@ void SchedulerCore::OnSynced(Entry& entry, const JobSyncResult& result) {
   SetSyncTime(entry, entry.needs_another_sync ? now : std::max(next.sync_at, now));
 }
 
-void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
+void SchedulerCore::TrackNodeRestartsAndHealth(int group, const JobNodes& nodes) {
   std::vector<std::string>& incarnations = node_incarnations_[group];
   const bool is_first_sync = incarnations.empty();
   incarnations.resize(std::max(incarnations.size(), nodes.all().size()));
@@ -357,9 +362,9 @@ void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
   // A node that could vote when it was read counts as healthy, even if a write has failed since.
   // Otherwise a node that refuses writes would seem to come and go.
   if (open_count < nodes.quorum()) {
-    unhealthy_groups_[group] = Health::kNoQuorum;
+    unhealthy_groups_[group] = NodeHealth::kNoQuorum;
   } else if (open_count < std::ssize(nodes.all())) {
-    unhealthy_groups_[group] = Health::kDegraded;
+    unhealthy_groups_[group] = NodeHealth::kSomeNodesFail;
   } else {
     unhealthy_groups_.erase(group);
   }
@@ -367,7 +372,7 @@ void SchedulerCore::ObserveNodes(int group, const JobNodes& nodes) {
 }
 
 void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
-  Health health = Health::kAllVote;
+  NodeHealth health = NodeHealth::kAllNodesVote;
   for (const auto& [unhealthy_group, its_health] : unhealthy_groups_)
     health = std::max(health, its_health);
   if (health < logged_health_) {
@@ -388,12 +393,13 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
     listener_.OnLogLine("", "jobs are waiting: " + first_use_wait);
     return;
   }
-  const char* const lead = health == Health::kNoQuorum ? "no job can start: " : "jobs go on, but ";
+  const char* const lead =
+      health == NodeHealth::kNoQuorum ? "no job can start: " : "jobs go on, but ";
   listener_.OnLogLine("", lead + nodes.WhyNodesDoNotVote());
 }
 
-void SchedulerCore::LogRecovery(Health health, const JobNodes& nodes) {
-  const bool had_quorum = logged_health_ != Health::kNoQuorum;
+void SchedulerCore::LogRecovery(NodeHealth health, const JobNodes& nodes) {
+  const bool had_quorum = logged_health_ != NodeHealth::kNoQuorum;
   logged_health_ = health;
   if (nodes.all().size() == 1) {
     listener_.OnLogLine("", "the server grants locks, so jobs start again");
@@ -408,11 +414,11 @@ bool SchedulerCore::IsAtMaxRunning(std::size_t reserved) const {
   return options_.max_running > 0 && attempts_.size() + reserved >= options_.max_running;
 }
 
-bool SchedulerCore::HasSlot(std::size_t reserved) const {
+bool SchedulerCore::HasRoomForAttempt(std::size_t reserved) const {
   return !IsAtMaxRunning(reserved) && starting_attempt_count_ + reserved < kMostStartingAttempts;
 }
 
-void SchedulerCore::BeginAttempt(Entry& entry) {
+void SchedulerCore::BeginAttempt(JobEntry& entry) {
   Assert(!is_stopped_, "a stopped scheduler begins no attempt");
   Assert(!entry.is_removed, "a removed job gets no attempt");
   ++last_attempt_id_;
@@ -429,7 +435,7 @@ SchedulerCore::Attempt& SchedulerCore::AttemptWithId(std::uint64_t attempt_id) {
 
 bool SchedulerCore::MayStart(std::uint64_t attempt_id) {
   const ReentryCheck check(*this);
-  Entry& entry = *AttemptWithId(attempt_id).entry;
+  JobEntry& entry = *AttemptWithId(attempt_id).entry;
   return !is_stopped_ && !entry.is_removed && entry.job.MayStart(attempt_id);
 }
 
@@ -438,7 +444,7 @@ void SchedulerCore::OnRun(std::uint64_t attempt_id, const StartedRun& run) {
   Attempt& attempt = AttemptWithId(attempt_id);
   if (!attempt.has_started_run) --starting_attempt_count_;
   attempt.has_started_run = true;
-  Entry& entry = *attempt.entry;
+  JobEntry& entry = *attempt.entry;
   entry.job.OnRun(attempt_id, run);
   entry.has_unsynced_run = true;
   SyncSoon(entry);
@@ -450,11 +456,11 @@ void SchedulerCore::OnAttemptOver(std::uint64_t attempt_id, const std::string& e
   const Attempt attempt = AttemptWithId(attempt_id);
   attempts_.erase(attempt_id);
   if (!attempt.has_started_run) --starting_attempt_count_;
-  Entry& entry = *attempt.entry;
+  JobEntry& entry = *attempt.entry;
   Assert(entry.attempt_count > 0, "a job counts each of its attempts");
   --entry.attempt_count;
   entry.job.OnAttemptOver(attempt_id, error, failed_start);
-  const bool was_erased = EraseIfDone(entry);
+  const bool was_erased = EraseIfRemovedAndIdle(entry);
   if (!was_erased) SyncSoon(entry);
 }
 
@@ -473,11 +479,11 @@ void SchedulerCore::CheckSyncInvariants() const {
   const std::size_t heartbeats_in_progress = is_sending_heartbeat_ ? 1 : 0;
   Assert(syncs_in_progress_ == syncing_jobs + heartbeats_in_progress,
          "each sync and heartbeat is counted");
-  Assert(reserved_slots_ <= syncing_jobs, "a slot is reserved only during a sync");
+  Assert(reserved_attempt_count_ <= syncing_jobs, "a slot is reserved only during a sync");
 }
 
 void SchedulerCore::CheckAttemptInvariants() const {
-  std::map<const Entry*, int> attempts_by_job;
+  std::map<const JobEntry*, int> attempts_by_job;
   std::size_t attempts_without_run = 0;
   for (const auto& [id, attempt] : attempts_) {
     ++attempts_by_job[attempt.entry];
@@ -490,14 +496,14 @@ void SchedulerCore::CheckAttemptInvariants() const {
   if (options_.max_running > 0) {
     Assert(attempts_.size() <= options_.max_running, "the attempts stay within max_running");
   }
-  std::size_t jobs_awaiting_slot = 0;
+  std::size_t queued_job_count = 0;
   for (const auto& [name, entry] : entries_) {
     Assert(entry.attempt_count == attempts_by_job[&entry], "a job counts each of its attempts");
-    if (entry.awaits_slot) ++jobs_awaiting_slot;
+    if (entry.has_queued_run) ++queued_job_count;
   }
   Assert(attempts_by_job.size() == entries_.size(), "a job is kept until its attempts are over");
   // The queue may be longer, because an erased job leaves its name there.
-  Assert(jobs_awaiting_slot <= awaiting_slot_.size(), "each job that awaits a slot is queued");
+  Assert(queued_job_count <= jobs_with_queued_run_.size(), "each job that awaits a slot is queued");
 }
 
 }  // namespace holdfast::core

@@ -83,7 +83,7 @@ class SchedulerCore {
 
  private:
   // A job, and the state of its syncs and attempts.
-  struct Entry {
+  struct JobEntry {
     ScheduledJob job;
     JobTime sync_at = kJobNever;  // When the job is next synced with the nodes.
     int attempt_count = 0;        // How many of the job's attempts are not over yet.
@@ -96,44 +96,44 @@ class SchedulerCore {
     bool has_unsynced_run = false;
     bool is_removed = false;  // A removed job stays until its runs have ended and were synced.
     // Whether the job's due run is queued until fewer attempts are in progress.
-    bool awaits_slot = false;
+    bool has_queued_run = false;
   };
   // How many nodes can vote: all, a quorum, or fewer. A later value is worse.
-  enum class Health { kAllVote, kDegraded, kNoQuorum };
+  enum class NodeHealth { kAllNodesVote, kSomeNodesFail, kNoQuorum };
   // An attempt to acquire a job's lock and run the job. It lasts until that run has ended.
   struct Attempt {
-    Entry* entry = nullptr;  // The job.
+    JobEntry* entry = nullptr;  // The job.
     bool has_started_run = false;
   };
   class ReentryCheck;  // Asserts that no callback calls back into the scheduler.
 
   // Sets the time of the job's next sync. kJobNever cancels that sync.
-  void SetSyncTime(Entry& entry, JobTime time);
+  void SetSyncTime(JobEntry& entry, JobTime time);
   // Schedules a sync of the job for now. A sync in progress counts as outdated, and is repeated.
-  void SyncSoon(Entry& entry);
+  void SyncSoon(JobEntry& entry);
   void SyncAllSoon();
   // Lets the periodic sync take its next batch of jobs, and has the client check the nodes that
   // have lost their data. `interval` is the time between two calls.
-  void Tick(JobTime now, milliseconds interval);
+  void DoPeriodicWork(JobTime now, milliseconds interval);
   // Syncs as many of the jobs with a queued run as there is room for attempts. Each sync may lead
   // to an attempt.
-  void SyncJobsAwaitingSlot();
+  void SyncJobsWithQueuedRun();
   // Starts the syncs whose time has come, up to the limit on syncs in progress.
   void SyncDueJobs();
   // Syncs the next jobs of the periodic sync, which cycles through all jobs by name (J1).
   void ContinuePeriodicSync();
-  // Starts to merge the job's record with the nodes' copies. With `is_for_slot`, room for one
+  // Starts to merge the job's record with the nodes' copies. With `reserves_attempt`, room for one
   // attempt stays reserved until the sync has ended.
-  void Sync(Entry& entry, bool is_for_slot);
+  void StartSync(JobEntry& entry, bool reserves_attempt);
   // Lets the job decide what to do after its sync, starts or queues its attempt, and schedules its
   // next sync.
-  void OnSynced(Entry& entry, const JobSyncResult& result);
+  void OnSynced(JobEntry& entry, const JobSyncResult& result);
   // Erases a removed job that has nothing in progress or left to record. Returns whether it did.
-  bool EraseIfDone(Entry& entry);
+  bool EraseIfRemovedAndIdle(JobEntry& entry);
 
   // Notes that the scheduler has just started or reloaded its jobs: updates the time, the job count
   // and the sample of job names for the heartbeat.
-  void NoteLoad();
+  void NoteStartOrReload();
   // Sends a heartbeat if one is due (J14). Returns when the next one is due, or kJobNever while one
   // is in progress or none will follow.
   JobTime SendHeartbeatIfDue(JobTime now);
@@ -141,22 +141,22 @@ class SchedulerCore {
   void OnHeartbeatAnswered(const QueryResult& result);
   // Returns the jobs that are ignored because their name belongs to somebody else. Maps the hash of
   // the name to the user whose job is ignored.
-  std::map<std::uint64_t, std::string> Conflicts() const;
+  std::map<std::uint64_t, std::string> JobNameConflicts() const;
 
   // Notes what a sync has shown about the nodes of a group: which have restarted, and which vote.
-  void ObserveNodes(int group, const JobNodes& nodes);
+  void TrackNodeRestartsAndHealth(int group, const JobNodes& nodes);
   // Logs a change in how many nodes can vote, in the group that is worst off. `nodes` are the
   // answers of `group` to the sync that has just ended.
   void LogHealthChange(int group, const JobNodes& nodes);
   // Logs that more nodes can vote than the log last said.
-  void LogRecovery(Health health, const JobNodes& nodes);
+  void LogRecovery(NodeHealth health, const JobNodes& nodes);
 
   // Whether the attempts in progress, plus `reserved` future ones, have reached `max_running`.
   bool IsAtMaxRunning(std::size_t reserved = 0) const;
   // Whether another attempt may begin, if room is kept for `reserved` future ones.
-  bool HasSlot(std::size_t reserved = 0) const;
+  bool HasRoomForAttempt(std::size_t reserved = 0) const;
   // Counts a new attempt to run the job, and has the listener start it.
-  void BeginAttempt(Entry& entry);
+  void BeginAttempt(JobEntry& entry);
   Attempt& AttemptWithId(std::uint64_t attempt_id);
 
   // Checks that the timers and the counts of syncs agree with the jobs.
@@ -167,44 +167,44 @@ class SchedulerCore {
   JobHost& host_;          // Provides the clock, and the access to the nodes.
   JobListener& listener_;  // Runs the jobs, and writes the log.
   SchedulerCoreOptions options_;
-  std::map<std::string, Entry> entries_;  // By the job's name.
+  std::map<std::string, JobEntry> entries_;  // By the job's name.
   // The `sync_at` and name of each job that has a sync scheduled. The names point into the jobs.
   std::set<std::pair<JobTime, std::string_view>> sync_timers_;
   // The names of the jobs whose due run waits until fewer attempts are in progress, oldest first.
-  std::deque<std::string> awaiting_slot_;
+  std::deque<std::string> jobs_with_queued_run_;
   std::map<std::uint64_t, Attempt> attempts_;  // The attempts that are not over, by ID.
   std::uint64_t last_attempt_id_ = 0;
   std::size_t starting_attempt_count_ = 0;  // How many attempts have not started their run yet.
   std::size_t syncs_in_progress_ = 0;  // How many syncs are in progress. A heartbeat counts as one.
   // How many attempts have room reserved, for queued jobs whose sync is in progress.
-  std::size_t reserved_slots_ = 0;
+  std::size_t reserved_attempt_count_ = 0;
 
   // This scheduler, and the heartbeats by which all schedulers show that they are alive (J14).
   KnownSchedulers schedulers_;
   // The time of the start or reload that this scheduler's heartbeat announces.
-  JobTime published_load_{};
+  JobTime announced_loaded_at_{};
   // When the last heartbeat was sent. Zero makes the next one due at once.
   JobTime last_heartbeat_at_{};
   // The conflicts about job names that the last heartbeat has reported.
-  std::map<std::uint64_t, std::string> reported_conflicts_;
+  std::map<std::uint64_t, std::string> reported_name_conflicts_;
   bool have_jobs_changed_ = false;  // Whether a job was put or removed since the last Advance().
   // Whether some job definitions could not be read at the last start or reload.
-  bool is_incomplete_ = false;
+  bool has_unreadable_jobs_ = false;
   bool is_sending_heartbeat_ = false;
 
   // The periodic sync takes all jobs in turn, in batches (J1). This is the name of the last job
   // that it took.
-  std::string last_periodic_job_;
+  std::string last_periodically_synced_job_;
   // How many jobs are left in the periodic sync's current batch.
   std::size_t periodic_syncs_left_ = 0;
-  JobTime last_tick_at_{};  // When Tick() last ran.
+  JobTime last_periodic_work_at_{};  // When DoPeriodicWork() last ran.
 
   // For each group and node: the last JobNode::incarnation, which changes when the node restarts.
   std::map<int, std::vector<std::string>> node_incarnations_;
-  std::map<int, Health> unhealthy_groups_;   // The groups in which some node does not vote.
-  Health logged_health_ = Health::kAllVote;  // What the log last said about the nodes.
+  std::map<int, NodeHealth> unhealthy_groups_;  // The groups in which some node does not vote.
+  NodeHealth logged_health_ = NodeHealth::kAllNodesVote;  // What the log last said about the nodes.
   // How many nodes could vote, according to the last log line about failing nodes.
-  Health last_logged_failure_ = Health::kAllVote;
+  NodeHealth last_logged_failure_ = NodeHealth::kAllNodesVote;
   JobTime failure_logged_at_{};  // When that line was written.
   // Whether some node has lost its data, and will not vote until JobHost::Readmit() is called.
   bool needs_readmission_ = false;

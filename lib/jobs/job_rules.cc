@@ -104,7 +104,8 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   // ends.
   if (running && is_next_run_due) return GiveUp(situation_.time, GapReason::kOvertaken);
   // Missed runs are caught up one after the other, even if runs may overlap.
-  const bool is_catching_up = own_run && is_next_run_due && due_at <= situation_.behind_since;
+  const bool is_catching_up =
+      own_run && is_next_run_due && due_at <= situation_.behind_schedule_since;
   if (running || is_catching_up) return WaitFor("");
   JobVerdict verdict = AttemptOrWait(is_next_run_due, spec.unknown);
   verdict.start_by = start_by;
@@ -129,7 +130,7 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
 std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime now) const {
   const JobTime due_at = situation_.time + spec.delay;
   const bool catches_up = spec.missed == Missed::kAll && spec.overlap == Overlap::kSkip;
-  if (!catches_up || due_at <= situation_.behind_since || situation_.state.runs().empty())
+  if (!catches_up || due_at <= situation_.behind_schedule_since || situation_.state.runs().empty())
     return std::nullopt;
   const JobRecord::Run& last_run = situation_.state.runs().rbegin()->second.run;
   const JobTime ended = std::min(last_run.ended.value_or(JobTime()), now);
@@ -167,7 +168,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
   const auto accepts_time = [&](const JobNode& node) {
     return node.is_open && node.RefusesUpTo(unknown) < situation_.time;
   };
-  const bool is_contested = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
+  const bool is_refused_by_some_node = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
   // If some nodes refuse this time, the run depends on the other nodes, and one of those may be
   // faulty. Waiting for it must not hold up the next run, which the refusing nodes would accept
   // (J4). Some faults, such as refused writes, show only in failed attempts.
@@ -179,7 +180,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
                            !nodes.QuorumAgrees([&](const JobNode& node) {
                              return is_usable(node) && accepts_time(node);
                            });
-  if (is_next_run_due && is_contested && lacks_votes && nodes.QuorumAgrees(is_usable)) {
+  if (is_next_run_due && is_refused_by_some_node && lacks_votes && nodes.QuorumAgrees(is_usable)) {
     return GiveUp(situation_.time, GapReason::kSuperseded);
   }
   if (!nodes.QuorumAgrees(accepts_time)) {
@@ -189,7 +190,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return accepts_time(node) && !node.is_locked && node.entries.LatestTime() < situation_.time;
   };
   if (nodes.QuorumAgrees(is_free))
-    return {.kind = VerdictKind::kAttempt, .is_contested = is_contested};
+    return {.kind = VerdictKind::kAttempt, .is_refused_by_some_node = is_refused_by_some_node};
   for (const JobNode& node : nodes.all()) {
     if (!node.is_locked) continue;
     return WaitFor("its lock is held by " +

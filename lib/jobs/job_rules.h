@@ -56,7 +56,7 @@ struct JobVerdict {
   // deadline. No assertion checks it at the start itself, because the clock has moved on by then.
   JobTime start_by = JobTime::max();
   // With kAttempt: whether some node that can vote refuses the run's scheduled time.
-  bool is_contested = false;
+  bool is_refused_by_some_node = false;
   bool lacks_servers = false;  // With kWait: whether too few nodes can vote.
 };
 
@@ -73,7 +73,7 @@ class JobRules {
     std::optional<JobGap> gap_being_given_up;
     // When the job fell behind its schedule: some run has been due ever since. Runs that were due
     // before then count as missed.
-    JobTime behind_since = kJobNever;
+    JobTime behind_schedule_since = kJobNever;
     // The total duration of the failed attempts for `time`. An attempt counts only if some node was
     // refusing `time`.
     milliseconds failed_attempts_duration{0};

@@ -17,8 +17,8 @@ constexpr ScheduledJob::NextStep kSyncAtOnce = {.sync_at = JobTime()};
 constexpr ScheduledJob::NextStep kNothingToDo = {.sync_at = kJobNever};
 
 // The bounds of the time between two syncs while a due run has to wait.
-constexpr milliseconds kShortestJobPoll{20};
-constexpr milliseconds kLongestJobPoll{2'000};
+constexpr milliseconds kShortestPollInterval{20};
+constexpr milliseconds kLongestPollInterval{2'000};
 // The bounds of the time for which an attempt waits for the job's lock.
 constexpr milliseconds kShortestLockWait{1'000};
 constexpr milliseconds kLongestLockWait{10'000};
@@ -33,7 +33,7 @@ constexpr milliseconds kShortestLoggedWait{1'000};
 constexpr milliseconds kShortestLogRepeatInterval{10'000};
 constexpr milliseconds kLongestLogRepeatInterval = std::chrono::hours(1);
 // A run that starts later than this after its due time is reported as catching up on a missed run.
-constexpr milliseconds kCatchUpAfter{60'000};
+constexpr milliseconds kCountsAsCatchUpAfter{60'000};
 // How long a newly added job waits for the schedulers' heartbeats, and how often it checks.
 constexpr milliseconds kLongestWaitForHeartbeats{3'000};
 constexpr milliseconds kHeartbeatsPollInterval{100};
@@ -62,10 +62,10 @@ void ScheduledJob::Define(JobSpec spec, JobTime defined_at, std::vector<JobSpec>
     Assert(spec.name == spec_.name, "a job keeps its name");
   }
   spec_ = std::move(spec);
-  rivals_ = std::move(rivals);
-  effective_from_ = defined_at;
+  same_name_jobs_ = std::move(rivals);
+  schedule_effective_from_ = defined_at;
   was_retired_ = false;
-  pending_.retry_at = {};
+  pending_run_.retry_at = {};
 }
 
 ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
@@ -76,13 +76,13 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   if (is_attempt_in_progress) return {.sync_at = attempt_->began + kAttemptStalledAfter};
   attempt_.reset();
   // Attempts that failed during an outage say nothing about whether the run is still possible.
-  if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_.failed_attempts_duration = {};
+  if (!nodes.QuorumAgrees(&JobNode::is_open)) pending_run_.failed_attempts_duration = {};
   if (!nodes.has_quorum()) return AwaitServers(nodes);
 
   // The current time is capped by the nodes' clocks, because a host whose clock is ahead must not
   // give up runs that are still to come.
   const JobTime agreed_now = std::min(now, nodes.QuorumClock() + kJobClockSlack);
-  effective_from_ = std::min(effective_from_, agreed_now);
+  schedule_effective_from_ = std::min(schedule_effective_from_, agreed_now);
   if (!has_checked_for_removal_) {
     first_synced_at_ = std::min(first_synced_at_, now);
     if (MustWaitForHeartbeats(now)) return {.sync_at = now + kHeartbeatsPollInterval};
@@ -93,36 +93,38 @@ ScheduledJob::NextStep ScheduledJob::Decide(const JobNodes& nodes) {
   SwitchToOwnersDefinition();
   if (MustYieldName(nodes)) return YieldNameToOwner();
   // After its retirement, this job leaves its name to a new owner until the next reload (J19).
-  if (was_retired_ && HasOtherOwner()) return LeaveRecordAlone();
-  // StandBy() sets this flag again if the stored schedule is still disabled or retired.
+  if (was_retired_ && HasOtherOwner()) return StandByForOtherOwner();
+  // StandByForNewerSchedule() sets this flag again if the stored schedule is still disabled or
+  // retired.
   was_retired_ = false;
   if (OutranksOwner()) {
     DisplaceOwner();
   } else {
-    TakeNameIfGivenUp(agreed_now);
+    TakeNameIfAbandoned(agreed_now);
   }
-  is_yielding_ = false;
-  yielded_to_.reset();
+  is_name_taken_ = false;
+  name_owners_scheduler_.reset();
 
   const bool was_standing_by = std::exchange(is_standing_by_, false);
   if (was_standing_by && !IsOwnScheduleStored() && IsStoredScheduleAbandoned(nodes)) {
-    Log("the schedulers of the stored schedule are gone, so this host replaces it", Repeat::kNever);
+    Log("the schedulers of the stored schedule are gone, so this host replaces it",
+        LogRepeat::kNever);
     // This scheduler's schedule then counts as the newer one, and is registered (J16).
-    effective_from_ = agreed_now;
+    schedule_effective_from_ = agreed_now;
   }
   NextStep next = DecideWithQuorum(nodes, agreed_now);
-  const bool has_changed_record = RecordLoadAndResponsibility(nodes);
+  const bool has_changed_record = RecordReloadAndResponsibility(nodes);
   if (has_changed_record) next.sync_at = kSyncAtOnce.sync_at;
   ReportOutcomes();
   return next;
 }
 
 void ScheduledJob::AdjustToClockSetBack(JobTime now) {
-  for (JobTime* const time :
-       {&effective_from_, &missed_before_, &pending_.waiting_since, &last_logged_at_}) {
+  for (JobTime* const time : {&schedule_effective_from_, &no_catch_up_before_,
+                              &pending_run_.waiting_since, &last_logged_at_}) {
     *time = std::min(*time, now);
   }
-  if (pending_.retry_at > now + kLongestRetryPause) pending_.retry_at = now;
+  if (pending_run_.retry_at > now + kLongestRetryPause) pending_run_.retry_at = now;
 }
 
 bool ScheduledJob::IsOwnScheduleStored() const {
@@ -150,7 +152,7 @@ void ScheduledJob::PreventCatchUpAfterRemoval() {
                              : absence || responsible->heartbeat.id == schedulers_.self.id;
   const bool was_restored_by_reload =
       was_added_by_reload_ && lacks_other_scheduler && !schedulers_.self.scheduler.file.empty();
-  if (was_dropped || was_restored_by_reload) missed_before_ = effective_from_;
+  if (was_dropped || was_restored_by_reload) no_catch_up_before_ = schedule_effective_from_;
 }
 
 bool ScheduledJob::HasOtherOwner() const {
@@ -165,8 +167,8 @@ bool ScheduledJob::OutranksOwner() const {
 void ScheduledJob::SwitchToOwnersDefinition() {
   if (!HasOtherOwner() || OutranksOwner()) return;
   const auto owners_spec =
-      std::ranges::find(rivals_, state_.responsible_scheduler()->User(), &JobSpec::user);
-  if (owners_spec != rivals_.end()) std::swap(spec_, *owners_spec);
+      std::ranges::find(same_name_jobs_, state_.responsible_scheduler()->User(), &JobSpec::user);
+  if (owners_spec != same_name_jobs_.end()) std::swap(spec_, *owners_spec);
 }
 
 bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
@@ -185,30 +187,34 @@ bool ScheduledJob::MustYieldName(const JobNodes& nodes) {
 }
 
 bool ScheduledJob::OwnerMayMissRetirement(const JobNodes& nodes) const {
-  if (!yielded_to_ || !schedulers_.heartbeats.StillHasJob(*yielded_to_)) return false;
-  const auto job_count = static_cast<std::int64_t>(yielded_to_->heartbeat.scheduler.jobs);
+  if (!name_owners_scheduler_ || !schedulers_.heartbeats.StillHasJob(*name_owners_scheduler_))
+    return false;
+  const auto job_count =
+      static_cast<std::int64_t>(name_owners_scheduler_->heartbeat.scheduler.jobs);
   return nodes.QuorumClock() <
          state_.schedule().since + kTakeoverTime + job_count * kPeriodicSyncTimePerJob;
 }
 
 ScheduledJob::NextStep ScheduledJob::YieldNameToOwner() {
-  is_yielding_ = true;
-  if (state_.responsible_scheduler() != nullptr) yielded_to_ = *state_.responsible_scheduler();
-  const bool has_origin = yielded_to_ && !yielded_to_->origin.empty();
+  is_name_taken_ = true;
+  if (state_.responsible_scheduler() != nullptr)
+    name_owners_scheduler_ = *state_.responsible_scheduler();
+  const bool has_origin = name_owners_scheduler_ && !name_owners_scheduler_->origin.empty();
   Log(absl::StrCat("conflict: the job at ", spec_.origin, " is ignored, because its name ",
-                   "belongs to ", has_origin ? yielded_to_->origin : "another scheduler's job",
+                   "belongs to ",
+                   has_origin ? name_owners_scheduler_->origin : "another scheduler's job",
                    ". Give it its own # holdfast: name=, or if the job has moved here, run: ",
                    "holdfast jobs retire ", spec_.name),
-      Repeat::kNever);
-  return LeaveRecordAlone();
+      LogRepeat::kNever);
+  return StandByForOtherOwner();
 }
 
 // Not even the time of this scheduler's last reload is written to the job record. That time would
 // hide that the owner has removed the job from its file (J17).
-ScheduledJob::NextStep ScheduledJob::LeaveRecordAlone() {
+ScheduledJob::NextStep ScheduledJob::StandByForOtherOwner() {
   is_standing_by_ = true;
-  recorded_load_ = schedulers_.self.loaded_at;
-  reported_up_to_ = state_.settled_up_to();
+  recorded_loaded_at_ = schedulers_.self.loaded_at;
+  outcomes_reported_up_to_ = state_.settled_up_to();
   gap_to_give_up_.reset();
   return kNothingToDo;
 }
@@ -218,39 +224,39 @@ void ScheduledJob::DisplaceOwner() {
   const ResponsibleScheduler& owner = *state_.responsible_scheduler();
   const bool is_older_version = owner.recorded_user.empty();
   if (is_older_version) displaced_scheduler_ = owner;
-  Log(absl::StrCat("the job displaces that of the same name at ", owner.origin), Repeat::kNever);
+  Log(absl::StrCat("the job displaces that of the same name at ", owner.origin), LogRepeat::kNever);
 }
 
-void ScheduledJob::TakeNameIfGivenUp(JobTime now) {
+void ScheduledJob::TakeNameIfAbandoned(JobTime now) {
   if (spec_.user.empty()) return;
   const bool has_no_owner = state_.responsible_scheduler() == nullptr;
-  const bool was_name_given_up =
-      HasOtherOwner() || (is_yielding_ && has_no_owner && !IsOwnScheduleStored());
-  if (!was_name_given_up) return;
+  const bool was_name_abandoned =
+      HasOtherOwner() || (is_name_taken_ && has_no_owner && !IsOwnScheduleStored());
+  if (!was_name_abandoned) return;
   // The former owner's job is retired first, so that the user's job catches up none of its runs.
-  effective_from_ = now;
+  schedule_effective_from_ = now;
   RetireStoredSchedule();
 }
 
 void ScheduledJob::RetireStoredSchedule() {
   const JobSchedule empty_schedule = {.number = state_.schedule().number + 1,
-                                      .since = effective_from_ - milliseconds(1)};
+                                      .since = schedule_effective_from_ - milliseconds(1)};
   state_.MergeFact(empty_schedule, state_.settled_up_to());
 }
 
 std::string ScheduledJob::ConflictingUser() const {
-  if (is_yielding_) return spec_.user;
-  if (!rivals_.empty()) return rivals_.front().user;
+  if (is_name_taken_) return spec_.user;
+  if (!same_name_jobs_.empty()) return same_name_jobs_.front().user;
   if (displaced_scheduler_ && schedulers_.heartbeats.StillHasJob(*displaced_scheduler_))
     return displaced_scheduler_->User();
   return "";
 }
 
-bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
+bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
   const JobTime loaded_at = schedulers_.self.loaded_at;
   if (state_.schedule().number == 0) {
     // A job that has never been enabled gets no job record, so the reload need not be stored.
-    if (!spec_.next_time_after) recorded_load_ = loaded_at;
+    if (!spec_.next_time_after) recorded_loaded_at_ = loaded_at;
     return false;
   }
   const bool becomes_responsible = MustBecomeResponsible();
@@ -264,7 +270,7 @@ bool ScheduledJob::RecordLoadAndResponsibility(const JobNodes& nodes) {
   const auto shows_load = [&](const JobNode& node) {
     return node.state.last_loaded_at() >= loaded_at;
   };
-  if (!has_changed && nodes.QuorumAgrees(shows_load)) recorded_load_ = loaded_at;
+  if (!has_changed && nodes.QuorumAgrees(shows_load)) recorded_loaded_at_ = loaded_at;
   return has_changed;
 }
 
@@ -298,7 +304,8 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   Assert(nodes.has_quorum(), "a decision rests on the answers of a quorum");
   const std::optional<JobGap> synced_gap = std::exchange(gap_to_give_up_, std::nullopt);
   const JobSchedule& stored = state_.schedule();
-  if (!reported_up_to_ && stored.number > 0) reported_up_to_ = state_.settled_up_to();
+  if (!outcomes_reported_up_to_ && stored.number > 0)
+    outcomes_reported_up_to_ = state_.settled_up_to();
   const std::optional<JobTime> blocked_until = nodes.BlockedUntil(state_);
   if (blocked_until && spec_.next_time_after) return WaitWhileBlocked(nodes, *blocked_until);
   if (!IsOwnScheduleStored()) {
@@ -311,18 +318,19 @@ ScheduledJob::NextStep ScheduledJob::DecideWithQuorum(const JobNodes& nodes, Job
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) {
     last_log_hash_ = 0;
-    behind_since_ = kJobNever;
+    behind_schedule_since_ = kJobNever;
     return {.sync_at = due_at};
   }
   SetPendingTime(time);
   if (due_at > now) return PostponeRun("the clocks of the servers have not reached that time");
-  behind_since_ = std::min(behind_since_, now);
+  behind_schedule_since_ = std::min(behind_schedule_since_, now);
   std::optional<StartedRun> own_run;
   if (!own_runs_.empty()) own_run = own_runs_.rbegin()->second;
-  const JobRules rules({state_, nodes, spec_.next_time_after, time, synced_gap, behind_since_,
-                        pending_.failed_attempts_duration});
-  if (due_at < missed_before_)
-    return ApplyVerdict(rules.GiveUp(missed_before_ - spec_.delay, GapReasonForScheduleChange()));
+  const JobRules rules({state_, nodes, spec_.next_time_after, time, synced_gap,
+                        behind_schedule_since_, pending_run_.failed_attempts_duration});
+  if (due_at < no_catch_up_before_)
+    return ApplyVerdict(
+        rules.GiveUp(no_catch_up_before_ - spec_.delay, GapReasonForScheduleChange()));
   return ApplyVerdict(rules.Decide(spec_, now, own_run));
 }
 
@@ -331,7 +339,7 @@ ScheduledJob::NextStep ScheduledJob::WaitWhileBlocked(const JobNodes& nodes,
   Log(absl::StrCat("blocked: the job counts as run up to ", JobTimeText(blocked_until),
                    ", which is in the future, so a clock is or was wrong. If the clocks are ",
                    "right now, reset the job (holdfast jobs reset)"),
-      Repeat::kWithBackoff);
+      LogRepeat::kWithBackoff);
   const JobTime log_again_at = std::max(NextDueAfter(host_.Now()), NextLogRepeatAt());
   const JobTime unblocked_at = host_.Now() + (blocked_until - nodes.QuorumClock());
   return {.sync_at = std::min(log_again_at, unblocked_at)};
@@ -344,63 +352,63 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   // The schedule that was deployed last applies (J7). But a job whose file outranks the stored
   // owner's crontab wins, whichever was loaded first (J19).
   const bool displaces_owner = OutranksOwner();
-  const bool is_stored_newer = stored.number > 0 && stored.since >= effective_from_;
-  if (is_stored_newer && !displaces_owner) return StandBy();
+  const bool is_stored_newer = stored.number > 0 && stored.since >= schedule_effective_from_;
+  if (is_stored_newer && !displaces_owner) return StandByForNewerSchedule();
   // While nodes are in quarantine after a restart, other schedulers may still be restoring the job
   // record on them (J6).
   if (!nodes.QuorumAgrees(&JobNode::is_open)) return AwaitServers(nodes);
 
   // If the times stay the same and only the delay changes, the pending runs stay, too.
   const bool has_same_times = stored.times == spec_.times;
-  JobTime settled = has_same_times ? state_.settled_up_to() : effective_from_;
+  JobTime settled = has_same_times ? state_.settled_up_to() : schedule_effective_from_;
   const NextJobTime old_times = has_same_times ? nullptr : host_.ParseTimes(stored.times);
   const JobTime old_pending_time = old_times ? AdvanceToPendingTime(state_, old_times) : kJobNever;
-  if (old_pending_time <= effective_from_) {
+  if (old_pending_time <= schedule_effective_from_) {
     SetPendingTime(old_pending_time);
     const JobRules old_rules({state_, nodes, old_times, old_pending_time, synced_gap});
-    return ApplyVerdict(old_rules.GiveUp(effective_from_, GapReasonForScheduleChange()));
+    return ApplyVerdict(old_rules.GiveUp(schedule_effective_from_, GapReasonForScheduleChange()));
   }
-  if (stored.number == 0) settled = SettledTimeOfFirstSchedule(nodes);
+  if (stored.number == 0) settled = StartOfFirstSchedule(nodes);
   if (displaces_owner) {
     // A scheduler of an older Holdfast version may have replaced this job's schedule with that of
     // the displaced user. The runs that were due since then are still caught up.
     settled = std::max(settled, state_.settled_up_to());
     // That older scheduler stops running the job only if the stored schedule is newer than its own.
-    effective_from_ = std::max(effective_from_, stored.since + milliseconds(1));
+    schedule_effective_from_ = std::max(schedule_effective_from_, stored.since + milliseconds(1));
   }
   ReportOutcomes();
-  state_.MergeFact(JobSchedule{stored.number + 1, effective_from_, spec_.delay, spec_.times},
-                   settled);
-  reported_up_to_ = settled;
+  state_.MergeFact(
+      JobSchedule{stored.number + 1, schedule_effective_from_, spec_.delay, spec_.times}, settled);
+  outcomes_reported_up_to_ = settled;
   Log(absl::StrCat(stored.number == 0 ? "registered the schedule: " : "changed the schedule to: ",
                    ScheduleText(spec_.times),
                    spec_.next_time_after
                        ? ", from " + JobTimeText(spec_.next_time_after(settled)) + " on"
                        : ""),
-      Repeat::kNever);
+      LogRepeat::kNever);
   return kSyncAtOnce;
 }
 
-ScheduledJob::NextStep ScheduledJob::StandBy() {
+ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
   const JobSchedule& stored = state_.schedule();
   is_standing_by_ = true;
   was_retired_ = stored.times.empty();
-  reported_up_to_ = state_.settled_up_to();
+  outcomes_reported_up_to_ = state_.settled_up_to();
   Log(absl::StrCat("standing by: another schedule was registered at ", JobTimeText(stored.since),
                    " (", ScheduleText(stored.times),
                    "). If the schedule of this host should apply, reload or restart it"),
-      Repeat::kNever);
+      LogRepeat::kNever);
   return kNothingToDo;
 }
 
-JobTime ScheduledJob::SettledTimeOfFirstSchedule(const JobNodes& nodes) const {
+JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
   // Older Holdfast versions store no schedule. A run that a scheduler has started shows that the
   // job already had a schedule, so the job catches up from that run on.
   const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.RecordedUpTo());
   if (last_run != JobTime() && !IsTimerOrManualRun(last_run))
-    return std::min(last_run, effective_from_);
+    return std::min(last_run, schedule_effective_from_);
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
-  return std::max(effective_from_, nodes.AcceptedAfter(spec_.unknown));
+  return std::max(schedule_effective_from_, nodes.AcceptedAfter(spec_.unknown));
 }
 
 GapReason ScheduledJob::GapReasonForScheduleChange() const {
@@ -412,16 +420,16 @@ ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
     return PostponeRun(verdict.why, verdict.lacks_servers ? "servers" : nullptr);
   }
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
-    pending_.start_by = verdict.start_by;
-    pending_.is_contested = verdict.is_contested;
-    if (host_.Now() < pending_.retry_at) return PostponeRun(pending_.wait_reason, "retry");
+    pending_run_.start_by = verdict.start_by;
+    pending_run_.is_refused_by_some_node = verdict.is_refused_by_some_node;
+    if (host_.Now() < pending_run_.retry_at) return PostponeRun(pending_run_.wait_reason, "retry");
     return {.wants_attempt = true};
   }
   JobGap& gap = verdict.gap;
   Assert(gap.first <= gap.last, "a gap has at least one scheduled time");
-  if (!verdict.why.empty()) pending_.wait_reason = verdict.why;
+  if (!verdict.why.empty()) pending_run_.wait_reason = verdict.why;
   const bool is_late = gap.reason == GapReason::kTooLate || gap.reason == GapReason::kSuperseded;
-  if (is_late && pending_.failed_start) {
+  if (is_late && pending_run_.failed_start) {
     gap.reason = GapReason::kFailedStart;
     gap.last = gap.first;
   }
@@ -439,7 +447,7 @@ ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
   if (!spec_.next_time_after) return kNothingToDo;
   const bool has_same_times = state_.schedule().times == spec_.times;
   const JobTime time = has_same_times ? AdvanceToPendingTime(state_, spec_.next_time_after)
-                                      : spec_.next_time_after(effective_from_);
+                                      : spec_.next_time_after(schedule_effective_from_);
   const JobTime due_at = time + spec_.delay;
   if (due_at > host_.Now()) return {.sync_at = due_at};
   SetPendingTime(time);
@@ -448,36 +456,37 @@ ScheduledJob::NextStep ScheduledJob::AwaitServers(const JobNodes& nodes) {
 
 ScheduledJob::NextStep ScheduledJob::PostponeRun(const std::string& why, const char* category) {
   const JobTime now = host_.Now();
-  const milliseconds waited = now - pending_.waiting_since;
-  if (!why.empty()) pending_.wait_reason = why;
+  const milliseconds waited = now - pending_run_.waiting_since;
+  if (!why.empty()) pending_run_.wait_reason = why;
   // Even a new reason is not logged at once, because on a lossy network it changes with each sync.
-  const bool was_wait_logged = last_logged_at_ >= pending_.waiting_since + kShortestLoggedWait;
+  const bool was_wait_logged = last_logged_at_ >= pending_run_.waiting_since + kShortestLoggedWait;
   const bool may_log = !was_wait_logged || now >= last_logged_at_ + kShortestLogRepeatInterval;
   if (!why.empty() && waited >= kShortestLoggedWait && may_log) {
     const std::string lead =
-        absl::StrCat("the run of ", JobTimeText(pending_.time), " is waiting: ");
+        absl::StrCat("the run of ", JobTimeText(pending_run_.time), " is waiting: ");
     const std::string topic = category == nullptr ? "" : lead + category;
-    Log(lead + why, Repeat::kWithBackoff, topic);
+    Log(lead + why, LogRepeat::kWithBackoff, topic);
   }
-  const milliseconds poll_interval = std::clamp(waited / 4, kShortestJobPoll, kLongestJobPoll);
+  const milliseconds poll_interval =
+      std::clamp(waited / 4, kShortestPollInterval, kLongestPollInterval);
   // When the next run is due, it may replace the waiting one. So the job is synced by then.
   return {.sync_at = std::min(now + poll_interval, NextDueAfter(now))};
 }
 
 void ScheduledJob::SetPendingTime(JobTime time) {
-  if (time != pending_.time) pending_ = {.time = time, .waiting_since = host_.Now()};
+  if (time != pending_run_.time) pending_run_ = {.time = time, .waiting_since = host_.Now()};
 }
 
 // The scheduler syncs the job again as soon as it has room for an attempt. Until then, the decision
 // changes only when the next run is due, or when this run has become too late.
 ScheduledJob::NextStep ScheduledJob::AwaitRoomForAttempt(bool is_at_max_running) {
   if (is_at_max_running) {
-    pending_.wait_reason = "this host is running its maximum number of jobs";
-    Log(absl::StrCat("the run of ", JobTimeText(pending_.time),
-                     " is waiting: ", pending_.wait_reason),
-        Repeat::kNever);
+    pending_run_.wait_reason = "this host is running its maximum number of jobs";
+    Log(absl::StrCat("the run of ", JobTimeText(pending_run_.time),
+                     " is waiting: ", pending_run_.wait_reason),
+        LogRepeat::kNever);
   }
-  const JobTime too_late_at = std::min(pending_.start_by, kJobNever) + seconds(1);
+  const JobTime too_late_at = std::min(pending_run_.start_by, kJobNever) + seconds(1);
   return {.sync_at = std::min(NextDueAfter(host_.Now()), too_late_at)};
 }
 
@@ -485,14 +494,15 @@ void ScheduledJob::BeginAttempt(std::uint64_t id) {
   Assert(!attempt_.has_value(), "a job has one current attempt at most");
   Assert(spec_.next_time_after != nullptr, "a disabled job is not attempted");
   const JobTime now = host_.Now();
-  const JobTime due_at = pending_.time + spec_.delay;
+  const JobTime due_at = pending_run_.time + spec_.delay;
   const milliseconds until_next_run = NextDueAfter(due_at) - now;
-  const milliseconds waited = now - pending_.waiting_since;
+  const milliseconds waited = now - pending_run_.waiting_since;
   const milliseconds lock_wait =
       std::clamp(std::max(until_next_run, waited), kShortestLockWait, kLongestLockWait);
-  const bool is_catch_up = due_at < std::max(effective_from_ - seconds(1), now - kCatchUpAfter);
+  const bool is_catch_up =
+      due_at < std::max(schedule_effective_from_ - seconds(1), now - kCountsAsCatchUpAfter);
   attempt_ = {id, now};
-  listener_.StartAttempt({id, spec_.name, pending_.time, lock_wait, is_catch_up, spec_.user});
+  listener_.StartAttempt({id, spec_.name, pending_run_.time, lock_wait, is_catch_up, spec_.user});
 }
 
 bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
@@ -502,7 +512,7 @@ bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
 // While the attempt waited for the lock, the job may have been disabled, or the run may have become
 // too late (J4).
 bool ScheduledJob::MayStart(std::uint64_t id) {
-  return IsCurrentAttempt(id) && spec_.next_time_after && host_.Now() <= pending_.start_by;
+  return IsCurrentAttempt(id) && spec_.next_time_after && host_.Now() <= pending_run_.start_by;
 }
 
 void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
@@ -520,23 +530,23 @@ void ScheduledJob::OnAttemptOver(std::uint64_t id, const std::string& error, boo
   own_runs_.erase(id);
   if (!IsCurrentAttempt(id)) return;
   const JobTime now = host_.Now();
-  if (pending_.is_contested && !failed_start)
-    pending_.failed_attempts_duration += now - attempt_->began;
+  if (pending_run_.is_refused_by_some_node && !failed_start)
+    pending_run_.failed_attempts_duration += now - attempt_->began;
   attempt_.reset();
   // A host that cannot start the command pauses longer, so that other hosts get their chance. It
   // does try again, because the cause may be fixed before the run is given up (J10).
-  const milliseconds shortest_pause = failed_start ? kShortestLockWait : kShortestJobPoll;
-  const milliseconds waited = now - pending_.waiting_since;
-  pending_.retry_at = now + std::clamp(waited / 2, shortest_pause, kLongestRetryPause);
-  pending_.failed_start = failed_start;
-  pending_.wait_reason = error;
+  const milliseconds shortest_pause = failed_start ? kShortestLockWait : kShortestPollInterval;
+  const milliseconds waited = now - pending_run_.waiting_since;
+  pending_run_.retry_at = now + std::clamp(waited / 2, shortest_pause, kLongestRetryPause);
+  pending_run_.failed_start = failed_start;
+  pending_run_.wait_reason = error;
 }
 
 void ScheduledJob::ReportOutcomes() {
-  if (!reported_up_to_) return;
-  const JobTime after = *reported_up_to_;
+  if (!outcomes_reported_up_to_) return;
+  const JobTime after = *outcomes_reported_up_to_;
   const JobTime up_to = state_.settled_up_to();
-  reported_up_to_ = up_to;
+  outcomes_reported_up_to_ = up_to;
   if (after >= up_to) return;
   for (const auto& [planned, run] : state_.runs()) {
     const bool is_own = std::count(times_run_here_.begin(), times_run_here_.end(), planned) > 0;
@@ -552,16 +562,16 @@ void ScheduledJob::ReportOutcomes() {
     if (gap.first <= after)
       gap.first = spec_.next_time_after ? spec_.next_time_after(after) : gap.last;
     gap.first = std::min(gap.first, gap.last);
-    const bool has_waited_for_it = gap.first <= pending_.time && pending_.time <= gap.last;
-    listener_.OnGap(spec_.name, gap, has_waited_for_it ? pending_.wait_reason : "");
+    const bool has_waited_for_it = gap.first <= pending_run_.time && pending_run_.time <= gap.last;
+    listener_.OnGap(spec_.name, gap, has_waited_for_it ? pending_run_.wait_reason : "");
   }
 }
 
-void ScheduledJob::Log(const std::string& text, Repeat repeat, const std::string& topic) {
+void ScheduledJob::Log(const std::string& text, LogRepeat repeat, const std::string& topic) {
   const JobTime now = host_.Now();
   const std::size_t hash = std::hash<std::string>()(topic.empty() ? text : topic);
   if (hash == last_log_hash_) {
-    if (repeat == Repeat::kNever || now < NextLogRepeatAt()) return;
+    if (repeat == LogRepeat::kNever || now < NextLogRepeatAt()) return;
     log_repeat_interval_ = std::min(2 * log_repeat_interval_, kLongestLogRepeatInterval);
   } else {
     last_log_hash_ = hash;

@@ -60,7 +60,7 @@ class ScheduledJob {
   // "" (J19).
   std::string ConflictingUser() const;
   // Whether a quorum's job records have the time of this scheduler's last start or reload.
-  bool is_last_load_recorded() const { return recorded_load_ == schedulers_.self.loaded_at; }
+  bool is_last_reload_recorded() const { return recorded_loaded_at_ == schedulers_.self.loaded_at; }
 
   // This scheduler's copy of the job record, which a sync updates.
   JobState& state() { return state_; }
@@ -92,7 +92,7 @@ class ScheduledJob {
     JobTime retry_at{};         // The earliest start of the next attempt, by the scheduler's clock.
     bool failed_start = false;  // Whether the last attempt could not start the job's command.
     // Whether some node refused the run's time when the last attempt was decided on.
-    bool is_contested = false;
+    bool is_refused_by_some_node = false;
     // The total duration of the failed attempts. An attempt counts only if some node was refusing
     // the run's time.
     milliseconds failed_attempts_duration{0};
@@ -135,13 +135,13 @@ class ScheduledJob {
   // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
   NextStep YieldNameToOwner();
   // Neither runs the job nor changes its record, which belongs to another user or a system file.
-  NextStep LeaveRecordAlone();
+  NextStep StandByForOtherOwner();
   // Begins to take the job's name from a user whose crontab ranks below this job's file (J19). The
-  // job record changes later, in RegisterSchedule() and RecordLoadAndResponsibility().
+  // job record changes later, in RegisterSchedule() and RecordReloadAndResponsibility().
   void DisplaceOwner();
   // Begins to take the name for a user's job, if the name's previous owner has stopped using it
   // (J19).
-  void TakeNameIfGivenUp(JobTime now);
+  void TakeNameIfAbandoned(JobTime now);
   // Replaces the stored schedule with an empty one. The empty one is dated just before this
   // scheduler's definition of the job, so that RegisterSchedule() replaces it in turn.
   void RetireStoredSchedule();
@@ -149,7 +149,7 @@ class ScheduledJob {
   // Notes in the job record that this scheduler had the job at its last start or reload (J17), and
   // makes it the job's responsible scheduler if necessary (J15). Returns whether the record
   // changed.
-  bool RecordLoadAndResponsibility(const JobNodes& nodes);
+  bool RecordReloadAndResponsibility(const JobNodes& nodes);
   // Whether the job record should name this scheduler as the one that looks after the job (J15).
   bool MustBecomeResponsible() const;
   // Whether all schedulers that had the stored schedule are gone, so that it may be replaced (J16).
@@ -166,9 +166,9 @@ class ScheduledJob {
   NextStep RegisterSchedule(const JobNodes& nodes);
   // Leaves the job to the schedulers that have the stored schedule, which is newer than this
   // scheduler's (J7).
-  NextStep StandBy();
+  NextStep StandByForNewerSchedule();
   // For a job that has no stored schedule yet: returns the time after which its runs begin (J6).
-  JobTime SettledTimeOfFirstSchedule(const JobNodes& nodes) const;
+  JobTime StartOfFirstSchedule(const JobNodes& nodes) const;
   // Returns the reason to record for runs that a change of the schedule makes obsolete.
   GapReason GapReasonForScheduleChange() const;
   // Carries out what JobRules has decided about the due run: to attempt it, wait, or give it up.
@@ -179,7 +179,7 @@ class ScheduledJob {
   // Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category`
   // count as the same wait, although the details in `why` keep changing.
   NextStep PostponeRun(const std::string& why, const char* category = nullptr);
-  // Makes `time` the scheduled time that the job works on. A new time resets `pending_`.
+  // Makes `time` the scheduled time that the job works on. A new time resets `pending_run_`.
   void SetPendingTime(JobTime time);
   bool IsCurrentAttempt(std::uint64_t id) const;
   // Returns the first moment after `time` at which a run is due, including the job's delay.
@@ -189,11 +189,11 @@ class ScheduledJob {
   // the job record.
   void ReportOutcomes();
   // Whether a log line is written again if it equals the previous one: never, or ever more rarely.
-  enum class Repeat { kNever, kWithBackoff };
+  enum class LogRepeat { kNever, kWithBackoff };
   // Writes a line to the log, unless it equals the previous line. With Repeat::kWithBackoff, an
   // equal line is written again when later runs are due, ever more rarely. Lines with the same
   // nonempty `topic` count as equal, whatever their text.
-  void Log(const std::string& text, Repeat repeat, const std::string& topic = "");
+  void Log(const std::string& text, LogRepeat repeat, const std::string& topic = "");
   // Returns the earliest time at which the last log line may be written again.
   JobTime NextLogRepeatAt() const;
 
@@ -203,17 +203,18 @@ class ScheduledJob {
 
   // The job's definition, as this scheduler has it.
   JobSpec spec_;
-  JobTime effective_from_{};  // A schedule that this scheduler registers applies from this time on.
-  bool was_added_by_reload_ = false;  // Whether the job was added after the scheduler's start.
+  JobTime schedule_effective_from_{};  // A schedule that this scheduler registers applies from this
+                                       // time on.
+  bool was_added_by_reload_ = false;   // Whether the job was added after the scheduler's start.
   // Whether the scheduler has checked, since the job was added, if it had been removed earlier.
   bool has_checked_for_removal_ = false;
   JobTime first_synced_at_ = kJobNever;  // When a quorum first answered a sync of the job.
   // Runs that were due before this time are not caught up, because the job was missing from its
   // file at the time (J17).
-  JobTime missed_before_{};
+  JobTime no_catch_up_before_{};
   // The time of this scheduler's latest start or reload that a quorum has stored in the job record,
   // or that does not need to be stored there.
-  JobTime recorded_load_{};
+  JobTime recorded_loaded_at_{};
   // Whether this scheduler does not run the job, because a newer schedule or another owner has it.
   bool is_standing_by_ = false;
   // Whether an operator has retired the job, or another host has disabled it, since this scheduler
@@ -222,31 +223,31 @@ class ScheduledJob {
 
   // The jobs of the same name that this scheduler has from other users' crontabs. Of all jobs with
   // one name, only one runs (J19).
-  std::vector<JobSpec> rivals_;
+  std::vector<JobSpec> same_name_jobs_;
   // The scheduler from whose job this job has taken the name, if it runs an older Holdfast version.
   // Such a version does not report the name conflict, so this scheduler does.
   std::optional<ResponsibleScheduler> displaced_scheduler_;
   // Whether this job is ignored, because its name belongs to another user or a system file.
-  bool is_yielding_ = false;
-  // While `is_yielding_` is set: the last known scheduler of that other owner.
-  std::optional<ResponsibleScheduler> yielded_to_;
+  bool is_name_taken_ = false;
+  // While `is_name_taken_` is set: the last known scheduler of that other owner.
+  std::optional<ResponsibleScheduler> name_owners_scheduler_;
 
   JobState state_;  // This scheduler's copy of the job record.
   // The scheduled times that the next sync makes the nodes refuse.
   std::optional<JobGap> gap_to_give_up_;
-  PendingRun pending_;  // The oldest run without an outcome, once it is due.
+  PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run
   // is due.
-  JobTime behind_since_ = kJobNever;
+  JobTime behind_schedule_since_ = kJobNever;
   std::optional<Attempt> attempt_;  // The current attempt, until its run starts or it fails.
   // This scheduler's runs of the job that are in progress, by the ID of their attempt.
   std::map<std::uint64_t, StartedRun> own_runs_;
 
   // The scheduled times that this scheduler has run, so that it does not report them as run
-  // elsewhere. ReportOutcomes() removes those up to `reported_up_to_`.
+  // elsewhere. ReportOutcomes() removes those up to `outcomes_reported_up_to_`.
   std::vector<JobTime> times_run_here_;
   // The outcomes of all runs up to this scheduled time have been reported to the listener.
-  std::optional<JobTime> reported_up_to_;
+  std::optional<JobTime> outcomes_reported_up_to_;
   std::size_t last_log_hash_ = 0;  // Identifies the last log line, so that it is not repeated.
   JobTime last_logged_at_{};
   milliseconds log_repeat_interval_{0};  // The least time until the last log line is written again.

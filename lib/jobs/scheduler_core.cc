@@ -216,7 +216,7 @@ JobTime SchedulerCore::SendHeartbeatIfDue(JobTime now) {
   // time first (J17).
   const auto shows_load = [](const auto& name_and_entry) {
     const JobEntry& entry = name_and_entry.second;
-    return entry.is_removed || entry.job.is_last_load_recorded();
+    return entry.is_removed || entry.job.is_last_reload_recorded();
   };
   const bool has_load_to_publish =
       !has_unreadable_jobs_ && announced_loaded_at_ != schedulers_.self.loaded_at;

@@ -17,11 +17,11 @@ constexpr milliseconds kSilentAfter = 3 * kHeartbeatInterval;
 // How long a silent scheduler remains in the list of schedulers.
 constexpr milliseconds kSilentSchedulerListedFor = std::chrono::hours(1);
 // Reloads on different hosts count as one deployment if they are less than this time apart.
-constexpr milliseconds kLongestDeploy = std::chrono::minutes(10);
-constexpr std::size_t kSampledJobs = 4;  // How many hashes of job names a heartbeat contains.
+constexpr milliseconds kLongestDeployment = std::chrono::minutes(10);
+constexpr std::size_t kJobNameSampleSize = 4;  // How many hashes of job names a heartbeat contains.
 
 // The elements of heartbeat.lua's reply: all heartbeats, one on each line, and the node's clock.
-enum HeartbeatReplyField { kHeartbeatLines, kHeartbeatClock, kHeartbeatReplySize };
+enum HeartbeatReplyField { kHeartbeatReplyLines, kHeartbeatReplyClock, kHeartbeatReplySize };
 
 // Whether two schedulers read the same jobs file. Unrelated hosts may have different files under
 // one path. So `other` must also share a job or the host with `responsible`, or have no jobs (J17).
@@ -49,7 +49,7 @@ std::string SampleOfJobs(const std::vector<std::string_view>& names) {
   std::set<std::uint32_t> lowest;
   for (const std::string_view name : names) {
     lowest.insert(static_cast<std::uint32_t>(HashOfJob(name)));
-    if (lowest.size() > kSampledJobs) lowest.erase(std::prev(lowest.end()));
+    if (lowest.size() > kJobNameSampleSize) lowest.erase(std::prev(lowest.end()));
   }
   std::string job_name_sample;
   for (const std::uint32_t hash : lowest) {
@@ -64,7 +64,8 @@ Heartbeats::Heartbeats(const QueryResult& result) {
   for (const QueryAnswer& answer : result.nodes) {
     const holdfast::Reply& reply = answer.reply;
     if (reply.size() != kHeartbeatReplySize || answer.status.vote == Vote::kRefused) continue;
-    copies.emplace_back(ParseJobTime(reply[kHeartbeatClock].text()), reply[kHeartbeatLines].text());
+    copies.emplace_back(ParseJobTime(reply[kHeartbeatReplyClock].text()),
+                        reply[kHeartbeatReplyLines].text());
   }
   const int quorum = std::max(result.quorum, 1);
   if (std::ssize(copies) < quorum) return;
@@ -123,9 +124,9 @@ std::optional<SchedulerAbsence> Heartbeats::AbsenceOf(const JobState& state) con
   // responsible scheduler has stopped cleanly or reloaded, too. It proves nothing after a crash.
   const bool may_be_deployment = latest.stopped || !has_job;
   const JobTime dropped_at =
-      LoadThatDroppedJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
-  absence.is_drop_certain = LoadThatDroppedJob(responsible, state.last_loaded_at(), absence,
-                                               /*any_host=*/false) != JobTime();
+      TimeOfReloadWithoutJob(responsible, state.last_loaded_at(), absence, may_be_deployment);
+  absence.is_drop_certain = TimeOfReloadWithoutJob(responsible, state.last_loaded_at(), absence,
+                                                   /*any_host=*/false) != JobTime();
   absence.is_dropped = dropped_at != JobTime();
   // Without its last heartbeat, assume that the scheduler ran the job until the job was removed.
   if (!has_heartbeat) absence.since = std::max(absence.since, dropped_at);
@@ -148,9 +149,9 @@ std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) 
   return std::nullopt;
 }
 
-JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
-                                       JobTime last_load_with_job, const SchedulerAbsence& absence,
-                                       bool any_host) const {
+JobTime Heartbeats::TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible,
+                                           JobTime last_load_with_job,
+                                           const SchedulerAbsence& absence, bool any_host) const {
   JobTime dropped_at{};
   for (const auto& [id, other] : heartbeats_) {
     if (other.loaded_at == JobTime() || !HasSameFile(responsible, other)) continue;
@@ -165,7 +166,7 @@ JobTime Heartbeats::LoadThatDroppedJob(const SchedulerHeartbeat& responsible,
     if (other.scheduler.seen < absence.since) continue;
     const bool is_on_same_host = other.scheduler.host == responsible.scheduler.host;
     const bool is_same_deployment =
-        std::chrono::abs(other.loaded_at - absence.since) < kLongestDeploy;
+        std::chrono::abs(other.loaded_at - absence.since) < kLongestDeployment;
     if (is_on_same_host || (any_host && is_same_deployment)) {
       dropped_at = std::max(dropped_at, other.loaded_at);
     }

@@ -74,8 +74,8 @@ class Heartbeats {
   // Returns when a scheduler last read the job's file and did not find the job in it, or zero.
   // `last_load_with_job` is when one last found it. Only schedulers on the host of `responsible`
   // count, unless `any_host` is set.
-  JobTime LoadThatDroppedJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
-                             const SchedulerAbsence& absence, bool any_host) const;
+  JobTime TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible, JobTime last_load_with_job,
+                                 const SchedulerAbsence& absence, bool any_host) const;
 
   // When the heartbeats were read, by the nodes' clocks. Zero if no quorum has answered.
   JobTime read_at_{};

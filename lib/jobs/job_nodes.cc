@@ -12,11 +12,11 @@ namespace holdfast::core {
 namespace {
 
 // How long a host normally needs, at most, to report that it has started a run.
-constexpr milliseconds kTimeToReport{1'000};
+constexpr milliseconds kTimeToReportStart{1'000};
 
 // A job counts as blocked by a wrong clock if it has a run this far in the future. A smaller lead
 // comes from normal differences between the nodes' clocks, and passes by itself.
-constexpr milliseconds kBlockedBeyond{5'000};
+constexpr milliseconds kBlockedIfAheadBy{5'000};
 
 // If this many runs have started and ended since a pause, the job must have been resumed (J9).
 constexpr std::ptrdiff_t kRunsThatImplyResume = 10;
@@ -115,10 +115,10 @@ void JobNode::Update(const QueryAnswer& answer) {
 
 bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
   return run_record.is_run_record() && run_record.ended.empty() &&
-         std::chrono::abs(now - run_record.began) < kTimeToReport;
+         std::chrono::abs(now - run_record.began) < kTimeToReportStart;
 }
 
-JobTime JobNode::RefusesUpTo(Unknown unknown) const {
+JobTime JobNode::RefusesTimesUpTo(Unknown unknown) const {
   // With `unknown: run`, the node also accepts times for which it may have lost its vote (J13).
   const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : lost_up_to;
   const JobTime too_old = std::max(forgotten, now - kOldestJobTime);
@@ -132,7 +132,7 @@ JobTime JobNode::RefusesUpTo(Unknown unknown) const {
   return too_old;
 }
 
-JobTime JobNode::RemembersAfter() const {
+JobTime JobNode::RemembersVotesAfter() const {
   const JobTime oldest = has_failed_admission ? JobTime() : entries.OldestTime();
   return std::max(lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
@@ -150,44 +150,45 @@ JobTime JobNodes::NthLatest(int n, const TimeOfNode& time_of) const {
   return n >= 1 && n <= std::ssize(times) ? times[n - 1] : JobTime();
 }
 
-JobTime JobNodes::LatestOfEarliestQuorum(const TimeOfNode& time_of) const {
+JobTime JobNodes::EarliestBoundOfQuorum(const TimeOfNode& time_of) const {
   return NthLatest(Count(&JobNode::answered) - quorum_ + 1, time_of);
 }
 
 JobTime JobNodes::QuorumClock() const { return NthLatest(quorum_, &JobNode::now); }
 
 JobTime JobNodes::RefusedUpTo(Unknown unknown) const {
-  return NthLatest(blocking_count(),
-                   [unknown](const JobNode& node) { return node.RefusesUpTo(unknown); });
+  return NthLatest(nodes_to_block_quorum(),
+                   [unknown](const JobNode& node) { return node.RefusesTimesUpTo(unknown); });
 }
 
 JobTime JobNodes::ForgottenUpTo() const {
-  return LatestOfEarliestQuorum(
+  return EarliestBoundOfQuorum(
       [](const JobNode& node) { return node.has_guard ? node.lost_up_to : JobTime(); });
 }
 
-JobTime JobNodes::AcceptedAfter(Unknown unknown) const {
+JobTime JobNodes::QuorumAcceptsTimesAfter(Unknown unknown) const {
   const auto refuses_up_to = [unknown](const JobNode& node) {
-    return node.is_open ? node.RefusesUpTo(unknown) : JobTime::max();
+    return node.is_open ? node.RefusesTimesUpTo(unknown) : JobTime::max();
   };
   // A voting node refuses times at most 1 s ahead of its clock, unless that clock was wrong (J3).
   // So the result is capped a little beyond that.
-  return std::min(LatestOfEarliestQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
+  return std::min(EarliestBoundOfQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
 JobTime JobNodes::RememberedAfter() const {
-  return LatestOfEarliestQuorum(&JobNode::RemembersAfter);
+  return EarliestBoundOfQuorum(&JobNode::RemembersVotesAfter);
 }
 
-JobTime JobNodes::RecordedUpTo() const {
-  return NthLatest(blocking_count(), [](const JobNode& node) { return node.entries.LatestTime(); });
+JobTime JobNodes::VotedOrRefusedUpTo() const {
+  return NthLatest(nodes_to_block_quorum(),
+                   [](const JobNode& node) { return node.entries.LatestTime(); });
 }
 
 std::optional<JobTime> JobNodes::BlockedUntil(const JobState& state) const {
   const JobTime resumed_at = state.pause().paused ? JobTime() : state.pause().at;
-  const JobTime until = std::max({RecordedUpTo(), resumed_at, state.LatestDecidedTime()});
-  return has_quorum() && until > QuorumClock() + kBlockedBeyond ? std::optional(until)
-                                                                : std::nullopt;
+  const JobTime until = std::max({VotedOrRefusedUpTo(), resumed_at, state.LatestDecidedTime()});
+  return has_quorum() && until > QuorumClock() + kBlockedIfAheadBy ? std::optional(until)
+                                                                   : std::nullopt;
 }
 
 std::optional<StartedRun> JobNodes::RunHoldingLock(const JobState& state) const {

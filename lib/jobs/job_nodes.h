@@ -40,9 +40,9 @@ struct JobNode {
   // Returns the scheduled time up to which the node will never vote for a run, unless a stalled
   // host withdraws an earlier vote. Times whose votes the node may have lost count as refused,
   // except with Unknown::kRun.
-  JobTime RefusesUpTo(Unknown unknown) const;
+  JobTime RefusesTimesUpTo(Unknown unknown) const;
   // Returns the scheduled time after which the node certainly still has all its votes for runs.
-  JobTime RemembersAfter() const;
+  JobTime RemembersVotesAfter() const;
 
   // Whether the node has sent a valid reply, and the client may use the node.
   bool answered = false;
@@ -106,10 +106,10 @@ class JobNodes {
   JobTime RefusedUpTo(Unknown unknown = Unknown::kSkip) const;
   // Returns the scheduled time up to which so many nodes have already voted or refuse to vote that
   // no quorum is left for a new attempt. Votes count even if they may still be withdrawn.
-  JobTime RecordedUpTo() const;
+  JobTime VotedOrRefusedUpTo() const;
   // Returns the time after which a quorum of voting nodes accepts all scheduled times. The result
   // is at most 2 s ahead of QuorumClock().
-  JobTime AcceptedAfter(Unknown unknown) const;
+  JobTime QuorumAcceptsTimesAfter(Unknown unknown) const;
   // Returns the scheduled time up to which each possible quorum includes a node that may have lost
   // its votes for runs, or zero.
   JobTime ForgottenUpTo() const;
@@ -138,9 +138,9 @@ class JobNodes {
   JobTime NthLatest(int n, const TimeOfNode& time_of) const;
   // Sorts the nodes' times, earliest first, and returns the one at which a quorum is complete.
   // Returns zero if no quorum has answered.
-  JobTime LatestOfEarliestQuorum(const TimeOfNode& time_of) const;
+  JobTime EarliestBoundOfQuorum(const TimeOfNode& time_of) const;
   // The smallest number of refusing nodes that leaves no quorum.
-  int blocking_count() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
+  int nodes_to_block_quorum() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
 
   int quorum_ = 1;  // How many nodes make a quorum.
   std::vector<JobNode> nodes_;

@@ -15,7 +15,7 @@ using VerdictKind = JobVerdict::Kind;
 // The resolution of JobTime. Subtracting it gives the moment just before a time.
 constexpr milliseconds kSmallestTimeStep{1};
 // With `missed: none`, a run that is later than this is given up.
-constexpr milliseconds kLateAfter{60'000};
+constexpr milliseconds kTooLateAfter{60'000};
 // A run is given up in favor of a later one only if it is at least this late. A job that is due
 // every second must not lose a run to each short delay.
 constexpr milliseconds kSupersededAfter{3'000};
@@ -23,13 +23,15 @@ constexpr milliseconds kSupersededAfter{3'000};
 // with slow nodes, giving up one run could take so long that the next one is given up, too.
 constexpr milliseconds kSupersededAgainAfter{10'000};
 // With `missed: all`, at most this many runs are caught up.
-constexpr std::size_t kMostCaughtUp = 100;
+constexpr std::size_t kMostRunsToCatchUp = 100;
 // Runs that are older than this are not caught up. That leaves an attempt one minute before the
 // nodes refuse its scheduled time as too old.
-constexpr milliseconds kOldestCaughtUp = kOldestJobTime - std::chrono::minutes(1);
+constexpr milliseconds kMaxCatchUpAge = kOldestJobTime - std::chrono::minutes(1);
 
 // Returns the verdict to wait. `why` is for the log, and is empty for a routine wait.
-JobVerdict WaitFor(std::string why) { return {.kind = VerdictKind::kWait, .why = std::move(why)}; }
+JobVerdict WaitVerdict(std::string why) {
+  return {.kind = VerdictKind::kWait, .why = std::move(why)};
+}
 
 // Returns the log text that says that `run` is still in progress, on which host, and since when.
 std::string StillRunningText(const JobRecord::Run& run) {
@@ -41,11 +43,11 @@ std::string StillRunningText(const JobRecord::Run& run) {
 JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at,
                       bool is_previous_running) {
   if (spec.missed != Missed::kNone) return JobTime::max();
-  if (spec.overlap != Overlap::kQueue) return due_at + kLateAfter;
+  if (spec.overlap != Overlap::kQueue) return due_at + kTooLateAfter;
   // A run that waits for the previous run is not late before that run has ended.
   if (is_previous_running) return JobTime::max();
   const auto ended = state.runs().empty() ? std::nullopt : state.runs().rbegin()->second.run.ended;
-  return std::max(due_at, ended.value_or(due_at)) + kLateAfter;
+  return std::max(due_at, ended.value_or(due_at)) + kTooLateAfter;
 }
 
 // Whether the job record has a run that cron or a systemd timer started just after the scheduled
@@ -89,7 +91,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
     skip.why = StillRunningText(running->run);
     return skip;
   }
-  if (auto verdict = SkipIfOverrun(spec, now)) return *verdict;
+  if (auto verdict = SkipIfCatchUpIsTooSlow(spec, now)) return *verdict;
   const JobTime start_by = StartDeadline(spec, situation_.state, due_at, is_previous_running);
   if (auto verdict = GiveUpIfLate(spec, now, start_by)) return *verdict;
   const JobTime refused_up_to = situation_.nodes.RefusedUpTo(spec.unknown);
@@ -98,7 +100,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   }
 
   const bool is_next_run_due = situation_.next_time_after(situation_.time) <= due_up_to;
-  if (is_previous_running) return WaitFor(StillRunningText(running->run));
+  if (is_previous_running) return WaitVerdict(StillRunningText(running->run));
   // The run in progress is for this time or a later one. Older Holdfast versions do not report the
   // start of a run, so this time is given up. Otherwise the next due run would wait until that run
   // ends.
@@ -106,7 +108,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   // Missed runs are caught up one after the other, even if runs may overlap.
   const bool is_catching_up =
       own_run && is_next_run_due && due_at <= situation_.behind_schedule_since;
-  if (running || is_catching_up) return WaitFor("");
+  if (running || is_catching_up) return WaitVerdict("");
   JobVerdict verdict = AttemptOrWait(is_next_run_due, spec.unknown);
   verdict.start_by = start_by;
   return verdict;
@@ -127,7 +129,7 @@ std::optional<JobVerdict> JobRules::ContinueGivingUp() const {
   return GiveUp(nearest->scheduled_time, nearest->gap_reason().value_or(GapReason::kOvertaken));
 }
 
-std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime now) const {
+std::optional<JobVerdict> JobRules::SkipIfCatchUpIsTooSlow(const JobSpec& spec, JobTime now) const {
   const JobTime due_at = situation_.time + spec.delay;
   const bool catches_up = spec.missed == Missed::kAll && spec.overlap == Overlap::kSkip;
   if (!catches_up || due_at <= situation_.behind_schedule_since || situation_.state.runs().empty())
@@ -143,9 +145,9 @@ std::optional<JobVerdict> JobRules::SkipIfOverrun(const JobSpec& spec, JobTime n
 std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime now,
                                                  JobTime start_by) const {
   const JobTime due_up_to = now - spec.delay;
-  const JobTime oldest = std::max(now, situation_.nodes.QuorumClock()) - kOldestCaughtUp;
+  const JobTime oldest = std::max(now, situation_.nodes.QuorumClock()) - kMaxCatchUpAge;
   if (situation_.time < oldest) return GiveUp(std::min(oldest, due_up_to), GapReason::kTooLate);
-  const std::size_t runs_to_keep = spec.missed == Missed::kAll ? kMostCaughtUp : 1;
+  const std::size_t runs_to_keep = spec.missed == Missed::kAll ? kMostRunsToCatchUp : 1;
   const JobTime superseded_up_to =
       std::min(LatestScheduledTime(due_up_to, runs_to_keep + 1), due_up_to - kSupersededAfter);
   const std::vector<JobGap>& gaps = situation_.state.gaps();
@@ -166,7 +168,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
   if (!nodes.QuorumAgrees(&JobNode::is_open))
     return {.why = nodes.WhyNodesDoNotVote(), .lacks_servers = true};
   const auto accepts_time = [&](const JobNode& node) {
-    return node.is_open && node.RefusesUpTo(unknown) < situation_.time;
+    return node.is_open && node.RefusesTimesUpTo(unknown) < situation_.time;
   };
   const bool is_refused_by_some_node = nodes.Count(accepts_time) < nodes.Count(&JobNode::is_open);
   // If some nodes refuse this time, the run depends on the other nodes, and one of those may be
@@ -184,7 +186,7 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return GiveUp(situation_.time, GapReason::kSuperseded);
   }
   if (!nodes.QuorumAgrees(accepts_time)) {
-    return WaitFor("a server refuses that time, and another one is needed in its place");
+    return WaitVerdict("a server refuses that time, and another one is needed in its place");
   }
   const auto is_free = [&](const JobNode& node) {
     return accepts_time(node) && !node.is_locked && node.entries.LatestTime() < situation_.time;
@@ -193,10 +195,10 @@ JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const 
     return {.kind = VerdictKind::kAttempt, .is_refused_by_some_node = is_refused_by_some_node};
   for (const JobNode& node : nodes.all()) {
     if (!node.is_locked) continue;
-    return WaitFor("its lock is held by " +
-                   (node.lock_nonce.empty() ? "another program" : Visible(node.lock_owner)));
+    return WaitVerdict("its lock is held by " +
+                       (node.lock_nonce.empty() ? "another program" : Visible(node.lock_owner)));
   }
-  return WaitFor("");
+  return WaitVerdict("");
 }
 
 JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
@@ -212,7 +214,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
     for (const RunEntry& line : node.entries.lines()) {
       if (!line.is_run_record() || line.scheduled_time < situation_.time) continue;
       if (line.scheduled_time == situation_.time && node.IsAwaitingStartReport(line))
-        return WaitFor("");
+        return WaitVerdict("");
       end = std::min(end, std::max(situation_.time, line.scheduled_time - kSmallestTimeStep));
     }
   }
@@ -225,7 +227,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
     if (last == situation_.time) reason = GapReason::kUnreported;
     last = std::max(situation_.time, LatestScheduledTime(last - kSmallestTimeStep));
   }
-  return DetermineOutcome({situation_.state.settled_up_to(), situation_.time, last, reason});
+  return DetermineGapOutcome({situation_.state.settled_up_to(), situation_.time, last, reason});
 }
 
 bool JobRules::HasVoteForTimerRun(JobTime time) const {
@@ -241,17 +243,17 @@ bool JobRules::HasVoteForTimerRun(JobTime time) const {
 
 // Every run needs the votes of a quorum. So if a quorum has never voted for the times in `gap`, and
 // never will, these times certainly have no run (J5).
-JobVerdict JobRules::DetermineOutcome(JobGap gap) const {
+JobVerdict JobRules::DetermineGapOutcome(JobGap gap) const {
   const auto has_run_record = [&](const JobNode& node) {
     return node.entries.HasRunRecordIn(gap.first, gap.last);
   };
   const auto rules_out_run = [&](const JobNode& node) {
-    return node.entries.HasCutoffFrom(gap.last) && node.RemembersAfter() < gap.first &&
+    return node.entries.HasCutoffAtOrAfter(gap.last) && node.RemembersVotesAfter() < gap.first &&
            !has_run_record(node);
   };
   if (situation_.nodes.QuorumAgrees(rules_out_run)) return {VerdictKind::kRecordGap, gap};
   const auto awaits_cutoff = [&](const JobNode& node) {
-    return !node.entries.HasCutoffFrom(gap.last) && node.entries.OldestTime() < gap.last &&
+    return !node.entries.HasCutoffAtOrAfter(gap.last) && node.entries.OldestTime() < gap.last &&
            gap.last <= node.now + kJobClockSlack;
   };
   if (situation_.nodes.Count(awaits_cutoff) > 0) return {VerdictKind::kWriteCutoff, gap};

@@ -94,7 +94,7 @@ class JobRules {
   std::optional<JobVerdict> ContinueGivingUp() const;
   // Skips the runs that became due during a catch-up, if the last run took longer than the job's
   // interval. Otherwise the catch-up would never end.
-  std::optional<JobVerdict> SkipIfOverrun(const JobSpec& spec, JobTime now) const;
+  std::optional<JobVerdict> SkipIfCatchUpIsTooSlow(const JobSpec& spec, JobTime now) const;
   // Gives up the due run if it is too old for the nodes, if later runs are due in its place, or if
   // `start_by` has passed.
   std::optional<JobVerdict> GiveUpIfLate(const JobSpec& spec, JobTime now, JobTime start_by) const;
@@ -106,7 +106,7 @@ class JobRules {
   bool HasVoteForTimerRun(JobTime time) const;
   // Decides whether the given-up times in `gap` certainly have no run, or have an unknown outcome.
   // Returns kWriteCutoff if more nodes must refuse these times first.
-  JobVerdict DetermineOutcome(JobGap gap) const;
+  JobVerdict DetermineGapOutcome(JobGap gap) const;
   // Returns the `n`-th latest scheduled time between Situation::time and `end`, or zero if there
   // are fewer than `n`.
   JobTime LatestScheduledTime(JobTime end, std::size_t n = 1) const;

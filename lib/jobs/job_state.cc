@@ -18,14 +18,14 @@ namespace {
 using GapKind = JobRecord::Gap::Kind;
 
 // How a GapReason is stored, and how it is shown to users.
-struct GapRow {
+struct GapReasonInfo {
   std::string_view word;  // As stored on the nodes.
   GapKind kind;           // Skipped, missed or unknown.
   const char* text;       // The explanation for users.
 };
 
 // One row for each GapReason, in the order of that enum.
-constexpr std::array<GapRow, 9> kGapRows = {{
+constexpr std::array<GapReasonInfo, 9> kGapReasonInfos = {{
     {"forgotten", GapKind::kUnknown,
      "the records of that time may be lost (`unknown: run` treats such runs as missed, and catches "
      "up)"},
@@ -39,10 +39,12 @@ constexpr std::array<GapRow, 9> kGapRows = {{
     {"paused", GapKind::kSkipped, "the job was paused"},
 }};
 
-const GapRow& RowOfGap(GapReason reason) { return kGapRows[static_cast<std::size_t>(reason)]; }
+const GapReasonInfo& InfoOfGapReason(GapReason reason) {
+  return kGapReasonInfos[static_cast<std::size_t>(reason)];
+}
 
 // Parses a stored number. An invalid or huge one counts as zero, so that sums cannot overflow.
-std::int64_t StoredNumber(std::string_view text) {
+std::int64_t ParseStoredNumber(std::string_view text) {
   const std::int64_t number = ParseNumber<std::int64_t>(text).value_or(0);
   return IsCounter(number) ? number : 0;
 }
@@ -59,7 +61,7 @@ void FitIntoField(std::string& text, std::string_view separators = "\n") {
 }
 
 // The most characters that are stored of the place where a job is defined, "<file>:<line>".
-constexpr std::size_t kLongestOrigin = 300;
+constexpr std::size_t kMaxOriginLength = 300;
 
 // Returns the file from "<file>:<line>", the place where a job is defined.
 std::string_view FileOfOrigin(std::string_view origin) {
@@ -68,18 +70,18 @@ std::string_view FileOfOrigin(std::string_view origin) {
 
 // The tab-separated fields of a scheduler's heartbeat, in their stored order.
 enum HeartbeatField {
-  kBeatTime,  // When the heartbeat was written.
-  kBeatId,    // The scheduler's ID.
-  kBeatHost,
-  kBeatPid,
-  kBeatVersion,         // The scheduler's Holdfast version.
-  kBeatFile,            // The path of its jobs file.
-  kBeatJobs,            // How many jobs it has.
-  kBeatJobsStandingBy,  // How many of these it does not run, because another definition applies.
-  kBeatLoadTime,        // When it last started or reloaded its jobs.
-  kBeatSample,          // The hashes of a few of its jobs' names.
-  kBeatStopped,         // "1" if it has shut down.
-  kBeatConflicts,       // The jobs that are ignored because their name is taken. May be absent.
+  kHeartbeatWrittenAt,    // When the heartbeat was written.
+  kHeartbeatSchedulerId,  // The scheduler's ID.
+  kHeartbeatHost,
+  kHeartbeatPid,
+  kHeartbeatVersion,       // The scheduler's Holdfast version.
+  kHeartbeatJobsFile,      // The path of its jobs file.
+  kHeartbeatJobCount,      // How many jobs it has.
+  kHeartbeatStandbyCount,  // How many of these it does not run, because another definition applies.
+  kHeartbeatLoadedAt,      // When it last started or reloaded its jobs.
+  kHeartbeatJobNameSample,  // The hashes of a few of its jobs' names.
+  kHeartbeatStopped,        // "1" if it has shut down.
+  kHeartbeatNameConflicts,  // The jobs that are ignored because their name is taken. May be absent.
 };
 
 // Parses a heartbeat's list of the jobs that are ignored because their name is taken: "<hash of
@@ -102,9 +104,9 @@ auto RankOfRun(const StartedRun& started) {
 }
 
 // Reads the fields of one line of a job record, from left to right.
-class RecordLine {
+class JobRecordLineReader {
  public:
-  explicit RecordLine(std::string_view line) : line_(line) {}
+  explicit JobRecordLineReader(std::string_view line) : line_(line) {}
 
   // Whether the line begins with `head`, followed by `field_count` fields. If it does, the Next
   // functions return these fields. Colons separate the fields, but the last one may contain colons.
@@ -120,7 +122,7 @@ class RecordLine {
     ++next_field_;
     return field;
   }
-  std::int64_t NextNumber() { return StoredNumber(NextText()); }
+  std::int64_t NextNumber() { return ParseStoredNumber(NextText()); }
   // Reads the next field as a boolean, which is stored as 0 or 1.
   bool NextFlag() { return NextNumber() != 0; }
   JobTime NextTime() { return ParseJobTime(NextText()); }
@@ -132,7 +134,7 @@ class RecordLine {
 };
 
 // Parses the fields of a line that begins with "run:".
-StartedRun ReadRunLine(RecordLine& line) {
+StartedRun ReadRunLine(JobRecordLineReader& line) {
   StartedRun started;
   JobRecord::Run& run = started.run;
   run.planned = line.NextTime();
@@ -149,45 +151,48 @@ StartedRun ReadRunLine(RecordLine& line) {
 
 }  // namespace
 
-JobTime ParseJobTime(std::string_view text) { return JobTime(milliseconds(StoredNumber(text))); }
+JobTime ParseJobTime(std::string_view text) {
+  return JobTime(milliseconds(ParseStoredNumber(text)));
+}
 
 std::string JobTimeText(JobTime time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(UnixMs(time)),
                           absl::UTCTimeZone());
 }
 
-std::string_view GapWord(GapReason reason) { return RowOfGap(reason).word; }
+std::string_view GapWord(GapReason reason) { return InfoOfGapReason(reason).word; }
 
 std::optional<GapReason> ParseGapWord(std::string_view word) {
-  for (std::size_t i = 0; i < kGapRows.size(); ++i) {
-    if (kGapRows[i].word == word) return static_cast<GapReason>(i);
+  for (std::size_t i = 0; i < kGapReasonInfos.size(); ++i) {
+    if (kGapReasonInfos[i].word == word) return static_cast<GapReason>(i);
   }
   return std::nullopt;
 }
 
 JobRecord::Gap JobGap::AsPublicGap() const {
-  const GapRow& row = RowOfGap(reason);
-  return {first, last, row.kind, row.text, reason == GapReason::kFailedStart};
+  const GapReasonInfo& info = InfoOfGapReason(reason);
+  return {first, last, info.kind, info.text, reason == GapReason::kFailedStart};
 }
 
 std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view line) {
   const std::vector<std::string> fields = absl::StrSplit(ToAbsl(line), '\t');
-  if (fields.size() < kBeatConflicts) return std::nullopt;
-  const std::string conflicts = fields.size() > kBeatConflicts ? fields[kBeatConflicts] : "";
+  if (fields.size() < kHeartbeatNameConflicts) return std::nullopt;
+  const std::string conflicts =
+      fields.size() > kHeartbeatNameConflicts ? fields[kHeartbeatNameConflicts] : "";
   const auto count_in = [&](HeartbeatField field) {
-    return static_cast<std::size_t>(StoredNumber(fields[field]));
+    return static_cast<std::size_t>(ParseStoredNumber(fields[field]));
   };
-  return SchedulerHeartbeat{.id = fields[kBeatId],
-                            .scheduler = {.host = fields[kBeatHost],
-                                          .pid = StoredNumber(fields[kBeatPid]),
-                                          .version = fields[kBeatVersion],
-                                          .file = fields[kBeatFile],
-                                          .jobs = count_in(kBeatJobs),
-                                          .standing_by = count_in(kBeatJobsStandingBy),
-                                          .seen = ParseJobTime(fields[kBeatTime])},
-                            .loaded_at = ParseJobTime(fields[kBeatLoadTime]),
-                            .job_name_sample = fields[kBeatSample],
-                            .stopped = fields[kBeatStopped] == "1",
+  return SchedulerHeartbeat{.id = fields[kHeartbeatSchedulerId],
+                            .scheduler = {.host = fields[kHeartbeatHost],
+                                          .pid = ParseStoredNumber(fields[kHeartbeatPid]),
+                                          .version = fields[kHeartbeatVersion],
+                                          .file = fields[kHeartbeatJobsFile],
+                                          .jobs = count_in(kHeartbeatJobCount),
+                                          .standing_by = count_in(kHeartbeatStandbyCount),
+                                          .seen = ParseJobTime(fields[kHeartbeatWrittenAt])},
+                            .loaded_at = ParseJobTime(fields[kHeartbeatLoadedAt]),
+                            .job_name_sample = fields[kHeartbeatJobNameSample],
+                            .stopped = fields[kHeartbeatStopped] == "1",
                             .conflicts = ParseConflicts(conflicts)};
 }
 
@@ -212,7 +217,7 @@ bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view jo
   if (User() == user) return true;
   // Without a stored user, the same file implies the same owner. User() cannot derive the user from
   // a path that is a link to a crontab, or from a file that is not named after its user.
-  const std::string origin_as_stored = Printable(job_origin, kLongestOrigin);
+  const std::string origin_as_stored = Printable(job_origin, kMaxOriginLength);
   return recorded_user.empty() && FileOfOrigin(origin) == FileOfOrigin(origin_as_stored);
 }
 
@@ -229,7 +234,7 @@ JobState JobState::Parse(std::string_view text) {
 }
 
 void JobState::ParseLine(std::string_view text) {
-  RecordLine line(text);
+  JobRecordLineReader line(text);
   if (line.Matches("schedule:", /*field_count=*/5)) {
     JobSchedule schedule;
     schedule.number = line.NextNumber();
@@ -262,10 +267,10 @@ void JobState::ParseLine(std::string_view text) {
     const std::pair<std::string, std::string> origin_and_heartbeat =
         absl::StrSplit(line.NextText(), absl::MaxSplits('\t', 1));
     if (const auto heartbeat = SchedulerHeartbeat::Parse(origin_and_heartbeat.second)) {
-      responsible_ = {number, since, origin_and_heartbeat.first, *heartbeat};
+      responsible_scheduler_ = {number, since, origin_and_heartbeat.first, *heartbeat};
     }
   } else if (line.Matches("owner:", /*field_count=*/1)) {
-    responsible_.recorded_user = line.NextText();
+    responsible_scheduler_.recorded_user = line.NextText();
   } else if (line.Matches("run:", /*field_count=*/8)) {
     MergeFact(ReadRunLine(line));
   } else if (line.Matches("repeat:", /*field_count=*/1)) {
@@ -302,10 +307,11 @@ std::string JobState::Text() const {
   }
   if (last_loaded_at_ != JobTime())
     absl::StrAppend(&text, "listed:", UnixMs(last_loaded_at_), "\n");
-  if (responsible_.number > 0) {
-    absl::StrAppend(&text, "sponsor:", responsible_.number, ":", UnixMs(responsible_.since), ":",
-                    responsible_.origin, "\t", responsible_.heartbeat.Text(), "\n");
-    const std::string& user = responsible_.recorded_user;
+  if (responsible_scheduler_.number > 0) {
+    absl::StrAppend(&text, "sponsor:", responsible_scheduler_.number, ":",
+                    UnixMs(responsible_scheduler_.since), ":", responsible_scheduler_.origin, "\t",
+                    responsible_scheduler_.heartbeat.Text(), "\n");
+    const std::string& user = responsible_scheduler_.recorded_user;
     if (!user.empty()) absl::StrAppend(&text, "owner:", user, "\n");
   }
   for (const auto& [planned, started] : runs_) {
@@ -333,18 +339,19 @@ void JobState::Merge(JobState other) {
   // outcome unknown that is known by now. So this value is restored at the end.
   const JobTime trimmed_unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
   NoteLoadAt(other.last_loaded_at_);
-  if (other.responsible_.rank() > responsible_.rank()) responsible_ = other.responsible_;
+  if (other.responsible_scheduler_.rank() > responsible_scheduler_.rank())
+    responsible_scheduler_ = other.responsible_scheduler_;
   for (const auto& [planned, run] : other.runs_) MergeFact(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
-  TidyGaps();
+  JoinAndTrimGaps();
   trimmed_unknown_ = trimmed_unknown;
 }
 
 void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
                                        std::string user) {
   FitIntoField(user);
-  responsible_ = {responsible_.number + 1, schedule_.since, Printable(origin, kLongestOrigin),
-                  heartbeat, std::move(user)};
+  responsible_scheduler_ = {responsible_scheduler_.number + 1, schedule_.since,
+                            Printable(origin, kMaxOriginLength), heartbeat, std::move(user)};
 }
 
 void JobState::MergeFact(StartedRun started) {
@@ -359,7 +366,7 @@ void JobState::MergeFact(StartedRun started) {
   run.may_repeat |= stored.run.may_repeat;
   stored.run.may_repeat = run.may_repeat;
   if (!is_new && RankOfRun(started) > RankOfRun(stored)) stored = started;
-  std::erase_if(gaps_, [this](const JobGap& gap) { return HasRunFor(gap); });
+  std::erase_if(gaps_, [this](const JobGap& gap) { return IsGapFilledByRun(gap); });
   if (runs_.size() > kMostRunsOrGaps) TrimOldestRun();
 }
 
@@ -372,7 +379,7 @@ void JobState::TrimOldestRun() {
   runs_.erase(runs_.begin());
 }
 
-bool JobState::HasRunFor(const JobGap& gap) const {
+bool JobState::IsGapFilledByRun(const JobGap& gap) const {
   const auto run = runs_.lower_bound(gap.first);
   if (gap.first != gap.last || run == runs_.end()) return false;
   // A run that cron or a systemd timer started just after that time counts, too (J18). Until that
@@ -384,10 +391,10 @@ bool JobState::HasRunFor(const JobGap& gap) const {
 
 void JobState::MergeFact(const JobGap& gap) {
   gaps_.push_back(gap);
-  TidyGaps();
+  JoinAndTrimGaps();
 }
 
-bool JobState::CanJoin(const JobGap& earlier, const JobGap& later) const {
+bool JobState::CanJoinGaps(const JobGap& earlier, const JobGap& later) const {
   if (earlier.reason != later.reason || later.after > earlier.last) return false;
   if (later.first <= earlier.last) return true;
   // A time that a host has claimed is not joined to others, because that host may still report its
@@ -400,14 +407,14 @@ bool JobState::CanJoin(const JobGap& earlier, const JobGap& later) const {
   return !has_run_between;
 }
 
-void JobState::TidyGaps() {
+void JobState::JoinAndTrimGaps() {
   std::sort(gaps_.begin(), gaps_.end(), [](const JobGap& a, const JobGap& b) {
     return std::tie(a.reason, a.first, a.after) < std::tie(b.reason, b.first, b.after);
   });
   std::vector<JobGap> joined;
   for (const JobGap& gap : gaps_) {
-    if (HasRunFor(gap)) continue;
-    if (!joined.empty() && CanJoin(joined.back(), gap)) {
+    if (IsGapFilledByRun(gap)) continue;
+    if (!joined.empty() && CanJoinGaps(joined.back(), gap)) {
       joined.back().last = std::max(joined.back().last, gap.last);
     } else {
       joined.push_back(gap);
@@ -424,7 +431,7 @@ void JobState::TidyGaps() {
                    [](const JobGap& a, const JobGap& b) { return a.last < b.last; });
   while (gaps_.size() > kMostRunsOrGaps) {
     const JobGap& oldest = gaps_.front();
-    if (RowOfGap(oldest.reason).kind == GapKind::kUnknown) {
+    if (InfoOfGapReason(oldest.reason).kind == GapKind::kUnknown) {
       trimmed_unknown_ = std::max(trimmed_unknown_, oldest.last);
     }
     gaps_.erase(gaps_.begin());
@@ -458,7 +465,7 @@ void JobState::MergeFact(const JobReset& reset) {
   }
   std::erase_if(gaps_, [&](const JobGap& gap) { return gap.first > reset.at; });
   for (JobGap& gap : gaps_) gap.last = std::min(gap.last, reset.at);
-  TidyGaps();
+  JoinAndTrimGaps();
 }
 
 JobTime JobState::LastTimeOfOutcome(JobTime time) const {

@@ -204,8 +204,9 @@ class JobState {
   JobTime trimmed_unknown() const { return trimmed_unknown_; }
   // Returns null if no scheduler has become responsible for the present schedule.
   const ResponsibleScheduler* responsible_scheduler() const {
-    return responsible_.number > 0 && responsible_.since == schedule_.since ? &responsible_
-                                                                            : nullptr;
+    return responsible_scheduler_.number > 0 && responsible_scheduler_.since == schedule_.since
+               ? &responsible_scheduler_
+               : nullptr;
   }
   // When a scheduler last started or reloaded with this job among its jobs (J17).
   JobTime last_loaded_at() const { return last_loaded_at_; }
@@ -228,11 +229,11 @@ class JobState {
   void TrimOldestRun();
   // Joins adjacent entries of `gaps_`, removes those that a run or another entry replaces, and
   // trims the oldest.
-  void TidyGaps();
+  void JoinAndTrimGaps();
   // Whether two gaps have the same reason, and overlap or have nothing between them.
-  bool CanJoin(const JobGap& earlier, const JobGap& later) const;
+  bool CanJoinGaps(const JobGap& earlier, const JobGap& later) const;
   // Whether the gap has only one scheduled time, and a run for that time is recorded after all.
-  bool HasRunFor(const JobGap& gap) const;
+  bool IsGapFilledByRun(const JobGap& gap) const;
 
   JobSchedule schedule_;
   JobTime settled_up_to_{};    // Each scheduled time up to this one has a recorded outcome.
@@ -241,7 +242,8 @@ class JobState {
   JobTime last_success_{};     // When the last successful run ended.
   JobTime trimmed_failure_{};  // The end of the latest failed run that was trimmed from `runs_`.
   JobTime trimmed_unknown_{};  // The latest time with an unknown outcome that was trimmed.
-  ResponsibleScheduler responsible_;    // Outdated if it is for another schedule than `schedule_`.
+  ResponsibleScheduler
+      responsible_scheduler_;           // Outdated if it is for another schedule than `schedule_`.
   JobTime last_loaded_at_{};            // When a scheduler last started or reloaded with this job.
   std::map<JobTime, StartedRun> runs_;  // The latest runs, by scheduled time.
   std::vector<JobGap> gaps_;  // The latest ranges of scheduled times without a run, oldest first.

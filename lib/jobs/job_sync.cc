@@ -16,8 +16,8 @@ constexpr int kMostWriteRounds = 5;
 
 // Returns the text that the node's list of votes and refused times should have, so that it agrees
 // with the job record `state`.
-std::string WantedEntries(const JobNode& node, const JobState& state,
-                          const std::optional<JobGap>& gap_to_give_up) {
+std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
+                                 const std::optional<JobGap>& gap_to_give_up) {
   RunEntries entries = node.entries;
   // A line for a later time than this would block the job until the node's clock gets there.
   const JobTime latest_allowed = node.now + kJobClockSlack;
@@ -70,7 +70,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
     for (int i = 0; i < std::ssize(nodes_.all()); ++i) {
       const JobNode& node = nodes_.all()[i];
       if (!node.answered) continue;
-      std::string entries_text = WantedEntries(node, state_, gap_to_give_up_);
+      std::string entries_text = WantedRunEntriesText(node, state_, gap_to_give_up_);
       if (entries_text == node.entries_text && state_text == node.state_text) continue;
       if (write_rounds_ == kMostWriteRounds) {
         Finish(/*is_complete=*/false);

@@ -13,28 +13,28 @@ namespace {
 
 constexpr std::size_t kMostRunEntries = 20;  // fire.lua keeps the same number of lines.
 // When runs are given up, the `result` of the line that refuses them is this text and the reason.
-constexpr std::string_view kClosedFor = "closed ";
+constexpr std::string_view kGivenUpPrefix = "closed ";
 // The scheduled time of the line that pauses a job. It is so far in the future that the node
 // refuses all real times.
-constexpr JobTime kPausedUntil{milliseconds(kCounterBound - 1)};
+constexpr JobTime kPauseLineTime{milliseconds(kCounterBound - 1)};
 
 // The fields of a line, which colons separate. The last field may contain colons.
 enum RunEntryField {
-  kEntryTime,   // The scheduled time.
-  kEntryNonce,  // The attempt's random ID. Empty in a line without a run.
-  kEntryFence,  // The run's fencing token.
-  kEntryBegan,  // When the run began.
-  kEntryEnded,  // When the run ended. Empty until then.
-  kEntryHow,    // How the run ended, or why a line without a run was written.
-  kEntryOwner,  // Who has started the run, or has paused or resumed the job.
+  kEntryScheduledTime,  // The scheduled time.
+  kEntryNonce,          // The attempt's random ID. Empty in a line without a run.
+  kEntryFence,          // The run's fencing token.
+  kEntryBegan,          // When the run began.
+  kEntryEnded,          // When the run ended. Empty until then.
+  kEntryResult,         // How the run ended, or why a line without a run was written.
+  kEntryOwner,          // Who has started the run, or has paused or resumed the job.
   kEntryFieldCount,
 };
 
 }  // namespace
 
 std::optional<GapReason> RunEntry::gap_reason() const {
-  if (is_run_record() || !result.starts_with(kClosedFor)) return std::nullopt;
-  return ParseGapWord(std::string_view(result).substr(kClosedFor.size()));
+  if (is_run_record() || !result.starts_with(kGivenUpPrefix)) return std::nullopt;
+  return ParseGapWord(std::string_view(result).substr(kGivenUpPrefix.size()));
 }
 
 StartedRun RunEntry::AsRun() const {
@@ -53,9 +53,9 @@ RunEntries RunEntries::Parse(std::string_view text) {
     const std::vector<std::string> fields =
         absl::StrSplit(line, absl::MaxSplits(':', kEntryFieldCount - 1));
     if (fields.size() != kEntryFieldCount) continue;
-    list.lines_.push_back({ParseJobTime(fields[kEntryTime]), fields[kEntryNonce],
+    list.lines_.push_back({ParseJobTime(fields[kEntryScheduledTime]), fields[kEntryNonce],
                            fields[kEntryFence], ParseJobTime(fields[kEntryBegan]),
-                           fields[kEntryEnded], fields[kEntryHow], fields[kEntryOwner]});
+                           fields[kEntryEnded], fields[kEntryResult], fields[kEntryOwner]});
   }
   return list;
 }
@@ -71,7 +71,7 @@ std::string RunEntries::Text() const {
   return text;
 }
 
-bool RunEntries::HasCutoffFrom(JobTime time) const {
+bool RunEntries::HasCutoffAtOrAfter(JobTime time) const {
   return std::any_of(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
     return line.is_cutoff() && line.scheduled_time >= time;
   });
@@ -97,26 +97,26 @@ JobTime RunEntries::OldestTime() const {
 // The line is added even if the node has voted for a later run. That vote also makes the node
 // refuse `time`, but it may be withdrawn (J5).
 void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
-  if (HasCutoffFrom(time)) return;
-  Insert({.scheduled_time = time,
-          .began = now,
-          .result = std::string(kClosedFor).append(GapWord(reason))});
+  if (HasCutoffAtOrAfter(time)) return;
+  InsertCutoff({.scheduled_time = time,
+                .began = now,
+                .result = std::string(kGivenUpPrefix).append(GapWord(reason))});
 }
 
 void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {
-  if (LatestTime() < time) Insert({.scheduled_time = time, .began = now, .result = "closed"});
+  if (LatestTime() < time) InsertCutoff({.scheduled_time = time, .began = now, .result = "closed"});
 }
 
 void RunEntries::AddResumeCutoff(JobTime time, const JobPause& pause) {
-  if (HasCutoffFrom(time)) return;
-  Insert({.scheduled_time = time,
-          .fence = absl::StrCat(pause.version),
-          .began = pause.at,
-          .result = "resumed",
-          .owner = pause.by});
+  if (HasCutoffAtOrAfter(time)) return;
+  InsertCutoff({.scheduled_time = time,
+                .fence = absl::StrCat(pause.version),
+                .began = pause.at,
+                .result = "resumed",
+                .owner = pause.by});
 }
 
-void RunEntries::Insert(RunEntry cutoff) {
+void RunEntries::InsertCutoff(RunEntry cutoff) {
   auto older = std::find_if(lines_.begin(), lines_.end(), [&](const RunEntry& line) {
     return line.scheduled_time < cutoff.scheduled_time;
   });
@@ -138,7 +138,7 @@ void RunEntries::UpdatePauseLines(const JobPause& pause) {
     if (line.is_resume() && line.fence.empty()) line.fence = version;
   }
   if (!pause.paused) return;
-  RunEntry pause_line = {.scheduled_time = kPausedUntil,
+  RunEntry pause_line = {.scheduled_time = kPauseLineTime,
                          .fence = version,
                          .began = pause.at,
                          .result = "paused",

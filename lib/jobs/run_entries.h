@@ -50,7 +50,7 @@ class RunEntries {
 
   const std::vector<RunEntry>& lines() const { return lines_; }  // The latest line comes first.
   // Whether a cutoff line at `time` or later makes sure that the node will never vote for `time`.
-  bool HasCutoffFrom(JobTime time) const;
+  bool HasCutoffAtOrAfter(JobTime time) const;
   // Whether the node has voted for a run at some scheduled time from `first` to `last`.
   bool HasRunRecordIn(JobTime first, JobTime last) const;
   // Return the scheduled time of the latest or the oldest line, or zero. The line that pauses the
@@ -76,7 +76,7 @@ class RunEntries {
 
  private:
   // Inserts the line in the order of scheduled times, unless it would become the oldest of several.
-  void Insert(RunEntry cutoff);
+  void InsertCutoff(RunEntry cutoff);
 
   std::vector<RunEntry> lines_;
 };

@@ -404,11 +404,11 @@ ScheduledJob::NextStep ScheduledJob::StandByForNewerSchedule() {
 JobTime ScheduledJob::StartOfFirstSchedule(const JobNodes& nodes) const {
   // Older Holdfast versions store no schedule. A run that a scheduler has started shows that the
   // job already had a schedule, so the job catches up from that run on.
-  const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.RecordedUpTo());
+  const JobTime last_run = std::max(state_.LatestDecidedTime(), nodes.VotedOrRefusedUpTo());
   if (last_run != JobTime() && !IsTimerOrManualRun(last_run))
     return std::min(last_run, schedule_effective_from_);
   // A new job begins after the times that newly started nodes refuse, so that it misses no run.
-  return std::max(schedule_effective_from_, nodes.AcceptedAfter(spec_.unknown));
+  return std::max(schedule_effective_from_, nodes.QuorumAcceptsTimesAfter(spec_.unknown));
 }
 
 GapReason ScheduledJob::GapReasonForScheduleChange() const {

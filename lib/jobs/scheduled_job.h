@@ -190,7 +190,7 @@ class ScheduledJob {
   void ReportOutcomes();
   // Whether a log line is written again if it equals the previous one: never, or ever more rarely.
   enum class LogRepeat { kNever, kWithBackoff };
-  // Writes a line to the log, unless it equals the previous line. With Repeat::kWithBackoff, an
+  // Writes a line to the log, unless it equals the previous line. With LogRepeat::kWithBackoff, an
   // equal line is written again when later runs are due, ever more rarely. Lines with the same
   // nonempty `topic` count as equal, whatever their text.
   void Log(const std::string& text, LogRepeat repeat, const std::string& topic = "");
@@ -203,9 +203,9 @@ class ScheduledJob {
 
   // The job's definition, as this scheduler has it.
   JobSpec spec_;
-  JobTime schedule_effective_from_{};  // A schedule that this scheduler registers applies from this
-                                       // time on.
-  bool was_added_by_reload_ = false;   // Whether the job was added after the scheduler's start.
+  // A schedule that this scheduler registers applies from this time on.
+  JobTime schedule_effective_from_{};
+  bool was_added_by_reload_ = false;  // Whether the job was added after the scheduler's start.
   // Whether the scheduler has checked, since the job was added, if it had been removed earlier.
   bool has_checked_for_removal_ = false;
   JobTime first_synced_at_ = kJobNever;  // When a quorum first answered a sync of the job.
@@ -224,7 +224,7 @@ class ScheduledJob {
   // The jobs of the same name that this scheduler has from other users' crontabs. Of all jobs with
   // one name, only one runs (J19).
   std::vector<JobSpec> same_name_jobs_;
-  // The scheduler from whose job this job has taken the name, if it runs an older Holdfast version.
+  // The scheduler that has lost the name to this job, if it runs an older Holdfast version.
   // Such a version does not report the name conflict, so this scheduler does.
   std::optional<ResponsibleScheduler> displaced_scheduler_;
   // Whether this job is ignored, because its name belongs to another user or a system file.

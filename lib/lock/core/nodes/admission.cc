@@ -13,19 +13,21 @@
 namespace holdfast::core {
 namespace {
 
-// How often the guard of a node with another configuration is read again.
+// How often a node that stores another configuration is checked again.
 constexpr milliseconds kMismatchPollInterval{5'000};
 
-// How often the guards that store a cluster's configuration are read, to notice a new one.
+// How often a cluster's stored configuration is read, to notice a new one.
 constexpr milliseconds kWitnessPollInterval{5'000};
 
-// How often a guard is read while `holdfast init` could still shorten the node's quarantine.
+// How often a node that is proven never to have had a lock is checked again, because `holdfast
+// init` may shorten its quarantine at any moment.
 constexpr milliseconds kProvenUnusedPollInterval{1'000};
 
-// How often a durable node is checked again, so that its guard records a newly added replica.
+// How often a node that persists each write is checked again, so that admit.lua records a newly
+// added replica.
 constexpr milliseconds kDurableRecheckInterval{60'000};
 
-// How often a node is checked again, so that its guard keeps listing this client's key prefix.
+// How often a node is checked again, so that it keeps listing this client's key prefix.
 constexpr std::chrono::hours kPrefixRefreshInterval{1};
 
 // Durations in a node's answer are cut to these 11 days, because longer ones could cause overflows.
@@ -53,11 +55,13 @@ QuarantineCause ParseQuarantineCause(ReplyView field) {
   return QuarantineCause::kUnknown;
 }
 
+// Reads a duration in milliseconds from an answer of admit.lua or open.lua.
 milliseconds ParseGuardDuration(ReplyView field_ms) {
   return milliseconds(std::clamp<std::int64_t>(field_ms.integer(), 0, kLongestLeaseMs));
 }
 
-// Whether a STATE answer has all the fields that are not optional, and a valid counter.
+// Whether a STATE answer of admit.lua or open.lua has all required fields, and a valid fencing
+// counter.
 bool IsValidStateAnswer(ReplyView answer) {
   return answer.size() > GuardReply::kQuarantineCause &&
          IsCounter(answer.at(GuardReply::kLargestCounter).integer());
@@ -67,29 +71,34 @@ bool IsValidStateAnswer(ReplyView answer) {
 struct AdmitArguments {
   milliseconds quarantine{0};  // How long a quarantine must last.
   std::int64_t uptime_s = 0;   // The server's uptime, or 0 if it must not shorten a quarantine.
-  bool trusts_persistence = false;  // A restart alone needs no quarantine.
-  bool is_new_installation = false;
-  bool was_wiped = false;     // If the guard is missing, the node has lost data, and is not new.
-  bool reconfigures = false;  // Our fingerprint replaces the stored one.
-  std::optional<bool> is_durable;  // With nullopt, the guard keeps its value.
-  std::int64_t largest_counter_seen = 0;
+  bool trusts_persistence = false;   // A restart alone needs no quarantine.
+  bool is_new_installation = false;  // The user declares that the servers have never had a lock.
+  // If the node's guard hash is missing, the node has lost data, and is not new.
+  bool was_wiped = false;
+  bool reconfigures = false;  // Our configuration replaces the stored one.
+  // The server persists each write. With nullopt, the stored value stays.
+  std::optional<bool> is_durable;
+  std::int64_t largest_counter_seen = 0;  // The largest fencing counter seen on this node.
   std::int64_t client_unix_ms = 0;
-  // The guard's end of a quarantine that has passed by this client's own clock, or empty.
+  // The end of the quarantine as the node stores it, if the client's own clock shows that it has
+  // passed. Otherwise empty.
   std::string_view elapsed_quarantine_end;
   // When reconfiguring: the longest lease under the old configuration, which may be on other nodes.
   milliseconds replaced_max_ttl{0};
   milliseconds overlap{0};        // How long the server accepts writes after losing its replicas.
   bool is_overlap_exact = false;  // `overlap` was just read from the server's configuration.
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
-  bool is_read_only = false;           // The script must not write to a node without a guard.
-  std::string_view quarantine_end_when_open;  // As this client last saw it on the open node.
+  bool is_read_only = false;  // The script must not write to a node that no client has set up.
+  // The stored end of the latest quarantine, from the node's last answer if it granted locks then.
+  std::string_view quarantine_end_when_open;
   // When another server last served at this address, by the present server's clock.
   std::optional<std::int64_t> previous_server_unix_ms;
   // The present server was already running while that other one served, so this is no restart.
   bool ran_beside_previous_server = false;
-  std::string key_prefix_entry;  // The entry for the guard's list of key prefixes, or empty.
+  std::string key_prefix_entry;  // Our entry for the node's list of key prefixes, or empty.
 };
 
+// Returns a boolean in the form in which admit.lua takes it.
 std::string_view FlagArgument(bool flag) { return flag ? "1" : "0"; }
 
 std::string_view OptionalFlagArgument(std::optional<bool> flag) {
@@ -162,8 +171,9 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
 
   const std::uint32_t incarnations_before = incarnations_seen_;
   node.incarnation = AssignIncarnation(index, handshake.info.run_id);
-  // A new run_id may belong to a restarted server that has already answered for another node. Its
-  // counters must not count twice, so all guards are read again before a node is opened.
+  // A new run_id may belong to a restarted server that has already answered for another node. That
+  // server's fencing counters must not count twice, so all nodes are read again before any
+  // quarantine is ended.
   if (incarnations_seen_ > incarnations_before) opening_policy_.RestartReread(now);
 
   node.run_id = handshake.info.run_id;
@@ -177,8 +187,8 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   UpdateRefusals();
 }
 
-// Returns the number of the server process with this run_id, which is new if no node has it yet.
-// Each seat of a single cluster has a fixed number, because it votes even if it shares a server.
+// Each voting slot of a single cluster has a fixed number, because it has a vote of its own even if
+// it shares a server.
 std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id) {
   if (options_.is_single_cluster) return index + 1;
   for (const Node& node : nodes_) {
@@ -197,9 +207,8 @@ void Admission::RecordSeatServerChange(Node& node, const HandshakeResult& handsh
   }
 }
 
-// If the node's address leads to another run_id than before, records when the previous one last
-// served. admit.lua decides from this whether the server was restarted or the address has moved. A
-// seat of a cluster needs no such record, because its guard moves with its hash slot.
+// admit.lua decides from the recorded time whether the server was restarted or the address has
+// moved. A cluster slot needs no such record, because its guard hash moves with the slot.
 void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, TimePoint now) {
   Node& node = nodes_[index];
   if (node.run_id != handshake.info.run_id) {
@@ -218,7 +227,7 @@ void Admission::RecordAddressMove(int index, const HandshakeResult& handshake, T
   if (!handshake.info.replica) node.last_served_at = now;
 }
 
-// Keeps the node's history, and resets everything that belongs to the connection.
+// Resets all that is known about the node, except for the members that outlast a connection.
 void Admission::OnDisconnected(int index) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
@@ -248,7 +257,7 @@ void Admission::OnNotOpen(int index) {
   Node& node = nodes_[index];
   node.is_answer_current = false;
   node.had_guard = true;
-  // The answer to a pending request may describe the guard before this change, so it is ignored.
+  // The answer to a pending request may describe the node's earlier state, so it is ignored.
   node.request_sent_at = kLongAgo;
 }
 
@@ -259,9 +268,9 @@ void Admission::OnFirstCheckEnded(int index) {
   UpdateWitnessState();
 }
 
-// If the nodes are the slots that store a cluster's configuration, computes what their majority
-// says about ours. Only one configuration can have that majority. A disconnected node counts with
-// its last answer, and an agreement stays valid until a majority reports another configuration.
+// Only one configuration can be stored on a majority of the three witness slots. A disconnected
+// slot counts with its last answer. Once the majority has agreed with our configuration, that stays
+// valid until a majority reports another one.
 void Admission::UpdateWitnessState() {
   if (!HasWitnesses()) return;
   const auto is_true_of_majority = [&](auto predicate) {
@@ -288,7 +297,7 @@ void Admission::SetWitnesses(const WitnessState& witnesses) {
   const bool is_new_agreement = witnesses.has_agreed && !witnesses_.has_agreed;
   witnesses_ = witnesses;
   if (is_new_agreement) {
-    // All nodes repeat their admission check at once.
+    // The cluster has just accepted our configuration, so each node is checked again at once.
     for (Node& node : nodes_) {
       node.is_answer_current = false;
       node.request_sent_at = kLongAgo;
@@ -336,8 +345,8 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   return request;
 }
 
-// A node that is refused because of its handshake gets no request. One that is refused because of
-// its configuration does, since that may change.
+// A node whose handshake shows that it must not vote gets no request. A node that merely stores
+// another configuration does get requests, because that may change.
 bool Admission::MayGetRequest(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected || node.has_pending_request()) return false;
@@ -355,8 +364,8 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   return Request::kNone;
 }
 
-// Returns when a guard is read again although no change is known. The slots that store a cluster's
-// configuration need this, because they may get no lock requests whose errors would show a change.
+// The slots that store a cluster's configuration are polled because they may get no lock requests,
+// whose errors would show a change.
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
@@ -400,7 +409,7 @@ void Admission::WriteRequest(int index, Request request, std::int64_t unix_ms, T
 // different timeouts, the longer one is used, which can only cost time.
 //
 // Outside a cluster, admit.lua adds the time for which a replaced master may still write, because
-// only the guard shows whether the server has replaced one (F2).
+// only the node's guard hash shows whether the server has replaced one (F2).
 milliseconds Admission::QuarantineLength(int index) const {
   if (!IsSeat(index)) return options_.max_ttl;
   const milliseconds timeout =
@@ -409,8 +418,8 @@ milliseconds Admission::QuarantineLength(int index) const {
 }
 
 void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
-  // If the floor may miss a fencing token, the guard says for this long that the node may lack
-  // counters, so that no other node is opened on its word.
+  // The node gets a lower bound for its fencing counters. If that bound may be too low, the node
+  // reports for this long that it may lack counters, so that other nodes do not rely on it.
   const milliseconds may_lack_counters_for =
       opening_policy_.IsFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
@@ -424,8 +433,8 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   const HandshakeResult& handshake = node.handshake;
   const ServerInfo& info = handshake.info;
   // A server's uptime and persistence prove nothing about data that came from another server. That
-  // is possible in a cluster, on a promoted replica, and if a guard that was already read on this
-  // connection turns out to have been replaced.
+  // is possible in a cluster, on a promoted replica, and if the node's guard hash has been replaced
+  // since it was read on this connection.
   const bool may_have_foreign_data =
       IsSeat(index) || node.was_guard_read || !info.promotion_offset.empty();
   // A server reports whole seconds, which can be up to a second more than its real uptime.
@@ -441,8 +450,8 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.is_new_installation = options_.new_installation;
   arguments.was_wiped = node.had_guard || info.flushed || info.evicted;
   arguments.reconfigures = reconfigures;
-  // Only the first check of a connection reports the persistence. It may be changed later, and a
-  // client with a more recent handshake may then have recorded that in the guard.
+  // Only the first check on a connection reports whether the server is durable. That setting may
+  // change later, and a client with a more recent handshake may have stored the new value.
   if (!node.was_guard_read) arguments.is_durable = handshake.durable;
   arguments.largest_counter_seen = node.largest_counter_seen;
   arguments.client_unix_ms = unix_ms;
@@ -468,7 +477,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   if (is_outdated) return;
   const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
-    // The guard changed or disappeared while the node was being opened.
+    // The server restarted or lost its data before open.lua could end the quarantine.
     node.is_answer_current = false;
     node.retry_at = now + kGuardPollInterval;
   } else if (kind == "MISMATCH") {
@@ -529,12 +538,12 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   const milliseconds time_left = ParseGuardDuration(answer.at(GuardReply::kQuarantineLeftMs));
   const bool is_same_quarantine = node.quarantine_end_text == end_text;
   const bool is_over = time_left == milliseconds(0);
-  // A quarantine that was already over keeps its end. Otherwise it would seem to end again each
-  // time that the guard is read.
+  // A quarantine that was already over keeps its end. Otherwise it would seem to end again with
+  // each answer.
   const bool has_ended_earlier = node.was_quarantine_over && is_same_quarantine && is_over;
   if (!has_ended_earlier) {
     TimePoint ends_at = now + time_left;
-    // Reading the guard during a quarantine never postpones its end. Otherwise a client whose wall
+    // A later answer never postpones the end of the same quarantine. Otherwise a client whose wall
     // clock is slow would start to wait again.
     const bool is_already_waiting = now < node.quarantine_ends_at && is_same_quarantine;
     if (is_already_waiting) ends_at = std::min(node.quarantine_ends_at, ends_at);
@@ -543,8 +552,8 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.was_quarantine_over = is_over;
 
   node.largest_counter = answer.at(GuardReply::kLargestCounter).integer();
-  // admit.lua has taken into account what this client saw earlier. Those observations are replaced,
-  // so that they do not cause a second quarantine.
+  // admit.lua has checked what this client saw earlier for signs of lost data. Those observations
+  // are replaced, so that they do not cause a second quarantine.
   node.largest_counter_seen = node.largest_counter;
   node.quarantine_end_when_open = has_pass ? end_text : std::string_view();
   node.previous_server_served_at = kLongAgo;
@@ -601,7 +610,6 @@ void Admission::UpdateVoters() {
   }
 }
 
-// Whether so many nodes store the same other configuration that they are a quorum for its clients.
 bool Admission::HasConflictingQuorum() const {
   return std::ranges::any_of(nodes_, [&](const Node& node) {
     const std::string& fingerprint = node.other_fingerprint;
@@ -620,9 +628,9 @@ NodeSet Admission::extending_nodes(TimePoint now) const {
 }
 
 // A quarantined node may extend the locks that it still has, because only its new grants could be
-// wrong. But a master that it has replaced does not see these extensions, and could grant the same
-// locks again for as long as it accepts writes. A quarantine exceeds max_ttl by just that time, so
-// extensions count once at most max_ttl of it is left (F3).
+// wrong. But if it has replaced a master, the old master does not see these extensions, and can
+// grant the same locks while it still accepts writes. The quarantine lasts for that time plus
+// max_ttl, so extensions count during its last max_ttl (F3).
 bool Admission::MayExtendInQuarantine(int index, TimePoint now) const {
   if (voting_state(index) != VotingState::kQuarantined) return false;
   return now + options_.max_ttl >= nodes_[index].quarantine_ends_at;

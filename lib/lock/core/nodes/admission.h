@@ -24,10 +24,11 @@
 
 namespace holdfast::core {
 
-// What a majority of a cluster's witnesses, the three hash slots that store its configuration, say
-// about this client's configuration.
+// Whether a Redis Cluster accepts this client's configuration. The *witnesses* are three fixed hash
+// slots that each store a configuration, and their majority decides.
 struct WitnessState {
-  // The witnesses have a majority for or against it, or the first check of each has ended.
+  // Two witness slots agree with our configuration or differ from it, or the first attempt to read
+  // each of the three has ended.
   bool is_check_complete = false;
   bool has_agreed = false;              // The majority stores this client's configuration.
   std::string refusal = {};             // If the majority stores another one, how that differs.
@@ -36,21 +37,24 @@ struct WitnessState {
   friend bool operator==(const WitnessState&, const WitnessState&) = default;
 };
 
-// What `holdfast init` can do about the first quarantine of new servers.
+// What a message says about `holdfast init`, which can shorten the quarantine of new servers.
 enum class InitAdvice {
-  kShortensIt,
-  kComesTooLate,
-  kNone,  // The servers cannot be proven unused, or init itself prints the message.
+  kShortensIt,    // Running init would shorten the present wait.
+  kComesTooLate,  // It is too late for that: next time, init should run before the first lock.
+  kNone,          // The message does not mention init, which cannot help, or is itself printing it.
 };
 
-// Returns the message that `nodes` servers look new, and that a quorum of them votes after `wait`.
+// Returns the message for the user that all `nodes` servers look new, so that locks are granted
+// only after a quarantine, of which `wait` is left.
 std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
                           SettingStyle style);
 
-// Tracks whether each node may vote, and chooses the next request to its guard. The caller sends
-// these requests, one at a time for each node, and reports their answers.
+// Tracks whether each node may vote, and chooses the next script call that checks or changes the
+// node's guard hash. The caller sends these requests, one at a time for each node, and reports
+// their answers.
 class Admission {
  public:
+  // Whether a node may take part in granting locks.
   enum class VotingState {
     kDown,         // The node is not connected.
     kUnknown,      // The node is connected, but its admission check has no result yet.
@@ -66,31 +70,33 @@ class Admission {
 
   void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
   void OnDisconnected(int node);
-  // Repeats the admission check of a node that has answered a lock request with SHUT. Its data is
-  // gone, or another client has changed its guard.
+  // Checks the node's guard hash again, because the node has answered a lock request with SHUT,
+  // which means "not open for locks". Its data is gone, or another client has changed the hash.
   void OnNotOpen(int node);
-  // Records that the first admission check of `node` has ended, with or without success.
+  // Records that the first attempt to find out whether `node` may vote has succeeded or failed.
   void OnFirstCheckEnded(int node);
-  // What the cluster's witnesses say about our configuration. It is computed from the nodes if
-  // they are the witnesses, and otherwise comes from SetWitnesses().
+  // Whether the cluster's three witness slots store our configuration. This is computed here if our
+  // nodes are those slots. Otherwise another engine reads them, and calls the setter.
   const WitnessState& witnesses() const { return witnesses_; }
   void SetWitnesses(const WitnessState& witnesses);
-  // Starts to replace the configuration in the guards of all connected nodes with this client's.
+  // Starts to replace the configuration that is stored on each connected node with this client's.
   void StartReconfiguration();
   // Whether a request of StartReconfiguration() is still to be sent or answered.
   bool is_reconfiguring() const;
 
-  // Returns the next request to `node`, or kNone. The request counts as sent from now on.
+  // Returns which script call `node` needs next, or kNone. The call counts as sent from this
+  // moment.
   Request TakeNextRequest(int node, TimePoint now);
   // Writes the key and the arguments of `request`. `unix_ms` is this machine's wall clock.
   void WriteRequest(int node, Request request, std::int64_t unix_ms, TimePoint now,
                     ScriptCall& call) const;
+  // Handles the node's reply to the request from TakeNextRequest().
   void OnAnswer(int node, ReplyView answer, TimePoint now);
   // Records that the node answered with an error, or not at all. The request is repeated after a
   // while if the node is still connected.
   void OnNoAnswer(int node, NodeProblem problem, TimePoint now);
-  // Records a fencing counter that the node has written. If a later guard has only smaller ones,
-  // the node has lost data.
+  // Records a fencing counter that the node has written. If the node later reports a smaller one as
+  // its largest, it has lost data.
   void OnCounterWritten(int node, std::int64_t counter) {
     nodes_[node].largest_counter_seen = std::max(nodes_[node].largest_counter_seen, counter);
   }
@@ -98,12 +104,12 @@ class Admission {
   void OnVoted(int node, TimePoint sent_at) {
     nodes_[node].last_served_at = std::max(nodes_[node].last_served_at, sent_at);
   }
-  // Corrects the time of the node's last vote, because the client's clock has stood still for
-  // `missed` since then, as it does in a memory snapshot.
+  // Moves the time of the node's last vote back by `missed`, the time for which the client's clock
+  // has stood still since then. That happens to a process restored from a VM snapshot.
   void OnMissedTime(int node, milliseconds missed) {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
-  // Records evidence that the nodes have been used, so that messages do not call them new.
+  // Records that the nodes have granted locks before, so that messages do not call them new.
   void OnEvidenceOfUse() { were_nodes_used_ = true; }
   // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
@@ -118,28 +124,32 @@ class Admission {
   }
   // The nodes that may grant locks.
   NodeSet voters() const { return voters_; }
-  // Whether the node's admission check has a result or has failed. Also true if the node is down.
+  // Whether the check of the node's right to vote has a result or has failed. Also true if the node
+  // is down.
   bool is_check_complete(int node) const;
-  // Whether the node is about to vote: its quarantine is over, and there is no known reason why it
-  // could not be opened.
+  // Whether the node is about to vote again: its quarantine time is over, and nothing is known that
+  // would keep open.lua from ending the quarantine.
   bool is_about_to_open(int node) const {
     return !WaitsForWitnesses() && opening_policy_.IsAboutToOpen(node);
   }
+  // Returns the Redis key of the node's guard hash, which records whether it may grant locks.
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
   // Returns the number of the incarnation to which the node was last connected. An *incarnation* is
   // one server process, from its start to its end, as its run_id identifies it. The client numbers
   // them from 1, in the order in which it first sees them.
   std::uint32_t incarnation(int node) const { return nodes_[node].incarnation; }
+  // Returns how many server processes have been given such a number.
   std::uint32_t incarnations_seen() const { return incarnations_seen_; }
   // Returns host:port of the node's server. Without a connection, it returns the node's name, or an
-  // empty text for a seat of a cluster.
+  // empty text if the node is a hash slot of a cluster.
   std::string server(int node) const;
-  // An acquire request carries the `pass`, and an extension the `config`. The node compares them
-  // with its guard, and so refuses a client that has missed a quarantine or a reconfiguration.
+  // Returns the value that acquire requests must carry. The node refuses an outdated one, so a
+  // client that has missed a quarantine gets no lock.
   std::string_view pass(int node) const { return nodes_[node].pass; }
+  // Returns the ID of the node's stored configuration, which requests to extend a lock must carry.
   std::string_view config(int node) const { return nodes_[node].config; }
-  // Returns the nodes whose extensions count. These are the voters, and quarantined nodes unless
-  // the master that they have replaced may still grant locks.
+  // Returns the nodes that count towards the quorum for extending a lock: all voters, and each
+  // quarantined node unless it has replaced a master that may still grant locks.
   NodeSet extending_nodes(TimePoint now) const;
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
@@ -147,6 +157,7 @@ class Admission {
   std::optional<milliseconds> VotesIn(int node, TimePoint now) const;
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node) const;
+  // Returns the key prefixes that other clients use on the node.
   const std::vector<std::string>& other_prefixes(int node) const {
     return nodes_[node].other_prefixes;
   }
@@ -159,65 +170,95 @@ class Admission {
 
   int node_count() const { return static_cast<int>(nodes_.size()); }
 
+  // Whether the node is a *seat*: a hash slot of a Redis Cluster that votes as one node.
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
+  // Whether this client adds its key prefix to each node's list of the prefixes in use.
   bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
+  // Whether our nodes are the three witness slots, which store a cluster's configuration.
   bool HasWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
+  // Whether another engine has yet to confirm that the cluster stores our configuration.
   bool WaitsForWitnesses() const {
     return options_.witnesses == WitnessRole::kReliesOnOtherEngine && !witnesses_.has_agreed;
   }
 
-  // Connections.
+  // For a node that is a cluster slot: notes for messages if its server was restarted or replaced.
   static void RecordSeatServerChange(Node& node, const HandshakeResult& handshake);
+  // If the node's address leads to another run_id than before, records when the previous server
+  // last served.
   void RecordAddressMove(int node, const HandshakeResult& handshake, TimePoint now);
+  // Returns this client's number for the server process with this run_id: a new one, unless a node
+  // already has that run_id.
   std::uint32_t AssignIncarnation(int node, const std::string& run_id);
 
-  // Requests and answers.
+  // Whether admit.lua or open.lua may be sent to the node at present.
   bool MayGetRequest(int node) const;
+  // Returns the script call that is due on such a node, or kNone.
   Request ChooseRequest(int node, TimePoint now) const;
+  // Returns when the node's guard hash is read again although no change is known, or kNever.
   TimePoint NextPeriodicReadAt(int node) const;
   milliseconds QuarantineLength(int node) const;
+  // These two append the arguments that only open.lua, or only admit.lua, takes.
   void WriteOpenArguments(int node, ScriptCall& call) const;
   void WriteAdmitArguments(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
                            ScriptCall& call) const;
+  // Handles STATE, the answer that says whether the node is in quarantine.
   void ReadStateAnswer(Node& node, ReplyView answer, TimePoint now);
+  // Handles MISMATCH, the answer of a node that stores another configuration.
   void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
 
-  // What follows from the answers.
+  // If our nodes store a cluster's configuration, computes whether their majority has ours.
   void UpdateWitnessState();
+  // Recomputes for each node the reason, if any, why it must not vote.
   void UpdateRefusals();
   void UpdateVoters();
+  // Whether so many nodes store the same other configuration that they are a quorum for its
+  // clients.
   bool HasConflictingQuorum() const;
+  // Whether the node is in quarantine, but still counts towards the quorum for extending a lock.
   bool MayExtendInQuarantine(int node, TimePoint now) const;
 
-  // Messages, in admission_messages.cc.
+  // The remaining functions make messages for the user, and are in admission_messages.cc.
+
+  // Returns why the handshake alone shows that the node must not vote, or an empty text.
   std::string HandshakeRefusal(int node) const;
+  // Returns how the stored configuration of the node or its cluster differs from ours, or "".
   std::string ConfigRefusal(int node) const;
+  // Returns the kind of reason for which the node must not vote.
   NodeCause RefusalCause(int node) const;
+  // Returns the message about how the `stored` configuration differs from ours.
   std::string MismatchText(int node, std::string_view stored) const;
+  // Explains to a read-only client why a node that no client has set up does not vote.
   NodeProblem NotSetUpProblem(int node, QuarantineCause cause) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
+  // Whether the node may never have had a lock, which only the user can confirm.
   bool MayBeNew(int node) const;
+  // Whether all nodes are in quarantine, and may never have had a lock.
   bool DoAllNodesLookNew() const;
+  // Returns the message about the first quarantine of nodes that all look new.
   std::string NewServersText(TimePoint now) const;
+  // Returns how the user can skip the quarantine of a new node, or why declaring it new has had no
+  // effect. Returns an empty text if neither applies.
   std::string QuarantineAdvice(int node) const;
+  // Warns if other voting slots of the cluster are on the same master, and so would fail together.
   std::string SharedMasterWarning(int node) const;
 
   const AdmissionOptions options_;
-  // The fingerprint that admission checks send. It is that of the options, unless the only node is
-  // a server that has stored another address for itself. Then it has that address (rule 15).
+  // Our configuration as a text, which admit.lua compares with the stored one. It is that of the
+  // options, but a lone server may be stored under another address, which is then used (rule 15).
   std::string fingerprint_ = options_.fingerprint;
-  WitnessState witnesses_;
-  std::vector<std::string> guard_keys_;
+  WitnessState witnesses_;               // Whether the cluster stores our configuration.
+  std::vector<std::string> guard_keys_;  // The Redis key of each node's guard hash.
   std::vector<Node> nodes_;
-  NodeSet voters_;  // Cached, because every request needs them.
+  NodeSet voters_;  // The nodes that may grant locks. Cached, because every request needs them.
   // Clients with another configuration have a quorum of their own among the nodes. Then no node may
   // grant locks to this client, not even one that has our configuration.
   bool has_conflicting_quorum_ = false;
-  bool were_nodes_used_ = false;
-  // The longest lease under a configuration that had a quorum when StartReconfiguration() began to
-  // replace it.
+  bool were_nodes_used_ = false;  // Some node is known to have been open for locks.
+  // The max_ttl of the configuration that StartReconfiguration() replaces, or 0 if that
+  // configuration was not stored on a quorum of nodes.
   milliseconds replaced_max_ttl_{0};
-  std::uint32_t incarnations_seen_ = 0;
+  std::uint32_t incarnations_seen_ = 0;  // How many server processes have been given a number.
+  // Decides when a node's quarantine may be ended.
   OpeningPolicy opening_policy_{options_, nodes_, has_conflicting_quorum_};
 };
 

@@ -15,14 +15,15 @@
 namespace holdfast::core {
 namespace {
 
+// Returns a warning if this maxmemory-policy lets the server evict locks, or an empty text.
 std::string EvictionWarning(const std::string& policy) {
   if (policy.empty() || policy == "noeviction") return "";
   return "its maxmemory-policy is " + Printable(policy) +
          ", under which it may evict locks: set it to noeviction";
 }
 
-// Warns if the master could go on writing after a fail-over, because it does not need a majority of
-// the servers for that (F1). Only its connected replicas can be counted.
+// Warns if the master could go on writing after a fail-over, because its min-replicas-to-write is
+// too low to require a majority of the servers (F1). Only connected replicas can be counted.
 std::string FailOverWarning(const HandshakeResult& handshake) {
   const int replicas = handshake.info.replicas;
   const int needed = (replicas + 1) / 2;
@@ -40,6 +41,7 @@ std::string FailOverWarning(const HandshakeResult& handshake) {
          setting + " and a min-replicas-max-lag above 0 on the master and all replicas";
 }
 
+// Returns a warning if the client's options list only some of the Sentinels, or an empty text.
 std::string SentinelsWarning(const GroupView& group) {
   if (group.named_sentinels >= group.sentinels) return "";
   return "the client names " + std::to_string(group.named_sentinels) + " of its " +
@@ -68,8 +70,9 @@ struct DataLoss {
   bool has_evicted = false;
 };
 
-// The `cause` from admit.lua is more recent than the handshake's `info`. But the script may be
-// unable to call INFO, so `info` decides if the script has only found the guard missing.
+// Returns whether the server was flushed or has evicted keys. The `cause` from admit.lua is more
+// recent than the handshake's `info`. But the script may be unable to call INFO, so `info` decides
+// if the script has only found the node empty.
 DataLoss FindDataLoss(QuarantineCause cause, const ServerInfo& info) {
   switch (cause) {
     case QuarantineCause::kFlushed:
@@ -118,7 +121,6 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
          " only if no lock was ever taken on them, never after a restart";
 }
 
-// Returns why the handshake alone shows that the node must not vote, or an empty text.
 std::string Admission::HandshakeRefusal(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected) return "";
@@ -132,7 +134,7 @@ std::string Admission::HandshakeRefusal(int index) const {
     return "it is part of a Redis Cluster: name its cluster in " + kClusterName.In(style) +
            ", not in " + kNodesName.In(style);
   }
-  // Each seat of a single cluster has its own vote, even if several are on one server.
+  // Each voting slot of a single cluster has its own vote, even if several are on one server.
   if (options_.is_single_cluster) return "";
   for (int other = 0; other < index; ++other) {
     if (nodes_[other].connected && nodes_[other].run_id == node.run_id) {
@@ -142,7 +144,6 @@ std::string Admission::HandshakeRefusal(int index) const {
   return "";
 }
 
-// Returns how the stored configuration of the node or its cluster differs from ours, or "".
 std::string Admission::ConfigRefusal(int index) const {
   if (!nodes_[index].connected) return "";
   if (WaitsForWitnesses() && !witnesses_.refusal.empty()) {
@@ -163,8 +164,9 @@ NodeCause Admission::RefusalCause(int index) const {
 std::string Admission::MismatchText(int index, std::string_view stored) const {
   std::string difference = FingerprintDifference(stored, fingerprint_);
   if (!HaveDifferentSeats(stored, options_.fingerprint)) return difference;
-  // No reconfiguration can change a cluster's seats, so the message names the guards to delete:
-  // those of all three witness slots if this node is one of them, and otherwise its own.
+  // No reconfiguration can change which slots of a cluster vote, so the message names the keys to
+  // delete. If this node is one of the three witness slots, which store the cluster's
+  // configuration, these are the guard hashes of all three. Otherwise it is the node's own.
   std::vector<std::string> guards;
   for (const std::string_view tag : kWitnessTags) guards.push_back(GuardKeyOf(tag));
   const bool is_witness = std::ranges::count(guards, guard_keys_[index]) > 0;
@@ -196,7 +198,6 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
                                   FormatDuration(*time_left) + QuarantineAdvice(index)};
 }
 
-// Whether this may be the node's first use, which only the user can confirm.
 bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
   if (node.quarantine_cause != QuarantineCause::kEmpty) return false;
@@ -204,7 +205,6 @@ bool Admission::MayBeNew(int index) const {
   return !options_.new_installation && !were_nodes_used_;
 }
 
-// Explains to a read-only client why a node without a guard does not vote.
 NodeProblem Admission::NotSetUpProblem(int index, QuarantineCause cause) const {
   const DataLoss loss = FindDataLoss(QuarantineCause::kEmpty, nodes_[index].handshake.info);
   std::string reason;
@@ -227,7 +227,6 @@ bool Admission::DoAllNodesLookNew() const {
   return true;
 }
 
-// Returns the message about the first quarantine of nodes that all look new.
 std::string Admission::NewServersText(TimePoint now) const {
   std::vector<milliseconds> waits;
   for (int i = 0; i < node_count(); ++i) waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
@@ -243,8 +242,6 @@ std::string Admission::NewServersText(TimePoint now) const {
   return FirstWaitText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
 }
 
-// Returns how the user can skip the quarantine of a new node, or why declaring it new has had no
-// effect. Returns an empty text if neither applies.
 std::string Admission::QuarantineAdvice(int index) const {
   const Node& node = nodes_[index];
   const SettingStyle style = options_.setting_style;
@@ -336,7 +333,6 @@ std::string Admission::PrefixWarning(int index) const {
                       options_.acknowledged_warnings);
 }
 
-// Warns if other seats of the cluster are on the same master, because they would fail together.
 std::string Admission::SharedMasterWarning(int index) const {
   const Node& node = nodes_[index];
   if (!options_.is_single_cluster || !node.connected) return "";

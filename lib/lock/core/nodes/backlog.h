@@ -1,5 +1,5 @@
 // Counts the unanswered requests of each node. The counts show which nodes have stalled, and which
-// node is worth waking up for.
+// node's answers will complete the quorums.
 #ifndef HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 #define HOLDFAST_LOCK_CORE_NODES_BACKLOG_H_
 
@@ -44,7 +44,7 @@ class Backlog {
 
  private:
   std::size_t requests_ = 0;
-  TimePoint progressed_at_ = kLongAgo;  // The latest answer, or the start of the backlog.
+  TimePoint progressed_at_ = kLongAgo;  // The time of the latest answer, or of the backlog's start.
 };
 
 // The backlogs of all nodes.
@@ -52,6 +52,7 @@ class Backlogs {
  public:
   explicit Backlogs(std::size_t nodes) : per_node_(nodes) {}
 
+  // Starts an empty backlog for the node's new connection.
   void OnConnected(int node) { per_node_[node] = {}; }
   void OnSent(int node, std::size_t requests, TimePoint now) {
     per_node_[node].OnSent(requests, now);
@@ -60,6 +61,7 @@ class Backlogs {
     per_node_[node].OnAnswer(now);
     any_answered_at_ = now;
   }
+  // Removes a request that is known to get no answer.
   void OnNoAnswer(int node, TimePoint now) { per_node_[node].OnAnswer(now); }
 
   // Whether `node` has stalled, while a quorum of `others` has not. A request can then skip it.

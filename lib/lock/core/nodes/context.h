@@ -23,33 +23,37 @@ class LabelTable;
 struct EngineOptions {
   AdmissionOptions admission;  // Also has the nodes' names and the quorum.
   std::string key_prefix;
-  std::string owner;
-  double drift_factor = 0.01;
+  std::string owner;           // The text that others see as the holder of this client's locks.
+  double drift_factor = 0.01;  // The share of a TTL that is set aside for clock drift.
   milliseconds connect_timeout{5'000};
   milliseconds command_timeout{2'000};
-  bool fencing = true;
+  bool fencing = true;  // Whether locks get fencing tokens.
+  // Whether a lock's queue pauses at times, so that clients that only poll can get the lock.
   PauseForPollers pause_for_pollers = PauseForPollers::kAuto;
   Observer* observer = nullptr;
-  // The table of labels that all engines of a client share. If null, the engine makes its own.
+  // The labels under which statistics group locks. All engines of a client share this table. If
+  // null, the engine makes its own.
   std::shared_ptr<LabelTable> labels = {};
 };
 
 // The kinds of timers. Engine::OnTimer() passes each kind to the part of the engine that sets it.
 enum class Timer {
-  kStartupGate,
-  kAdmission,
-  kRound,
-  kLoss,
-  kAutoExtend,
-  kPresence,
-  kAcquisition,
-  kRetry,
-  kReconnect
+  kStartupGate,  // A new client stops waiting for its first connections.
+  kAdmission,    // A node is due for a check of its right to vote.
+  kRound,        // A request to several nodes times out, or is due to be repeated.
+  kLoss,         // A lease that was not extended in time counts as lost.
+  kAutoExtend,   // A lease is due for its automatic extension.
+  kPresence,     // The client confirms to the nodes that it still waits in their queues.
+  kAcquisition,  // An acquire call makes its next attempt, or reaches its deadline.
+  kRetry,        // A request that a node has answered with an error is sent again.
+  kReconnect     // Calls stop waiting for a node to reconnect.
 };
 inline constexpr std::uint32_t kTimerKinds = 9;
 
+// What all parts of one engine share.
 struct Context {
-  // Returns a timer's ID in `timers`. `number` is that of its round, lease, acquisition or node.
+  // Returns a timer's ID in `timers`. `number` identifies the request, lease, acquire call or node
+  // that the timer is for.
   template <class Number>
   static std::uint32_t TimerId(Timer kind, Number number) {
     return static_cast<std::uint32_t>(number) * kTimerKinds + static_cast<std::uint32_t>(kind);

@@ -10,20 +10,23 @@
 namespace holdfast::core {
 namespace {
 
-// Messages cut a fingerprint to this length. Fifteen nodes with long names still fit, but a text
-// from an unknown program cannot fill a log.
+// Messages cut a stored configuration text to this length. Fifteen nodes with long names still fit,
+// but a text from an unknown program cannot fill a log.
 constexpr std::size_t kMaxShownBytes = 1024;
 
-// One `key=value` of a fingerprint, and the words with which a message reports that it differs:
+// One `key=value` of a fingerprint, the text form of a configuration. If a node stores another
+// value than ours, the message about that is put together from the other members:
 // "<before_theirs>THEIRS<after_theirs>, not <before_ours>OURS<after_ours>".
 struct Field {
-  std::string_view key;  // The fingerprint's text before the value.
-  std::string_view before_theirs;
-  std::string_view after_theirs;
-  std::string_view before_ours = "";
-  std::string_view after_ours = "";
+  std::string_view key;               // The fingerprint's text before the value.
+  std::string_view before_theirs;     // The message's words before the node's value.
+  std::string_view after_theirs;      // Its words after that value.
+  std::string_view before_ours = "";  // Its words before this client's value.
+  std::string_view after_ours = "";   // Its words after that value.
 };
 
+// The fields that all fingerprints have. The schema is the version of the keys and scripts, and the
+// membership identifies the set of nodes.
 constexpr Field kSchema = {"schema=", "for version ", " of the keys"};
 constexpr Field kQuorum = {" quorum=", "for quorum ", ""};
 constexpr Field kMaxTtl = {" max_ttl=", "for a maxTtl of ", " ms"};
@@ -39,11 +42,12 @@ constexpr Field kClusterFields[] = {kSchema,
                                     kQuorum,
                                     kMaxTtl,
                                     kMembership};
+// The positions of the numbers of nodes, of voting slots, and of their groups in those lists.
 constexpr std::size_t kNodeCountIndex = 1;
 constexpr std::size_t kSeatCountIndex = 1;
 constexpr std::size_t kGroupCountIndex = 2;
 
-using Values = std::vector<std::string_view>;
+using Values = std::vector<std::string_view>;  // The value of each field of a fingerprint.
 
 // Returns the values of a fingerprint in the order of `fields`, or none if the text does not have
 // these fields.
@@ -59,6 +63,7 @@ Values ParseFieldValues(std::string_view text, std::span<const Field> fields) {
   return values;
 }
 
+// Returns a message that lists each field in which a node's configuration differs from ours.
 std::string DescribeDifferingFields(const Values& theirs, const Values& wanted,
                                     std::span<const Field> fields) {
   std::string difference;
@@ -77,7 +82,7 @@ std::string DescribeDifferingFields(const Values& theirs, const Values& wanted,
   return difference;
 }
 
-// Describes how a fingerprint uses a cluster: for several voting seats, or as one of several nodes.
+// Describes how a fingerprint uses a cluster: for several voting slots, or as one of several nodes.
 std::string DescribeClusterUse(std::string_view text) {
   if (const Values seats = ParseFieldValues(text, kClusterFields); !seats.empty()) {
     return "for " + Printable(seats[kSeatCountIndex], kMaxShownBytes) + " seats of one cluster";
@@ -91,6 +96,7 @@ bool IsClusterFingerprint(std::string_view text) {
   return !ParseFieldValues(text, kClusterFields).empty();
 }
 
+// Whether the text has one of the two forms of a fingerprint that this version can parse.
 bool IsKnownFingerprint(std::string_view text) {
   return IsClusterFingerprint(text) || !ParseFieldValues(text, kNodeListFields).empty();
 }

@@ -13,7 +13,8 @@
 
 namespace holdfast::core {
 
-// Returns the default name of a set of nodes: the sorted list of their names.
+// Returns the text that identifies a set of nodes, unless the user has named the set: the sorted
+// list of their names.
 std::string MembershipOf(std::vector<std::string> names);
 
 // Returns `schema=1 nodes=5 quorum=3 max_ttl=30000 membership=a:6379,b:6379`, for example. The
@@ -27,15 +28,17 @@ std::string MakeFingerprint(int nodes, int quorum, milliseconds max_ttl,
 std::string MakeClusterFingerprint(int seats, int groups, int quorum, milliseconds max_ttl,
                                    std::string_view membership);
 
-// If both fingerprints name a single server by its address, returns `ours` with the address from
-// `stored`, because one server is the same under any address. Otherwise returns `ours` (rule 15).
+// If both configuration texts name a single server by its address, returns `ours` with the address
+// from `stored`, because one server is the same under any address. Otherwise returns `ours` (rule
+// 15).
 std::string WithStoredAddress(std::string_view stored, std::string_view ours);
 
 // Returns the quorum of a fingerprint, or 1 if the text is not understood.
 int QuorumInFingerprint(std::string_view fingerprint);
 
-// Whether the fingerprints have different numbers of seats or groups, or only one of them has
-// seats. Their locks are then under different keys, so neither configuration may replace the other.
+// Whether the fingerprints have different numbers of seats (cluster slots that vote) or of groups
+// of seats, or only one of them has seats. Their locks are then under different keys, so neither
+// configuration may replace the other.
 bool HaveDifferentSeats(std::string_view stored, std::string_view ours);
 
 // Returns how a node's fingerprint differs from ours, for people: "it is configured for quorum 2,
@@ -43,8 +46,8 @@ bool HaveDifferentSeats(std::string_view stored, std::string_view ours);
 // `stored` may be any text.
 std::string FingerprintDifference(std::string_view stored, std::string_view ours);
 
-// Returns the kind of difference between two fingerprints. Different seats count as kOther, because
-// no reconfiguration can change them.
+// Returns the kind of difference between two fingerprints. Different voting slots of a cluster
+// count as kOther, because no reconfiguration can change them.
 NodeCause MismatchCause(std::string_view stored, std::string_view ours);
 
 }  // namespace holdfast::core

@@ -18,20 +18,24 @@
 
 namespace holdfast::core {
 
-// How often a guard is polled while its node cannot be opened yet, or fails to answer.
+// How often a node's guard hash is read while its quarantine cannot be ended yet, or while the node
+// fails to answer.
 inline constexpr milliseconds kGuardPollInterval{500};
 
 // The *witnesses* are three fixed hash slots of a Redis Cluster. A configuration is valid only if
 // two of them store it, so that clients that vote on different slots still notice each other
 // (docs/internals/failover.md, Witnesses). This enum says how an engine relates to them.
 enum class WitnessRole {
-  kNone,                // The client needs no witnesses besides the nodes on which it locks.
-  kLocksOnWitnesses,    // This engine locks on the witnesses, and reads them for the client's other
-                        // engines.
-  kOnlyReadsWitnesses,  // This engine only reads the witnesses for the other engines, and takes no
-                        // locks.
-  kReliesOnOtherEngine,  // Another engine reads them. This one sends nothing until they accept our
-                         // settings.
+  // The client needs no witness slots besides the nodes on which it locks.
+  kNone,
+  // This engine locks on the witness slots, and also reads the configuration in them for the
+  // client's other engines.
+  kLocksOnWitnesses,
+  // This engine takes no locks. It reads the witness slots for the client's other engines.
+  kOnlyReadsWitnesses,
+  // Another engine reads the witness slots. This one sends nothing until they are known to store
+  // our configuration.
+  kReliesOnOtherEngine,
 };
 
 // Whether the nodes of an engine with this role are the cluster's witness slots.
@@ -45,84 +49,92 @@ struct AdmissionOptions {
   // Redis Cluster that votes as one node. Other nodes have an empty tag. The list may be empty if
   // no node is a seat.
   std::vector<std::string> tags = {};
-  bool is_single_cluster = false;  // All nodes are seats of one cluster, so they may share servers.
+  bool is_single_cluster = false;  // All nodes are slots of one cluster, so they may share servers.
+  // Whether this engine reads the three slots that store a cluster's configuration.
   WitnessRole witnesses = WitnessRole::kNone;
   // The time after which a cluster declares a silent server dead. If the server reports a longer
   // cluster-node-timeout, or if this is 0, the server's value applies.
   milliseconds cluster_node_timeout{0};
   int quorum = 0;
-  milliseconds max_ttl{30'000};
-  std::string fingerprint;
+  milliseconds max_ttl{30'000};  // The longest TTL that any client may give a lock.
+  std::string fingerprint;       // The configuration that all clients must share, as a text.
+  // A server that persists each write may restart without quarantine.
   bool trust_persistence = true;
-  bool new_installation = false;
-  bool writes_missing_guards = true;  // Whether this client writes a guard to a node that has none.
+  bool new_installation = false;      // The user declares that the servers have never had a lock.
+  bool writes_missing_guards = true;  // False for a read-only client, which sets up no empty node.
+  // The names of the warnings that the user has turned off.
   std::vector<std::string> acknowledged_warnings = {};
-  // The client's key prefix, to compare with the other clients' prefixes that the guards list. It
-  // is nullopt if another engine of this client makes that comparison.
+  // The client's key prefix, to compare with the other clients' prefixes that the nodes list. It is
+  // nullopt if another engine of this client makes that comparison.
   std::optional<std::string> key_prefix = {};
+  // Whether to record our key prefix, and when to warn about others.
   PrefixCheck prefix_check = {};
-  SettingStyle setting_style = SettingStyle::kMembers;
+  SettingStyle setting_style = SettingStyle::kMembers;  // How messages spell the settings.
 };
 
 // The positions of the fields in the replies of admit.lua and open.lua.
 struct GuardReply {
   static constexpr std::size_t kKind = 0;  // STATE, MISMATCH, EMPTY or SHUT.
 
-  // The fields of STATE, which describes the guard.
-  static constexpr std::size_t kPass = 1;
+  // The fields of the answer STATE, which says whether the node is in quarantine.
+  static constexpr std::size_t kPass = 1;  // The value that acquire requests must carry.
   static constexpr std::size_t kQuarantineLeftMs = 2;
-  static constexpr std::size_t kLargestCounter = 3;
-  static constexpr std::size_t kMayLackCounters = 4;
+  static constexpr std::size_t kLargestCounter = 3;   // The node's largest fencing counter.
+  static constexpr std::size_t kMayLackCounters = 4;  // "1" if lost counters may still be missing.
   static constexpr std::size_t kNodeUnixMs = 5;
-  static constexpr std::size_t kConfigId = 6;
+  static constexpr std::size_t kConfigId = 6;  // Identifies the stored configuration.
   static constexpr std::size_t kQuarantineEnd = 7;
   static constexpr std::size_t kQuarantineCause = 8;
   // The remaining fields of STATE are optional, and open.lua omits them.
-  static constexpr std::size_t kRunIdSeenByScripts = 9;
-  static constexpr std::size_t kKeyPrefixes = 10;
-  static constexpr std::size_t kIsProvenUnused = 11;
+  static constexpr std::size_t kRunIdSeenByScripts = 9;  // From INFO, called inside the script.
+  static constexpr std::size_t kKeyPrefixes = 10;        // The key prefixes that clients use.
+  static constexpr std::size_t kIsProvenUnused = 11;  // "1" if it has had no lock since its start.
 
-  // The fields of MISMATCH, which says that the guard stores another configuration.
+  // The fields of MISMATCH, which says that the node stores another configuration.
   static constexpr std::size_t kStoredFingerprint = 1;
   static constexpr std::size_t kStoredMaxTtlMs = 2;
 
-  // The optional field of EMPTY, which tells a read-only client that the node has no guard.
+  // The optional field of the answer EMPTY, which a read-only client gets from a node that is not
+  // set up. It has the cause of a quarantine that an operator has ordered.
   static constexpr std::size_t kEmptyCause = 1;
 };
 
 // Why admit.lua last put a node into quarantine.
 enum class QuarantineCause {
   kUnknown,           // The script named no cause, or one that this version does not know.
-  kEmpty,             // The node had no guard, so it is new or has lost its data.
-  kLostData,          // The node had no guard, and a client knew that it had lost data.
-  kFlushed,           // The node had no guard, and its server had been flushed.
-  kEvicted,           // The node had no guard, and its server had evicted keys.
-  kFlushedOrEvicted,  // The node had no guard, and its server had both been flushed and evicted.
-  kStartedUnused,     // `holdfast init` has made the quarantine count from the server's start.
+  kEmpty,             // The node's guard hash was missing: it is new or has lost its data.
+  kLostData,          // The hash was missing, and a client knew that data had been lost.
+  kFlushed,           // The hash was missing, and the server had been flushed.
+  kEvicted,           // The hash was missing, and the server had evicted keys.
+  kFlushedOrEvicted,  // The hash was missing, after both a flush and evictions.
+  kStartedUnused,     // No lock since the server's start, so the wait counts from then.
   kForced,            // An operator has ordered the quarantine.
   kReconfigured,      // A client has stored another configuration.
   kCopiedData,        // The data may come from a replica or a backup.
   kMoved,             // The address has led to another server, or the data was rolled back.
   kRestarted,         // The server was restarted.
-  // This value is no quarantine. A read-only client gets it from a node that is declared new and
-  // has no guard yet. That node votes, and the client polls it until a guard appears.
+  // The node is not in quarantine: it is declared new, and no client has set it up yet. Only a
+  // read-only client gets this value. It lets the node vote, and polls it until it is set up.
   kUnused,
 };
 
-// What a client knows about one node and its guard. Only Admission writes it.
+// What a client knows about one node and its guard hash. Only Admission writes it.
 struct GuardState {
+  // The script calls that read or change a node's guard hash.
   enum class Request {
     kNone,
-    kAdmit,        // admit.lua checks the guard, and starts a quarantine if one is needed.
+    kAdmit,        // admit.lua checks for lost data, and starts a quarantine if needed.
     kReconfigure,  // admit.lua also replaces the stored configuration with this client's.
     kOpen,         // open.lua ends a quarantine whose time is over.
   };
 
   bool has_pending_request() const { return pending_request != Request::kNone; }
   bool has_request_failed() const { return !request_problem.reason.empty(); }
+  // Whether the node must not vote, for example because it has another configuration.
   bool is_refused() const { return !refusal.empty(); }
   // Whether the members from the node's last answer can be relied on.
   bool has_usable_answer() const { return is_answer_current && !is_refused(); }
+  // Whether the node is known to be out of quarantine, and so grants locks.
   bool is_open() const { return has_usable_answer() && !pass.empty(); }
   bool is_quarantined() const { return has_usable_answer() && pass.empty(); }
 
@@ -131,14 +143,15 @@ struct GuardState {
   std::string run_id;             // The run_id of the server at the latest connection.
   std::uint32_t incarnation = 0;  // This client's number for that run_id; 0 before any connection.
   std::string server;             // That server's host:port.
-  // For messages: how the server of a cluster's seat has changed. Cleared when the seat is open.
+  // For messages: how the server of a cluster slot has changed. Cleared when the slot votes again.
   std::string server_change;
-  bool had_guard = false;  // The node has had a guard, so a missing one means that data was lost.
+  bool had_guard = false;  // The node's guard hash has existed, so its absence means lost data.
 
-  // admit.lua compares the guard with the next two members, to detect data that was rolled back.
-  // The largest fencing counter that the node is known to have written.
+  // The largest fencing counter that the node is known to have written. admit.lua compares this
+  // member and the next with the stored values, to detect data that was rolled back.
   std::int64_t largest_counter_seen = 0;
-  // The `quarantine_end_text` of the last answer if the node was open then, and otherwise empty.
+  // The stored end of the latest quarantine, from the node's last answer if it granted locks then.
+  // Otherwise empty.
   std::string quarantine_end_when_open;
 
   // The latest time at which a master is known to have served at the node's address.
@@ -147,18 +160,20 @@ struct GuardState {
   // Reset to kLongAgo once admit.lua on the present server has taken this into account.
   TimePoint previous_server_served_at = kLongAgo;
 
-  bool has_first_check_ended = false;  // The first admission check has succeeded or failed.
-  bool had_our_fingerprint = false;    // The guard stored our configuration when it was last read.
-  // If the guard stored another configuration when it was last read, the next three members have
-  // the difference as a message, that configuration's fingerprint, and its longest lease.
+  // The first check of its right to vote has succeeded or failed.
+  bool has_first_check_ended = false;
+  bool had_our_fingerprint = false;  // The node stored our configuration when it was last read.
+  // If the node stored another configuration when it was last read, the next three members have the
+  // difference as a message, that configuration's fingerprint, and its longest lease.
   std::string last_mismatch;
   std::string other_fingerprint;
   milliseconds other_max_ttl{0};
 
-  // The end of the node's latest quarantine as the guard stores it, by the node's clock. The
-  // scripts also use this text to identify the quarantine.
+  // The end of the node's latest quarantine as the node stores it, by the node's clock. The scripts
+  // also use this text to identify the quarantine.
   std::string quarantine_end_text;
-  // The end of that quarantine by this machine's clock. Time passes without a connection, too.
+  // The end of that quarantine by this machine's clock. It stays valid while the node is
+  // disconnected.
   TimePoint quarantine_ends_at;
 
   // --- The present connection ---
@@ -173,30 +188,30 @@ struct GuardState {
   // When the last request was sent. Setting this to kLongAgo makes Admission ignore the answer.
   TimePoint request_sent_at = kLongAgo;
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
-  bool needs_reconfiguration = false;  // The next request stores our configuration in the guard.
+  bool needs_reconfiguration = false;  // The next request stores our configuration on the node.
 
-  bool was_guard_read = false;     // The guard has been read on this connection.
-  bool is_answer_current = false;  // The guard was read, and is not known to have changed since.
+  bool was_guard_read = false;     // The node's guard hash has been read on this connection.
+  bool is_answer_current = false;  // It has been read, and is not known to have changed since.
   NodeProblem request_problem;     // Why the last request failed.
-  std::string config_mismatch;     // How the guard's configuration differs from ours, or empty.
+  std::string config_mismatch;     // How the stored configuration differs from ours, or empty.
   std::string refusal;             // Why the node must not vote, or empty.
   // The refusal follows from the handshake alone, for example because the server is a replica.
   bool is_refused_by_handshake = false;
 
   // --- The node's last answer on the present connection ---
 
-  std::string pass;    // The value that requests for a grant must carry. Empty in quarantine.
+  std::string pass;    // The value that acquire requests must carry. Empty in quarantine.
   std::string config;  // The ID of the stored configuration, which extensions must carry.
   QuarantineCause quarantine_cause = QuarantineCause::kUnknown;
   bool was_quarantine_over = false;  // No quarantine time was left when the node answered.
-  std::int64_t largest_counter = 0;  // The largest fencing counter that the guard records.
-  // The node was opened less than one quarantine ago, and too few nodes with complete data could
-  // supply the fencing counters that it may have lost. The guard calls such a node `young`.
+  std::int64_t largest_counter = 0;  // The largest fencing counter that the node has stored.
+  // The node has recently left a quarantine, and too few nodes with complete data could supply the
+  // fencing counters that it may have lost. The scripts call such a node `young`.
   bool may_lack_counters = false;
   // Scripts on the node cannot call INFO, or see another run_id in it than the handshake did.
   bool is_info_hidden = false;
-  // The guard has a proof that the server has never had a lock, so `holdfast init` can shorten its
-  // quarantine (rule 14).
+  // The node stores a proof that its server has had no lock since its start, so `holdfast init` can
+  // shorten its quarantine (rule 14).
   bool is_proven_unused = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
 };

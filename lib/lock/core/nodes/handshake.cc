@@ -25,23 +25,23 @@ constexpr std::chrono::seconds kDefaultLag{10};
 // lag in whole seconds, and checks it once per second.
 constexpr std::chrono::seconds kLagCheckDelay{2};
 
-// The tags of the handshake's commands. kLoad to kLastLoad load the kHandshakeScripts.
+// The tags that identify the replies to the handshake's commands.
 struct HandshakeStep {
   enum : Tag {
     kAuth,
     kSelect,
     kTime,
     kInfo,
-    kCommandStats,
-    kFsync,
-    kMinReplicas,
-    kThreads,
-    kNodeTimeout,
-    kCrossSlotTest,
-    kReceipt,
-    kName,
-    kMarker,
-    kLoad,
+    kCommandStats,   // INFO commandstats
+    kFsync,          // CONFIG GET *appendfsync*
+    kMinReplicas,    // CONFIG GET min-replicas-*
+    kThreads,        // CONFIG GET io-threads
+    kNodeTimeout,    // CONFIG GET cluster-node-timeout
+    kCrossSlotTest,  // An empty script with keys in three hash slots.
+    kReceipt,        // EVALSHA of the script that is loaded last, to see if all are cached.
+    kName,           // CLIENT SETNAME
+    kMarker,         // SCRIPT LOAD of the script that shows that the server may have had locks.
+    kLoad,           // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
     kLastLoad = kLoad + std::size(kHandshakeScripts) - 1
   };
 };
@@ -79,14 +79,13 @@ std::string_view ConfigValue(ReplyView reply, std::string_view name) {
 
 }  // namespace
 
-// Redis and most services have an error code for this; other proxies only say "keys must be in same
-// slot".
+// Redis and most services answer CROSSSLOT; other proxies only say "keys must be in same slot".
 bool IsCrossSlot(std::string_view error_reply) {
   return error_reply.starts_with("CROSSSLOT") || error_reply.find("same slot") != error_reply.npos;
 }
 
-// The slots are a third of the key space apart, because some services only check whether the keys
-// are on different servers.
+// The three keys are in slots that are a third of the slot range apart, because some services only
+// check whether the keys are on different servers.
 void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline) {
   std::string keys[kWitnesses];
   for (int i = 0; i < kWitnesses; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
@@ -198,7 +197,8 @@ void Handshake::ReadFsync(ReplyView reply) {
                     ConfigValue(reply, "no-appendfsync-on-rewrite") == "no";
 }
 
-// A min-replicas-max-lag of 0 turns the limit off. Then the default is as good a guess as any.
+// A min-replicas-max-lag of 0 turns the limit off, so no value is right. Then Redis's default is
+// assumed.
 void Handshake::ReadMinReplicas(ReplyView reply) {
   result_.min_replicas = ParseNumber<int>(ConfigValue(reply, "min-replicas-to-write"));
   const int lag_s = ParseNumber<int>(ConfigValue(reply, "min-replicas-max-lag")).value_or(0);
@@ -233,7 +233,6 @@ void Handshake::ReadInfo(ReplyView reply) {
         "locks need another server"});
 }
 
-// Called after INFO, which shows whether an earlier error came from a Sentinel.
 void Handshake::FailIfSentinelOrEarlierError() {
   if (state_ == State::kFailed) return;
   if (result_.info.sentinel) {

@@ -35,8 +35,8 @@ void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline);
 inline constexpr milliseconds kDefaultNodeTimeout{15'000};
 
 // The scripts that the handshake loads. Loading them on demand would delay a node, which could then
-// miss a lock that the others grant meanwhile. The receipt script does nothing, but a server that
-// has it is assumed to have all the others, so it must be last.
+// miss a lock that the others grant meanwhile. kReceiptScript does nothing, but its presence on a
+// server is taken to show that all the others were loaded, so it must be last.
 inline constexpr const Script* kHandshakeScripts[] = {
     &kAdmitScript,   &kOpenScript,   &kAcquireScript, &kAcquireAllScript, &kFinaliseScript,
     &kReleaseScript, &kExtendScript, &kInspectScript, &kWaitScript,       &kReceiptScript};
@@ -76,8 +76,8 @@ class Handshake {
   enum class State { kUnderWay, kDone, kFailed };
 
   Handshake() = default;
-  // The marker is a script whose presence in the server's cache shows `holdfast init` that the
-  // server has been used. Only a client that takes no locks may omit it (rule 14).
+  // With `loads_marker`, the handshake loads a marker script, whose presence shows `holdfast init`
+  // that the server may have had locks. Only a client that takes no locks may omit it (rule 14).
   explicit Handshake(bool loads_marker) : loads_marker_(loads_marker) {}
 
   // Appends the commands to `pipeline`, with tags that only this class knows. `is_seat` says that
@@ -89,12 +89,14 @@ class Handshake {
   State OnReply(Tag tag, ReplyView reply, Pipeline& pipeline);
 
   State state() const { return state_; }
+  // Why the handshake has failed.
   const NodeProblem& problem() const { return problem_; }
 
   // The result is complete in state kDone. In kFailed, it has the facts read before the failure.
   const HandshakeResult& result() const { return result_; }
 
  private:
+  // Passes the reply to the function for its command. Those store their findings in `result_`.
   void ReadReply(Tag tag, ReplyView reply);
   void ReadTime(ReplyView reply);
   void ReadInfo(ReplyView reply);
@@ -102,20 +104,22 @@ class Handshake {
   void ReadMinReplicas(ReplyView reply);
   void ReadThreads(ReplyView reply);
   void ReadNodeTimeout(ReplyView reply);
+  // After INFO: fails the handshake if the server is a Sentinel, or else with `first_error_`.
   void FailIfSentinelOrEarlierError();
+  // Returns the problem to report if the command with this tag is answered with `error`.
   NodeProblem ProblemOfStep(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);
 
-  bool loads_marker_ = true;
+  bool loads_marker_ = true;  // Loads the script that shows that the server may have had locks.
   State state_ = State::kUnderWay;
   TimePoint started_at_;
   TimePoint deadline_;
-  bool has_scripts_ = false;
+  bool has_scripts_ = false;    // The server's cache already has the kHandshakeScripts.
   bool has_only_user_ = false;  // The login has a user name, but no password.
   HandshakeResult result_;
   NodeProblem problem_;
-  // The first error reply. One that a Sentinel would give fails the handshake only after INFO, so
-  // that the message can say if the server is a Sentinel.
+  // The first error reply. If a Sentinel could have given it, the failure is deferred until INFO
+  // has shown whether the server is one, so that the message can say so.
   std::optional<NodeProblem> first_error_;
 };
 

@@ -17,7 +17,8 @@ namespace {
 // A node with this many unanswered commands gets only urgent ones, such as releases.
 constexpr std::size_t kMaxUnanswered = 16 * 1024;
 
-// The tags of the connection's own commands. The engine's tags are all below kOldClientsTag.
+// The tags of the connection's own commands: a heartbeat, the INFO that identifies the server, and
+// the check for older versions of Holdfast. The engine's tags are all below kOldClientsTag.
 constexpr Tag kHeartbeatTag = kLinkTag + 2;
 constexpr Tag kIdentityTag = kLinkTag + 1;
 constexpr Tag kOldClientsTag = kLinkTag - 1;
@@ -31,20 +32,22 @@ constexpr milliseconds kShortBackoff{50};
 // rarer ones would say too little about it.
 constexpr milliseconds kMinHeartbeatInterval{20};
 constexpr milliseconds kMaxHeartbeatInterval{5'000};
-// The heartbeat never cuts the command timeout below this, or any brief delay would end the link.
+// The heartbeat never cuts the command timeout below this, or any brief delay would close the
+// socket.
 constexpr milliseconds kMinCappedTimeout{50};
 
-// Older versions of Holdfast poll for a lock without setting a flag, but their scripts stay in the
-// server's cache. These are the hashes of acquire.lua in build 1f7ebf5, and of acquire.lua,
-// acquire_all.lua and share_acquire.lua in build 98848d2.
+// Older versions of Holdfast do not announce that they poll for a lock, but their scripts in the
+// server's cache reveal them. These are the hashes of acquire.lua in build 1f7ebf5, and of
+// acquire.lua, acquire_all.lua and share_acquire.lua in build 98848d2.
 constexpr std::string_view kFindOldScriptsCommand[] = {"SCRIPT",
                                                        "EXISTS",
                                                        "c971a617ed40406868f43b6fd1fa821e589e6474",
                                                        "6bee695dba84701064dc9c18e62d2e21d751b10f",
                                                        "a32f84505629d37955d6d7490e10920298f37d2b",
                                                        "90a2cc42e29339f27b660ed235d28db5ac36fe17"};
+// The shortest time between two checks for those scripts.
 constexpr milliseconds kOldClientsCheckInterval{1'000};
-// If the ACL denies the check for old clients, it pauses this long, as the server logs each denial.
+// If the ACL denies SCRIPT EXISTS, the next check waits this long, as the server logs each denial.
 constexpr milliseconds kPauseAfterDenial{60'000};
 
 // Whether a cluster's error says that the slot is on another server, or cannot be served at
@@ -54,6 +57,7 @@ bool IsSlotUnavailableHere(Redirect::Kind kind) {
          kind != Redirect::Kind::kTryAgain;
 }
 
+// Returns how a node counts in a quorum when the search for its server has failed with `error`.
 Vote VoteForLocatorError(const absl::Status& error) {
   if (absl::IsPermissionDenied(error) || absl::IsUnauthenticated(error)) return Vote::kDenied;
   return absl::IsFailedPrecondition(error) ? Vote::kRefused : Vote::kDown;
@@ -129,7 +133,7 @@ NodeConnection::~NodeConnection() {
 }
 
 void NodeConnection::CheckInvariants() const {
-  // A link exists from the start of an attempt to connect until that link has ended.
+  // A link, or socket, exists from the start of an attempt to connect until it is closed.
   const bool needs_link = state_ == State::kConnecting || is_connected();
   Assert((link_ != nullptr) == needs_link, "there is a link exactly while connecting or connected");
   // A master that may be replaced is watched for as long as it is connected, and no other one is.
@@ -230,13 +234,13 @@ void NodeConnection::OnReplicaFound(const HandshakeResult& handshake) {
                "it is a replica, and only masters can hold locks", NodeCause::kReplica});
 }
 
-// Asks the Sentinels again after the handshake, because the master may have been frozen and
+// The Sentinels are asked again after the handshake, because the master may have been frozen and
 // replaced before it answered (F6).
 void NodeConnection::ConfirmMaster(const HandshakeResult& handshake) {
   auto on_confirmed = [weak = weak_from_this(), link = link_,
                        handshake](const absl::StatusOr<Endpoint>& found) {
     const auto self = weak.lock();
-    // If the Sentinels name another master, the locator has ended the link.
+    // If the Sentinels name another master, the locator has closed the socket.
     if (!self || self->link_ != link) return;
     if (!found.ok()) {
       link->Fail(
@@ -263,9 +267,10 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     const milliseconds reported = handshake.cluster_node_timeout;
     heartbeat_.emplace(reported.count() > 0 ? reported : policy_.cluster_node_timeout, opened_at_);
   } else if (group_) {
-    // The heartbeat tolerates a silence of half the overlap. A master that was frozen for so long
-    // reads old acknowledgments of its replicas when it resumes, and then accepts writes for a
-    // whole overlap. So quarantines must allow for one and a half (F7).
+    // `overlap` is how long a master accepts writes after losing its replicas, and the heartbeat
+    // tolerates a silence of half that time. A master that resumes after such a freeze reads old
+    // acknowledgments of its replicas, and then accepts writes for the whole time. So quarantines
+    // must allow for 1.5 times `overlap` (F7).
     heartbeat_.emplace(handshake.overlap, opened_at_);
     handshake.overlap += handshake.overlap / 2;
   } else {
@@ -289,7 +294,7 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
   if (heartbeat_ && state_ == State::kEnding) {
     if (should_retry_at_once_) return false;
     // The command fails only after OnDown() has announced the reconnect, so that its caller can
-    // wait for the new link (rule 13).
+    // wait for the new socket (rule 13).
     withheld_tags_.insert(withheld_tags_.end(), tags.begin(), tags.end());
     return true;
   }
@@ -312,7 +317,8 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
     return;
   }
   if (reply.is_error()) OnErrorReply(reply.text());
-  // The silence is checked before this reply is counted, so that a stale server stays stale.
+  // The silence is checked before this reply is counted, so that a late reply cannot hide that the
+  // server was silent for too long.
   const bool is_stale = EndIfStale();
   if (heartbeat_) {
     if (!is_stale) heartbeat_->OnReply();
@@ -362,7 +368,7 @@ void NodeConnection::OnErrorReply(std::string_view error) {
     return;
   }
   if (LacksReplicas(error)) io_.locator->Recheck();
-  // Two errors need a new link. If the master was demoted, its address may lead to another server
+  // Two errors need a new socket. If the master was demoted, its address may lead to another server
   // by now. If a service rejects keys in several slots, it has gained a second shard, and a new
   // handshake switches to keys with a hash tag (docs/internals/failover.md, One slot).
   if (state_ == State::kReady && (ShowsReplica(error) || IsCrossSlot(error))) {
@@ -379,7 +385,6 @@ void NodeConnection::ScheduleCheck(TimePoint due) {
   });
 }
 
-// Sends a heartbeat if one is due. A server without a heartbeat is asked for its identity instead.
 void NodeConnection::CheckServer() {
   CheckInvariants();
   const TimePoint now = Now();
@@ -391,7 +396,7 @@ void NodeConnection::CheckServer() {
   if (now >= heartbeat_->next_due_at()) {
     if (EndIfStale()) return;
     if (is_seat()) {
-      // A command with a key also shows whether the server still owns the seat's slot.
+      // A command with a key also shows whether the server still owns the node's hash slot.
       SendOwnCommand(kHeartbeatTag, {{"EXISTS", guard_key_}}, now);
     } else {
       SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
@@ -427,11 +432,11 @@ void NodeConnection::OnIdentityReply(ReplyView reply) {
   }
   RecordServerChange();
   should_retry_at_once_ = true;
-  // The link ends at once, not by EndSoon(), because later answers of this server must not count.
+  // The socket is closed at once, not by EndSoon(), because later answers of this server must not
+  // count.
   link_->Fail({Vote::kDown, std::move(change)});
 }
 
-// Makes the backoff grow if each new link leads to a server that soon changes.
 void NodeConnection::RecordServerChange() {
   if (Now() >= opened_at_ + kStableAfter) quick_server_changes_ = 0;
   ++quick_server_changes_;
@@ -446,7 +451,8 @@ void NodeConnection::CheckForOldClients(TimePoint now) {
 
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
   if (reply.is_error() && IsDenial(reply.text())) next_old_clients_check_at_ += kPauseAfterDenial;
-  // An error reply has no elements. It counts as a find, because it does not rule old clients out.
+  // An error reply has no elements. Older clients are then assumed, because they cannot be ruled
+  // out.
   bool found = reply.size() == 0;
   for (const ReplyView is_cached : reply) {
     if (is_cached.integer() != 0) found = true;
@@ -456,8 +462,8 @@ void NodeConnection::OnOldClientsReply(ReplyView reply) {
 
 // --- Ending and retrying ------------------------------------------------------------------------
 
-// Ends the link after the current handler. It cannot end at once, because the listener may be
-// calling, and because the replies that have already been read must still be delivered.
+// The socket cannot be closed at once, because the listener may be the caller, and because the
+// replies that have already been read must still be delivered.
 void NodeConnection::EndSoon(NodeProblem problem, bool retry_at_once) {
   if (state_ != State::kReady) return;
   io_.alarm->Post([self = shared_from_this(), link = link_, problem = std::move(problem)] {
@@ -474,8 +480,8 @@ void NodeConnection::OnEnd(NodeProblem problem) {
     const bool has_started_next_attempt = TryNextAddress(problem);
     if (has_started_next_attempt) return;
   }
-  // Callers wait for the reconnect if a working connection was merely closed or went stale. They do
-  // not after a command's timeout, or after a change of the server (rule 13).
+  // Callers wait for the reconnect if a working connection was merely closed or went silent. They
+  // do not after a command's timeout, or after a change of the server (rule 13).
   problem.reconnects = is_connected() && problem.vote == Vote::kDown && !should_retry_at_once_;
   if (is_connected() && Now() >= opened_at_ + kStableAfter) {
     consecutive_failures_ = 0;
@@ -492,9 +498,8 @@ void NodeConnection::OnEnd(NodeProblem problem) {
   for (const Tag tag : unsent) OnNoReply(tag);
 }
 
-// If the failed link led to a replica or a silent server, makes the next attempt prefer the host
-// name's other addresses. After a replica, it starts that attempt at once and returns true, because
-// a host name that covers both a master and its replicas is no failure.
+// After a replica, the next attempt starts at once, because a host name that covers both a master
+// and its replicas is no failure.
 bool NodeConnection::TryNextAddress(const NodeProblem& problem) {
   // If the server has answered with an error such as MASTERDOWN, `reason` is the server's own text.
   const bool is_replica = handshake_.result().info.replica || ShowsReplica(problem.reason);

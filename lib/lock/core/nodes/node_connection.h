@@ -22,8 +22,8 @@
 
 namespace holdfast::core {
 
-// Detects that the master of a seat or a Sentinel group has gone silent, and so may have been
-// replaced (docs/internals/failover.md, Clusters and F7). Each link has its own Heartbeat.
+// Detects that the master of a cluster slot or a Sentinel group has gone silent, and so may have
+// been replaced (docs/internals/failover.md, Clusters and F7). Each link has its own Heartbeat.
 //
 // An answer proves only that the server was alive when the command was sent, because the answer may
 // have waited in a local buffer. After half a node timeout without such proof the server is
@@ -46,28 +46,31 @@ class Heartbeat {
   // Whether the server has been silent for so long that its answers no longer count. OnSent() does
   // not assert the opposite, because urgent commands, such as releases, are still sent to it.
   bool IsStale(TimePoint now) const { return SilenceAt(now) > max_silence_; }
+  // Returns the time since the server was last known to be alive.
   nanoseconds SilenceAt(TimePoint now) const { return now - alive_at_; }
 
   // Returns `command_timeout`, shortened to about the silence after which the server is stale.
   milliseconds CapCommandTimeout(milliseconds command_timeout) const;
 
  private:
-  nanoseconds interval_;
-  nanoseconds max_silence_;
+  nanoseconds interval_;     // The time without commands after which a heartbeat is sent.
+  nanoseconds max_silence_;  // After a longer silence, the server's answers do not count.
   TimePoint last_sent_at_;
   TimePoint alive_at_;  // The server is known to have been alive at this time or later.
   // One command at a time is *watched*: its first answer proves that the server was alive at this
   // time, when it was sent.
   TimePoint watched_sent_at_;
-  // How many answers are due up to and including that one, or 0 if no command is watched.
+  // How many answers are due up to and including the watched command's first, or 0 if no command is
+  // watched.
   std::uint64_t answers_until_watched_ = 0;
-  std::uint64_t unanswered_ = 0;
+  std::uint64_t unanswered_ = 0;  // How many answers are due in all.
 };
 
 // Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
 // if its settings would let it go on writing after a fail-over (F8). `master.group` must be set.
 std::string GroupRefusal(const HandshakeResult& master);
 
+// The settings of a NodeConnection.
 struct ConnectionPolicy {
   std::string client_name = {};  // The connection's name in CLIENT LIST, or empty for none.
   // The cluster-node-timeout to assume if a server does not report it, or 0 for Redis's default.
@@ -78,7 +81,8 @@ struct ConnectionPolicy {
   milliseconds identity_interval{30'000};
   // Whether to stay connected to a replica if the host name has no other address. It never votes.
   bool reads_replicas = false;
-  // False for a client that only reads. Its handshake does not mark a new server as used (rule 14).
+  // False for a client that only reads. Its handshake does not load the script whose presence shows
+  // `holdfast init` that the server may have had locks (rule 14).
   bool takes_locks = true;
 };
 
@@ -104,6 +108,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
    public:
     // The first attempt to connect is still in progress. `missing` says what it is waiting for.
     virtual void OnConnecting(int /*node*/, NodeProblem /*missing*/) {}
+    // The handshake has succeeded, so the connection takes commands.
     virtual void OnReady(int node, const HandshakeResult& handshake) = 0;
     // The connection, or the attempt to connect, has failed. OnNoReply() follows for each of its
     // unanswered commands.
@@ -113,6 +118,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     virtual void OnAnswers(int node, Pipeline::Answers& answers) {
       answers.ForEach([&](Tag tag, ReplyView reply) { OnReply(node, tag, reply); });
     }
+    // The command with this tag will get no reply. It may or may not have been executed.
     virtual void OnNoReply(int node, Tag tag) = 0;
     // Reports whether CheckForOldClients() has found signs of an older version of Holdfast.
     virtual void OnOldClientsChecked(int /*node*/, bool /*found*/) {}
@@ -125,15 +131,15 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // The connection does all its I/O through these objects, so that a simulator can replace them.
   struct Io {
-    std::shared_ptr<Locator> locator;
+    std::shared_ptr<Locator> locator;  // Finds the address of the node's present server.
     milliseconds locate_timeout;
     std::unique_ptr<Alarm> alarm;  // For the next attempt, heartbeat or identity check.
-    // Makes a link, which must try the given IP addresses of a host name last. That is not
-    // asserted, because a link does not reveal the order in which it tries addresses.
+    // Makes a link, that is, one socket. If the host name has several IP addresses, the link must
+    // try the given ones last. That is not asserted, because a link does not reveal its order.
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
   };
 
-  // `tag` is the hash tag of a cluster's seat, and empty for other nodes.
+  // `tag` is the hash tag of a node that is a cluster slot, and empty for other nodes.
   NodeConnection(int node, std::string_view tag, ConnectionPolicy policy, Io io,
                  Listener& listener);
   ~NodeConnection();
@@ -142,8 +148,9 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   // Sends a command, and returns whether the listener will get its outcome. Returns false if there
   // is no connection, or if the server has too many unanswered commands and this one is not
-  // `urgent`. Once a seat's or Sentinel group's link is about to end, as when its server is stale,
-  // nothing more is sent: the command is refused, or gets OnNoReply() after OnDown().
+  // `urgent`. Once the socket to the master of a cluster slot or Sentinel group is about to be
+  // closed, as after a long silence, nothing more is sent: the command is refused, or gets
+  // OnNoReply() after OnDown().
   bool Send(std::span<const Tag> tags, const ScriptCall& call, bool urgent, TimePoint now);
 
   // Checks whether an older version of Holdfast, which polls for locks without announcing it, uses
@@ -156,14 +163,14 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     if (link_) link_->SetAwaited(awaited);
   }
 
-  // Returns the server's IP address if the node is connected, and is neither a seat nor a Sentinel
-  // group. Otherwise returns an empty text.
+  // Returns the server's IP address if the node is connected, and is neither a cluster slot nor a
+  // Sentinel group. Otherwise returns an empty text.
   std::string address() const {
     if (!is_connected() || may_change_server()) return "";
     return link_->address();
   }
 
-  // Returns whether the server has been silent for too long, and if so, ends the link soon.
+  // Returns whether the server has been silent for too long, and if so, closes the socket soon.
   bool EndIfStale();
 
   // Keeps the pauses between attempts short until `until`, because a caller waits for the node.
@@ -180,42 +187,59 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   enum class State {
     kIdle,        // Start() has not been called yet.
     kLocating,    // The locator is looking for the node's server.
-    kConnecting,  // The link is connecting, making its handshake, or awaiting the Sentinels' word.
-    kReady,       // The link transports commands.
-    kEnding,      // The link is about to end, but still delivers the replies that it has read.
+    kConnecting,  // The socket connects, makes its handshake, or has Sentinels confirm its master.
+    kReady,       // The socket transports commands.
+    kEnding,      // The socket is about to close, but the replies already read are delivered.
     kWaiting,     // The connection pauses before its next attempt.
     kClosed,
   };
 
   TimePoint Now() const { return io_.alarm->Now(); }
   bool is_connected() const { return state_ == State::kReady || state_ == State::kEnding; }
+  // Whether the node is a *seat*: a hash slot of a Redis Cluster that votes as one node.
   bool is_seat() const { return !guard_key_.empty(); }
-  // Whether the node is a seat or a Sentinel group, whose master may be replaced at any time.
+  // Whether the node is a cluster slot or a Sentinel group, whose master may be replaced at any
+  // time.
   bool may_change_server() const { return is_seat() || group_.has_value(); }
 
   void CheckInvariants() const;
 
+  // Asks the locator for the address of the node's server, and then connects to it.
   void Locate();
   void Connect(Endpoint endpoint);
   void OnHandshakeReply(Tag tag, ReplyView reply);
+  // The server is a replica. Fails the attempt, unless the policy allows reading from one.
   void OnReplicaFound(const HandshakeResult& handshake);
+  // Asks the Sentinels whether the server is still their master, and if so, becomes ready.
   void ConfirmMaster(const HandshakeResult& handshake);
+  // Enters kReady, starts to watch the server, and notifies the listener.
   void BecomeReady(HandshakeResult handshake);
 
+  // Sends a command whose reply is for this class, not for the listener.
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
+  // Sets the alarm that calls CheckServer() at `due`.
   void ScheduleCheck(TimePoint due);
+  // Sends a heartbeat if one is due. A server that gets no heartbeats is sent INFO instead.
   void CheckServer();
+  // Reacts to an error reply that suggests that the server or its role has changed.
   void OnErrorReply(std::string_view error);
+  // Closes the socket if this reply to INFO shows another server or role than the handshake did.
   void OnIdentityReply(ReplyView reply);
+  // Handles the reply that shows whether an older version of Holdfast uses the server.
   void OnOldClientsReply(ReplyView reply);
+  // Makes the backoff grow if each new socket leads to a server that is soon replaced or demoted.
   void RecordServerChange();
 
+  // Closes the socket after the current handler has returned.
   void EndSoon(NodeProblem problem, bool retry_at_once);
+  // Makes the next attempt prefer the host name's other IP addresses, if this one led to a replica
+  // or a silent server. Returns whether it has started that attempt.
   bool TryNextAddress(const NodeProblem& problem);
+  // Reports the node as down, and schedules the next attempt unless Close() was called.
   void OnFailure(NodeProblem problem);
   void ScheduleRetry();
 
-  // LinkBase::Owner
+  // The events of the link, which is the present socket (LinkBase::Owner).
   void OnStillConnecting(NodeProblem missing) override;
   void OnOpen() override;
   void OnReply(Tag tag, ReplyView reply) override;
@@ -224,6 +248,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void OnNoReply(Tag tag) override;
 
   const int node_;
+  // For a cluster slot, the key that heartbeats read. Otherwise empty.
   const std::string guard_key_;
   const ConnectionPolicy policy_;
   const Io io_;
@@ -231,22 +256,23 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
 
   State state_ = State::kIdle;
   int consecutive_failures_ = 0;  // Determines the length of the backoff.
-  // How many links in a row have ended because their server was soon replaced or demoted.
+  // How many sockets in a row have ended because their server was soon replaced or demoted.
   int quick_server_changes_ = 0;
-  bool had_master_ = false;  // The latest link that became ready led to a master.
-  bool should_retry_at_once_ =
-      false;  // The next failure has no backoff, if it is the first in a row.
-  TimePoint short_backoff_until_ = kLongAgo;
-  std::vector<std::string>
-      failed_addresses_;  // The host name's IP addresses at which no master answered.
+  bool had_master_ = false;  // The latest socket that became ready led to a master.
+  // The next failure has no backoff, if it is the first in a row.
+  bool should_retry_at_once_ = false;
+  TimePoint short_backoff_until_ = kLongAgo;  // Until then, pauses between attempts stay short.
+  // The host name's IP addresses at which no master answered.
+  std::vector<std::string> failed_addresses_;
 
-  // The remaining members describe the latest link.
+  // The remaining members describe the latest link, that is, socket.
   std::shared_ptr<LinkBase> link_;
   Endpoint endpoint_;
-  std::optional<GroupView> group_;
-  TimePoint opened_at_;
+  std::optional<GroupView> group_;  // What the Sentinels report, if the node is a Sentinel group.
+  TimePoint opened_at_;             // When the socket connected.
   Handshake handshake_;
   std::vector<Tag> withheld_tags_;  // Commands that Send() has accepted in kEnding, but not sent.
+  // When the server may next be checked for clients of an older version of Holdfast.
   TimePoint next_old_clients_check_at_ = kLongAgo;
   std::optional<Heartbeat> heartbeat_;
 };

@@ -14,11 +14,13 @@ namespace {
 
 using VotingState = Admission::VotingState;
 
-// The tag of a request to a guard is kGuardTag plus its Admission::Request. This bit is added if
-// the request is an EVAL with the script's text.
+// The tag of a call of admit.lua or open.lua is kGuardTag plus its Admission::Request. This bit is
+// added if the request is an EVAL with the script's text.
 constexpr Tag kWithScriptTextBit = 16;
 
+// The start of the name of the Pub/Sub channel on which a node notifies one client.
 constexpr char kChannelPrefix[] = "holdfast:to:";
+// How often a subscription that does not work is tried again.
 constexpr milliseconds kResubscribeInterval{5'000};
 
 // Returns how many nodes must be ready before the first operations start without the others. A new
@@ -71,7 +73,7 @@ NodeTable::NodeTable(Context& context, Transport& transport, WallClock& wall_clo
 }
 
 void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint now) {
-  // This process may be one of several copies of a memory snapshot, which must not share random
+  // Several processes may have been restored from one VM snapshot, and must not share random
   // values. So each connection gets new random bytes, and a new ID in the node's queues (rule 11).
   context_.randomness.Discard();
   if (has_subscribed()) {
@@ -82,9 +84,10 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   expected_back_.set(node);
   lacking_command_.reset(node);
   needing_one_slot_.Assign(NodeSet().set(node), handshake.needs_one_slot);
-  // This machine's boot clock may stand still in a memory snapshot. The node's last vote would then
-  // seem too recent, and a restart of its server would look like a move of its address. Such a gap
-  // counts only if both our wall clock and the node's show it, because either may have been set.
+  // In a process restored from a VM snapshot, the boot clock may have stood still. The node's last
+  // vote would then seem too recent, and a restart of its server would look like a change to
+  // another server. The missed time counts only if both our wall clock and the node's show it,
+  // because either may have been set.
   const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
   const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
                                      handshake.clock_offset_ms - nodes_[node].clock_offset_ms));
@@ -115,8 +118,8 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   AdvanceAdmission(node, now);
 }
 
-// Stops waiting for `node` to reconnect. Waiting requests are reconsidered even if another node is
-// reconnecting, because any node that comes or goes may decide whether they still need that one.
+// Waiting requests are reconsidered even if the reconnecting node is not `node`, because any node
+// that comes or goes may decide whether they still need to wait.
 void NodeTable::EndReconnect(int node) {
   if (reconnecting_.any()) has_gate_event_ = true;
   if (!reconnecting_.test(node)) return;
@@ -238,8 +241,8 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
   }
 }
 
-// Stops waiting for each connected node whose admission check is complete. An event on one node can
-// complete the check of another, which may have waited for its counters or for its configuration.
+// All nodes are visited, because an event on one node can complete the check of another, which may
+// have waited for the first one's fencing counters or configuration.
 void NodeTable::RecordCompletedChecks(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
     if (connected_.test(node) && admission_.is_check_complete(node) &&
@@ -398,7 +401,8 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
   if (can_be_notified) nodes_[node].queue_pass = admission_.pass(node);
   return {.node = node,
           .guard_key = admission_.guard_key(node),
-          // A release needs the pass, too: it may grant the lock to the next in the queue.
+          // Only a request with the node's pass can grant a lock. A release needs it too, because
+          // it may hand the lock to the next in the queue.
           .pass = admission_.voters().test(node) ? admission_.pass(node) : std::string_view(),
           .config = admission_.config(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
@@ -463,8 +467,8 @@ void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent_at, T
 }
 
 // Attempts with the same `now` share one reading of the wall clock, but each proposes a larger
-// fence. If two locks are new to a node, it gives the second a larger counter than the first. All
-// nodes agree on that counter only if the second proposal is larger as well.
+// fence, or fencing token. If two locks are new to a node, it gives the second a larger token than
+// the first. All nodes agree on that token only if the second proposal is larger as well.
 std::int64_t NodeTable::ProposeFence(TimePoint now) {
   if (!context_.options.fencing) return 0;
   const bool is_same_moment = proposed_at_ == now;
@@ -474,8 +478,9 @@ std::int64_t NodeTable::ProposeFence(TimePoint now) {
   return std::max(by_clock, largest_counter_ + 1);
 }
 
-// A counter that is over a day ahead of the clock is ignored. Nodes ignore proposed fences that are
-// so far ahead, so a single wrong counter would otherwise spoil all later proposals.
+// Fencing counters are Unix times in microseconds, and one that is over a day ahead is ignored.
+// Nodes ignore proposals that are so far ahead, so a single wrong counter would otherwise spoil all
+// later proposals.
 void NodeTable::ObserveCounter(std::int64_t counter) {
   constexpr std::int64_t kDayUs = 86'400'000'000;
   if (counter <= largest_counter_) return;

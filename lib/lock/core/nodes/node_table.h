@@ -44,7 +44,7 @@ class Transport {
 
   // Subscribes to `channel` on `node`, instead of any other channel. The subscription outlasts
   // broken connections, but ends if the server refuses it. Until then, a repeated call has no
-  // effect. On a cluster, the seat's hash tag precedes the channel. Reports to
+  // effect. On a cluster, the channel's name gets the node's hash tag as a prefix. Reports to
   // Engine::OnListening() and Engine::OnNotification(), but not inside this call.
   virtual void Listen(int /*node*/, const std::string& /*channel*/) {}
 
@@ -73,7 +73,8 @@ class StartupGate {
         opens_at_(now + max_wait),
         startup_ends_at_(now + max_wait) {}
 
-  // Records that the first check of `node` has ended, and that `voter_count` nodes may vote now.
+  // Records that the first attempt to connect to `node` and check it has ended, and that
+  // `voter_count` nodes may vote at present.
   void OnNodeChecked(int node, int voter_count, TimePoint now) {
     checked_nodes_.set(node);
     if (static_cast<int>(checked_nodes_.count()) == nodes_) {
@@ -86,35 +87,42 @@ class StartupGate {
     opens_at_ = std::min(opens_at_, now + grace);
   }
 
+  // When the client's first operations may start.
   TimePoint opens_at() const { return opens_at_; }
+  // Whether operations may start without waiting for more connections.
   bool is_open() const { return is_open_; }
   void Open() { is_open_ = true; }
 
+  // When the client stops waiting for the first connection and check of the slowest nodes.
   TimePoint startup_ends_at() const { return startup_ends_at_; }
   bool is_startup_over() const { return is_startup_over_; }
-  // Whether the client still waits for some node's first connection and admission check.
+  // Whether the client still waits for some node's first connection, or for the check of its right
+  // to vote.
   bool is_starting_up(TimePoint now) const { return !is_startup_over_ && now < startup_ends_at_; }
   void EndStartup() { is_startup_over_ = true; }
 
  private:
-  // The limits of how long the gate waits for the other nodes once a quorum may vote.
+  // Once a quorum may vote, the first operations wait for the other nodes for a time within these
+  // limits.
   static constexpr milliseconds kMinGrace{20};
   static constexpr milliseconds kMaxGrace{200};
 
-  int nodes_;
+  int nodes_;  // The number of nodes.
   int quorum_;
   TimePoint started_at_;
-  TimePoint opens_at_;
-  TimePoint startup_ends_at_;
-  bool is_open_ = false;
+  TimePoint opens_at_;         // When the client's first operations may start.
+  TimePoint startup_ends_at_;  // When the wait for the slowest nodes ends.
+  bool is_open_ = false;       // Operations may start.
   bool is_startup_over_ = false;
-  bool had_quorum_ = false;
-  std::bitset<kMaxNodes> checked_nodes_;
+  bool had_quorum_ = false;               // A quorum of nodes has been able to vote at some time.
+  std::bitset<kMaxNodes> checked_nodes_;  // The nodes whose first connection and check have ended.
 };
 
+// A callback that receives the status of each node.
 using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 
-// Requests to a node's guard have this tag or a larger one. All other requests have smaller tags.
+// The calls of admit.lua and open.lua, which work on a node's guard hash, have this tag or a larger
+// one. All other requests have smaller tags.
 inline constexpr Tag kGuardTag = 0x8000'0000;
 
 // Formats the random ID under which a client waits in queues, as the nodes store it.
@@ -123,13 +131,13 @@ std::string SubscriberText(std::uint64_t subscriber);
 // The arguments of a request that depend on its node or on this client.
 struct Recipient {
   int node = 0;
-  std::string_view guard_key;
-  // The node compares `pass` and `config` with its guard, and so refuses a client that has missed a
-  // quarantine or a reconfiguration.
-  std::string_view pass;  // Empty if the node does not vote.
-  std::string_view config;
+  std::string_view guard_key;  // The hash that records whether the node may grant locks.
+  // The node compares `pass` and `config` with the values in that hash, and so refuses a client
+  // that has missed a quarantine or a reconfiguration.
+  std::string_view pass;             // Empty if the node does not vote.
+  std::string_view config;           // The ID of the node's stored configuration.
   std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's clock.
-  bool needs_one_slot = false;       // The node needs all keys in one hash slot.
+  bool needs_one_slot = false;       // The node needs all keys of a script in one hash slot.
   std::string_view owner;            // The text that others see as the holder of a lock.
   std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
   std::string_view queue_pass;       // The `pass` with which this client last joined a queue there.
@@ -137,33 +145,46 @@ struct Recipient {
   bool can_be_notified = false;  // The request joins a queue, and the node can notify this client.
 };
 
+// Tracks each node's connection, clock and right to vote, and sends the engine's requests.
 class NodeTable {
  public:
   NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
 
-  // The event handlers. Each one that takes `now` may open the gate, which TakeGateEvent() reports.
+  // The event handlers. Each one that takes `now` may end the wait for connections, which
+  // TakeGateEvent() reports.
   void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
-  // Sends the admission requests that are due, and reports changes to the observer. The caller of
-  // OnReady() must call this next, once it has queued the releases that it still owes the node.
+  // Sends the due requests that check whether nodes may vote, and reports changes to the observer.
+  // The caller of OnReady() must call this next, once it has queued the releases that it still owes
+  // the node.
   void AdvanceAdmission(int node, TimePoint now);
   void OnDown(int node, NodeProblem problem, TimePoint now);
+  // The node has refused a lock request, because it has lost data or has been in quarantine.
   void OnNotOpen(int node, TimePoint now);
+  // The node's server lacks a Redis command that locks need.
   void OnMissingCommand(int node) { lacking_command_.set(node); }
+  // The node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
+  // The nodes have granted locks before, so messages must not call them new.
   void OnEvidenceOfUse() { admission_.OnEvidenceOfUse(); }
+  // Handles a reply of admit.lua or open.lua, which check and change the node's guard hash.
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
+  // Lets the client's first operations start, and ends the startup, if their times have come.
   void OnStartupGateTimer(TimePoint now);
+  // Stops waiting for `node` to reconnect.
   void OnReconnectTimer(int node, TimePoint now);
+  // Sends the calls of admit.lua and open.lua that are due, and sets the timer for the next.
   void SendGuardRequests(TimePoint now);
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
-  // the last call, the gate has opened, the startup has ended, or a node has connected or failed
-  // while some node was reconnecting.
+  // the last call, the first operations were allowed to start, the startup has ended, or a node has
+  // connected or failed while some node was reconnecting.
   bool TakeGateEvent() { return std::exchange(has_gate_event_, false); }
 
-  // Passes on what another engine has read about the cluster's configuration.
+  // Takes over what another engine has read from the cluster's three witness slots: whether they
+  // store our configuration.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
-  // Calls `done` once each node's first connection and admission check have ended or timed out.
+  // Calls `done` once each node has been connected and checked for the first time, or that has
+  // failed or timed out.
   void AfterStartup(StatusesDone done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.
   void Reconfigure(StatusesDone done, TimePoint now);
@@ -174,9 +195,13 @@ class NodeTable {
   // Calls all waiting callbacks with an empty list, after an exception in the engine.
   void Abandon();
 
+  // The object that decides which nodes may vote.
   const Admission& admission() const { return admission_; }
+  // The object that delays the first operations while the client connects.
   const StartupGate& startup_gate() const { return startup_gate_; }
+  // The counts of each node's unanswered requests.
   Backlogs& backlogs() { return backlogs_; }
+  // Under load, returns the node whose answers will complete the quorums. Otherwise nullopt.
   std::optional<int> DecidingNode() const;
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
@@ -184,6 +209,7 @@ class NodeTable {
   // The voters that have lost their connection, and are making their first attempt to reconnect.
   // Calls that need them for a quorum wait for that attempt (rule 13).
   NodeSet reconnecting() const { return reconnecting_; }
+  // Whether some node requires all keys of a script to be in one hash slot.
   bool any_needs_one_slot() const { return needing_one_slot_.any(); }
   // Returns why the node does not vote.
   NodeProblem ProblemOf(int node, TimePoint now) const;
@@ -192,16 +218,18 @@ class NodeTable {
   std::vector<NodeStatus> Statuses(TimePoint now) const;
   // Sets the members of `stats` that are about nodes.
   void FillNodeStats(Stats& stats, TimePoint now) const;
-  // The problems of a node that a caller is willing to wait out.
+  // The problems of a node that a caller is willing to wait out, instead of failing at once.
   struct Patience {
     bool for_fail_over = false;    // The server is a replica, which may become a master.
     bool for_certificate = false;  // TLS fails on a certificate, and has never succeeded.
   };
-  // Counts the nodes that refuse this client or its login, and for which waiting will not help.
+  // Counts the nodes that refuse this client or its login, except for those with a problem that the
+  // caller will wait out.
   int CountRefusing(Patience patience) const;
 
   // Returns the arguments for a request to `node`. If the request joins a queue, also records the
-  // pass that the node's notifications must then carry.
+  // node's present pass, a value that changes with each quarantine. Only notifications with that
+  // value count.
   Recipient PrepareRequest(int node, bool joins_queue, TimePoint now);
   // Calls Transport::Send(), and adds the requests to the node's backlog if they were accepted.
   bool Send(int node, std::span<const Tag> tags, const ScriptCall& call, bool urgent,
@@ -212,13 +240,16 @@ class NodeTable {
   // time, where a server has refused.
   void Subscribe(TimePoint now);
   bool has_subscribed() const { return subscribed_at_ != kLongAgo; }
+  // Records whether the Pub/Sub subscription on `node` works.
   void SetListening(int node, bool is_listening) {
     listening_.Assign(NodeSet().set(node), is_listening);
   }
   // The nodes on which the subscription works, so that they can notify this client.
   NodeSet listening() const { return listening_; }
+  // Returns the node's pass, which changes with each quarantine, as of when we last queued there.
   std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
 
+  // Records whether an older version of Holdfast, which polls for locks, uses the node.
   void SetHasOldClients(int node, bool found) {
     with_old_clients_.Assign(NodeSet().set(node), found);
   }
@@ -232,16 +263,18 @@ class NodeTable {
   // Improves the estimate of the node's clock, which showed `node_us` between `sent_at` and `now`.
   void RefineClock(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
 
-  // Returns the value that a request proposes for new fencing counters, or 0 without fencing. The
-  // proposal helps all nodes to arrive at the same counter.
+  // Returns the fence, or fencing token, that a request proposes to the nodes, or 0 without
+  // fencing. The proposal helps all nodes to arrive at the same token.
   std::int64_t ProposeFence(TimePoint now);
-  // Returns a proposal for an acquire attempt, and remembers it, so that the next one is larger.
+  // Returns the fencing token to propose in an acquire attempt, and remembers it, so that the next
+  // one is larger.
   std::int64_t ProposeFenceForAttempt(TimePoint now) {
     last_proposed_fence_ = ProposeFence(now);
     return last_proposed_fence_;
   }
   // Records a fencing counter that a node has reported, so that later proposals exceed it.
   void ObserveCounter(std::int64_t counter);
+  // Also records that `node` has stored the counter, so that a later loss of data is noticed.
   void OnCounterWritten(int node, std::int64_t counter);
 
  private:
@@ -251,53 +284,67 @@ class NodeTable {
     std::int64_t wall_offset_ms = 0;
     // A more precise `clock_offset_ms`, once RefineClock() has been called on this connection.
     std::optional<std::int64_t> fine_offset_us;
-    std::string queue_pass;        // The pass with which this client last joined a queue there.
+    std::string queue_pass;  // The pass, which each quarantine changes, when we last queued there.
     std::uint64_t subscriber = 0;  // This client's ID in the node's queues; 0 before Subscribe().
     std::string channel;           // The Pub/Sub channel on which the node notifies this client.
-    TimePoint guard_request_sent_at;
+    TimePoint guard_request_sent_at;  // When admit.lua or open.lua was last sent.
     // The state of the node that the observer was last notified of.
     Admission::VotingState reported_state = Admission::VotingState::kUnknown;
     NodeStats event_counts;  // Only `ups`, `downs` and `quarantines` are set.
+    // Why the node is not connected.
     NodeProblem problem{Vote::kDown,
                         "still connecting: no connection, or no answer to the handshake"};
   };
 
+  // Sets this client's ID in the node's queues, and the Pub/Sub channel that follows from it.
   static void SetSubscriberId(Node& node, std::uint64_t subscriber);
+  // Sends admit.lua or open.lua: by EVAL if `with_text` is set, and otherwise by EVALSHA.
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
+  // Whether the node refuses this client or its login, for a reason that is not waited out.
   bool IsRefusing(int node, Patience patience) const;
+  // Warns the observer, once, if other clients use other key prefixes on the node.
   void WarnAboutPrefixes(int node);
+  // If the node's voting state has changed, counts that and notifies the observer.
   void ReportStateChange(int node, TimePoint now);
+  // Stops delaying the startup for `node`, whose first connection and check have ended.
   void RecordFirstCheck(int node, TimePoint now);
+  // Stops waiting for each connected node whose right to vote has been checked.
   void RecordCompletedChecks(TimePoint now);
+  // Stops waiting for first connections, and calls the callbacks of AfterStartup().
   void EndStartup(TimePoint now);
+  // Lets the operations start that have waited for the client's first connections.
   void OpenGate();
+  // Stops waiting for `node` to reconnect.
   void EndReconnect(int node);
+  // Calls each of `waiters` with the statuses of the nodes, and removes it.
   void CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now);
+  // Starts to store this client's configuration on all connected nodes.
   void StartReconfiguration(TimePoint now);
+  // Calls the callbacks of Reconfigure() if no node's answer is outstanding.
   void FinishReconfigureIfDone(TimePoint now);
 
   Context& context_;
   Transport& transport_;
   WallClock& wall_clock_;
-  Admission admission_;
-  StartupGate startup_gate_;
-  bool has_gate_event_ = false;
+  Admission admission_;          // Decides which nodes may vote.
+  StartupGate startup_gate_;     // Delays the first operations while the client connects.
+  bool has_gate_event_ = false;  // Requests that wait for connections should be reconsidered.
   std::vector<Node> nodes_;
-  Backlogs backlogs_;
-  bool has_reported_prefixes_ = false;
+  Backlogs backlogs_;                   // Counts each node's unanswered requests.
+  bool has_reported_prefixes_ = false;  // The warning about other key prefixes has been given.
   NodeSet connected_;
-  NodeSet expected_back_;
-  NodeSet reconnecting_;
-  NodeSet needing_one_slot_;
-  NodeSet listening_;
-  NodeSet with_old_clients_;
-  NodeSet lacking_command_;  // The nodes whose present server lacks a command that locks need.
+  NodeSet expected_back_;     // The nodes that were ever connected.
+  NodeSet reconnecting_;      // The voters that are making their first attempt to reconnect.
+  NodeSet needing_one_slot_;  // The nodes that need all keys of a script in one hash slot.
+  NodeSet listening_;         // The nodes on which our Pub/Sub subscription works.
+  NodeSet with_old_clients_;  // The nodes that an older version of Holdfast uses.
+  NodeSet lacking_command_;   // The nodes whose present server lacks a command that locks need.
   TimePoint subscribed_at_ = kLongAgo;
-  std::vector<StatusesDone> startup_waiters_;
-  std::vector<StatusesDone> reconfigure_waiters_;
-  std::int64_t largest_counter_ = 0;      // The largest fencing counter seen on any node.
-  std::int64_t last_proposed_fence_ = 0;  // The proposal of the latest acquire attempt.
-  TimePoint proposed_at_ = kLongAgo;
+  std::vector<StatusesDone> startup_waiters_;      // The callbacks of AfterStartup().
+  std::vector<StatusesDone> reconfigure_waiters_;  // The callbacks of Reconfigure().
+  std::int64_t largest_counter_ = 0;               // The largest fencing counter seen on any node.
+  std::int64_t last_proposed_fence_ = 0;  // The fencing token that the latest attempt proposed.
+  TimePoint proposed_at_ = kLongAgo;      // When a fencing token was last proposed.
 };
 
 }  // namespace holdfast::core

@@ -23,9 +23,9 @@ bool OpeningPolicy::IsAboutToOpen(int index) const {
 void OpeningPolicy::StartRereadIfDue(TimePoint now) {
   if (!MayOpenNodes()) return;
   if (reread_started_at_ != kLongAgo && now < reread_started_at_ + kGuardPollInterval) return;
-  if (IsAnyRequestPending()) return;  // The guards may still be being read.
+  if (IsAnyRequestPending()) return;  // The previous reading may still be in progress.
   for (int i = 0; i < node_count(); ++i) {
-    // Starting again would discard the answers with which this node can be opened.
+    // Starting again would discard the answers that allow this node's quarantine to end.
     if (ShouldOpen(i)) return;
   }
   const auto has_served_quarantine = [&](const GuardState& node) {
@@ -44,7 +44,6 @@ bool OpeningPolicy::IsAnyRequestPending() const {
   return std::ranges::any_of(nodes_, &GuardState::has_pending_request);
 }
 
-// Whether each node that can answer has answered a request sent since `reread_started_at_`.
 bool OpeningPolicy::IsRereadComplete() const {
   const auto is_awaited = [&](const GuardState& node) {
     if (!node.connected || node.is_refused()) return false;
@@ -56,9 +55,9 @@ bool OpeningPolicy::IsRereadComplete() const {
   return std::ranges::none_of(nodes_, is_awaited);
 }
 
-// Whether enough nodes have reported their counters to open this one. Any of these sets will do:
+// To end a quarantine, the fencing counters of any of these sets of nodes will do:
 //   1. N-q+1 other nodes that have lost no counters, where N is the number of nodes and q the
-//      quorum. Each fencing token is stored on a quorum, and they include a node of that quorum.
+//      quorum. Each fencing token is stored on a quorum, and so on at least one of them.
 //   2. All nodes, because there is nobody else to ask.
 //   3. A quorum, if the others in it are new or have lost data as well, as at a first start.
 bool OpeningPolicy::HasEnoughAnswers(int index) const {
@@ -87,7 +86,7 @@ bool OpeningPolicy::IsFloorCertain(int index) const {
   return complete_nodes >= node_count() - options_.quorum + 1;
 }
 
-// A floor that is too high does no harm, because counters may always be raised.
+// A result that is too high does no harm, because fencing counters may always be raised.
 std::int64_t OpeningPolicy::Floor() const {
   std::int64_t floor = 0;
   for (const GuardState& node : nodes_) {

@@ -14,6 +14,7 @@
 
 namespace holdfast::core {
 
+// Decides when a node's quarantine may be ended, which *opens* the node for locks again.
 class OpeningPolicy {
  public:
   // Keeps references to the arguments, which are members of the Admission that owns this object.
@@ -21,39 +22,44 @@ class OpeningPolicy {
                 const bool& has_conflicting_quorum)
       : options_(options), nodes_(nodes), has_conflicting_quorum_(has_conflicting_quorum) {}
 
-  // Starts to read all guards again if the quarantine of some node has ended.
+  // If some node's quarantine time is over, starts to read all nodes' fencing counters again.
   void StartRereadIfDue(TimePoint now);
-  // Discards the counters that have been read so far, so that all guards are read once more.
+  // Discards the fencing counters that have been read so far, so that all nodes are read once more.
   void RestartReread(TimePoint now) {
     if (reread_started_at_ != kLongAgo) reread_started_at_ = now;
   }
-  // A guard that was last requested before this time must be read again.
+  // A node whose fencing counter was last requested before this time must be read again.
   TimePoint reread_started_at() const { return reread_started_at_; }
-  // Returns when all guards must be read again in order to open `node`, or kNever.
+  // Returns when all nodes must be read again in order to end the quarantine of `node`, or kNever.
   TimePoint RereadDueAt(const GuardState& node) const;
 
-  // Whether open.lua should be sent to the node now.
+  // Whether open.lua should be sent to the node, to end its quarantine.
   bool ShouldOpen(int node) const;
-  // Whether the node's quarantine is over, and nothing is known that would keep it from opening.
+  // Whether the node's quarantine time is over, and nothing is known that would delay open.lua.
   bool IsAboutToOpen(int node) const;
-  // Whether so many other nodes have all their counters that Floor() covers every fencing token.
+  // Whether so many other nodes have lost no data that Floor() is at least as large as every
+  // fencing token issued so far.
   bool IsFloorCertain(int node) const;
-  // Returns the largest fencing counter that any node has reported.
+  // Returns the largest fencing counter that any node has reported. The new counters of a node that
+  // leaves its quarantine must exceed it.
   std::int64_t Floor() const;
 
  private:
   int node_count() const { return static_cast<int>(nodes_.size()); }
-  // An engine that only reads a cluster's configuration from these nodes, and takes no locks on
-  // them, cannot compute a safe floor for them.
+  // Whether this engine may end quarantines. One that only reads a cluster's configuration from
+  // these nodes may not, because it cannot compute a safe lower bound for their fencing counters.
   bool MayOpenNodes() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
   bool IsAnyRequestPending() const;
+  // Whether each node that can answer has answered a request sent since `reread_started_at_`.
   bool IsRereadComplete() const;
+  // Whether enough nodes have reported their fencing counters to end the quarantine of `node`.
   bool HasEnoughAnswers(int node) const;
 
   const AdmissionOptions& options_;
   const std::vector<GuardState>& nodes_;
+  // Clients with another configuration have a quorum of their own among the nodes.
   const bool& has_conflicting_quorum_;
-  TimePoint reread_started_at_ = kLongAgo;
+  TimePoint reread_started_at_ = kLongAgo;  // When the latest reading of all nodes' counters began.
 };
 
 }  // namespace holdfast::core

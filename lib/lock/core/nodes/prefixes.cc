@@ -14,6 +14,7 @@
 namespace holdfast::core {
 namespace {
 
+// A longer key prefix is shortened before a node lists it.
 constexpr std::size_t kMaxUncutPrefixBytes = 64;
 
 // Cuts a long prefix, and appends its FNV-1a hash, so that prefixes that begin alike still differ.

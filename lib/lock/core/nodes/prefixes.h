@@ -10,7 +10,8 @@
 
 namespace holdfast::core {
 
-// Returns the entry for `prefix` in a node's list: "=" and its bytes in hexadecimal.
+// Returns the entry for `prefix` in a node's list of the key prefixes in use: "=" and its bytes in
+// hexadecimal.
 std::string PrefixEntry(std::string_view prefix);
 
 // Decodes the `list` of entries that admit.lua returns, and leaves out the prefix `own`. Long

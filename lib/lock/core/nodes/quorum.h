@@ -16,6 +16,7 @@
 namespace holdfast::core {
 
 inline constexpr int kMaxNodes = 15;
+// The number of values of the enum Vote.
 inline constexpr std::size_t kVoteKinds = static_cast<std::size_t>(Vote::kRefused) + 1;
 
 // Returns how many of `nodes` a holder needs. This is a majority, or more if `forgetful` nodes may
@@ -82,11 +83,13 @@ class NodeSet {
 
  private:
   static_assert(kMaxNodes <= std::numeric_limits<std::uint16_t>::digits);
+  // Returns the mask in which only the bit of `node` is set.
   static unsigned Bit(int node) { return 1U << static_cast<unsigned>(node); }
 
   std::uint16_t bits_ = 0;
 };
 
+// The outcome of a request: won if a quorum has granted it, lost if that has become impossible.
 enum class Verdict { kUndecided, kWon, kLost };
 
 // The votes of all nodes on one request. The verdict comes as early as possible: the request is won
@@ -113,7 +116,9 @@ class Tally {
   int nodes() const { return nodes_; }
   int count(Vote vote) const { return counts_[static_cast<std::size_t>(vote)]; }
   Vote vote(int node) const { return votes_[node]; }
+  // The explanation that came with the node's vote, or an empty text.
   const std::string& reason(int node) const;
+  // The kind of problem that came with the node's vote.
   NodeCause cause(int node) const {
     return reasons_.empty() ? NodeCause::kOther : reasons_[node].cause;
   }
@@ -128,6 +133,7 @@ class Tally {
   bool PreventsQuorum(int count) const { return nodes_ - count < quorum_; }
 
  private:
+  // Why a node has voted as it has.
   struct Reason {
     std::string text;
     NodeCause cause = NodeCause::kOther;

@@ -8,11 +8,12 @@
 namespace holdfast::core {
 namespace {
 
-// A seat's hash tag has three characters, which are the digits of its number in base 36.
+// The hash tag of a seat, a cluster slot that votes, has three characters, which are the digits of
+// its number in base 36.
 constexpr std::string_view kTagDigits = "0123456789abcdefghijklmnopqrstuvwxyz";
 constexpr int kTagBase = 36;
 constexpr int kTagCount = kTagBase * kTagBase * kTagBase;
-constexpr int kNoTag = kTagCount;
+constexpr int kNoTag = kTagCount;  // Stands for a hash slot without an available tag.
 
 // Returns the hash tag with this number, without its braces.
 std::string TagWithNumber(int number) {
@@ -31,9 +32,9 @@ TagsBySlot FindTagOfEachSlot() {
   return tags;
 }
 
-// Returns the ideal hash slot for a seat. The slots are divided evenly among the seats, and group 0
-// gets the middle of each part. Each further group is shifted by an equal step towards the next
-// seat.
+// Returns the ideal hash slot for a seat, one of a group's voters. The slots are divided evenly
+// among the seats, and group 0 gets the middle of each part. Each further group is shifted by an
+// equal step towards the next seat.
 int IdealSlot(int seat, int group, int seats, int groups) {
   const int steps = 2 * groups * seats;
   const int step = ((2 * seat + 1) * groups + 2 * group) % steps;
@@ -41,7 +42,7 @@ int IdealSlot(int seat, int group, int seats, int groups) {
 }
 
 // Returns the tag of the first slot from `slot` on that has one. Removes it from the table, so that
-// no other seat gets that slot.
+// no other voter gets that slot.
 std::string TakeTag(TagsBySlot& tags, int slot) {
   while (tags[slot] == kNoTag) slot = (slot + 1) % kSlots;
   const int number = tags[slot];

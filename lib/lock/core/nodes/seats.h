@@ -10,21 +10,24 @@
 
 namespace holdfast::core {
 
+// The most voting slots in one group, and the most such groups in a cluster.
 inline constexpr int kMaxSeats = 7;
 inline constexpr int kMaxSeatGroups = 16;
 
 // The *witnesses* are three fixed hash slots that store a cluster's configuration. All clients
-// check them, so that clients with different seats notice each other.
+// check them, so that clients that vote on different slots notice each other.
 inline constexpr int kWitnesses = 3;
 inline constexpr std::string_view kWitnessTags[kWitnesses] = {"{54h}", "{fjl}", "{1x3}"};
 
-// Returns the hash tags of the seats of each group, with their braces. Each seat has its own slot,
-// and the seats of a group are spread evenly over all slots. Group 0 does not depend on the number
-// of groups; with three seats it consists of the witnesses. The tags must be the same in all
-// versions, because they are part of the locks' keys.
+// Returns, for each group, the hash tags of its seats, the cluster slots that vote. The tags
+// include their braces. Each seat is a different slot, and the seats of a group are spread evenly
+// over all slots. Group 0 does not depend on the number of groups; with three seats it consists of
+// the witnesses. The tags must be the same in all versions, because they are part of the locks'
+// keys.
 std::vector<std::vector<std::string>> SeatTags(int seats, int groups);
 
-// Returns the group that votes on the lock `name`. If the name has a hash tag, only that counts.
+// Returns which group of cluster slots votes on the lock `name`. If the name has a hash tag, only
+// that tag determines the group.
 int SeatGroupOf(std::string_view name, int groups);
 
 }  // namespace holdfast::core

@@ -12,6 +12,7 @@ namespace holdfast::core {
 namespace {
 
 constexpr std::size_t kRunIdDigits = 40;
+// The lengths to which a replication offset, a maxmemory-policy and a warning's name are cut.
 constexpr std::size_t kMaxOffsetBytes = 24;
 constexpr std::size_t kMaxPolicyBytes = 40;
 constexpr std::size_t kMaxShownWarningNameBytes = 40;
@@ -21,11 +22,13 @@ constexpr std::int64_t kMaxUptimeSeconds = 100'000'000'000;
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsHexDigit(char c) { return IsDigit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
 
+// Whether `c` may occur in the name of a field of INFO.
 bool IsKeyCharacter(char c) {
   return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-' ||
          c == '|' || c == '.';
 }
 
+// One line of a reply to INFO.
 struct Line {
   std::string_view key;  // Empty if the line is not `key:value`.
   std::string_view value;
@@ -81,6 +84,7 @@ bool IsBackup(const Line& line) {
          line.value.find(",state=online") == line.value.npos;
 }
 
+// Copies the line's value to `into`, if it is one of the fields that matter.
 void ApplyInfoLine(const Line& line, ServerInfo& into) {
   if (line.key == "run_id") {
     into.run_id = ParseRunId(line.value);

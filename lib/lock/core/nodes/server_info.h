@@ -17,8 +17,8 @@ struct ServerInfo {
   // 40 hexadecimal digits, which are new at each start. Empty if the server does not show them.
   std::string run_id = {};
   std::int64_t uptime_s = 0;
-  bool was_clock_set_back =
-      false;  // The uptime is negative, so the clock was set back since the start.
+  // The uptime is negative, so the clock was set back since the start.
+  bool was_clock_set_back = false;
   bool replica = false;
   // The replication offset at which the server was promoted, or empty if it never was a replica.
   // The data of a promoted replica may lack writes that the old master has acknowledged.
@@ -30,10 +30,10 @@ struct ServerInfo {
   int replicas = 0;                   // How many replicas are connected.
   bool needs_replicas = false;        // min-replicas-to-write and min-replicas-max-lag are above 0.
   int major_version = 0;              // From `redis_version`, which Valkey reports too.
-  bool valkey = false;
-  bool io_threads = false;  // `io-threads` is above 1. Reliable only from Redis 8 on.
-  bool flushed = false;     // FLUSHALL, FLUSHDB or SWAPDB ran since the start.
-  bool evicted = false;     // Keys were evicted since the start.
+  bool valkey = false;                // The server is Valkey, not Redis.
+  bool io_threads = false;            // `io-threads` is above 1. Reliable only from Redis 8 on.
+  bool flushed = false;               // FLUSHALL, FLUSHDB or SWAPDB ran since the start.
+  bool evicted = false;               // Keys were evicted since the start.
 
   // With I/O threads, Redis 8 and later may acknowledge a write before its fsync. Valkey does not.
   bool is_redis_8_or_later() const { return major_version >= 8 && !valkey; }
@@ -44,15 +44,16 @@ struct ServerInfo {
 // not such an answer.
 bool ParseInfo(std::string_view text, ServerInfo& into);
 
+// The risks of a setup that Holdfast warns about. Users can turn off each warning by its name.
 enum class WarningKind {
-  kEviction,
-  kFailOver,
-  kFewSentinels,
-  kHiddenFailOver,
-  kIoThreads,
-  kKeyPrefix,
-  kSeveralMasters,
-  kSharedMaster
+  kEviction,        // The server's maxmemory-policy may evict locks.
+  kFailOver,        // The master would go on writing after a fail-over.
+  kFewSentinels,    // The client's options list only some of the Sentinels.
+  kHiddenFailOver,  // A proxy may be hiding restarts and fail-overs.
+  kIoThreads,       // I/O threads may acknowledge a write before its fsync.
+  kKeyPrefix,       // Other clients use another key prefix.
+  kSeveralMasters,  // One host name leads to several masters.
+  kSharedMaster     // Several voting slots of a cluster are on one master.
 };
 
 // Returns the warning `text`, followed by how to acknowledge this kind of warning. Returns "" if

@@ -9,7 +9,9 @@
 
 namespace holdfast::core {
 
+// How messages spell one setting, in each of the ways to configure a client.
 struct SettingName {
+  // Returns the setting's name as a user of this `style` knows it.
   std::string In(SettingStyle style) const {
     if (style == SettingStyle::kFlags) return flag;
     if (style == SettingStyle::kKeys) return key;

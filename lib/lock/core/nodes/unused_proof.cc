@@ -11,18 +11,21 @@
 namespace holdfast::core {
 namespace {
 
-// Each client that takes locks loads one of the scripts with these hashes. The three builds of
-// Holdfast 0.1.0 have no marker script, so their admit.lua serves as one.
+// Each client that takes locks loads a *marker*: a script whose presence in the cache shows that
+// the server may have had locks. These are the markers' hashes. The three builds of Holdfast 0.1.0
+// have no script for this purpose, so their admit.lua serves as one.
 constexpr std::string_view kMarkerHashes[] = {
     kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
 
+// Returns the command that asks whether any of those scripts is in the server's cache.
 UnusedProof::CommandWords FindMarkersCommand() {
   UnusedProof::CommandWords words = {"SCRIPT", "EXISTS"};
   words.insert(words.end(), std::begin(kMarkerHashes), std::end(kMarkerHashes));
   return words;
 }
 
+// Whether the reply to SCRIPT EXISTS says that none of the marker scripts is cached.
 bool ShowsNoMarker(const holdfast::Reply& reply) {
   std::size_t absent = 0;
   for (const holdfast::Reply& cached : reply) {
@@ -66,8 +69,8 @@ void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
     ReadExamination(server, reply);
     return;
   }
-  // A marker does not end the attempt yet. A health check may have loaded it, after recording its
-  // own proof since this attempt wrote its stamp.
+  // A cached marker script usually means that the server may have had locks. But a health check may
+  // have loaded it after storing its own proof of the opposite, so that proof is looked for next.
   server.step = ShowsNoMarker(reply) ? Step::kWrite : Step::kFindRecord;
 }
 
@@ -122,8 +125,8 @@ bool UnusedProof::IsExamining() const {
                              [](const Server& server) { return server.step < Step::kWrite; });
 }
 
-// Whether results may be written. That needs all servers to have been examined, because an unused
-// server beside a used one may have replaced a server on which locks are held.
+// All servers must have been examined first, because a server that has had no lock may have
+// replaced one on which locks are held. Only the other servers would show that.
 bool UnusedProof::MayWrite() const {
   if (IsExamining()) return false;
   return purpose_ == Purpose::kRecord || !IsAnyServerAt(Step::kUnavailable);

@@ -13,10 +13,11 @@
 
 namespace holdfast::core {
 
-// One attempt at the proof. The caller sends its commands on connections that have made no
-// handshake, because a handshake loads the marker script. Each server goes through three steps:
+// One attempt to prove that servers have had no lock since their start. Each client that takes
+// locks loads a marker script in its handshake, so the caller must use connections without a
+// handshake. Each server goes through three steps:
 //
-//   1. examine.lua checks the server, and writes a stamp into its still empty guard.
+//   1. examine.lua checks the server, and writes a stamp into its still empty guard hash.
 //   2. SCRIPT EXISTS shows that no client has loaded the marker.
 //   3. examine.lua checks again, and writes the result if the stamp is still there.
 //
@@ -24,17 +25,18 @@ namespace holdfast::core {
 // before all have passed step 2.
 class UnusedProof {
  public:
+  // What is done with the proof that the servers have had no lock.
   enum class Purpose {
     kUse,     // Makes the first quarantine count from the servers' start. Needs all servers.
-    kRecord,  // Keeps the proof for a later kUse. Leaves out the servers that are unavailable.
+    kRecord,  // Only stores the proof, for later. Leaves out the servers that are unavailable.
   };
   enum class State {
     kUnderWay,
-    kProven,
-    kMayHaveBeenUsed,  // A server may have been used.
+    kProven,           // No server has had a lock since its start.
+    kMayHaveBeenUsed,  // The proof has failed: a server may have had a lock.
     kInterrupted,      // A server was unavailable, so another attempt may succeed.
   };
-  using CommandWords = std::vector<std::string>;
+  using CommandWords = std::vector<std::string>;  // A Redis command and its arguments.
 
   // `names` has the name of each server, for messages.
   UnusedProof(const std::vector<std::string>& names, Purpose purpose);
@@ -54,12 +56,12 @@ class UnusedProof {
   const std::string& obstacle() const { return obstacle_; }
 
  private:
-  // The steps are in the order in which a server takes them.
+  // A server's progress in the proof that it has had no lock, in the order of the steps.
   enum class Step {
-    kStamp,        // Step 1 writes the stamp.
-    kFindMarker,   // Step 2 looks for the marker.
-    kFindRecord,   // The marker was found, so only a recorded proof can still help.
-    kWrite,        // Step 3 writes the result.
+    kStamp,        // examine.lua checks the server, and writes a stamp to recognise later.
+    kFindMarker,   // SCRIPT EXISTS looks for the marker script, which locking clients load.
+    kFindRecord,   // The marker was found, so only a proof stored earlier can still help.
+    kWrite,        // examine.lua stores the proof if the stamp is still there.
     kDone,         // The result is written.
     kUnavailable,  // The server could not be examined.
   };
@@ -67,20 +69,26 @@ class UnusedProof {
     std::string name;
     Step step = Step::kStamp;
     bool awaits_reply = false;
+    // What the first examine.lua wrote. The last one must find it unchanged.
     std::string stamp = {};
   };
 
+  // Returns the EVAL of examine.lua. `action` is "stamp", "use" or "record".
   static CommandWords ExamineCommand(std::string_view action, const Server& server);
   bool IsAnyServerAt(Step step) const;
+  // Whether some server has yet to pass the checks that precede storing the proof.
   bool IsExamining() const;
+  // Whether the proof may be stored on the servers.
   bool MayWrite() const;
+  // Handles a reply of examine.lua, and moves the server to its next step.
   void ReadExamination(Server& server, const holdfast::Reply& reply);
+  // Ends the attempt, because `server` may have had a lock.
   void FailProof(const Server& server, const std::string& why);
 
   const Purpose purpose_;
   std::vector<Server> servers_;
   bool has_failed_ = false;
-  std::string obstacle_;
+  std::string obstacle_;  // Why the proof has failed or was interrupted, for the user.
 };
 
 }  // namespace holdfast::core

@@ -21,7 +21,7 @@ constexpr milliseconds kWitnessPollInterval{5'000};
 
 // How often a node that is proven never to have had a lock is checked again, because `holdfast
 // init` may shorten its quarantine at any moment.
-constexpr milliseconds kProvenUnusedPollInterval{1'000};
+constexpr milliseconds kNeverLockedPollInterval{1'000};
 
 // How often a node that persists each write is checked again, so that admit.lua records a newly
 // added replica.
@@ -31,7 +31,7 @@ constexpr milliseconds kDurableRecheckInterval{60'000};
 constexpr std::chrono::hours kPrefixRefreshInterval{1};
 
 // Durations in a node's answer are cut to these 11 days, because longer ones could cause overflows.
-constexpr std::int64_t kLongestLeaseMs = 1'000'000'000;
+constexpr std::int64_t kMaxAnswerDurationMs = 1'000'000'000;
 
 // The words by which admit.lua names the cause of a quarantine.
 constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] = {
@@ -40,13 +40,13 @@ constexpr std::pair<std::string_view, QuarantineCause> kQuarantineCauseWords[] =
     {"flushed", QuarantineCause::kFlushed},
     {"evicted", QuarantineCause::kEvicted},
     {"flushed or evicted", QuarantineCause::kFlushedOrEvicted},
-    {"started", QuarantineCause::kStartedUnused},
+    {"started", QuarantineCause::kNoLockSinceStart},
     {"forced", QuarantineCause::kForced},
     {"setup", QuarantineCause::kReconfigured},
     {"copy", QuarantineCause::kCopiedData},
-    {"moved", QuarantineCause::kMoved},
+    {"moved", QuarantineCause::kAddressMovedOrRollback},
     {"restart", QuarantineCause::kRestarted},
-    {"unused", QuarantineCause::kUnused}};
+    {"unused", QuarantineCause::kDeclaredNew}};
 
 QuarantineCause ParseQuarantineCause(ReplyView field) {
   for (const auto& [word, cause] : kQuarantineCauseWords) {
@@ -57,7 +57,7 @@ QuarantineCause ParseQuarantineCause(ReplyView field) {
 
 // Reads a duration in milliseconds from an answer of admit.lua or open.lua.
 milliseconds ParseGuardDuration(ReplyView field_ms) {
-  return milliseconds(std::clamp<std::int64_t>(field_ms.integer(), 0, kLongestLeaseMs));
+  return milliseconds(std::clamp<std::int64_t>(field_ms.integer(), 0, kMaxAnswerDurationMs));
 }
 
 // Whether a STATE answer of admit.lua or open.lua has all required fields, and a valid fencing
@@ -134,7 +134,7 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
 
 // Sets the arguments from which admit.lua decides whether the node's address has moved between two
 // servers. The times are rounded so that a mere restart never looks like such a move.
-void DescribePreviousServer(const GuardState& node, AdmitArguments& arguments) {
+void SetPreviousServerArguments(const GuardState& node, AdmitArguments& arguments) {
   if (node.previous_server_served_at == kLongAgo) return;
   const milliseconds ago =
       std::chrono::ceil<milliseconds>(node.connected_at - node.previous_server_served_at);
@@ -255,7 +255,7 @@ void Admission::OnDisconnected(int index) {
 void Admission::OnNotOpen(int index) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
-  node.is_answer_current = false;
+  node.is_guard_info_current = false;
   node.had_guard = true;
   // The answer to a pending request may describe the node's earlier state, so it is ignored.
   node.request_sent_at = kLongAgo;
@@ -272,7 +272,7 @@ void Admission::OnFirstCheckEnded(int index) {
 // slot counts with its last answer. Once the majority has agreed with our configuration, that stays
 // valid until a majority reports another one.
 void Admission::UpdateWitnessState() {
-  if (!HasWitnesses()) return;
+  if (!AreOwnNodesWitnesses()) return;
   const auto is_true_of_majority = [&](auto predicate) {
     return std::ranges::count_if(nodes_, predicate) > node_count() / 2;
   };
@@ -299,7 +299,7 @@ void Admission::SetWitnesses(const WitnessState& witnesses) {
   if (is_new_agreement) {
     // The cluster has just accepted our configuration, so each node is checked again at once.
     for (Node& node : nodes_) {
-      node.is_answer_current = false;
+      node.is_guard_info_current = false;
       node.request_sent_at = kLongAgo;
       node.retry_at = kLongAgo;
       node.request_problem = {};
@@ -335,7 +335,7 @@ bool Admission::is_reconfiguring() const {
 
 Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
   opening_policy_.StartRereadIfDue(now);
-  if (!MayGetRequest(index)) return Request::kNone;
+  if (!MaySendRequestTo(index)) return Request::kNone;
   const Request request = ChooseRequest(index, now);
   if (request == Request::kNone) return request;
   Node& node = nodes_[index];
@@ -347,7 +347,7 @@ Admission::Request Admission::TakeNextRequest(int index, TimePoint now) {
 
 // A node whose handshake shows that it must not vote gets no request. A node that merely stores
 // another configuration does get requests, because that may change.
-bool Admission::MayGetRequest(int index) const {
+bool Admission::MaySendRequestTo(int index) const {
   const Node& node = nodes_[index];
   if (!node.connected || node.has_pending_request()) return false;
   return !node.is_refused_by_handshake && !WaitsForWitnesses();
@@ -357,9 +357,9 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (node.needs_reconfiguration) return Request::kReconfigure;
   if (now < node.retry_at) return Request::kNone;
-  if (!node.has_usable_answer()) return Request::kAdmit;
+  if (!node.has_usable_guard_info()) return Request::kAdmit;
   if (node.request_sent_at < opening_policy_.reread_started_at()) return Request::kAdmit;
-  if (opening_policy_.ShouldOpen(index)) return Request::kOpen;
+  if (opening_policy_.ShouldEndQuarantine(index)) return Request::kOpen;
   if (now >= NextPeriodicReadAt(index)) return Request::kAdmit;
   return Request::kNone;
 }
@@ -369,20 +369,21 @@ Admission::Request Admission::ChooseRequest(int index, TimePoint now) const {
 TimePoint Admission::NextPeriodicReadAt(int index) const {
   const Node& node = nodes_[index];
   const TimePoint last_read_at = node.request_sent_at;
-  if (node.quarantine_cause == QuarantineCause::kUnused) return last_read_at + kGuardPollInterval;
-  if (node.is_proven_unused) return last_read_at + kProvenUnusedPollInterval;
-  if (HasWitnesses()) return last_read_at + kWitnessPollInterval;
+  if (node.quarantine_cause == QuarantineCause::kDeclaredNew)
+    return last_read_at + kGuardPollInterval;
+  if (node.is_proven_never_locked) return last_read_at + kNeverLockedPollInterval;
+  if (AreOwnNodesWitnesses()) return last_read_at + kWitnessPollInterval;
   if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
-  if (RecordsPrefix()) return last_read_at + kPrefixRefreshInterval;
+  if (ShouldRecordKeyPrefix()) return last_read_at + kPrefixRefreshInterval;
   return kNever;
 }
 
 TimePoint Admission::next_timer() const {
   TimePoint next = kNever;
   for (int i = 0; i < node_count(); ++i) {
-    if (!MayGetRequest(i)) continue;
+    if (!MaySendRequestTo(i)) continue;
     const Node& node = nodes_[i];
-    const bool awaits_retry = !node.is_answer_current || !node.config_mismatch.empty();
+    const bool awaits_retry = !node.is_guard_info_current || !node.config_mismatch.empty();
     if (awaits_retry) next = std::min(next, node.retry_at);
     next = std::min(next, std::max(NextPeriodicReadAt(i), node.retry_at));
     next = std::min(next, opening_policy_.RereadDueAt(node));
@@ -421,9 +422,9 @@ void Admission::WriteOpenArguments(int index, ScriptCall& call) const {
   // The node gets a lower bound for its fencing counters. If that bound may be too low, the node
   // reports for this long that it may lack counters, so that other nodes do not rely on it.
   const milliseconds may_lack_counters_for =
-      opening_policy_.IsFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
+      opening_policy_.IsCounterFloorCertain(index) ? milliseconds(0) : QuarantineLength(index);
   call.Argument(nodes_[index].quarantine_end_text);
-  call.Argument(opening_policy_.Floor());
+  call.Argument(opening_policy_.CounterFloor());
   call.Argument(may_lack_counters_for.count());
 }
 
@@ -462,8 +463,8 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
   arguments.is_read_only = !options_.writes_missing_guards;
   arguments.quarantine_end_when_open = node.quarantine_end_when_open;
-  DescribePreviousServer(node, arguments);
-  if (RecordsPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
+  SetPreviousServerArguments(node, arguments);
+  if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
   AppendAdmitArguments(arguments, call);
 }
 
@@ -478,7 +479,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   const std::string_view kind = answer.at(GuardReply::kKind).text();
   if (kind == "SHUT") {
     // The server restarted or lost its data before open.lua could end the quarantine.
-    node.is_answer_current = false;
+    node.is_guard_info_current = false;
     node.retry_at = now + kGuardPollInterval;
   } else if (kind == "MISMATCH") {
     const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
@@ -511,7 +512,7 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   Node& node = nodes_[index];
   node.had_guard = true;
   node.was_guard_read = true;
-  node.is_answer_current = true;
+  node.is_guard_info_current = true;
   node.last_mismatch = MismatchText(index, stored);
   node.config_mismatch = node.last_mismatch;
   node.other_fingerprint = stored;
@@ -523,7 +524,7 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
 void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.had_guard = true;
   node.was_guard_read = true;
-  node.is_answer_current = true;
+  node.is_guard_info_current = true;
   node.retry_at = kLongAgo;
   node.config_mismatch.clear();
   node.last_mismatch.clear();
@@ -565,12 +566,12 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
     const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
     node.other_prefixes = OtherPrefixes(prefixes, *options_.key_prefix);
   }
-  node.is_proven_unused = answer.at(GuardReply::kIsProvenUnused).text() == "1";
+  node.is_proven_never_locked = answer.at(GuardReply::kIsProvenNeverLocked).text() == "1";
   node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
   node.config = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
-  if (node.quarantine_cause == QuarantineCause::kUnused) node.had_guard = false;
+  if (node.quarantine_cause == QuarantineCause::kDeclaredNew) node.had_guard = false;
   if (has_pass) node.server_change.clear();
   if (has_pass || node.largest_counter > 0) OnEvidenceOfUse();
 }
@@ -579,7 +580,7 @@ void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.pending_request = Request::kNone;
-  node.is_answer_current = false;
+  node.is_guard_info_current = false;
   node.request_problem = std::move(problem);
   node.retry_at = now + kGuardPollInterval;
 }

@@ -39,9 +39,9 @@ struct WitnessState {
 
 // What a message says about `holdfast init`, which can shorten the quarantine of new servers.
 enum class InitAdvice {
-  kShortensIt,    // Running init would shorten the present wait.
-  kComesTooLate,  // It is too late for that: next time, init should run before the first lock.
-  kNone,          // The message does not mention init, which cannot help, or is itself printing it.
+  kRunInitNow,       // Running init would shorten the present wait.
+  kRunInitNextTime,  // It is too late for that: next time, init should run before the first lock.
+  kNone,  // The message does not mention init, which cannot help, or is itself printing it.
 };
 
 // Returns the message for the user that all `nodes` servers look new, so that locks are granted
@@ -106,11 +106,11 @@ class Admission {
   }
   // Moves the time of the node's last vote back by `missed`, the time for which the client's clock
   // has stood still since then. That happens to a process restored from a VM snapshot.
-  void OnMissedTime(int node, milliseconds missed) {
+  void OnClientClockPaused(int node, milliseconds missed) {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
   // Records that the nodes have granted locks before, so that messages do not call them new.
-  void OnEvidenceOfUse() { were_nodes_used_ = true; }
+  void OnEvidenceOfUse() { have_nodes_had_locks_ = true; }
   // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
 
@@ -118,7 +118,7 @@ class Admission {
     const Node& node = nodes_[index];
     if (!node.connected) return VotingState::kDown;
     if (node.is_refused()) return VotingState::kRefused;
-    if (!node.is_answer_current || WaitsForWitnesses()) return VotingState::kUnknown;
+    if (!node.is_guard_info_current || WaitsForWitnesses()) return VotingState::kUnknown;
     if (node.pass.empty() || has_conflicting_quorum_) return VotingState::kQuarantined;
     return VotingState::kVoting;
   }
@@ -129,8 +129,8 @@ class Admission {
   bool is_check_complete(int node) const;
   // Whether the node is about to vote again: its quarantine time is over, and nothing is known that
   // would keep open.lua from ending the quarantine.
-  bool is_about_to_open(int node) const {
-    return !WaitsForWitnesses() && opening_policy_.IsAboutToOpen(node);
+  bool is_leaving_quarantine(int node) const {
+    return !WaitsForWitnesses() && opening_policy_.IsLeavingQuarantine(node);
   }
   // Returns the Redis key of the node's guard hash, which records whether it may grant locks.
   std::string_view guard_key(int node) const { return guard_keys_[node]; }
@@ -173,9 +173,11 @@ class Admission {
   // Whether the node is a *seat*: a hash slot of a Redis Cluster that votes as one node.
   bool IsSeat(int node) const { return !options_.tags.empty() && !options_.tags[node].empty(); }
   // Whether this client adds its key prefix to each node's list of the prefixes in use.
-  bool RecordsPrefix() const { return options_.key_prefix && options_.prefix_check.records; }
+  bool ShouldRecordKeyPrefix() const {
+    return options_.key_prefix && options_.prefix_check.records;
+  }
   // Whether our nodes are the three witness slots, which store a cluster's configuration.
-  bool HasWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
+  bool AreOwnNodesWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
   // Whether another engine has yet to confirm that the cluster stores our configuration.
   bool WaitsForWitnesses() const {
     return options_.witnesses == WitnessRole::kReliesOnOtherEngine && !witnesses_.has_agreed;
@@ -191,7 +193,7 @@ class Admission {
   std::uint32_t AssignIncarnation(int node, const std::string& run_id);
 
   // Whether admit.lua or open.lua may be sent to the node at present.
-  bool MayGetRequest(int node) const;
+  bool MaySendRequestTo(int node) const;
   // Returns the script call that is due on such a node, or kNone.
   Request ChooseRequest(int node, TimePoint now) const;
   // Returns when the node's guard hash is read again although no change is known, or kNever.
@@ -253,7 +255,7 @@ class Admission {
   // Clients with another configuration have a quorum of their own among the nodes. Then no node may
   // grant locks to this client, not even one that has our configuration.
   bool has_conflicting_quorum_ = false;
-  bool were_nodes_used_ = false;  // Some node is known to have been open for locks.
+  bool have_nodes_had_locks_ = false;  // Some node is known to have been open for locks.
   // The max_ttl of the configuration that StartReconfiguration() replaces, or 0 if that
   // configuration was not stored on a quorum of nodes.
   milliseconds replaced_max_ttl_{0};

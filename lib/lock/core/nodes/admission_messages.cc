@@ -112,9 +112,9 @@ std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advic
   std::string text = nodes == 1 ? "the server looks new, and grants locks in "
                                 : "the servers look new, and a quorum votes in ";
   text += FormatDuration(wait) + ". On new servers this is a one-time safety wait";
-  if (advice == InitAdvice::kShortensIt) {
+  if (advice == InitAdvice::kRunInitNow) {
     text += ". Run `holdfast init`, which counts it from their start";
-  } else if (advice == InitAdvice::kComesTooLate) {
+  } else if (advice == InitAdvice::kRunInitNextTime) {
     text += " (next time, run `holdfast init` before taking a lock)";
   }
   return text + ". Skip it with " + NewInstallationAdvice(style) +
@@ -182,14 +182,15 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
             "it waits for two of {54h}, {fjl} and {1x3} to "
             "say how its cluster is set up"};
   }
-  if (!node.is_answer_current && node.has_request_failed()) return node.request_problem;
-  if (node.is_answer_current && has_conflicting_quorum_) {
+  if (!node.is_guard_info_current && node.has_request_failed()) return node.request_problem;
+  if (node.is_guard_info_current && has_conflicting_quorum_) {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
-  if (!node.is_answer_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
+  if (!node.is_guard_info_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
   const std::optional<milliseconds> time_left = VotesIn(index, now);
   if (!time_left) {
-    if (is_about_to_open(index)) return {Vote::kQuarantined, "it is about to be opened: try again"};
+    if (is_leaving_quarantine(index))
+      return {Vote::kQuarantined, "it is about to be opened: try again"};
     return {Vote::kQuarantined, "it waits for the other nodes, whose counters it needs"};
   }
   if (DoAllNodesLookNew()) return {Vote::kQuarantined, NewServersText(now), NodeCause::kFirstWait};
@@ -202,7 +203,7 @@ bool Admission::MayBeNew(int index) const {
   const Node& node = nodes_[index];
   if (node.quarantine_cause != QuarantineCause::kEmpty) return false;
   if (FindDataLoss(node.quarantine_cause, node.handshake.info).any()) return false;
-  return !options_.new_installation && !were_nodes_used_;
+  return !options_.new_installation && !have_nodes_had_locks_;
 }
 
 NodeProblem Admission::NotSetUpProblem(int index, QuarantineCause cause) const {
@@ -233,12 +234,12 @@ std::string Admission::NewServersText(TimePoint now) const {
   std::ranges::sort(waits);
   const milliseconds wait_for_quorum = waits[options_.quorum - 1];
 
-  InitAdvice advice = InitAdvice::kComesTooLate;
-  if (std::ranges::all_of(nodes_, &Node::is_proven_unused)) advice = InitAdvice::kShortensIt;
-  const auto cannot_be_proven_unused = [](const Node& node) {
+  InitAdvice advice = InitAdvice::kRunInitNextTime;
+  if (std::ranges::all_of(nodes_, &Node::is_proven_never_locked)) advice = InitAdvice::kRunInitNow;
+  const auto is_proof_impossible = [](const Node& node) {
     return node.handshake.info.cluster || node.handshake.group;
   };
-  if (std::ranges::any_of(nodes_, cannot_be_proven_unused)) advice = InitAdvice::kNone;
+  if (std::ranges::any_of(nodes_, is_proof_impossible)) advice = InitAdvice::kNone;
   return FirstWaitText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
 }
 
@@ -265,7 +266,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   // Servers report their uptime in whole seconds.
   const auto uptime = std::chrono::seconds(info.uptime_s) +
                       std::chrono::floor<std::chrono::seconds>(now - node.connected_at);
-  if (cause == QuarantineCause::kStartedUnused) {
+  if (cause == QuarantineCause::kNoLockSinceStart) {
     return "it started recently, and may have had locks before";
   }
   if (cause == QuarantineCause::kForced) return kForcedQuarantine;
@@ -274,7 +275,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   if (cause == QuarantineCause::kCopiedData || !info.promotion_offset.empty()) {
     return "it may have the data of a replica, and lack locks";
   }
-  if (cause == QuarantineCause::kMoved) {
+  if (cause == QuarantineCause::kAddressMovedOrRollback) {
     return "its address has led to another server, or its data has gone back, so it may lack locks";
   }
   if (IsSeat(index)) return "it may have lost its locks";

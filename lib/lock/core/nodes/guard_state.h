@@ -88,7 +88,8 @@ struct GuardReply {
   // The remaining fields of STATE are optional, and open.lua omits them.
   static constexpr std::size_t kRunIdSeenByScripts = 9;  // From INFO, called inside the script.
   static constexpr std::size_t kKeyPrefixes = 10;        // The key prefixes that clients use.
-  static constexpr std::size_t kIsProvenUnused = 11;  // "1" if it has had no lock since its start.
+  static constexpr std::size_t kIsProvenNeverLocked =
+      11;  // "1" if it has had no lock since its start.
 
   // The fields of MISMATCH, which says that the node stores another configuration.
   static constexpr std::size_t kStoredFingerprint = 1;
@@ -101,21 +102,21 @@ struct GuardReply {
 
 // Why admit.lua last put a node into quarantine.
 enum class QuarantineCause {
-  kUnknown,           // The script named no cause, or one that this version does not know.
-  kEmpty,             // The node's guard hash was missing: it is new or has lost its data.
-  kLostData,          // The hash was missing, and a client knew that data had been lost.
-  kFlushed,           // The hash was missing, and the server had been flushed.
-  kEvicted,           // The hash was missing, and the server had evicted keys.
-  kFlushedOrEvicted,  // The hash was missing, after both a flush and evictions.
-  kStartedUnused,     // No lock since the server's start, so the wait counts from then.
-  kForced,            // An operator has ordered the quarantine.
-  kReconfigured,      // A client has stored another configuration.
-  kCopiedData,        // The data may come from a replica or a backup.
-  kMoved,             // The address has led to another server, or the data was rolled back.
-  kRestarted,         // The server was restarted.
+  kUnknown,                 // The script named no cause, or one that this version does not know.
+  kEmpty,                   // The node's guard hash was missing: it is new or has lost its data.
+  kLostData,                // The hash was missing, and a client knew that data had been lost.
+  kFlushed,                 // The hash was missing, and the server had been flushed.
+  kEvicted,                 // The hash was missing, and the server had evicted keys.
+  kFlushedOrEvicted,        // The hash was missing, after both a flush and evictions.
+  kNoLockSinceStart,        // No lock since the server's start, so the wait counts from then.
+  kForced,                  // An operator has ordered the quarantine.
+  kReconfigured,            // A client has stored another configuration.
+  kCopiedData,              // The data may come from a replica or a backup.
+  kAddressMovedOrRollback,  // The address has led to another server, or the data was rolled back.
+  kRestarted,               // The server was restarted.
   // The node is not in quarantine: it is declared new, and no client has set it up yet. Only a
   // read-only client gets this value. It lets the node vote, and polls it until it is set up.
-  kUnused,
+  kDeclaredNew,
 };
 
 // What a client knows about one node and its guard hash. Only Admission writes it.
@@ -133,10 +134,10 @@ struct GuardState {
   // Whether the node must not vote, for example because it has another configuration.
   bool is_refused() const { return !refusal.empty(); }
   // Whether the members from the node's last answer can be relied on.
-  bool has_usable_answer() const { return is_answer_current && !is_refused(); }
+  bool has_usable_guard_info() const { return is_guard_info_current && !is_refused(); }
   // Whether the node is known to be out of quarantine, and so grants locks.
-  bool is_open() const { return has_usable_answer() && !pass.empty(); }
-  bool is_quarantined() const { return has_usable_answer() && pass.empty(); }
+  bool is_open() const { return has_usable_guard_info() && !pass.empty(); }
+  bool is_quarantined() const { return has_usable_guard_info() && pass.empty(); }
 
   // --- The node's history, which is kept while it is disconnected ---
 
@@ -190,11 +191,11 @@ struct GuardState {
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
   bool needs_reconfiguration = false;  // The next request stores our configuration on the node.
 
-  bool was_guard_read = false;     // The node's guard hash has been read on this connection.
-  bool is_answer_current = false;  // It has been read, and is not known to have changed since.
-  NodeProblem request_problem;     // Why the last request failed.
-  std::string config_mismatch;     // How the stored configuration differs from ours, or empty.
-  std::string refusal;             // Why the node must not vote, or empty.
+  bool was_guard_read = false;         // The node's guard hash has been read on this connection.
+  bool is_guard_info_current = false;  // It has been read, and is not known to have changed since.
+  NodeProblem request_problem;         // Why the last request failed.
+  std::string config_mismatch;         // How the stored configuration differs from ours, or empty.
+  std::string refusal;                 // Why the node must not vote, or empty.
   // The refusal follows from the handshake alone, for example because the server is a replica.
   bool is_refused_by_handshake = false;
 
@@ -212,7 +213,7 @@ struct GuardState {
   bool is_info_hidden = false;
   // The node stores a proof that its server has had no lock since its start, so `holdfast init` can
   // shorten its quarantine (rule 14).
-  bool is_proven_unused = false;
+  bool is_proven_never_locked = false;
   std::vector<std::string> other_prefixes;  // The key prefixes that other clients use.
 };
 

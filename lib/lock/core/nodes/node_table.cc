@@ -91,7 +91,7 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   const std::int64_t wall_offset_ms = wall_clock_.UnixMicros() / 1'000 - FloorMs(now);
   const milliseconds missed(std::min(wall_offset_ms - nodes_[node].wall_offset_ms,
                                      handshake.clock_offset_ms - nodes_[node].clock_offset_ms));
-  if (missed > std::chrono::seconds(1)) admission_.OnMissedTime(node, missed);
+  if (missed > std::chrono::seconds(1)) admission_.OnClientClockPaused(node, missed);
   nodes_[node].wall_offset_ms = wall_offset_ms;
   nodes_[node].clock_offset_ms = handshake.clock_offset_ms;
   nodes_[node].fine_offset_us.reset();
@@ -147,7 +147,7 @@ void NodeTable::AdvanceAdmission(int node, TimePoint now) {
   }
   if (admission_.is_check_complete(node)) {
     admission_.OnFirstCheckEnded(node);
-    if (!admission_.is_about_to_open(node)) RecordFirstCheck(node, now);
+    if (!admission_.is_leaving_quarantine(node)) RecordFirstCheck(node, now);
   }
   RecordCompletedChecks(now);
   FinishReconfigureIfDone(now);
@@ -246,7 +246,7 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
 void NodeTable::RecordCompletedChecks(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
     if (connected_.test(node) && admission_.is_check_complete(node) &&
-        !admission_.is_about_to_open(node)) {
+        !admission_.is_leaving_quarantine(node)) {
       EndReconnect(node);
       RecordFirstCheck(node, now);
     }

@@ -4,29 +4,29 @@
 
 namespace holdfast::core {
 
-bool OpeningPolicy::ShouldOpen(int index) const {
+bool OpeningPolicy::ShouldEndQuarantine(int index) const {
   const GuardState& node = nodes_[index];
-  if (!MayOpenNodes() || !node.is_quarantined()) return false;
+  if (!MayEndQuarantines() || !node.is_quarantined()) return false;
   const bool has_ended_before_reread = node.quarantine_ends_at <= reread_started_at_;
-  return has_ended_before_reread && IsRereadComplete() && HasEnoughAnswers(index);
+  return has_ended_before_reread && IsRereadComplete() && HaveEnoughNodesAnswered(index);
 }
 
-bool OpeningPolicy::IsAboutToOpen(int index) const {
+bool OpeningPolicy::IsLeavingQuarantine(int index) const {
   const GuardState& node = nodes_[index];
-  if (!MayOpenNodes() || !node.is_quarantined() || !node.was_quarantine_over) return false;
+  if (!MayEndQuarantines() || !node.is_quarantined() || !node.was_quarantine_over) return false;
   const bool are_answers_outstanding = node.has_pending_request() ||
                                        node.quarantine_ends_at > reread_started_at_ ||
                                        !IsRereadComplete();
-  return are_answers_outstanding || HasEnoughAnswers(index);
+  return are_answers_outstanding || HaveEnoughNodesAnswered(index);
 }
 
 void OpeningPolicy::StartRereadIfDue(TimePoint now) {
-  if (!MayOpenNodes()) return;
+  if (!MayEndQuarantines()) return;
   if (reread_started_at_ != kLongAgo && now < reread_started_at_ + kGuardPollInterval) return;
   if (IsAnyRequestPending()) return;  // The previous reading may still be in progress.
   for (int i = 0; i < node_count(); ++i) {
     // Starting again would discard the answers that allow this node's quarantine to end.
-    if (ShouldOpen(i)) return;
+    if (ShouldEndQuarantine(i)) return;
   }
   const auto has_served_quarantine = [&](const GuardState& node) {
     return node.is_quarantined() && node.quarantine_ends_at <= now;
@@ -35,7 +35,7 @@ void OpeningPolicy::StartRereadIfDue(TimePoint now) {
 }
 
 TimePoint OpeningPolicy::RereadDueAt(const GuardState& node) const {
-  if (!node.is_quarantined() || IsAnyRequestPending() || !MayOpenNodes()) return kNever;
+  if (!node.is_quarantined() || IsAnyRequestPending() || !MayEndQuarantines()) return kNever;
   if (reread_started_at_ == kLongAgo) return node.quarantine_ends_at;
   return std::max(node.quarantine_ends_at, reread_started_at_ + kGuardPollInterval);
 }
@@ -49,7 +49,7 @@ bool OpeningPolicy::IsRereadComplete() const {
     if (!node.connected || node.is_refused()) return false;
     if (node.has_pending_request()) return true;
     // A node whose request has failed is treated like one that is down.
-    if (!node.is_answer_current) return !node.has_request_failed();
+    if (!node.is_guard_info_current) return !node.has_request_failed();
     return node.request_sent_at < reread_started_at_;
   };
   return std::ranges::none_of(nodes_, is_awaited);
@@ -60,14 +60,14 @@ bool OpeningPolicy::IsRereadComplete() const {
 //      quorum. Each fencing token is stored on a quorum, and so on at least one of them.
 //   2. All nodes, because there is nobody else to ask.
 //   3. A quorum, if the others in it are new or have lost data as well, as at a first start.
-bool OpeningPolicy::HasEnoughAnswers(int index) const {
+bool OpeningPolicy::HaveEnoughNodesAnswered(int index) const {
   if (has_conflicting_quorum_) return false;
-  if (IsFloorCertain(index)) return true;
+  if (IsCounterFloorCertain(index)) return true;
   int answer_count = 0;
   bool are_others_new = true;
   for (int i = 0; i < node_count(); ++i) {
     const GuardState& other = nodes_[i];
-    if (!other.has_usable_answer()) continue;
+    if (!other.has_usable_guard_info()) continue;
     ++answer_count;
     if (i == index) continue;
     const bool is_new =
@@ -78,7 +78,7 @@ bool OpeningPolicy::HasEnoughAnswers(int index) const {
   return are_others_new && answer_count >= options_.quorum;
 }
 
-bool OpeningPolicy::IsFloorCertain(int index) const {
+bool OpeningPolicy::IsCounterFloorCertain(int index) const {
   int complete_nodes = 0;
   for (int i = 0; i < node_count(); ++i) {
     if (i != index && nodes_[i].is_open() && !nodes_[i].may_lack_counters) ++complete_nodes;
@@ -87,10 +87,10 @@ bool OpeningPolicy::IsFloorCertain(int index) const {
 }
 
 // A result that is too high does no harm, because fencing counters may always be raised.
-std::int64_t OpeningPolicy::Floor() const {
+std::int64_t OpeningPolicy::CounterFloor() const {
   std::int64_t floor = 0;
   for (const GuardState& node : nodes_) {
-    if (node.has_usable_answer()) floor = std::max(floor, node.largest_counter);
+    if (node.has_usable_guard_info()) floor = std::max(floor, node.largest_counter);
   }
   return floor;
 }

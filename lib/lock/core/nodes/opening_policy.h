@@ -34,26 +34,26 @@ class OpeningPolicy {
   TimePoint RereadDueAt(const GuardState& node) const;
 
   // Whether open.lua should be sent to the node, to end its quarantine.
-  bool ShouldOpen(int node) const;
+  bool ShouldEndQuarantine(int node) const;
   // Whether the node's quarantine time is over, and nothing is known that would delay open.lua.
-  bool IsAboutToOpen(int node) const;
-  // Whether so many other nodes have lost no data that Floor() is at least as large as every
+  bool IsLeavingQuarantine(int node) const;
+  // Whether so many other nodes have lost no data that CounterFloor() is at least as large as every
   // fencing token issued so far.
-  bool IsFloorCertain(int node) const;
+  bool IsCounterFloorCertain(int node) const;
   // Returns the largest fencing counter that any node has reported. The new counters of a node that
   // leaves its quarantine must exceed it.
-  std::int64_t Floor() const;
+  std::int64_t CounterFloor() const;
 
  private:
   int node_count() const { return static_cast<int>(nodes_.size()); }
   // Whether this engine may end quarantines. One that only reads a cluster's configuration from
   // these nodes may not, because it cannot compute a safe lower bound for their fencing counters.
-  bool MayOpenNodes() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
+  bool MayEndQuarantines() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
   bool IsAnyRequestPending() const;
   // Whether each node that can answer has answered a request sent since `reread_started_at_`.
   bool IsRereadComplete() const;
   // Whether enough nodes have reported their fencing counters to end the quarantine of `node`.
-  bool HasEnoughAnswers(int node) const;
+  bool HaveEnoughNodesAnswered(int node) const;
 
   const AdmissionOptions& options_;
   const std::vector<GuardState>& nodes_;

@@ -45,11 +45,11 @@ std::optional<UnusedProof::CommandWords> UnusedProof::TakeCommand(int index) {
   Server& server = servers_[index];
   const bool has_ended = server.step == Step::kDone || server.step == Step::kUnavailable;
   if (has_failed_ || has_ended || server.awaits_reply) return std::nullopt;
-  if (server.step == Step::kWrite && !MayWrite()) return std::nullopt;
+  if (server.step == Step::kStoreProof && !MayStoreProof()) return std::nullopt;
 
   server.awaits_reply = true;
   if (server.step == Step::kFindMarker) return FindMarkersCommand();
-  if (server.step != Step::kWrite) return ExamineCommand("stamp", server);
+  if (server.step != Step::kStoreProof) return ExamineCommand("stamp", server);
   return ExamineCommand(purpose_ == Purpose::kUse ? "use" : "record", server);
 }
 
@@ -71,18 +71,18 @@ void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
   }
   // A cached marker script usually means that the server may have had locks. But a health check may
   // have loaded it after storing its own proof of the opposite, so that proof is looked for next.
-  server.step = ShowsNoMarker(reply) ? Step::kWrite : Step::kFindRecord;
+  server.step = ShowsNoMarker(reply) ? Step::kStoreProof : Step::kFindStoredProof;
 }
 
 void UnusedProof::ReadExamination(Server& server, const holdfast::Reply& reply) {
   const holdfast::Reply result = reply[0];
   const holdfast::Reply detail = reply[1];
   if (result.text() == "PROVEN") {
-    server.step = server.step == Step::kWrite ? Step::kDone : Step::kWrite;
-  } else if (result.text() == "STAMPED" && server.step == Step::kStamp) {
+    server.step = server.step == Step::kStoreProof ? Step::kDone : Step::kStoreProof;
+  } else if (result.text() == "STAMPED" && server.step == Step::kWriteStamp) {
     server.stamp = detail.text();
     server.step = Step::kFindMarker;
-  } else if (result.text() == "STAMPED" && server.step == Step::kFindRecord) {
+  } else if (result.text() == "STAMPED" && server.step == Step::kFindStoredProof) {
     FailProof(server, "a client has used it since its start");
   } else if (result.text() == "DOUBT") {
     FailProof(server, Printable(detail.text()));
@@ -111,7 +111,7 @@ void UnusedProof::FailProof(const Server& server, const std::string& why) {
 UnusedProof::State UnusedProof::state() const {
   if (has_failed_) return State::kMayHaveBeenUsed;
   const bool awaits_reply = std::ranges::any_of(servers_, &Server::awaits_reply);
-  const bool has_to_write = IsAnyServerAt(Step::kWrite) && MayWrite();
+  const bool has_to_write = IsAnyServerAt(Step::kStoreProof) && MayStoreProof();
   if (awaits_reply || IsExamining() || has_to_write) return State::kUnderWay;
   return IsAnyServerAt(Step::kUnavailable) ? State::kInterrupted : State::kProven;
 }
@@ -122,12 +122,12 @@ bool UnusedProof::IsAnyServerAt(Step step) const {
 
 bool UnusedProof::IsExamining() const {
   return std::ranges::any_of(servers_,
-                             [](const Server& server) { return server.step < Step::kWrite; });
+                             [](const Server& server) { return server.step < Step::kStoreProof; });
 }
 
 // All servers must have been examined first, because a server that has had no lock may have
 // replaced one on which locks are held. Only the other servers would show that.
-bool UnusedProof::MayWrite() const {
+bool UnusedProof::MayStoreProof() const {
   if (IsExamining()) return false;
   return purpose_ == Purpose::kRecord || !IsAnyServerAt(Step::kUnavailable);
 }

@@ -58,16 +58,16 @@ class UnusedProof {
  private:
   // A server's progress in the proof that it has had no lock, in the order of the steps.
   enum class Step {
-    kStamp,        // examine.lua checks the server, and writes a stamp to recognise later.
-    kFindMarker,   // SCRIPT EXISTS looks for the marker script, which locking clients load.
-    kFindRecord,   // The marker was found, so only a proof stored earlier can still help.
-    kWrite,        // examine.lua stores the proof if the stamp is still there.
-    kDone,         // The result is written.
-    kUnavailable,  // The server could not be examined.
+    kWriteStamp,       // examine.lua checks the server, and writes a stamp to recognise later.
+    kFindMarker,       // SCRIPT EXISTS looks for the marker script, which locking clients load.
+    kFindStoredProof,  // The marker was found, so only a proof stored earlier can still help.
+    kStoreProof,       // examine.lua stores the proof if the stamp is still there.
+    kDone,             // The result is written.
+    kUnavailable,      // The server could not be examined.
   };
   struct Server {
     std::string name;
-    Step step = Step::kStamp;
+    Step step = Step::kWriteStamp;
     bool awaits_reply = false;
     // What the first examine.lua wrote. The last one must find it unchanged.
     std::string stamp = {};
@@ -79,7 +79,7 @@ class UnusedProof {
   // Whether some server has yet to pass the checks that precede storing the proof.
   bool IsExamining() const;
   // Whether the proof may be stored on the servers.
-  bool MayWrite() const;
+  bool MayStoreProof() const;
   // Handles a reply of examine.lua, and moves the server to its next step.
   void ReadExamination(Server& server, const holdfast::Reply& reply);
   // Ends the attempt, because `server` may have had a lock.

@@ -17,7 +17,7 @@ constexpr std::size_t kMaxShownBytes = 1024;
 // One `key=value` of a fingerprint, the text form of a configuration. If a node stores another
 // value than ours, the message about that is put together from the other members:
 // "<before_theirs>THEIRS<after_theirs>, not <before_ours>OURS<after_ours>".
-struct Field {
+struct FingerprintField {
   std::string_view key;               // The fingerprint's text before the value.
   std::string_view before_theirs;     // The message's words before the node's value.
   std::string_view after_theirs;      // Its words after that value.
@@ -27,33 +27,34 @@ struct Field {
 
 // The fields that all fingerprints have. The schema is the version of the keys and scripts, and the
 // membership identifies the set of nodes.
-constexpr Field kSchema = {"schema=", "for version ", " of the keys"};
-constexpr Field kQuorum = {" quorum=", "for quorum ", ""};
-constexpr Field kMaxTtl = {" max_ttl=", "for a maxTtl of ", " ms"};
-constexpr Field kMembership = {" membership=", "for other members (", ")", "(", ")"};
+constexpr FingerprintField kSchemaField = {"schema=", "for version ", " of the keys"};
+constexpr FingerprintField kQuorumField = {" quorum=", "for quorum ", ""};
+constexpr FingerprintField kMaxTtlField = {" max_ttl=", "for a maxTtl of ", " ms"};
+constexpr FingerprintField kMembershipField = {" membership=", "for other members (", ")", "(",
+                                               ")"};
 
 // The fields of the two forms of a fingerprint, in their order. The membership comes last because
 // its value may contain spaces.
-constexpr Field kNodeListFields[] = {
-    kSchema, {" nodes=", "for ", " nodes"}, kQuorum, kMaxTtl, kMembership};
-constexpr Field kClusterFields[] = {kSchema,
-                                    {" seats=", "for ", " seats"},
-                                    {" groups=", "for ", " groups of seats"},
-                                    kQuorum,
-                                    kMaxTtl,
-                                    kMembership};
+constexpr FingerprintField kNodeListFields[] = {
+    kSchemaField, {" nodes=", "for ", " nodes"}, kQuorumField, kMaxTtlField, kMembershipField};
+constexpr FingerprintField kClusterFields[] = {kSchemaField,
+                                               {" seats=", "for ", " seats"},
+                                               {" groups=", "for ", " groups of seats"},
+                                               kQuorumField,
+                                               kMaxTtlField,
+                                               kMembershipField};
 // The positions of the numbers of nodes, of voting slots, and of their groups in those lists.
 constexpr std::size_t kNodeCountIndex = 1;
 constexpr std::size_t kSeatCountIndex = 1;
 constexpr std::size_t kGroupCountIndex = 2;
 
-using Values = std::vector<std::string_view>;  // The value of each field of a fingerprint.
+using FieldValues = std::vector<std::string_view>;  // The value of each field of a fingerprint.
 
 // Returns the values of a fingerprint in the order of `fields`, or none if the text does not have
 // these fields.
-Values ParseFieldValues(std::string_view text, std::span<const Field> fields) {
-  Values values;
-  for (const Field& field : fields) {
+FieldValues ParseFieldValues(std::string_view text, std::span<const FingerprintField> fields) {
+  FieldValues values;
+  for (const FingerprintField& field : fields) {
     if (!text.starts_with(field.key)) return {};
     text.remove_prefix(field.key.size());
     const bool is_last = values.size() + 1 == fields.size();
@@ -64,12 +65,12 @@ Values ParseFieldValues(std::string_view text, std::span<const Field> fields) {
 }
 
 // Returns a message that lists each field in which a node's configuration differs from ours.
-std::string DescribeDifferingFields(const Values& theirs, const Values& wanted,
-                                    std::span<const Field> fields) {
+std::string DescribeDifferingFields(const FieldValues& theirs, const FieldValues& wanted,
+                                    std::span<const FingerprintField> fields) {
   std::string difference;
   for (std::size_t i = 0; i < fields.size(); ++i) {
     if (theirs[i] == wanted[i]) continue;
-    const Field& field = fields[i];
+    const FingerprintField& field = fields[i];
     difference += difference.empty() ? "it is configured " : "; ";
     difference += field.before_theirs;
     difference += Printable(theirs[i], kMaxShownBytes);
@@ -84,7 +85,7 @@ std::string DescribeDifferingFields(const Values& theirs, const Values& wanted,
 
 // Describes how a fingerprint uses a cluster: for several voting slots, or as one of several nodes.
 std::string DescribeClusterUse(std::string_view text) {
-  if (const Values seats = ParseFieldValues(text, kClusterFields); !seats.empty()) {
+  if (const FieldValues seats = ParseFieldValues(text, kClusterFields); !seats.empty()) {
     return "for " + Printable(seats[kSeatCountIndex], kMaxShownBytes) + " seats of one cluster";
   }
   return "as one of " +
@@ -105,7 +106,7 @@ bool IsKnownFingerprint(std::string_view text) {
 // Otherwise returns an empty text. The names of clusters and Sentinel groups end with a bracket, so
 // they never seem to have a port.
 std::string_view SingleServerAddress(std::string_view text) {
-  const Values values = ParseFieldValues(text, kNodeListFields);
+  const FieldValues values = ParseFieldValues(text, kNodeListFields);
   if (values.empty() || values[kNodeCountIndex] != "1") return {};
   const std::string_view name = values.back();
   const std::size_t colon = name.rfind(':');
@@ -148,15 +149,15 @@ std::string MakeClusterFingerprint(int seats, int groups, int quorum, millisecon
 }
 
 int QuorumInFingerprint(std::string_view fingerprint) {
-  const std::size_t key_position = fingerprint.find(kQuorum.key);
+  const std::size_t key_position = fingerprint.find(kQuorumField.key);
   if (key_position == std::string_view::npos) return 1;
-  fingerprint.remove_prefix(key_position + kQuorum.key.size());
+  fingerprint.remove_prefix(key_position + kQuorumField.key.size());
   return ParseNumber<int>(fingerprint.substr(0, fingerprint.find(' '))).value_or(1);
 }
 
 bool HaveDifferentSeats(std::string_view stored, std::string_view ours) {
-  const Values theirs = ParseFieldValues(stored, kClusterFields);
-  const Values wanted = ParseFieldValues(ours, kClusterFields);
+  const FieldValues theirs = ParseFieldValues(stored, kClusterFields);
+  const FieldValues wanted = ParseFieldValues(ours, kClusterFields);
   if (theirs.empty() || wanted.empty()) return theirs.empty() != wanted.empty();
   return theirs[kSeatCountIndex] != wanted[kSeatCountIndex] ||
          theirs[kGroupCountIndex] != wanted[kGroupCountIndex];
@@ -165,7 +166,7 @@ bool HaveDifferentSeats(std::string_view stored, std::string_view ours) {
 NodeCause MismatchCause(std::string_view stored, std::string_view ours) {
   if (HaveDifferentSeats(stored, ours)) return NodeCause::kOther;
   const auto membership_of = [](std::string_view text) {
-    return text.substr(text.find(kMembership.key));
+    return text.substr(text.find(kMembershipField.key));
   };
   const bool do_members_differ = IsKnownFingerprint(stored) && IsKnownFingerprint(ours) &&
                                  membership_of(stored) != membership_of(ours);
@@ -181,9 +182,9 @@ std::string FingerprintDifference(std::string_view stored, std::string_view ours
   if (IsClusterFingerprint(stored) != IsClusterFingerprint(ours)) {
     return "it is configured " + DescribeClusterUse(stored) + ", not " + DescribeClusterUse(ours);
   }
-  const std::span<const Field> fields = IsClusterFingerprint(ours)
-                                            ? std::span<const Field>(kClusterFields)
-                                            : std::span<const Field>(kNodeListFields);
+  const std::span<const FingerprintField> fields =
+      IsClusterFingerprint(ours) ? std::span<const FingerprintField>(kClusterFields)
+                                 : std::span<const FingerprintField>(kNodeListFields);
   return DescribeDifferingFields(ParseFieldValues(stored, fields), ParseFieldValues(ours, fields),
                                  fields);
 }

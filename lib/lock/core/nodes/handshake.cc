@@ -20,7 +20,7 @@ constexpr std::int64_t kMaxUnixSeconds = 100'000'000'000;
 constexpr std::int64_t kLongestNodeTimeoutMs = 1'000'000'000;
 
 // The default min-replicas-max-lag of Redis, for servers that do not report theirs.
-constexpr std::chrono::seconds kDefaultLag{10};
+constexpr std::chrono::seconds kDefaultMaxReplicaLag{10};
 // A master may accept writes for this much longer than min-replicas-max-lag, because it counts the
 // lag in whole seconds, and checks it once per second.
 constexpr std::chrono::seconds kLagCheckDelay{2};
@@ -32,17 +32,17 @@ struct HandshakeStep {
     kSelect,
     kTime,
     kInfo,
-    kCommandStats,   // INFO commandstats
-    kFsync,          // CONFIG GET *appendfsync*
-    kMinReplicas,    // CONFIG GET min-replicas-*
-    kThreads,        // CONFIG GET io-threads
-    kNodeTimeout,    // CONFIG GET cluster-node-timeout
-    kCrossSlotTest,  // An empty script with keys in three hash slots.
-    kReceipt,        // EVALSHA of the script that is loaded last, to see if all are cached.
-    kName,           // CLIENT SETNAME
-    kMarker,         // SCRIPT LOAD of the script that shows that the server may have had locks.
-    kLoad,           // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
-    kLastLoad = kLoad + std::size(kHandshakeScripts) - 1
+    kCommandStats,        // INFO commandstats
+    kGetFsync,            // CONFIG GET *appendfsync*
+    kGetMinReplicas,      // CONFIG GET min-replicas-*
+    kGetIoThreads,        // CONFIG GET io-threads
+    kGetNodeTimeout,      // CONFIG GET cluster-node-timeout
+    kCrossSlotTest,       // An empty script with keys in three hash slots.
+    kCheckScriptsCached,  // EVALSHA of the script that is loaded last, to see if all are cached.
+    kSetClientName,       // CLIENT SETNAME
+    kLoadMarkerScript,  // SCRIPT LOAD of the script that shows that the server may have had locks.
+    kLoadFirstScript,   // SCRIPT LOAD of the first of kHandshakeScripts. The others follow.
+    kLoadLastScript = kLoadFirstScript + std::size(kHandshakeScripts) - 1
   };
 };
 
@@ -61,12 +61,14 @@ bool MayBeSentinel(Tag tag, std::string_view error) {
 }
 
 // Whether the handshake goes on if the server refuses this command. It then assumes the worst.
-bool IsOptional(Tag tag) { return tag >= HandshakeStep::kFsync && tag <= HandshakeStep::kReceipt; }
+bool IsOptionalStep(Tag tag) {
+  return tag >= HandshakeStep::kGetFsync && tag <= HandshakeStep::kCheckScriptsCached;
+}
 
 // Returns the script that the SCRIPT LOAD with this tag loads.
 const Script& ScriptLoadedBy(Tag tag) {
-  if (tag < HandshakeStep::kLoad) return kMarkerScript;
-  return *kHandshakeScripts[tag - HandshakeStep::kLoad];
+  if (tag < HandshakeStep::kLoadFirstScript) return kMarkerScript;
+  return *kHandshakeScripts[tag - HandshakeStep::kLoadFirstScript];
 }
 
 // Returns the value of `name` in a reply to CONFIG GET, or an empty text.
@@ -105,29 +107,31 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
   deadline_ = deadline;
   has_only_user_ = HasOnlyUser(endpoint);
   PushAuth(pipeline, HandshakeStep::kAuth, endpoint, deadline);
-  PushName(pipeline, HandshakeStep::kName, client_name, deadline);
+  PushName(pipeline, HandshakeStep::kSetClientName, client_name, deadline);
   PushSelect(pipeline, HandshakeStep::kSelect, endpoint, deadline);
   PushCommand(pipeline, HandshakeStep::kTime, deadline, {"TIME"});
   PushCommand(pipeline, HandshakeStep::kInfo, deadline, {"INFO"});
   PushCommand(pipeline, HandshakeStep::kCommandStats, deadline, {"INFO", "commandstats"});
-  PushCommand(pipeline, HandshakeStep::kFsync, deadline, {"CONFIG", "GET", "*appendfsync*"});
+  PushCommand(pipeline, HandshakeStep::kGetFsync, deadline, {"CONFIG", "GET", "*appendfsync*"});
   if (is_seat) {
-    PushCommand(pipeline, HandshakeStep::kNodeTimeout, deadline,
+    PushCommand(pipeline, HandshakeStep::kGetNodeTimeout, deadline,
                 {"CONFIG", "GET", "cluster-node-timeout"});
   } else {
-    PushCommand(pipeline, HandshakeStep::kMinReplicas, deadline,
+    PushCommand(pipeline, HandshakeStep::kGetMinReplicas, deadline,
                 {"CONFIG", "GET", "min-replicas-*"});
-    PushCommand(pipeline, HandshakeStep::kThreads, deadline, {"CONFIG", "GET", "io-threads"});
+    PushCommand(pipeline, HandshakeStep::kGetIoThreads, deadline, {"CONFIG", "GET", "io-threads"});
     PushCrossSlotTest(pipeline, HandshakeStep::kCrossSlotTest, deadline);
   }
-  PushCommand(pipeline, HandshakeStep::kReceipt, deadline, {"EVALSHA", kReceiptScript.sha1, "0"});
+  PushCommand(pipeline, HandshakeStep::kCheckScriptsCached, deadline,
+              {"EVALSHA", kReceiptScript.sha1, "0"});
   if (!loads_marker_) return;
-  PushCommand(pipeline, HandshakeStep::kMarker, deadline, {"SCRIPT", "LOAD", kMarkerScript.text});
+  PushCommand(pipeline, HandshakeStep::kLoadMarkerScript, deadline,
+              {"SCRIPT", "LOAD", kMarkerScript.text});
 }
 
 Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline) {
   if (state_ != State::kUnderWay) return state_;
-  if (reply.is_error() && !IsOptional(tag)) {
+  if (reply.is_error() && !IsOptionalStep(tag)) {
     // Later errors may only be consequences of the first one.
     if (!first_error_) first_error_ = ProblemOfStep(tag, reply.text());
     if (!MayBeSentinel(tag, reply.text())) Fail(*first_error_);
@@ -135,12 +139,14 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
   }
   ReadReply(tag, reply);
   if (state_ != State::kUnderWay) return state_;
-  const Tag first_trip_end = loads_marker_ ? HandshakeStep::kMarker : HandshakeStep::kReceipt;
-  const Tag last_step = has_scripts_ ? first_trip_end : HandshakeStep::kLastLoad;
+  const Tag first_trip_end =
+      loads_marker_ ? HandshakeStep::kLoadMarkerScript : HandshakeStep::kCheckScriptsCached;
+  const Tag last_step = has_scripts_ ? first_trip_end : HandshakeStep::kLoadLastScript;
   if (tag == last_step) {
     state_ = State::kDone;
   } else if (tag == first_trip_end) {
-    for (Tag load = HandshakeStep::kLoad; load <= HandshakeStep::kLastLoad; ++load) {
+    for (Tag load = HandshakeStep::kLoadFirstScript; load <= HandshakeStep::kLoadLastScript;
+         ++load) {
       PushCommand(pipeline, load, deadline_, {"SCRIPT", "LOAD", ScriptLoadedBy(load).text});
     }
   }
@@ -159,7 +165,7 @@ NodeProblem Handshake::ProblemOfStep(Tag tag, std::string_view error) const {
   if (tag == HandshakeStep::kSelect) {
     return {Vote::kRefused, "it does not have this database, so use database 0: " + problem.reason};
   }
-  if (tag == HandshakeStep::kName) {
+  if (tag == HandshakeStep::kSetClientName) {
     return {Vote::kRefused,
             "it cannot name connections, so remove the client name: " + problem.reason};
   }
@@ -171,20 +177,20 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
     ReadTime(reply);
   } else if (tag == HandshakeStep::kInfo || tag == HandshakeStep::kCommandStats) {
     ReadInfo(reply);
-    FailIfSentinelOrEarlierError();
-  } else if (tag == HandshakeStep::kFsync) {
-    ReadFsync(reply);
-  } else if (tag == HandshakeStep::kMinReplicas) {
+    FailOnSentinelOrDeferredError();
+  } else if (tag == HandshakeStep::kGetFsync) {
+    ReadFsyncSettings(reply);
+  } else if (tag == HandshakeStep::kGetMinReplicas) {
     ReadMinReplicas(reply);
-  } else if (tag == HandshakeStep::kThreads) {
-    ReadThreads(reply);
-  } else if (tag == HandshakeStep::kNodeTimeout) {
+  } else if (tag == HandshakeStep::kGetIoThreads) {
+    ReadIoThreads(reply);
+  } else if (tag == HandshakeStep::kGetNodeTimeout) {
     ReadNodeTimeout(reply);
   } else if (tag == HandshakeStep::kCrossSlotTest) {
     result_.needs_one_slot = reply.is_error() && IsCrossSlot(reply.text());
-  } else if (tag == HandshakeStep::kReceipt) {
+  } else if (tag == HandshakeStep::kCheckScriptsCached) {
     has_scripts_ = reply.integer() == 1;
-  } else if (tag >= HandshakeStep::kMarker && reply.text() != ScriptLoadedBy(tag).sha1) {
+  } else if (tag >= HandshakeStep::kLoadMarkerScript && reply.text() != ScriptLoadedBy(tag).sha1) {
     Fail({Vote::kError, "not a Redis server: it does not know its scripts by their SHA-1",
           NodeCause::kNotRedis});
   }
@@ -192,7 +198,7 @@ void Handshake::ReadReply(Tag tag, ReplyView reply) {
 
 // A server that does not call fsync while a child process rewrites its files may forget writes that
 // it has acknowledged.
-void Handshake::ReadFsync(ReplyView reply) {
+void Handshake::ReadFsyncSettings(ReplyView reply) {
   result_.durable = result_.info.aof && ConfigValue(reply, "appendfsync") == "always" &&
                     ConfigValue(reply, "no-appendfsync-on-rewrite") == "no";
 }
@@ -202,12 +208,12 @@ void Handshake::ReadFsync(ReplyView reply) {
 void Handshake::ReadMinReplicas(ReplyView reply) {
   result_.min_replicas = ParseNumber<int>(ConfigValue(reply, "min-replicas-to-write"));
   const int lag_s = ParseNumber<int>(ConfigValue(reply, "min-replicas-max-lag")).value_or(0);
-  const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultLag;
+  const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultMaxReplicaLag;
   result_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagCheckDelay;
 }
 
 // If CONFIG GET does not show io-threads, the value from INFO stays.
-void Handshake::ReadThreads(ReplyView reply) {
+void Handshake::ReadIoThreads(ReplyView reply) {
   ServerInfo& info = result_.info;
   if (ParseNumber<int>(ConfigValue(reply, "io-threads")).value_or(1) > 1) info.io_threads = true;
   result_.acknowledges_before_fsync =
@@ -233,7 +239,7 @@ void Handshake::ReadInfo(ReplyView reply) {
         "locks need another server"});
 }
 
-void Handshake::FailIfSentinelOrEarlierError() {
+void Handshake::FailOnSentinelOrDeferredError() {
   if (state_ == State::kFailed) return;
   if (result_.info.sentinel) {
     Fail({Vote::kRefused,

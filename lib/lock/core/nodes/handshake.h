@@ -100,12 +100,12 @@ class Handshake {
   void ReadReply(Tag tag, ReplyView reply);
   void ReadTime(ReplyView reply);
   void ReadInfo(ReplyView reply);
-  void ReadFsync(ReplyView reply);
+  void ReadFsyncSettings(ReplyView reply);
   void ReadMinReplicas(ReplyView reply);
-  void ReadThreads(ReplyView reply);
+  void ReadIoThreads(ReplyView reply);
   void ReadNodeTimeout(ReplyView reply);
   // After INFO: fails the handshake if the server is a Sentinel, or else with `first_error_`.
-  void FailIfSentinelOrEarlierError();
+  void FailOnSentinelOrDeferredError();
   // Returns the problem to report if the command with this tag is answered with `error`.
   NodeProblem ProblemOfStep(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);

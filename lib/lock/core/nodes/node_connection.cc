@@ -15,16 +15,16 @@ namespace holdfast::core {
 namespace {
 
 // A node with this many unanswered commands gets only urgent ones, such as releases.
-constexpr std::size_t kMaxUnanswered = 16 * 1024;
+constexpr std::size_t kMaxUnansweredCommands = 16 * 1024;
 
 // The tags of the connection's own commands: a heartbeat, the INFO that identifies the server, and
-// the check for older versions of Holdfast. The engine's tags are all below kOldClientsTag.
+// the check for older versions of Holdfast. The engine's tags are all below kOldClientsCheckTag.
 constexpr Tag kHeartbeatTag = kLinkTag + 2;
-constexpr Tag kIdentityTag = kLinkTag + 1;
-constexpr Tag kOldClientsTag = kLinkTag - 1;
+constexpr Tag kServerIdentityTag = kLinkTag + 1;
+constexpr Tag kOldClientsCheckTag = kLinkTag - 1;
 
 // After a connection that lasted for this time, the next one may be made at once.
-constexpr milliseconds kStableAfter{1'000};
+constexpr milliseconds kMinStableConnectionAge{1'000};
 // The longest pause between two attempts while a caller waits.
 constexpr milliseconds kShortBackoff{50};
 
@@ -34,7 +34,7 @@ constexpr milliseconds kMinHeartbeatInterval{20};
 constexpr milliseconds kMaxHeartbeatInterval{5'000};
 // The heartbeat never cuts the command timeout below this, or any brief delay would close the
 // socket.
-constexpr milliseconds kMinCappedTimeout{50};
+constexpr milliseconds kMinCommandTimeout{50};
 
 // Older versions of Holdfast do not announce that they poll for a lock, but their scripts in the
 // server's cache reveal them. These are the hashes of acquire.lua in build 1f7ebf5, and of
@@ -91,7 +91,7 @@ void Heartbeat::OnReply() {
 
 milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
   const auto longest = std::chrono::duration_cast<milliseconds>(max_silence_);
-  return std::min(command_timeout, std::max(longest, kMinCappedTimeout));
+  return std::min(command_timeout, std::max(longest, kMinCommandTimeout));
 }
 
 std::string GroupRefusal(const HandshakeResult& master) {
@@ -277,7 +277,8 @@ void NodeConnection::BecomeReady(HandshakeResult handshake) {
     consecutive_failures_ = quick_server_changes_;
   }
   CheckInvariants();
-  ScheduleCheck(heartbeat_ ? heartbeat_->next_due_at() : opened_at_ + policy_.identity_interval);
+  ScheduleServerCheck(heartbeat_ ? heartbeat_->next_due_at()
+                                 : opened_at_ + policy_.identity_interval);
   const milliseconds timeout = link_->command_timeout();
   link_->SetReady(heartbeat_ ? heartbeat_->CapCommandTimeout(timeout) : timeout);
   listener_.OnReady(node_, handshake);
@@ -289,13 +290,13 @@ bool NodeConnection::Send(std::span<const Tag> tags, const ScriptCall& call, boo
                           TimePoint now) {
   if (!is_connected()) return false;
   CheckInvariants();
-  if (!urgent && link_->pipeline().unanswered() >= kMaxUnanswered) return false;
+  if (!urgent && link_->pipeline().unanswered() >= kMaxUnansweredCommands) return false;
   if (!urgent && state_ == State::kReady) EndIfStale();
   if (heartbeat_ && state_ == State::kEnding) {
     if (should_retry_at_once_) return false;
     // The command fails only after OnDown() has announced the reconnect, so that its caller can
     // wait for the new socket (rule 13).
-    withheld_tags_.insert(withheld_tags_.end(), tags.begin(), tags.end());
+    unsent_tags_.insert(unsent_tags_.end(), tags.begin(), tags.end());
     return true;
   }
   link_->pipeline().Call(tags, call, now + link_->command_timeout());
@@ -324,12 +325,12 @@ void NodeConnection::OnReply(Tag tag, ReplyView reply) {
     if (!is_stale) heartbeat_->OnReply();
     // Only a reply without an error resets the backoff. Otherwise two servers that redirect to each
     // other would cause reconnects without any pause.
-    if (!reply.is_error() && tag != kOldClientsTag) consecutive_failures_ = 0;
+    if (!reply.is_error() && tag != kOldClientsCheckTag) consecutive_failures_ = 0;
   }
   if (tag == kHeartbeatTag) return;
-  if (tag == kIdentityTag) {
+  if (tag == kServerIdentityTag) {
     OnIdentityReply(reply);
-  } else if (tag == kOldClientsTag) {
+  } else if (tag == kOldClientsCheckTag) {
     OnOldClientsReply(reply);
   } else if (is_stale) {
     // The reply does not count, because the server may have been replaced before it answered.
@@ -351,7 +352,7 @@ void NodeConnection::OnAnswers(Pipeline::Answers& answers) {
 }
 
 void NodeConnection::OnNoReply(Tag tag) {
-  const bool is_listeners_command = tag < kOldClientsTag;
+  const bool is_listeners_command = tag < kOldClientsCheckTag;
   if (is_listeners_command) listener_.OnNoReply(node_, tag);
 }
 
@@ -359,11 +360,12 @@ void NodeConnection::OnErrorReply(std::string_view error) {
   // NOSCRIPT is harmless for a script that the handshake does not load. But a proxy may also lead
   // to a server that was restarted, and may have forgotten locks. INFO goes out before the script
   // is sent again, so a wrong server is found before it can grant anything.
-  if (error.starts_with("NOSCRIPT")) SendOwnCommand(kIdentityTag, {{"INFO"}}, Now());
+  if (error.starts_with("NOSCRIPT")) SendOwnCommand(kServerIdentityTag, {{"INFO"}}, Now());
   if (is_seat()) {
     const Redirect::Kind kind = ReadRedirect(error).kind;
     if (IsSlotUnavailableHere(kind)) {
-      EndSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/kind == Redirect::Kind::kMoved);
+      DisconnectSoon({Vote::kDown, Printable(error)},
+                     /*retry_at_once=*/kind == Redirect::Kind::kMoved);
     }
     return;
   }
@@ -373,13 +375,13 @@ void NodeConnection::OnErrorReply(std::string_view error) {
   // handshake switches to keys with a hash tag (docs/internals/failover.md, One slot).
   if (state_ == State::kReady && (ShowsReplica(error) || IsCrossSlot(error))) {
     RecordServerChange();
-    EndSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/true);
+    DisconnectSoon({Vote::kDown, Printable(error)}, /*retry_at_once=*/true);
   }
 }
 
 // --- Watching the server ------------------------------------------------------------------------
 
-void NodeConnection::ScheduleCheck(TimePoint due) {
+void NodeConnection::ScheduleServerCheck(TimePoint due) {
   io_.alarm->Set(due - Now(), [self = shared_from_this(), link = link_] {
     if (self->link_ == link && self->state_ == State::kReady) self->CheckServer();
   });
@@ -389,8 +391,8 @@ void NodeConnection::CheckServer() {
   CheckInvariants();
   const TimePoint now = Now();
   if (!heartbeat_) {
-    SendOwnCommand(kIdentityTag, {{"INFO"}}, now);
-    ScheduleCheck(now + policy_.identity_interval);
+    SendOwnCommand(kServerIdentityTag, {{"INFO"}}, now);
+    ScheduleServerCheck(now + policy_.identity_interval);
     return;
   }
   if (now >= heartbeat_->next_due_at()) {
@@ -402,7 +404,7 @@ void NodeConnection::CheckServer() {
       SendOwnCommand(kHeartbeatTag, {{"TIME"}}, now);
     }
   }
-  ScheduleCheck(heartbeat_->next_due_at());
+  ScheduleServerCheck(heartbeat_->next_due_at());
 }
 
 // Reads the clock itself, because the process may have been suspended since the caller read it.
@@ -410,8 +412,8 @@ bool NodeConnection::EndIfStale() {
   if (!heartbeat_) return false;
   const TimePoint now = Now();
   if (!heartbeat_->IsStale(now)) return false;
-  EndSoon({Vote::kDown, "silent for " + FormatDuration(heartbeat_->SilenceAt(now))},
-          /*retry_at_once=*/false);
+  DisconnectSoon({Vote::kDown, "silent for " + FormatDuration(heartbeat_->SilenceAt(now))},
+                 /*retry_at_once=*/false);
   return true;
 }
 
@@ -432,13 +434,13 @@ void NodeConnection::OnIdentityReply(ReplyView reply) {
   }
   RecordServerChange();
   should_retry_at_once_ = true;
-  // The socket is closed at once, not by EndSoon(), because later answers of this server must not
-  // count.
+  // The socket is closed at once, not by DisconnectSoon(), because later answers of this server
+  // must not count.
   link_->Fail({Vote::kDown, std::move(change)});
 }
 
 void NodeConnection::RecordServerChange() {
-  if (Now() >= opened_at_ + kStableAfter) quick_server_changes_ = 0;
+  if (Now() >= opened_at_ + kMinStableConnectionAge) quick_server_changes_ = 0;
   ++quick_server_changes_;
 }
 
@@ -446,7 +448,7 @@ void NodeConnection::CheckForOldClients(TimePoint now) {
   Assert(is_connected(), "only a connected server is checked for old clients");
   if (now < next_old_clients_check_at_) return;
   next_old_clients_check_at_ = now + kOldClientsCheckInterval;
-  SendOwnCommand(kOldClientsTag, kFindOldScriptsCommand, now);
+  SendOwnCommand(kOldClientsCheckTag, kFindOldScriptsCommand, now);
 }
 
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
@@ -464,7 +466,7 @@ void NodeConnection::OnOldClientsReply(ReplyView reply) {
 
 // The socket cannot be closed at once, because the listener may be the caller, and because the
 // replies that have already been read must still be delivered.
-void NodeConnection::EndSoon(NodeProblem problem, bool retry_at_once) {
+void NodeConnection::DisconnectSoon(NodeProblem problem, bool retry_at_once) {
   if (state_ != State::kReady) return;
   io_.alarm->Post([self = shared_from_this(), link = link_, problem = std::move(problem)] {
     if (self->link_ == link) link->Fail(problem);
@@ -483,7 +485,7 @@ void NodeConnection::OnEnd(NodeProblem problem) {
   // Callers wait for the reconnect if a working connection was merely closed or went silent. They
   // do not after a command's timeout, or after a change of the server (rule 13).
   problem.reconnects = is_connected() && problem.vote == Vote::kDown && !should_retry_at_once_;
-  if (is_connected() && Now() >= opened_at_ + kStableAfter) {
+  if (is_connected() && Now() >= opened_at_ + kMinStableConnectionAge) {
     consecutive_failures_ = 0;
     should_retry_at_once_ = true;
   }
@@ -494,7 +496,7 @@ void NodeConnection::OnEnd(NodeProblem problem) {
   }
   const auto keep_alive = shared_from_this();
   OnFailure(std::move(problem));
-  const std::vector<Tag> unsent = std::exchange(withheld_tags_, {});
+  const std::vector<Tag> unsent = std::exchange(unsent_tags_, {});
   for (const Tag tag : unsent) OnNoReply(tag);
 }
 

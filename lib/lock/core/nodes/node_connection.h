@@ -218,7 +218,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   // Sends a command whose reply is for this class, not for the listener.
   void SendOwnCommand(Tag tag, std::span<const std::string_view> words, TimePoint now);
   // Sets the alarm that calls CheckServer() at `due`.
-  void ScheduleCheck(TimePoint due);
+  void ScheduleServerCheck(TimePoint due);
   // Sends a heartbeat if one is due. A server that gets no heartbeats is sent INFO instead.
   void CheckServer();
   // Reacts to an error reply that suggests that the server or its role has changed.
@@ -231,7 +231,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void RecordServerChange();
 
   // Closes the socket after the current handler has returned.
-  void EndSoon(NodeProblem problem, bool retry_at_once);
+  void DisconnectSoon(NodeProblem problem, bool retry_at_once);
   // Makes the next attempt prefer the host name's other IP addresses, if this one led to a replica
   // or a silent server. Returns whether it has started that attempt.
   bool TryNextAddress(const NodeProblem& problem);
@@ -271,7 +271,7 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   std::optional<GroupView> group_;  // What the Sentinels report, if the node is a Sentinel group.
   TimePoint opened_at_;             // When the socket connected.
   Handshake handshake_;
-  std::vector<Tag> withheld_tags_;  // Commands that Send() has accepted in kEnding, but not sent.
+  std::vector<Tag> unsent_tags_;  // Commands that Send() has accepted in kEnding, but not sent.
   // When the server may next be checked for clients of an older version of Holdfast.
   TimePoint next_old_clients_check_at_ = kLongAgo;
   std::optional<Heartbeat> heartbeat_;

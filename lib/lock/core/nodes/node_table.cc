@@ -82,8 +82,8 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   }
   connected_.set(node);
   expected_back_.set(node);
-  lacking_command_.reset(node);
-  needing_one_slot_.Assign(NodeSet().set(node), handshake.needs_one_slot);
+  nodes_lacking_command_.reset(node);
+  nodes_needing_one_slot_.Assign(NodeSet().set(node), handshake.needs_one_slot);
   // In a process restored from a VM snapshot, the boot clock may have stood still. The node's last
   // vote would then seem too recent, and a restart of its server would look like a change to
   // another server. The missed time counts only if both our wall clock and the node's show it,
@@ -94,13 +94,13 @@ void NodeTable::OnReady(int node, const HandshakeResult& handshake, TimePoint no
   if (missed > std::chrono::seconds(1)) admission_.OnClientClockPaused(node, missed);
   nodes_[node].wall_offset_ms = wall_offset_ms;
   nodes_[node].clock_offset_ms = handshake.clock_offset_ms;
-  nodes_[node].fine_offset_us.reset();
+  nodes_[node].precise_clock_offset_us.reset();
   backlogs_.OnConnected(node);
   admission_.OnConnected(node, handshake, now);
 }
 
 void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
-  EndReconnect(node);
+  StopAwaitingReconnect(node);
   if (problem.reconnects && startup_gate_.is_open() && admission_.voters().test(node)) {
     reconnecting_.set(node);
     context_.SetTimer(Timer::kReconnect, node, now + MaxConnectWait(context_.options));
@@ -120,15 +120,15 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
 
 // Waiting requests are reconsidered even if the reconnecting node is not `node`, because any node
 // that comes or goes may decide whether they still need to wait.
-void NodeTable::EndReconnect(int node) {
-  if (reconnecting_.any()) has_gate_event_ = true;
+void NodeTable::StopAwaitingReconnect(int node) {
+  if (reconnecting_.any()) should_recheck_waiting_ = true;
   if (!reconnecting_.test(node)) return;
   reconnecting_.reset(node);
   context_.ClearTimer(Timer::kReconnect, node);
 }
 
 void NodeTable::OnReconnectTimer(int node, TimePoint now) {
-  EndReconnect(node);
+  StopAwaitingReconnect(node);
   ReportStateChange(node, now);
 }
 
@@ -207,10 +207,10 @@ void NodeTable::OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now) 
 
 void NodeTable::WarnAboutPrefixes(int node) {
   Observer* const observer = context_.options.observer;
-  if (has_reported_prefixes_ || observer == nullptr) return;
+  if (has_warned_of_prefixes_ || observer == nullptr) return;
   const std::string warning = admission_.PrefixWarning(node);
   if (warning.empty()) return;
-  has_reported_prefixes_ = true;
+  has_warned_of_prefixes_ = true;
   observer->OnNodeWarning(context_.options.admission.nodes[node], warning);
 }
 
@@ -247,7 +247,7 @@ void NodeTable::RecordCompletedChecks(TimePoint now) {
   for (int node = 0; node < context_.node_count(); ++node) {
     if (connected_.test(node) && admission_.is_check_complete(node) &&
         !admission_.is_leaving_quarantine(node)) {
-      EndReconnect(node);
+      StopAwaitingReconnect(node);
       RecordFirstCheck(node, now);
     }
   }
@@ -260,7 +260,7 @@ void NodeTable::RecordFirstCheck(int node, TimePoint now) {
 }
 
 void NodeTable::OnStartupGateTimer(TimePoint now) {
-  if (!startup_gate_.is_open() && startup_gate_.opens_at() <= now) OpenGate();
+  if (!startup_gate_.is_open() && startup_gate_.opens_at() <= now) OpenStartupGate();
   if (startup_gate_.startup_ends_at() <= now) {
     EndStartup(now);
     return;
@@ -270,16 +270,16 @@ void NodeTable::OnStartupGateTimer(TimePoint now) {
       startup_gate_.is_open() ? startup_gate_.startup_ends_at() : startup_gate_.opens_at());
 }
 
-void NodeTable::OpenGate() {
+void NodeTable::OpenStartupGate() {
   startup_gate_.Open();
-  has_gate_event_ = true;
+  should_recheck_waiting_ = true;
 }
 
 void NodeTable::EndStartup(TimePoint now) {
   if (startup_gate_.is_startup_over()) return;
   context_.ClearTimer(Timer::kStartupGate, 0);
   startup_gate_.EndStartup();
-  OpenGate();
+  OpenStartupGate();
   CompleteWaiters(startup_waiters_, now);
   if (!reconfigure_waiters_.empty()) StartReconfiguration(now);
 }
@@ -317,7 +317,7 @@ void NodeTable::FinishReconfigureIfDone(TimePoint now) {
 }
 
 void NodeTable::CancelAll(TimePoint now) {
-  for (const int node : context_.all_nodes()) EndReconnect(node);
+  for (const int node : context_.all_nodes()) StopAwaitingReconnect(node);
   EndStartup(now);
   CompleteWaiters(reconfigure_waiters_, now);
 }
@@ -385,7 +385,8 @@ int NodeTable::CountRefusing(Patience patience) const {
 
 bool NodeTable::IsRefusing(int node, Patience patience) const {
   if (connected_.test(node)) {
-    return admission_.voting_state(node) == VotingState::kRefused || lacking_command_.test(node);
+    return admission_.voting_state(node) == VotingState::kRefused ||
+           nodes_lacking_command_.test(node);
   }
   const NodeProblem& problem = nodes_[node].problem;
   // If a connection has worked before, the certificates are probably just being rotated.
@@ -406,7 +407,7 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           .pass = admission_.voters().test(node) ? admission_.pass(node) : std::string_view(),
           .config = admission_.config(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
-          .needs_one_slot = needing_one_slot_.test(node),
+          .needs_one_slot = nodes_needing_one_slot_.test(node),
           .owner = context_.options.owner,
           .subscriber = nodes_[node].subscriber,
           .queue_pass = nodes_[node].queue_pass,
@@ -443,7 +444,8 @@ std::int64_t NodeTable::ToNodeMicros(TimePoint time) const {
   absl::InlinedVector<std::int64_t, kMaxNodes> offsets;
   for (int node = 0; node < context_.node_count(); ++node) {
     if (!expected_back_.test(node)) continue;
-    offsets.push_back(nodes_[node].fine_offset_us.value_or(nodes_[node].clock_offset_ms * 1'000));
+    offsets.push_back(
+        nodes_[node].precise_clock_offset_us.value_or(nodes_[node].clock_offset_ms * 1'000));
   }
   if (offsets.empty()) return 0;
   const auto middle = offsets.begin() + std::ssize(offsets) / 2;
@@ -458,7 +460,7 @@ void NodeTable::ResetClock(int node, std::int64_t node_ms, TimePoint sent_at) {
 // The handshake measures a clock only to some milliseconds. Queues are sorted by the nodes' time,
 // and need more precision, or one client could overtake the others at each turn.
 void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now) {
-  std::optional<std::int64_t>& offset_us = nodes_[node].fine_offset_us;
+  std::optional<std::int64_t>& offset_us = nodes_[node].precise_clock_offset_us;
   const std::int64_t estimate_us = offset_us.value_or(nodes_[node].clock_offset_ms * 1'000);
   // The node read its clock between the request and the reply, which bounds the true offset.
   const std::int64_t lower_bound_us = node_us - MicrosOf(now);
@@ -471,8 +473,8 @@ void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent_at, T
 // the first. All nodes agree on that token only if the second proposal is larger as well.
 std::int64_t NodeTable::ProposeFence(TimePoint now) {
   if (!context_.options.fencing) return 0;
-  const bool is_same_moment = proposed_at_ == now;
-  proposed_at_ = now;
+  const bool is_same_moment = fence_proposed_at_ == now;
+  fence_proposed_at_ = now;
   const std::int64_t by_clock =
       is_same_moment ? last_proposed_fence_ + 1 : wall_clock_.UnixMicros();
   return std::max(by_clock, largest_counter_ + 1);

@@ -83,7 +83,8 @@ class StartupGate {
     }
     if (voter_count < quorum_ || had_quorum_) return;
     had_quorum_ = true;
-    const nanoseconds grace = std::clamp<nanoseconds>(now - started_at_, kMinGrace, kMaxGrace);
+    const nanoseconds grace =
+        std::clamp<nanoseconds>(now - started_at_, kMinWaitAfterQuorum, kMaxWaitAfterQuorum);
     opens_at_ = std::min(opens_at_, now + grace);
   }
 
@@ -104,8 +105,8 @@ class StartupGate {
  private:
   // Once a quorum may vote, the first operations wait for the other nodes for a time within these
   // limits.
-  static constexpr milliseconds kMinGrace{20};
-  static constexpr milliseconds kMaxGrace{200};
+  static constexpr milliseconds kMinWaitAfterQuorum{20};
+  static constexpr milliseconds kMaxWaitAfterQuorum{200};
 
   int nodes_;  // The number of nodes.
   int quorum_;
@@ -162,7 +163,7 @@ class NodeTable {
   // The node has refused a lock request, because it has lost data or has been in quarantine.
   void OnNotOpen(int node, TimePoint now);
   // The node's server lacks a Redis command that locks need.
-  void OnMissingCommand(int node) { lacking_command_.set(node); }
+  void OnMissingCommand(int node) { nodes_lacking_command_.set(node); }
   // The node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
   // The nodes have granted locks before, so messages must not call them new.
@@ -178,7 +179,7 @@ class NodeTable {
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
   // the last call, the first operations were allowed to start, the startup has ended, or a node has
   // connected or failed while some node was reconnecting.
-  bool TakeGateEvent() { return std::exchange(has_gate_event_, false); }
+  bool TakeGateEvent() { return std::exchange(should_recheck_waiting_, false); }
 
   // Takes over what another engine has read from the cluster's three witness slots: whether they
   // store our configuration.
@@ -210,7 +211,7 @@ class NodeTable {
   // Calls that need them for a quorum wait for that attempt (rule 13).
   NodeSet reconnecting() const { return reconnecting_; }
   // Whether some node requires all keys of a script to be in one hash slot.
-  bool any_needs_one_slot() const { return needing_one_slot_.any(); }
+  bool any_needs_one_slot() const { return nodes_needing_one_slot_.any(); }
   // Returns why the node does not vote.
   NodeProblem ProblemOf(int node, TimePoint now) const;
   // Returns why the last connection ended.
@@ -251,9 +252,9 @@ class NodeTable {
 
   // Records whether an older version of Holdfast, which polls for locks, uses the node.
   void SetHasOldClients(int node, bool found) {
-    with_old_clients_.Assign(NodeSet().set(node), found);
+    nodes_with_old_clients_.Assign(NodeSet().set(node), found);
   }
-  bool any_has_old_clients() const { return with_old_clients_.any(); }
+  bool any_has_old_clients() const { return nodes_with_old_clients_.any(); }
 
   // Converts `time` to Unix microseconds by the median of the nodes' clocks, on which all clients
   // agree. Returns 0 before the first connection.
@@ -283,7 +284,7 @@ class NodeTable {
     // This machine's wall clock minus its boot clock, at the node's last handshake.
     std::int64_t wall_offset_ms = 0;
     // A more precise `clock_offset_ms`, once RefineClock() has been called on this connection.
-    std::optional<std::int64_t> fine_offset_us;
+    std::optional<std::int64_t> precise_clock_offset_us;
     std::string queue_pass;  // The pass, which each quarantine changes, when we last queued there.
     std::uint64_t subscriber = 0;  // This client's ID in the node's queues; 0 before Subscribe().
     std::string channel;           // The Pub/Sub channel on which the node notifies this client.
@@ -313,9 +314,9 @@ class NodeTable {
   // Stops waiting for first connections, and calls the callbacks of AfterStartup().
   void EndStartup(TimePoint now);
   // Lets the operations start that have waited for the client's first connections.
-  void OpenGate();
+  void OpenStartupGate();
   // Stops waiting for `node` to reconnect.
-  void EndReconnect(int node);
+  void StopAwaitingReconnect(int node);
   // Calls each of `waiters` with the statuses of the nodes, and removes it.
   void CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now);
   // Starts to store this client's configuration on all connected nodes.
@@ -326,25 +327,27 @@ class NodeTable {
   Context& context_;
   Transport& transport_;
   WallClock& wall_clock_;
-  Admission admission_;          // Decides which nodes may vote.
-  StartupGate startup_gate_;     // Delays the first operations while the client connects.
-  bool has_gate_event_ = false;  // Requests that wait for connections should be reconsidered.
+  Admission admission_;       // Decides which nodes may vote.
+  StartupGate startup_gate_;  // Delays the first operations while the client connects.
+  bool should_recheck_waiting_ =
+      false;  // Requests that wait for connections should be reconsidered.
   std::vector<Node> nodes_;
-  Backlogs backlogs_;                   // Counts each node's unanswered requests.
-  bool has_reported_prefixes_ = false;  // The warning about other key prefixes has been given.
+  Backlogs backlogs_;                    // Counts each node's unanswered requests.
+  bool has_warned_of_prefixes_ = false;  // The warning about other key prefixes has been given.
   NodeSet connected_;
-  NodeSet expected_back_;     // The nodes that were ever connected.
-  NodeSet reconnecting_;      // The voters that are making their first attempt to reconnect.
-  NodeSet needing_one_slot_;  // The nodes that need all keys of a script in one hash slot.
-  NodeSet listening_;         // The nodes on which our Pub/Sub subscription works.
-  NodeSet with_old_clients_;  // The nodes that an older version of Holdfast uses.
-  NodeSet lacking_command_;   // The nodes whose present server lacks a command that locks need.
+  NodeSet expected_back_;           // The nodes that were ever connected.
+  NodeSet reconnecting_;            // The voters that are making their first attempt to reconnect.
+  NodeSet nodes_needing_one_slot_;  // The nodes that need all keys of a script in one hash slot.
+  NodeSet listening_;               // The nodes on which our Pub/Sub subscription works.
+  NodeSet nodes_with_old_clients_;  // The nodes that an older version of Holdfast uses.
+  NodeSet
+      nodes_lacking_command_;  // The nodes whose present server lacks a command that locks need.
   TimePoint subscribed_at_ = kLongAgo;
   std::vector<StatusesDone> startup_waiters_;      // The callbacks of AfterStartup().
   std::vector<StatusesDone> reconfigure_waiters_;  // The callbacks of Reconfigure().
   std::int64_t largest_counter_ = 0;               // The largest fencing counter seen on any node.
-  std::int64_t last_proposed_fence_ = 0;  // The fencing token that the latest attempt proposed.
-  TimePoint proposed_at_ = kLongAgo;      // When a fencing token was last proposed.
+  std::int64_t last_proposed_fence_ = 0;    // The fencing token that the latest attempt proposed.
+  TimePoint fence_proposed_at_ = kLongAgo;  // When a fencing token was last proposed.
 };
 
 }  // namespace holdfast::core

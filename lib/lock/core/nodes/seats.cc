@@ -43,7 +43,7 @@ int IdealSlot(int seat, int group, int seats, int groups) {
 
 // Returns the tag of the first slot from `slot` on that has one. Removes it from the table, so that
 // no other voter gets that slot.
-std::string TakeTag(TagsBySlot& tags, int slot) {
+std::string TakeFreeHashTag(TagsBySlot& tags, int slot) {
   while (tags[slot] == kNoTag) slot = (slot + 1) % kSlots;
   const int number = tags[slot];
   tags[slot] = kNoTag;
@@ -58,7 +58,7 @@ std::vector<std::vector<std::string>> SeatTags(int seats, int groups) {
   std::vector<std::vector<std::string>> tags(static_cast<std::size_t>(groups));
   for (int group = 0; group < groups; ++group) {
     for (int seat = 0; seat < seats; ++seat) {
-      tags[group].push_back(TakeTag(free_tags, IdealSlot(seat, group, seats, groups)));
+      tags[group].push_back(TakeFreeHashTag(free_tags, IdealSlot(seat, group, seats, groups)));
     }
   }
   return tags;

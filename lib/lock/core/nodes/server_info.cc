@@ -79,7 +79,7 @@ bool WasCalled(std::string_view statistics) {
 
 // Whether the line describes a backup with `redis-cli --rdb`, which INFO lists as a replica without
 // a port. It never comes online, so it does not count towards min-replicas-to-write.
-bool IsBackup(const Line& line) {
+bool IsRdbBackupClient(const Line& line) {
   return line.key.starts_with("slave") && line.value.find(",port=0,") != line.value.npos &&
          line.value.find(",state=online") == line.value.npos;
 }
@@ -105,7 +105,7 @@ void ApplyInfoLine(const Line& line, ServerInfo& into) {
     into.maxmemory_policy = Printable(line.value, kMaxPolicyBytes);
   } else if (line.key == "connected_slaves") {
     into.replicas = ParseNumber<std::uint16_t>(line.value).value_or(0);
-  } else if (IsBackup(line)) {
+  } else if (IsRdbBackupClient(line)) {
     into.replicas = std::max(into.replicas - 1, 0);
   } else if (line.key == "min_slaves_good_slaves") {
     into.needs_replicas = true;

@@ -10,6 +10,7 @@
 namespace holdfast {
 namespace {
 
+// The key under which an absl::Status stores its Failure.
 constexpr char kPayloadUrl[] = "holdfast/failure";
 
 // A Failure is stored in a Status as a sequence of fields. Each is a length in decimal, a colon,

@@ -22,18 +22,19 @@ inline constexpr std::string_view kCounterPrefix = "holdfast:fence:";
 inline constexpr std::string_view kRunRecordsPrefix = "holdfast:fired:";
 inline constexpr std::string_view kJobPrefix = "holdfast:job:";
 
-// How long a node keeps the run records of a job. It refuses a scheduled time as too old long
-// before.
+// How long a node keeps the run records of a job. Long before a record expires, the node refuses
+// its scheduled time as too old.
 inline constexpr milliseconds kRunRecordRetention = std::chrono::hours(24 * 400);
 
 // The keys that the scripts create for queues (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";  // A client is alive.
-inline constexpr std::string_view kPausePrefix = "holdfast:way:";  // Pauses for polling clients.
+// Exists while a queue is paused, so that clients that poll can get the lock.
+inline constexpr std::string_view kPausePrefix = "holdfast:way:";
 inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";  // Somebody queued recently.
 
-// A release by token leaves this key, the tombstone, so that the holder cannot repair the lock
-// (R9).
+// A release by token leaves a key with this prefix, the tombstone, so that the original holder
+// cannot restore the lock's keys (R9).
 inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";
 
 // The keys that the scripts create for a semaphore's number of permits, and for a waiting writer's
@@ -88,6 +89,7 @@ class KeySet {
   const Pair& PairOf(int node, std::size_t i) const {
     return pairs_[(has_tags_ ? static_cast<std::size_t>(node) * name_count_ : 0) + i];
   }
+  // Returns the offset in `text_` at which the encoding of the pair ends.
   static std::uint32_t EndOf(const Pair& pair) {
     return pair.counter.start + pair.counter.size + static_cast<std::uint32_t>(kLineEndBytes);
   }

@@ -40,6 +40,7 @@ absl::Status CheckScheduledRun(const Firing& firing) {
   return CheckRange("apart", firing.apart, milliseconds(0), std::chrono::hours(24 * 366));
 }
 
+// Checks the options of a read lock or a semaphore's permit.
 absl::Status CheckSharing(const AcquireOptions& options) {
   if (options.firing) {
     return InvalidArgument(
@@ -52,6 +53,7 @@ absl::Status CheckSharing(const AcquireOptions& options) {
   return options.shared ? absl::OkStatus() : CheckPermits(options.max_holders);
 }
 
+// Checks the options `seats` and `groups`, which say how many hash slots of a single cluster vote.
 absl::Status CheckSeats(const ClientOptions& options) {
   RETURN_IF_ERROR(CheckNumber("seats", options.seats, 1, kMaxSeats));
   RETURN_IF_ERROR(CheckNumber("groups", options.groups, 1, kMaxSeatGroups));
@@ -85,6 +87,7 @@ std::string VoterCountText(const ClientOptions& options, std::size_t count) {
   return std::to_string(count) + what;
 }
 
+// Checks the servers, clusters and Sentinel groups that `options` lists, and their number.
 absl::Status CheckVoters(const ClientOptions& options) {
   if (CountListedVoters(options) == 0) {
     return InvalidArgument(

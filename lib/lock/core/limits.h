@@ -16,12 +16,12 @@
 namespace holdfast::core {
 
 inline constexpr std::size_t kMaxNameBytes = 1024;
-inline constexpr std::size_t kMaxNames = 16;
-inline constexpr std::size_t kMaxMembershipBytes = 512;
+inline constexpr std::size_t kMaxNames = 16;  // How many locks one call may acquire together.
+inline constexpr std::size_t kMaxMembershipBytes = 512;  // Of ClientOptions::membership.
 inline constexpr std::size_t kMaxOwnerBytes = 256;
 inline constexpr std::size_t kMaxLabelBytes = 100;
-inline constexpr std::size_t kMaxOutcomeBytes = 64;
-inline constexpr std::size_t kNonceDigits = 32;
+inline constexpr std::size_t kMaxOutcomeBytes = 64;  // Of the text that says how a job ended.
+inline constexpr std::size_t kNonceDigits = 32;      // The hex digits of a lease's random ID.
 inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 
 // Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons

@@ -13,7 +13,7 @@
 namespace holdfast::core {
 namespace {
 
-// This limit must match the number of free slots that share_acquire.lua lists in a grant.
+// How many slot numbers of permits a grant may list. This must match share_acquire.lua.
 constexpr std::size_t kMostListedSlots = 16;
 
 }  // namespace

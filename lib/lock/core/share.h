@@ -15,7 +15,8 @@
 
 namespace holdfast::core {
 
-// The part of a lease that readers and permits have. An exclusive lease keeps the defaults.
+// The state that only a read lock or a semaphore's permit needs. Each permit has a slot number,
+// from 1 to `limit`. An exclusive lock keeps the defaults.
 struct Share {
   bool is_shared = false;       // The lease is a reader or a permit.
   bool was_downgraded = false;  // The lease was acquired as an exclusive lock.
@@ -29,7 +30,8 @@ struct Share {
   int slot_argument() const { return is_pinned ? -preferred_slot : preferred_slot; }
 };
 
-// The slot that a node has granted, followed by further slots that were free there.
+// The slot number of the permit that a node has granted, followed by other numbers that were free
+// there.
 using Slots = absl::InlinedVector<int, 4>;
 
 // A node's grant. The scripts write it as the fencing counter, followed for a reader or a permit by
@@ -42,12 +44,12 @@ struct Grant {
 // Returns nullopt unless `text` is a grant, with slots from 1 to `limit` if `limit` is not 0.
 std::optional<Grant> ParseGrant(std::string_view text, int limit);
 
-// `grants` has an entry for each node, which is empty if the node has granted nothing. Returns the
-// slot that `quorum` nodes have granted, or 0.
+// Returns the permit's slot number that `quorum` nodes have granted, or 0. `grants` has an entry
+// for each node, which is empty if the node has granted nothing.
 int AgreedSlot(std::span<const Slots> grants, int quorum);
 
-// Returns a slot that the most nodes have granted or had free, or 0 if there is none. `choice`
-// selects among equally good slots; 0 selects the first one of the first node.
+// Returns a permit's slot number that the most nodes have granted or had free, or 0 if there is
+// none. `choice` selects among equally good numbers; 0 selects the first one of the first node.
 int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice);
 
 // Returns what follows the nonce in the release token of a reader or a permit. A reader has slot 0.

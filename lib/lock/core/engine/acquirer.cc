@@ -17,6 +17,7 @@ constexpr std::chrono::seconds kLongestFailover{30};
 // How long before the end of a wait its last attempt starts.
 constexpr milliseconds kLastChance{20};
 
+// Returns the failure of a call that was cancelled.
 Failure Cancellation(const char* summary = "the client was closed") {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
@@ -36,8 +37,8 @@ bool SetFences(const Round& round) {
   return agreed;
 }
 
-// Whether an attempt failed for want of answers. If it was ended early, such a failure says nothing
-// about the lock or the nodes.
+// Whether an attempt failed because too few nodes answered. If the attempt was cut short, such a
+// failure says nothing about the lock or the nodes.
 bool LacksAnswers(Failure::Kind kind) {
   return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
 }
@@ -98,8 +99,8 @@ void Acquirer::SetStage(Acquisition& call, Stage stage, Round* round) {
   if (round != nullptr) round->acquisition = &call;
 }
 
-// Each attempt has a new nonce. If the previous attempt failed, its release was sent then, so each
-// node executes that before this request (rule 5).
+// Each attempt has a new nonce. The release of a failed attempt was sent when it failed, so each
+// node executes that release before this request (rule 5).
 void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const bool will_queue = queue_.NextAttemptQueues(call, now);
@@ -111,7 +112,8 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   ++call.attempts;
   ++context_.counters.attempts;
   // The attempt may have to wait, and send its nonce on a new connection. Buffered random bytes
-  // must not outlast a connection, because copies of a memory snapshot share them (rule 11).
+  // must not outlast a connection, because all processes restored from one VM snapshot would share
+  // them (rule 11).
   if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any())
     context_.randomness.Discard();
   // A call waits in the queue of one name at a time.
@@ -173,7 +175,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kFinalising) return DecideFinalise(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
   // A node has refused the attempt while this client's own release of the name was still under way
-  // there. A new attempt follows that release, so it starts at once (rule 16).
+  // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
     return {.step = Next::Step::kRepeat, .start_at = now};
   }
@@ -263,9 +265,9 @@ void Acquirer::Proceed(Acquisition& call, TimePoint now) {
   }
 }
 
-// Returns a round for the granting nodes whose counters are below the fencing token. Each raises
-// its counter if it still has this very grant. If other nodes could complete the quorum, or the
-// round were repeated, two holders could get the same token (rule 3).
+// Only the granting nodes whose counters are below the fencing token are asked. Each raises its
+// counter if it still has this very grant. If other nodes could complete the quorum, or the round
+// were repeated, two holders could get the same token (rule 3).
 Round& Acquirer::NewFinalise(const Round& grants) {
   Lease& lease = grants.lease();
   Round& round = rounds_.New(RequestKind::kFinalise, lease, DeadlineAfter(grants));
@@ -278,7 +280,6 @@ Round& Acquirer::NewFinalise(const Round& grants) {
   return round;
 }
 
-// Returns the deadline of the round that follows `last` in the same attempt.
 TimePoint Acquirer::DeadlineAfter(const Round& last) const {
   return std::min(last.deadline, leases_.LostAt(last.lease()));
 }
@@ -345,9 +346,6 @@ void Acquirer::Undo(Acquisition& call, TimePoint now) {
   SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
-// Grants the call an extra attempt if this one failed because a connection broke, and returns
-// whether it did. Each node can cause one, because idle connections are found broken one after
-// another (rule 13).
 bool Acquirer::GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
@@ -356,22 +354,21 @@ bool Acquirer::GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoi
   return true;
 }
 
-// Replaces the attempt by one that starts at `start_at`. The two count as one towards max_attempts.
 void Acquirer::Repeat(Acquisition& call, TimePoint start_at, TimePoint now) {
   Undo(call, now);
   --call.attempts;
   context_.SetTimer(Timer::kAcquisition, call.number, start_at);
 }
 
-// Releases the failed attempt, and either schedules the next one or fails the call.
 void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now) {
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
-  // If the subscriptions became ready during this attempt, WakeWaiters() has skipped the call.
+  // If the client's Pub/Sub subscriptions became ready during this attempt, WakeWaiters() has
+  // skipped the call, so it must be woken here.
   const bool can_queue_now = call.stage == Stage::kAsking && call.waiting.name_index >= 0 &&
                              queue_.IsListening() && queue_.MayQueue(call);
-  // A call for several names that has reached the front for one also sets the polling flag, because
-  // a pause for pollers frees all names together (Q1).
+  // The polling flag asks the nodes to pause their queues. A call for several locks also sets it
+  // once it has reached the front of one queue, because a pause frees all its locks together (Q1).
   const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_turn_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   Undo(call, now);
@@ -400,14 +397,11 @@ absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten
   return MakeFailure(Joined(call.names), failure);
 }
 
-// Moves the deadline of a job's call, so that its wait counts from the end of the nodes'
-// quarantine. The call itself may have started that quarantine, which is longer than most waits
-// (J13).
 void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
   const AcquireOptions& options = *call.options;
   if (!options.firing || !options.firing->waits_for_quarantine) return;
-  // A quarantine after the original wait means another data loss, so the nodes refuse the run
-  // anyway.
+  // A quarantine that is found after the end of the original wait means another data loss, so the
+  // nodes refuse the run anyway.
   if (options.firing->unknown == Unknown::kSkip && now > call.started_at + options.wait) return;
   for (const int node : context_.all_nodes()) {
     if (const auto left = nodes_.admission().VotesIn(node, now)) {
@@ -416,7 +410,6 @@ void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
   }
 }
 
-// Whether further attempts must fail too, until somebody changes a setting.
 bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   if (call.votes.RefusesLimit()) return true;
   if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
@@ -429,7 +422,6 @@ bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
   return lacks_nodes && call.votes.PreventsQuorum(nodes_.CountRefusing(patience));
 }
 
-// Sets the timer for the call's next attempt. Returns false if there must be no further attempt.
 bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;

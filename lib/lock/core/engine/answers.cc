@@ -12,7 +12,8 @@ namespace {
 
 constexpr answer::PlainVote kUnknown = {Vote::kError, kUnknownAnswer};
 
-// The key of another program may have an expiry that does not fit into nanoseconds.
+// Caps the ttl that a node reports: a key of another program may have one that overflows in
+// nanoseconds.
 constexpr milliseconds kLongestRemaining = std::chrono::hours(24 * 365 * 100);
 
 // The year 5138, in Unix milliseconds. Later times of a node are invalid.
@@ -25,13 +26,13 @@ constexpr std::int64_t kAwaitedInPart = -3;  // Others wait, and some keys were 
 
 // An array reply begins with a word such as BUSY. The other fields depend on that word.
 constexpr std::size_t kWordField = 0;
-constexpr std::size_t kLateNodeTimeField = 1;
-constexpr std::size_t kSlotGrantField = 1;
-constexpr std::size_t kLimitPermitsField = 1;
-constexpr std::size_t kForgotUpToField = 1;
-constexpr std::size_t kRunOwnerField = 1;  // Of DONE and RUNS.
-constexpr std::size_t kDoneHowField = 2;
-constexpr std::size_t kRunsSinceField = 2;
+constexpr std::size_t kLateNodeTimeField = 1;  // Of LATE: the node's Unix time in ms.
+constexpr std::size_t kSlotGrantField = 1;     // Of SLOT: the grant of a permit.
+constexpr std::size_t kLimitPermitsField = 1;  // Of LIMIT: the number of permits.
+constexpr std::size_t kForgotUpToField = 1;    // Of FORGOT: the latest refused time.
+constexpr std::size_t kRunOwnerField = 1;      // Of DONE and RUNS: who started the run.
+constexpr std::size_t kDoneHowField = 2;       // Of DONE: how the run ended.
+constexpr std::size_t kRunsSinceField = 2;     // Of RUNS: when the run in progress began.
 
 // The fields of a BUSY reply. A script may omit those after the name, which then read as 0.
 enum BusyField : std::uint8_t {
@@ -52,7 +53,8 @@ int CountOf(ReplyView number) {
   return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, kLargestCount));
 }
 
-// Parses SHUT and LATE, the refusals that several scripts have in common.
+// Parses the refusals that several scripts have in common: SHUT if the node may not vote, and LATE
+// if the request has missed its deadline.
 Answer ParseRefusal(ReplyView reply) {
   const std::string_view word = reply.at(kWordField).text();
   if (word == "SHUT") return answer::NotOpen{};
@@ -96,8 +98,8 @@ answer::Busy ParseBusy(std::size_t name_count, ReplyView reply) {
           .node_us = is_time_valid ? node_us : 0};
 }
 
-// Parses the stored field that says how a run ended. In an entry that only blocks scheduled times,
-// that field has one of these words instead.
+// Parses the field of a run record that says how the run ended. A record that stands for no run,
+// and only blocks scheduled times, has one of these words there.
 RunRefusal ParseRunRefusal(std::string_view how_ended) {
   if (how_ended == "paused") return RunRefusal::kPaused;
   if (how_ended == "resumed") return RunRefusal::kResumed;

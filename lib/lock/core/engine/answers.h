@@ -19,17 +19,19 @@ struct PlainVote {
   Vote vote;
   const char* reason = nullptr;
 };
-// The node is in quarantine, or was flushed or reconfigured since it admitted this client.
+// The node refuses to vote: it is in quarantine, or was flushed or reconfigured since this client
+// last checked it.
 struct NotOpen {};
 // By the node's clock, the request came after its deadline.
 struct Late {
-  std::int64_t node_ms;
+  std::int64_t node_ms;  // The node's Unix time.
 };
 // The grant of an exclusive lock or of a reader. The grant of a permit is a Grant (share.h).
 struct Granted {
-  absl::InlinedVector<std::int64_t, 1> counters;  // One for each name.
+  absl::InlinedVector<std::int64_t, 1> counters;  // The fencing counter of each lock name.
 };
-// The semaphore has another number of permits than the caller's.
+// The node refuses, because the semaphore has `limit` permits and the caller expects another
+// number.
 struct OtherLimit {
   int limit;
 };
@@ -47,14 +49,14 @@ struct Busy {
 };
 // The answer to an extension or a repair.
 struct Extended {
-  bool has_lock;
+  bool has_lock;  // Whether the node has the lease's keys.
   bool is_revoked =
       false;  // Somebody has released the lock by its token, as `holdfast break` does.
 };
 // The node has executed a request that is repeated until each node confirms it. The members
 // describe a release, and are all false or empty for other requests.
 struct Confirmation {
-  bool had_lock;
+  bool had_lock;  // Whether the node had the lease's keys when the release arrived.
   // The node has kept the lock because others wait, and needs a release that can hand it over.
   bool others_wait = false;
   // If the node has handed the lock to a waiter of this client: the notification of that grant.
@@ -96,7 +98,9 @@ Answer ParseRelease(const Round& round, ReplyView reply);
 inline Answer ParseConfirmation(const Round&, ReplyView) {
   return answer::Confirmation{.had_lock = false};
 }
+// For a request whose reply does not matter: any reply counts as a grant.
 inline Answer ParseNothing(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
+// For a query, whose caller parses the reply.
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 
 // A node's message to an attempt that waits in its queue: <nonce>:<event>:<pass>:<lock key>.
@@ -112,9 +116,11 @@ struct Notification {
   std::string_view nonce;
   Event event;
   std::string_view grant;  // The text of the event. For kGrant, ParseGrant() parses it.
-  std::string_view pass;   // Identifies the server, and its admission, that queued the attempt.
-  std::string_view key;
-  milliseconds expires_in;
+  // The token that the server had given this client when it queued the attempt. It identifies that
+  // server.
+  std::string_view pass;
+  std::string_view key;     // The Redis key of the lock.
+  milliseconds expires_in;  // For kExpiry.
 };
 std::optional<Notification> ParseNotification(std::string_view text);
 

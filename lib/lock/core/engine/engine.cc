@@ -33,7 +33,6 @@ void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint n
   OnVotersChanged(now);
 }
 
-// Must be called whenever the set of nodes that may vote can have changed.
 void Engine::OnVotersChanged(TimePoint now) {
   rounds_.StartGated(now);
   repairs_.OnVotersChanged(now);
@@ -51,8 +50,8 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
         nodes_.admission().voting_state(node) == Admission::VotingState::kUnknown;
     nodes_.OnGuardReply(node, tag, reply, now);
     OnVotersChanged(now);
-    // If the subscription began before the node was admitted, the waiters have not queued there
-    // yet.
+    // If the subscription began before the node was allowed to vote, the waiting calls have not
+    // queued there yet.
     const NodeSet ready = nodes_.admission().voters() & nodes_.listening();
     if (was_unknown && ready.test(node)) OnListening(node, true, now);
     return;
@@ -68,7 +67,6 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
   Decide(round, now);
 }
 
-// Passes an answer to the part that turns it into a vote.
 void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) {
   const Overloaded count = {
       [&](answer::PlainVote plain) {
@@ -105,8 +103,6 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
   std::visit(count, answer);
 }
 
-// Passes an active round to the part that decides it. Then drops the caller's reference (pin) to
-// the round, which may free it.
 void Engine::Decide(Round& round, TimePoint now) {
   if (round.is_active()) {
     const KindRow::Decider decider = round.is_probe ? KindRow::kQueries : RowOf(round).decider;
@@ -145,7 +141,7 @@ void Engine::PrefetchRounds(Tag soon, Tag later) const {
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
-  // Admission requests are sent again on the next connection.
+  // The other tags are of checks whether the node may vote, which the next connection repeats.
   if (tag < kGuardTag) Decide(rounds_.OnNoReply(node, tag, now), now);
 }
 
@@ -155,7 +151,8 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
     queue_.ForgetEntries(node);
     return;
   }
-  // Decide first: an attempt that failed after the wake-up would wait for its whole retry delay.
+  // Pending rounds are decided first. A call whose attempt failed only after WakeWaiters() would
+  // wait for its whole retry delay.
   DecideListed(now);
   acquirer_.WakeWaiters(now);
 }
@@ -187,7 +184,6 @@ void Engine::OnTimer(TimePoint now) {
   }
 }
 
-// `number` identifies the node, round, lease or acquisition to which the timer belongs.
 void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
   switch (timer) {
     case Timer::kStartupGate:

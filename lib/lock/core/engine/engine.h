@@ -41,11 +41,14 @@ class Engine {
   void OnNodeConnecting(int node, NodeProblem missing) {
     nodes_.OnConnecting(node, std::move(missing));
   }
+  // Reports that a connection to the node is established, and its handshake complete.
   void OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Reports a lost connection, or a failure to connect. It must precede the calls of
   // OnNodeNoReply() for the commands that the connection left unanswered.
   void OnNodeDown(int node, NodeProblem problem, TimePoint now);
+  // Delivers the reply to the command that was sent with `tag`.
   void OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now);
+  // Reports that the command with `tag` will get no reply, because its connection has ended.
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
   // Reports whether the node is used by an older version of Holdfast, which polls for locks without
@@ -55,9 +58,10 @@ class Engine {
   // An optimization: loads the rounds of two upcoming replies into the CPU cache.
   void PrefetchRounds(Tag soon, Tag later) const;
 
-  // Reports that the subscription of Transport::Listen() has begun or ended on a node.
+  // Reports that this client's Pub/Sub subscription (Transport::Listen()) has begun or ended on a
+  // node.
   void OnListening(int node, bool listening, TimePoint now);
-  // Delivers a message of that subscription, such as the grant of a queued attempt. `persisted` is
+  // Delivers a Pub/Sub message from a node, such as the grant of a queued attempt. `persisted` is
   // false if a durable server may have sent it before writing the grant to its disk.
   void OnNotification(int node, std::string_view text, TimePoint now, bool persisted = true);
 
@@ -103,7 +107,7 @@ class Engine {
   void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now) {
     queries_.Resize(name, max_holders, std::move(done), now);
   }
-  // Closes the lease and releases its keys, in the background if `done` is null.
+  // Invalidates `id` and releases the lock, in the background if `done` is null.
   void Release(LeaseId id, StatusDone done, TimePoint now) {
     releases_.Release(id, std::move(done), now);
   }
@@ -111,7 +115,7 @@ class Engine {
   void WithdrawRun(LeaseId id) { jobs_.WithdrawRun(id); }
   // Call this before Release() if the lease's job has run, so that the nodes record its outcome.
   void SetHowEnded(LeaseId id, std::string how) { jobs_.SetHowEnded(id, std::move(how)); }
-  // Closes the lease and leaves its keys to expire.
+  // Invalidates `id` without releasing the lock, whose keys are left to expire.
   void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
 
   // The release token of an exclusive lock. That of a reader or a permit also needs TokenSuffix().
@@ -119,9 +123,10 @@ class Engine {
   const Share& share(LeaseId id) const { return leases_.at(id.slot).share; }
   // The fencing tokens, one for each name.
   std::span<const std::int64_t> fences(LeaseId id) const { return leases_.at(id.slot).fences; }
-  // Whether the scheduled run may have run before (J13). The lease must be that of a job.
+  // Whether the job may have been started before for the same scheduled time (J13). The lease must
+  // be that of a job.
   bool may_repeat(LeaseId id) const { return leases_.at(id.slot).job->may_repeat; }
-  // Reports the present validity to `observer`, and each change until the lease is closed.
+  // Reports the present validity to `observer`, and each change until Release() or Forget().
   void Observe(LeaseId id, LeaseObserver* observer) { leases_.Observe(id, observer); }
 
   // Runs a script on the chosen nodes. Calls back when all of them have answered or failed, at the
@@ -132,28 +137,30 @@ class Engine {
   // Tests the nodes: each must take, extend and release a lock that nobody else uses, whatever the
   // others answer. Returns a vote for each node: kGranted, or the node's first failure.
   void Probe(VotesDone done, TimePoint now) { queries_.Probe(std::move(done), now); }
-  // On a cluster, the nodes of one engine are the witnesses: the other engines send nothing before
-  // these accept the configuration. Returns their state, which changes only inside calls of this
-  // class.
+  // A client of a cluster has several engines, and the others send nothing until the nodes of one,
+  // the witnesses, accept the client's configuration. Returns the state of these nodes, which
+  // changes only inside calls of this class.
   const WitnessState& witnesses() const { return nodes_.admission().witnesses(); }
-  // Passes on witnesses() of the engine that has the witnesses. Must be called after each change.
+  // Gives this engine the result of witnesses() from the engine that has those nodes. Must be
+  // called after each change.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
 
   // Calls back when each node's first connection has succeeded, failed or taken too long (see
   // Gate).
   void AfterStartup(StatusesDone done, TimePoint now) { nodes_.AfterStartup(std::move(done), now); }
   // Makes all connected nodes take this client's configuration, and calls back when they have done
-  // so or failed. If there are several engines, the one with the witnesses must come first, because
-  // the others wait until the witnesses agree. A configuration with other seats or groups is not
+  // so or failed. With several engines, call it first on the one whose witnesses() the others wait
+  // for. A stored configuration with another value of the options `seats` or `groups` is not
   // replaced.
   void Reconfigure(StatusesDone done, TimePoint now) { nodes_.Reconfigure(std::move(done), now); }
 
-  // `now` matters only for NodeStats::votes_in and LabelStats::near_max_hold.
+  // Returns this engine's statistics. `now` matters only for NodeStats::votes_in and
+  // LabelStats::near_max_hold.
   Stats GetStats(TimePoint now = TimePoint::max()) const;
   // Adds this engine's statistics to those of a client's other engines.
   void AddTo(StatsSum& sum, TimePoint now) const;
 
-  // Cancels all acquisitions, also later ones.
+  // Cancels all Acquire calls that are under way, and all that are made later.
   void CancelAcquisitions(TimePoint now) { acquirer_.CancelAll(now); }
   // Cancels all acquisitions, and stops waiting for the first connections. All other operations end
   // when they are answered, or when their connections close.
@@ -169,9 +176,10 @@ class Engine {
   void Abandon();
   // The number of acquisitions, extensions and releases that have ended.
   std::uint64_t callback_count() const { return context_.callbacks; }
-  // For a client that is closing: whether releases are still unconfirmed, and when the last
-  // repetition of one is due (see the functions of Rounds).
+  // For a client that is closing: what its unconfirmed releases may have left on the nodes.
   Leftover leftover() const { return rounds_.leftover(); }
+  // For a client that is closing: when a release must be repeated for the last time, because an
+  // unanswered request may still create its keys. kLongAgo if there is no such release.
   TimePoint last_release_at() const { return rounds_.last_release_at(); }
 
   int node_count() const { return context_.node_count(); }
@@ -180,10 +188,16 @@ class Engine {
   std::size_t rounds_in_use() const { return rounds_.in_use(); }
 
  private:
+  // Must be called whenever the set of nodes that may vote can have changed.
   void OnVotersChanged(TimePoint now);
+  // Passes an answer to the part that turns it into a vote.
   void Count(Round& round, int node, const Answer& answer, TimePoint now);
+  // Passes an active round to the part that acts on its votes. Then drops the caller's counted
+  // reference to the round, which may free it.
   void Decide(Round& round, TimePoint now);
+  // Calls Decide() for each round that Rounds::DecideLater() has listed.
   void DecideListed(TimePoint now);
+  // Handles a timer that has fired. `number` identifies its node, round, lease or acquisition.
   void DispatchTimer(Timer timer, std::uint32_t number, TimePoint now);
 
   // The parts, from the bottom up: each may only call those that are declared before it.

@@ -9,8 +9,8 @@ namespace {
 // Locks are extended after a third of their ttl, so that a failure can be retried before the loss.
 constexpr int kExtensionsPerTtl = 3;
 
-// The times of automatic extensions are rounded down to a step of ttl/200, within these bounds, so
-// that many extensions go to each node in one write.
+// The times of automatic extensions are rounded down to a multiple of ttl/200, so that many
+// extensions go to each node in one write. That step stays within the two bounds below.
 constexpr int kStepsPerTtl = 200;
 constexpr milliseconds kShortestStep{1};
 constexpr milliseconds kLongestStep{50};
@@ -95,8 +95,8 @@ void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
     ttl = std::min(ttl, std::chrono::floor<milliseconds>(lease.extension.hold_until - now));
     const TimePoint until = CertainUntil(now, ttl, context_.options.drift_factor);
     if (ttl < kMinTtl) return;
-    // Stop if this last extension would gain nothing. An earlier one is sent even if a long manual
-    // extension has made it useless, because it schedules the next.
+    // Stop if this last extension would gain nothing. Any other automatic extension is sent even if
+    // a long manual one has made it useless, because it schedules the next.
     const bool is_last = ttl < lease.ttl();
     if (is_last && until <= lease.valid_until()) return;
   }
@@ -132,9 +132,10 @@ void Extensions::Decide(Round& round, TimePoint now) {
   }
 
   // A lock that is only known by its token may be on nodes that had not connected yet. Asking them
-  // takes a new round, because servers count together only if all were known when each was asked.
+  // takes a new round, because confirmations form a quorum only if the client knew all their
+  // servers when it sent the requests.
   const bool has_missed_nodes = lease.is_unconfirmed() && round.may_have_missed_nodes(now);
-  // An extension that a broken connection has failed is repeated after the reconnect (rule 13).
+  // An extension that failed because a connection broke is repeated after the reconnect (rule 13).
   const bool awaits_reconnect =
       rounds_.NeedsReconnect(round, now) && !IsDowngrade(round) && now < round.deadline;
   const bool may_succeed_later = has_missed_nodes || awaits_reconnect;

@@ -19,6 +19,7 @@ class Extensions {
              Leases& leases)
       : context_(context), report_(report), nodes_(nodes), rounds_(rounds), leases_(leases) {}
 
+  // Extends the lock to `ttl` from now, at a caller's request.
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
   // Extends a new lease automatically, for at most `max_hold` unless that is 0.
   void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
@@ -28,12 +29,14 @@ class Extensions {
   // Calls ExtendNoLaterThan() with a short delay from `now`: ttl/20, from 5 to 500 ms.
   void ExtendAfterDelay(Lease& lease, TimePoint now);
   void OnAutoExtendTimer(Lease& lease, TimePoint now);
+  // Completes or repeats an extension, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
   // Fails the extensions of a lease that is lost or has ended.
   void Cancel(Lease& lease, TimePoint now);
 
  private:
   Round& NewRound(Lease& lease, milliseconds ttl, TimePoint deadline);
+  // Ends an extension and reports its result. After an automatic one, schedules the next.
   void Complete(Round& round, absl::Status status, TimePoint now);
 
   Context& context_;

@@ -136,7 +136,6 @@ void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> co
   Confirm(round, node);
 }
 
-// Records that the node has the lease's keys for the round's ttl, counted from the request.
 void Leases::Confirm(const Round& round, int node) {
   nodes_.OnVoted(node, round.sent_at());
   const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
@@ -167,8 +166,6 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
   UpdateValidity(lease, now);
 }
 
-// Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it. A
-// node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
 void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   if (!lease.is_held() || lease.is_unlocked()) return;
   const TimePoint until = lease.validity_.ValidUntil(context_.quorum());

@@ -69,15 +69,18 @@ class Leases {
   void End(Lease& lease);
   // Invalidates the LeaseId of a lease that has ended. This may free the lease.
   void Close(Lease& lease);
-  // `is_released`: the round was a release that all nodes have confirmed. This may free the lease.
+  // Frees the lease if nothing else refers to it. `is_released`: the freed round was a release that
+  // all nodes have confirmed.
   void OnRoundFreed(Lease& lease, bool is_released);
 
-  Lease* FindOpen(LeaseId id) const;  // Null if the lease was closed.
+  // Returns the lease, or null if its caller has released or forgotten it.
+  Lease* FindOpen(LeaseId id) const;
   Lease& at(LeaseNumber number) const { return pool_[number]; }
   template <class Function>
   void ForEach(const Function& function) const {
     pool_.ForEach([&](LeaseNumber, Lease& lease) { function(lease); });
   }
+  // Whether any caller still has a LeaseId, even of a lost lock.
   bool any_open() const { return open_count_ > 0; }
   std::size_t in_use() const { return pool_.in_use(); }
 
@@ -87,27 +90,29 @@ class Leases {
   void CountLateGrant(Lease& lease, int node);
   // Casts a node's vote on an extension or a repair, and updates the validity. May lose the lease.
   void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
-  // Discards the node's confirmation of the lease.
+  // Stops counting the node towards the validity of the lease.
   static void RemoveConfirmation(Lease& lease, int node) {
     lease.validity_.RemoveConfirmation(node);
   }
-  // Returns when a holder would be notified of the loss, by the confirmations so far.
+  // Returns when the lock will be reported as lost, unless nodes confirm it for longer.
   TimePoint LostAt(const Lease& lease) const;
-  // Adapts the loss margin, by which a loss is reported before the expiry, to the ttl of an
-  // extension.
+  // A loss is reported a margin before the lock expires. Sets that margin to suit `ttl`.
   void SetLossMargin(Lease& lease, milliseconds ttl);
   // Reports the loss now if it is due, because the timer may be late.
   void CheckExpiry(Lease& lease, TimePoint now);
   // Reports a held lease as lost because its time is over.
   void Expire(Lease& lease);
+  // Reports the present validity to `observer`, and then each change.
   void Observe(LeaseId id, LeaseObserver* observer);
+  // Notifies all holders that their locks are lost, for Engine::Abandon().
   void Abandon();
 
   // Notes that nodes may have the lease in a queue from now on, and send notifications for its
   // nonce.
   void SetUsesQueue(Lease& lease);
-  Lease* FindQueued(std::string_view nonce) const;  // Null for unknown nonces.
-  Lease* FindWaiting() const;                       // Any lease that waits in a queue, or null.
+  // Returns the lease with this nonce if it uses a queue, or else null.
+  Lease* FindQueued(std::string_view nonce) const;
+  Lease* FindWaiting() const;  // Any lease that waits in a queue, or null.
   // Notes that the caller has given up the lease without a release, so another process may use it.
   void OnDetached(const Lease& lease) { detached_.Add(lease.nonce()); }
   // Whether the lock with this nonce needs no release, or may belong to another process by now.
@@ -126,10 +131,16 @@ class Leases {
   static absl::Status ClosedStatus();
 
  private:
+  // Marks the lease as held, and returns the ID by which the caller refers to it.
   LeaseId GiveToCaller(Lease& lease);
+  // Records that the node has the lease's keys for the round's ttl, counted from the request.
   void Confirm(const Round& round, int node);
+  // Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it.
+  // A node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
   void UpdateValidity(Lease& lease, TimePoint now);
+  // Moves the timer that reports the loss, and notifies the holder.
   void OnValidityChanged(Lease& lease);
+  // Passes the validity to the observer. Loses the lock if the holder already considers it lost.
   void NotifyHolder(Lease& lease);
   void Lose(Lease& lease, TimePoint lost_at, const char* why);
   void FreeIfUnused(Lease& lease);
@@ -138,9 +149,10 @@ class Leases {
   Report& report_;
   NodeTable& nodes_;
   Pool<Lease, LeaseNumber> pool_;
-  int open_count_ = 0;
+  int open_count_ = 0;  // The number of leases whose LeaseId a caller still has.
   absl::flat_hash_map<std::string, Lease*> queued_;  // By nonce.
-  // A notification may arrive after its lease was freed. It must not cause a release for these.
+  // The nonces of locks that were given up without a release, and of released ones. A notification
+  // of a grant may arrive after such a lease was freed, and must not cause a release.
   RecentNonces detached_{100'000};
   RecentNonces released_{1'000};
 };

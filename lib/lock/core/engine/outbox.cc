@@ -48,7 +48,6 @@ bool Outbox::Next() {
   return true;
 }
 
-// Returns how many of the next requests can be sent in one call.
 std::size_t Outbox::CountJoined() const {
   if (!properties_.is_joinable) return 1;
   // Each name has the key of its lock and that of its fencing counter.

@@ -16,14 +16,16 @@ namespace holdfast::core {
 
 class Outbox {
  public:
-  // `has_seats`: the nodes are hash slots of a cluster (seats), so each node has different keys.
+  // `has_seats`: the nodes are seats, which are cluster slots that vote, so each has different
+  // keys.
   explicit Outbox(bool has_seats) : has_seats_(has_seats) {}
 
-  // `with_text` sends the whole script with EVAL, instead of its hash with EVALSHA.
+  // Queues the round's request for `nodes`. `with_text` sends the whole script with EVAL, instead
+  // of its hash with EVALSHA.
   void Add(Round& round, NodeSet nodes, bool with_text);
-  // Returns whether a request for a node that may lack its script must carry the script's text. It
-  // need not if another request already does. After true, OnTextDone() must follow the answer or
-  // the failure.
+  // For a node that may lack the round's script: returns whether the request must carry the
+  // script's text, which it need not if another request already does. If so, the caller must call
+  // OnTextDone() when the request is answered or has failed.
   bool NeedsText(const Round& round, int node);
   void OnTextDone(const Round& round, int node) {
     if (scripts_in_flight_.empty()) return;
@@ -67,9 +69,10 @@ class Outbox {
     int node;
   };
 
+  // Returns how many of the next requests can be sent in one call.
   std::size_t CountJoined() const;
 
-  const bool has_seats_;
+  const bool has_seats_;  // Whether each node is a cluster slot, with keys of its own.
   std::vector<ScriptInFlight> scripts_in_flight_;
   std::vector<Entry> entries_;
   std::size_t next_ = 0;  // The index of the next entry to send.
@@ -79,7 +82,8 @@ class Outbox {
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;
   ScriptCall call_{kAcquireScript, false};
-  bool in_one_slot_ = false;  // Whether the keys in `call_` have kOneSlotTag.
+  // Whether the keys in `call_` begin with kOneSlotTag, which puts them into one hash slot.
+  bool in_one_slot_ = false;
 };
 
 }  // namespace holdfast::core

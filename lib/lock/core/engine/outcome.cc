@@ -70,6 +70,7 @@ const char* SummaryOfOneServer(Failure::Kind kind, Vote vote) {
   }
 }
 
+// Returns the first part of the error message, for any failure except a held lock.
 std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
   const int nodes = tally.nodes();
   if (nodes == 1) return SummaryOfOneServer(kind, tally.vote(0));

@@ -39,6 +39,7 @@ struct Votes : Tally {
 
   // Whether so many nodes refuse the caller's number of permits that no quorum is left.
   bool RefusesLimit() const { return PreventsQuorum(other_limit.count()); }
+  // Returns the node's entry in `views`, which it creates if necessary.
   NodeView& ViewOf(int node) {
     views.resize(nodes());
     return views[node];

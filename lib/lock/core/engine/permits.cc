@@ -9,7 +9,7 @@
 namespace holdfast::core {
 namespace {
 
-constexpr int kMostDoublings = 7;
+constexpr int kMostDoublings = 7;  // How often SplitDelay() doubles at most.
 constexpr milliseconds kShortestSplitDelay = kLongestSplitDelay / (1 << kMostDoublings);
 
 // How often a call that does not queue tries again because the nodes granted different slots.
@@ -20,7 +20,7 @@ constexpr int kMostDisagreements = 6;
 constexpr milliseconds kBlockMargin{100};
 constexpr milliseconds kLongestBlock{5'000};
 
-// A polling writer of several names blocks readers only in the first attempts of each cycle.
+// A writer that polls for several locks blocks readers only in the first 24 of every 32 attempts.
 constexpr int kAttemptsPerCycle = 32;
 constexpr int kBlockingAttemptsPerCycle = 24;
 
@@ -34,8 +34,8 @@ nanoseconds SplitDelay(const Votes& votes, int earlier_splits) {
   return delay;
 }
 
-// Callers begin their search for a free slot at random ones, so that the order in which their
-// requests reach a node rarely matters.
+// Each caller has the nodes search for a free permit from a random slot number, so that the order
+// in which their requests reach a node rarely matters.
 void Permits::PrepareAttempt(Acquisition& call) {
   Lease& lease = call.round->lease();
   Share& share = lease.share;
@@ -52,8 +52,9 @@ bool Permits::HasAgreedSlot(const Round& round) {
   return round.lease().share.limit == 0 || AgreedSlot(round.slots, round.votes.quorum()) != 0;
 }
 
-// After their first disagreement, all callers follow the first node, which has given each of them a
-// different slot. After further ones, they choose at random among the best slots.
+// When the nodes first grant different slot numbers, all callers follow the first node, which has
+// given each caller its own number. If that happens again, they choose at random among the numbers
+// that most nodes offer.
 void Permits::ChooseNextSlot(Acquisition& call) {
   const std::uint64_t choice = call.slot.disagreement_count == 0 ? 0 : context_.Random();
   call.slot.likeliest = LikeliestSlot(call.round->slots, choice);
@@ -100,8 +101,6 @@ bool Permits::CorrectSlot(Lease& lease, int node, const Grant& grant, TimePoint 
   return true;
 }
 
-// Asks the nodes in `wrong_slot` to move the permit to its agreed slot. Without this correction,
-// they would hand the wrong slot to the next holder, too (S5).
 void Permits::StartSlotCorrection(Lease& lease, NodeSet wrong_slot, TimePoint now) {
   if (lease.phase() == Lease::Phase::kEnded) return;
   Round& round = rounds_.New(RequestKind::kCorrectSlot, lease, context_.Deadline(now));
@@ -166,7 +165,6 @@ void Permits::UnblockReaders(Acquisition& call, TimePoint now) {
   if (call.slot.has_blocked_readers) SendReaderBlock(call, milliseconds(0), now);
 }
 
-// Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
 void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now) {
   Lease& lease = leases_.New(call.names, block_for);
   Round& round = rounds_.New(RequestKind::kBlockReaders, lease, context_.Deadline(now));

@@ -16,6 +16,7 @@ inline bool WantsSharedLock(const AcquireOptions& options) {
   return options.shared || options.max_holders > 0;
 }
 
+// The limit up to which SplitDelay() doubles.
 inline constexpr milliseconds kLongestSplitDelay{640};
 
 // Returns the delay before an attempt is repeated because the nodes' grants are split between
@@ -27,23 +28,27 @@ class Permits {
   Permits(Context& context, Rounds& rounds, Leases& leases, Extensions& extensions)
       : context_(context), rounds_(rounds), leases_(leases), extensions_(extensions) {}
 
-  // Makes the call's new attempt one for a reader or a permit.
+  // Marks the call's new attempt as a reader or a permit, and picks a permit's preferred slot
+  // number.
   void PrepareAttempt(Acquisition& call);
-  // Whether a quorum has granted the same slot. Always true for an exclusive lock or a reader.
+  // Whether a quorum has granted a permit the same slot number. Always true for other locks.
   static bool HasAgreedSlot(const Round& round);
-  // Chooses the slot for the next attempt, after a quorum has granted this one different slots.
+  // Chooses the slot number for the next attempt, after the nodes have granted this one different
+  // numbers.
   void ChooseNextSlot(Acquisition& call);
-  // Decides an attempt that does not queue, and that a quorum has granted different slots.
+  // Returns what to do after a quorum has granted a permit, but with different slot numbers. Only
+  // for attempts that do not queue.
   Next DecideDisagreement(Acquisition& call, TimePoint now);
-  // Stores the slot that a quorum has granted in the lease, and corrects nodes that granted
-  // another.
+  // Stores in the lease the slot number that a quorum has granted. Asks nodes that granted another
+  // number to move the permit.
   void KeepAgreedSlot(Round& round, TimePoint now);
 
-  // If the permit has its slot and `grant` is for another one, asks the node to move it and returns
-  // true. Such a grant must not be counted.
+  // If `grant` is for another slot number than a quorum has given the permit, asks the node to move
+  // the permit, and returns true. Such a grant must not be counted.
   bool CorrectSlot(Lease& lease, int node, const Grant& grant, TimePoint now);
   // Counts the grant of a single name as the node's vote, even if the node has refused before.
   void CountGrant(Round& round, int node, const Grant& grant);
+  // Records that the node refuses because the semaphore has another number of permits.
   static void Count(Round& round, int node, answer::OtherLimit other);
   // If readers or permits hold a busy lock, records their number and describes them for messages.
   static void CountHolders(Round& round, int node, const answer::Busy& busy);
@@ -57,7 +62,10 @@ class Permits {
   void Downgrade(LeaseId id, StatusDone done, TimePoint now);
 
  private:
+  // Asks the nodes in `wrong_slot` to move the permit to the slot number of its quorum. Otherwise
+  // they would hand the wrong number to the next holder, too (S5).
   void StartSlotCorrection(Lease& lease, NodeSet wrong_slot, TimePoint now);
+  // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
   void SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now);
 
   Context& context_;

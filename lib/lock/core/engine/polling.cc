@@ -11,8 +11,9 @@ constexpr milliseconds kExpiryMargin{2};
 constexpr milliseconds kTurnSpread{20};
 constexpr milliseconds kLongestSpread{1'000};
 
-// Waiters also poll before that, because a holder may release the lock without a handover. They
-// share the work: at position n, a waiter polls within kShortestPoll + n * kPollPerPosition.
+// Waiters also poll before the key expires, because a holder may release the lock without a
+// handover. They share the work: at position n, a waiter polls within kShortestPoll + n *
+// kPollPerPosition.
 constexpr milliseconds kPollPerPosition{200};
 constexpr milliseconds kShortestPoll{50};
 constexpr milliseconds kLongestPollOfFirst{1'800};
@@ -52,6 +53,7 @@ bool IsHeldByOne(const Votes& votes) {
   return false;
 }
 
+// Records the call's position in the queue, and whether a new holder has bypassed the queue.
 void RecordPosition(const Votes& votes, WaitProgress& waiting) {
   bool has_same_holder = false;
   std::uint64_t counter = 0;

@@ -11,8 +11,8 @@
 
 namespace holdfast::core {
 
-// For an attempt with too few grants: whether the vote may be split between waiters. Otherwise one
-// holder has a quorum, and merely lacks the nodes that granted.
+// For an attempt with too few grants: whether the nodes may have granted the lock to different
+// waiters. If false, one holder has a quorum, and the nodes that granted merely lack its key.
 bool IsSplit(const Round& round);
 
 // Returns when an attempt with a split vote is repeated, and counts the split.

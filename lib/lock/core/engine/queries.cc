@@ -72,13 +72,12 @@ void Queries::Decide(Round& round, TimePoint now) {
   rounds_.Complete(round, is_resized ? absl::OkStatus() : leases_.FailureOf(round));
 }
 
-// If a broken connection has kept the round from a quorum, replaces it by one that waits for the
-// reconnect, and returns true (rule 13).
 bool Queries::RepeatAfterReconnect(Round& round, TimePoint now) {
   if (!rounds_.NeedsReconnect(round, now)) return false;
   const NodeSet answered = round.votes.nodes_with(Vote::kGranted) | round.skipped;
   if ((nodes_.reconnecting() - answered).none() || now >= round.deadline) return false;
-  // If the first break was executed, a second one would report that the lock was already free.
+  // break.lua frees a lock by force. If it has run already, a repetition would report that the lock
+  // was free.
   if (round.query && round.query->query.script == &kBreakScript) return false;
   Round& again = rounds_.New(round.kind(), round.lease(), round.deadline);
   again.skipped = round.skipped;
@@ -131,7 +130,6 @@ void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease
   rounds_.Start(round, now);
 }
 
-// A probe acquires its lock, extends it on the nodes that granted it, and releases it.
 void Queries::ContinueProbe(Round& last, TimePoint now) {
   const auto running = std::find_if(probes_.begin(), probes_.end(), [&](const RunningProbe& probe) {
     return probe.round == &last;

@@ -26,20 +26,26 @@ class Queries {
   void Probe(VotesDone done, TimePoint now);
   void Abandon();
 
+  // Stores a node's reply to the script of Run().
   static void Count(Round& round, int node, ReplyView reply);
+  // Once all nodes have answered or failed, completes the operation or starts its next round.
   void Decide(Round& round, TimePoint now);
 
  private:
   struct RunningProbe {
     std::vector<NodeVote> votes;  // For each node: its first failure, or kGranted.
     VotesDone done;
-    const Round* round = nullptr;
+    const Round* round = nullptr;  // The probe's current step: its acquire, extension or release.
   };
 
+  // If a broken connection has kept the round from a quorum, replaces it by one that waits for the
+  // reconnect, and returns true (rule 13).
   bool RepeatAfterReconnect(Round& round, TimePoint now);
   void FinishQuery(Round& round, TimePoint now);
   void StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,
                        TimePoint now);
+  // Starts the probe's step after `last`, or calls back. A probe acquires a test lock, extends it
+  // on the nodes that granted it, and releases it.
   void ContinueProbe(Round& last, TimePoint now);
 
   Context& context_;

@@ -50,8 +50,8 @@ enum class AcquisitionNumber : std::uint32_t {};
 // A caller's handle for a held lock. Once the caller has released or forgotten the lock, a call
 // with this ID fails as lost.
 struct LeaseId {
-  LeaseNumber slot = LeaseNumber::kNone;
-  std::uint32_t generation = 0;  // Distinguishes the leases that use one slot after another.
+  LeaseNumber slot = LeaseNumber::kNone;  // The lease's index in the pool.
+  std::uint32_t generation = 0;           // Distinguishes the leases that reuse that index.
 };
 
 // The engine reports changes of a lease to its holder through this interface.
@@ -66,6 +66,7 @@ class LeaseObserver {
   ~LeaseObserver() = default;
 };
 
+// Completion callbacks: of Engine::Acquire(), of a call without a result, and of Engine::Probe().
 using AcquireDone = absl::AnyInvocable<void(Engine&, absl::StatusOr<LeaseId>)>;
 using StatusDone = detail::Completion<absl::Status>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
@@ -82,14 +83,14 @@ struct LeaseOnNodes {
   NodeSet may_get_keys = {};
   // Whether an extension or a repair was sent, so the keys may outlast the known validity.
   bool was_extension_sent = false;
-  // Whether a node refused this attempt before it answered this client's own release of the same
-  // name. Acquirer sets this, and replaces such an attempt at once (rule 16).
+  // Whether a node refused this attempt while this client's own release of the same lock was still
+  // unanswered there. Acquirer then replaces the attempt at once (rule 16).
   bool has_overtaken_release = false;
   // Whether a caller has waited for the release until its deadline, without a result.
   bool is_release_overdue = false;
-  // The number of rounds that refer to the lease. The lease is not freed before they are.
+  // The number of rounds that refer to the lease. It cannot be freed until this is 0.
   int round_count = 0;
-  // After this time, no node executes any of the requests that can create the keys.
+  // After this time, no node executes any of the requests sent so far that can create the keys.
   TimePoint may_get_keys_until = kLongAgo;
   // By this time, the keys have expired on all nodes, so a release need not be repeated.
   TimePoint keys_expire_by = kLongAgo;
@@ -103,8 +104,8 @@ struct ExtensionState {
   // When the next automatic extension starts; kNever if none is scheduled. A lease without
   // automatic extension has kLongAgo, so that nothing can bring this time forward.
   TimePoint next_at = kLongAgo;
-  // When the next extension is needed to keep the lock. An earlier one only serves to find and
-  // repair nodes that lack the keys.
+  // When the next extension is needed to keep the lock. An extension before this time only serves
+  // to find and repair nodes that lack the keys.
   TimePoint regular_at;
 
   bool is_automatic() const { return next_at != kLongAgo; }
@@ -113,9 +114,9 @@ struct ExtensionState {
 // The times of a held lock, for statistics and the observer. Written by Report.
 struct HoldTimes {
   LabelStats* stats = nullptr;  // Null for a lock that was attached by its release token.
-  TimePoint held_since = {};
-  // When the lock counts in LabelStats::near_max_hold. kNever if it has no max_hold, or has been
-  // counted already.
+  TimePoint held_since = {};    // When the lock was acquired or attached.
+  // When the lock will have used up 80 % of its max_hold, and is counted in
+  // LabelStats::near_max_hold. kNever if it has no max_hold, or has been counted already.
   TimePoint near_max_hold_at = kNever;
   nanoseconds waited{0};  // How long it took to acquire the lock.
   nanoseconds held{0};    // Set when the lock is released or lost.
@@ -129,14 +130,15 @@ struct RepairState {
   bool was_removal_reported = false;  // Whether the observer was notified of that deletion.
 };
 
-// For each node, the client ID in the queue entry that an attempt has requested there, or 0 without
-// a request. Empty if the attempt did not queue. The ID changes with each connection.
+// For each node, the client ID under which an attempt has requested a queue entry there, or 0 if it
+// has not. Empty if the attempt did not queue. The ID changes with each connection.
 using Subscribers = std::vector<std::uint64_t>;
 
 // Identifies the queue entry of an attempt, so that the call's next attempt can replace it.
 struct EntryId {
   std::array<char, kNonceDigits> nonce;
-  int preferred_slot;  // Of a permit, as Share::slot_argument() encodes it.
+  // The slot number that a permit asks for, as Share::slot_argument() encodes it.
+  int preferred_slot;
   Subscribers subscribers = {};
 };
 
@@ -145,7 +147,8 @@ struct EntryId {
 struct LateGrants {
   // Nodes whose grant would still count. A node is removed when it answers an extension.
   NodeSet awaited;
-  // Round::incarnations_seen() and Round::sent_at() of the attempt, whose round may be freed.
+  // How many server processes the client had seen when it sent the attempt, and when that was. Both
+  // are copied from the attempt's round, which may be freed.
   std::uint32_t incarnations_seen = 0;
   TimePoint sent_at;
   NodeSet notified = {};  // Nodes whose late grant has arrived.
@@ -154,13 +157,14 @@ struct LateGrants {
 // How a lease takes part in the queue of its lock. Written mostly by WaitQueue. The release reads
 // it to remove the queue entries, and to hand the lock over to the next waiter.
 struct LeaseInQueue {
-  // Whether the release may pause the queue for polling clients (AcquireOptions::gives_way).
+  // Whether the release may pause the queue, so that clients that poll get a chance at the lock
+  // (AcquireOptions::gives_way).
   bool may_pause = false;
   // Whether the attempt was refused, and its caller polls instead of queuing. The release then sets
   // the polling flag on the nodes, which makes the queue pause for pollers (Q1).
   bool is_caller_polling = false;
-  // Whether the caller requests the lock again right after the release, together with its other
-  // names. The nodes must then not hand the lock over.
+  // Whether the caller releases this lock only to request it again at once, together with the other
+  // locks that it wants. The nodes must then not hand it to the next waiter.
   bool will_be_retaken = false;
   // Nodes that may still have a queue entry of the lease after a quorum has granted it.
   NodeSet queued_on;
@@ -169,7 +173,7 @@ struct LeaseInQueue {
   // When the holder called Acquire; kNever if it attached the lock by its release token.
   TimePoint wanted_since = kNever;
   Subscribers subscribers;                // Written by Rounds, when it sends the request.
-  std::optional<EntryId> previous_entry;  // The entry of the attempt that this one replaces.
+  std::optional<EntryId> previous_entry;  // The queue entry of the attempt that this one replaces.
   LateGrants late_grants;
   SlotPtr<Round> waiting_round;  // The attempt's round while it waits in the queue; otherwise null.
 
@@ -185,10 +189,10 @@ struct LeaseJob {
   // The nonces of the call's failed attempts. The nodes ignore run records that these have left.
   std::vector<std::string> earlier_nonces;
   std::string how_ended = {};  // The outcome of the run, for its records. May be empty.
-  // Whether nodes may have a run record although the job does not run, so the release must remove
-  // it.
+  // Whether the release must remove the attempt's run records, because the job does not run.
   bool must_withdraw = false;
-  // Whether a node has accepted the run although it may have lost an earlier record of it (J13).
+  // Whether the run may be a duplicate: a node has accepted it, but may have lost the record of an
+  // earlier start (J13).
   bool may_repeat = false;
 };
 
@@ -197,7 +201,7 @@ struct LeaseJob {
 class Lease {
  public:
   enum class Phase : std::uint8_t {
-    kAcquiring,
+    kAcquiring,  // The attempt is under way.
     kHeld,
     kLost,   // Expired, or deleted on so many nodes that no quorum is left. Never held again.
     kEnded,  // The caller has released or forgotten the lock, or the attempt has failed.
@@ -213,7 +217,7 @@ class Lease {
   // A random ID that a release by token writes into its tombstone on the nodes. With it, a repeated
   // release can distinguish its own deletion from somebody else's (rule 17).
   std::uint64_t releaser_id() const { return releaser_id_; }
-  // Whether the keys were released while the job keeps running, as Overlap::kAllow demands.
+  // Whether the job runs on without its lock, which Overlap::kAllow releases at the start of a run.
   bool is_unlocked() const { return state_.is_unlocked; }
   // Whether the lease uses the lock's queue: it has requested an entry, or its release has found
   // waiters. Its release then removes the entry and hands the lock over.
@@ -221,6 +225,7 @@ class Lease {
   TimePoint valid_until() const { return state_.valid_until; }
   milliseconds ttl() const { return state_.ttl; }
   std::string_view nonce() const { return {nonce_.data(), nonce_.size()}; }
+  // Whether the release must remove run records from the nodes, because the job does not run.
   bool must_withdraw_run() const { return job != nullptr && job->must_withdraw; }
   // Returns the nodes that are certain to keep the keys beyond `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
@@ -252,7 +257,9 @@ class Lease {
     milliseconds ttl{0};
     nanoseconds loss_margin{0};  // The lock is reported as lost this long before `valid_until`.
     LeaseObserver* observer = nullptr;
-    TimePoint holder_lost_at = {};  // The last `lost_at` that the observer has accepted.
+    // When the holder's own timer will report the loss: the last `lost_at` that the observer
+    // accepted.
+    TimePoint holder_lost_at = {};
   };
 
   State state_;
@@ -269,17 +276,18 @@ struct RoundRequest {
   bool is_probe = false;  // Whether the round is a step of Engine::Probe().
   NodeSet skipped;        // Nodes that get no request.
   NodeSet unjoined;       // Nodes on which the request must not share a script call with others.
-  // For an extension: the nodes whose late grants (LateGrants) had arrived before it was sent.
+  // For an extension: the nodes that had already notified this client of a grant from their queue
+  // when the extension was sent (LateGrants).
   NodeSet notified_before;
   milliseconds ttl{0};
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
   std::int64_t proposed_fence = 0;
-  // For a release that may pause the queue for polling clients: the start of the current period of
-  // kPausePeriodUs, by the nodes' clocks. Otherwise 0.
+  // For a release that may pause the queue for polling clients: when the current period began, in
+  // µs by the nodes' clocks. Periods last kPausePeriodUs. 0 for other requests.
   std::int64_t pause_period_us = 0;
-  // Whether this client assumes that others poll without setting the polling flag. An attempt then
-  // sets the flag for them, and a release acts as if it were set (Q3).
+  // Whether this client assumes that others poll for the lock without setting the polling flag on
+  // the nodes. An attempt then sets the flag for them, and a release acts as if it were set (Q3).
   bool expects_pollers = false;
   TimePoint deadline;
   SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
@@ -291,8 +299,8 @@ struct QueueVotes {
   NodeSet requested;  // Nodes that were sent a request for a queue entry.
   NodeSet denied;     // Nodes whose ACL denies the request, or that lack a command for queues.
   NodeSet queued;     // Nodes that have the attempt in their queue.
-  // Nodes whose notification of a grant cannot count as a vote, because it lacks a fencing counter
-  // or the grant may not be on disk yet.
+  // Nodes that have notified this client of a grant that cannot count as a vote, because the grant
+  // lacks a fencing counter or may not be on disk yet.
   NodeSet unproven;
   // Whether a node has granted the lock by a notification, so the other nodes' refusals may be
   // outdated.
@@ -353,9 +361,10 @@ class Round : public RoundRequest {
   JobVotes job;
   // The fencing counters that the nodes have granted, at the index `node * names + name`.
   absl::InlinedVector<std::int64_t, 5> counters;
-  std::vector<Slots> slots;  // For a permit: what each node has granted, or empty.
-  StatusDone done;           // The caller's callback, if any. Rounds::Complete() calls it.
-  std::unique_ptr<RunningQuery> query;
+  // For a permit: the slot numbers that each node has granted or reported free, if any.
+  std::vector<Slots> slots;
+  StatusDone done;  // The caller's callback, if any. Rounds::Complete() calls it.
+  std::unique_ptr<RunningQuery> query;  // Null unless the round runs a script for Engine::Run().
 
  private:
   friend class Rounds;
@@ -366,8 +375,9 @@ class Round : public RoundRequest {
         false;                  // Some nodes were connecting for the first time when it was sent.
     bool is_overdue = false;    // The deadline passed before the decision.
     NodeSet given_script_text;  // Nodes that were sent the script with EVAL, after NOSCRIPT.
-    int gate_index = -1;  // The index in Rounds::gated_ while it waits for connections, or -1.
-    int pin_count = 0;    // A reference count: unanswered requests, and decisions to be made.
+    // The round's index in Rounds::gated_ while it waits for connections; otherwise -1.
+    int gate_index = -1;
+    int pin_count = 0;  // A reference count: unanswered requests, and decisions to be made.
     std::uint32_t incarnations_seen = 0;
     TimePoint sent_at;
     SlotPtr<Lease> lease;
@@ -388,17 +398,18 @@ class Round : public RoundRequest {
     NodeSet lost_answer;
     // Nodes whose answer to the latest request is expected.
     NodeSet in_flight;
-    // Nodes that were sent the release when no older request could create the keys any more.
+    // Nodes that were sent the release so late that no older request could create the keys after
+    // it.
     NodeSet got_final_request;
-    // Nodes that were sent the release before their admission had given this client a pass. They
-    // cannot hand the lock over without one, so they get the release again.
+    // Nodes that were sent the release before they had given this client a pass, the token that
+    // allows grants. They could not hand the lock to a waiter, so they get the release again.
     NodeSet sent_without_pass;
-    // Outstanding nodes that have answered with an error. Rounds::OnRetryTimer() retries these.
+    // Nodes in `outstanding` that have answered with an error. Rounds::OnRetryTimer() retries them.
     NodeSet refused;
     // Whether the request was sent at all, so that each further one is a repetition.
     bool was_sent = false;
-    // Whether the latest script call had only this release, so that no other can have caused an ACL
-    // denial.
+    // Whether the latest script call carried only this release. If so, an ACL denial of that call
+    // cannot be due to another request.
     bool was_sent_alone = false;
     TimePoint refused_at;  // When a node last answered with an error.
   };
@@ -412,19 +423,19 @@ class Round : public RoundRequest {
 struct WaitProgress {
   // The index of the name that the call waits for; -1 until an attempt shows which name is held.
   int name_index = 0;
-  // The index of the name in whose queue the call last reached the front; -1 if there is none.
+  // The index of the name for which the call last reached the front of a queue; -1 if it never has.
   int last_turn_index = -1;
   // The number of attempts in a row in which no single name was held on enough nodes to prevent a
   // quorum.
   int minority_refusals = 0;
   // The number of attempts in a row that some nodes granted, but fewer than a quorum.
   int split_count = 0;
-  // Whether the current attempt has such a split vote, and its timer is set to replace it.
+  // Whether only some nodes have granted the current attempt, and a timer will replace it.
   bool is_split = false;
   // Whether an attempt was repeated because its grant came late and left little validity. The next
   // grant is accepted even if it is late, too.
   bool has_repeated_late_grant = false;
-  // Whether the call is in WaitQueue's list of this client's waiters for the name.
+  // Whether the call is in WaitQueue's list of this client's calls that wait for the same lock.
   bool is_listed = false;
   // Whether the lock got a new holder while the call did not advance, so somebody bypasses the
   // queue.
@@ -433,7 +444,7 @@ struct WaitProgress {
   // them. Both are 0 if the call has never had a queue entry.
   int position = 0;
   int queue_length = 0;
-  // The holder's fencing counter in that report. A different one reveals a new holder.
+  // The holder's fencing counter, as the nodes last reported it. A change reveals a new holder.
   std::uint64_t holder_counter = 0;
   // The sort key of all the call's queue entries; 0 before the first attempt that queues.
   std::int64_t ticket = 0;
@@ -445,12 +456,14 @@ struct WaitProgress {
   std::optional<EntryId> latest_entry = {};
 };
 
-// What an Acquire call remembers between attempts about permits and readers. A permit needs the
-// same slot, a number up to the semaphore's limit, on a quorum. Written by Permits.
+// What an Acquire call remembers about permits and readers from one attempt to the next. The
+// permits of a semaphore are numbered slots, and a quorum must grant the same slot. Written by
+// Permits.
 struct SlotChoice {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
   bool has_blocked_readers = false;
-  // The slot that the next attempt requests, after the nodes have granted different ones; else 0.
+  // The permit slot that the next attempt requests, after the nodes have granted different ones;
+  // otherwise 0.
   int likeliest = 0;
   int disagreement_count = 0;  // How often the nodes have granted different slots.
 };
@@ -458,10 +471,11 @@ struct SlotChoice {
 // What an Acquire call for a scheduled run keeps besides its attempt. Written by RunRecords.
 struct JobCheck {
   SlotPtr<Round> round;  // The round that checks whether the job has run; null if none is active.
-  std::vector<std::string> recorded_nonces;  // Of the attempts that may have left run records.
+  // The nonces of the call's attempts that may have left run records on the nodes.
+  std::vector<std::string> recorded_nonces;
 };
 
-// Whether Throttle lets a call request a queue entry.
+// Whether a call may request a queue entry. Throttle limits the unanswered requests of this kind.
 enum class ThrottleState : std::uint8_t {
   kIdle,      // The call has no such request to send or to wait for.
   kDeferred,  // The call must wait, because too many requests of other calls are unanswered.
@@ -491,7 +505,7 @@ struct Progress {
   const AcquireOptions* options = nullptr;  // Owned by the caller.
   // Why the latest attempt failed. The error message is only built if somebody needs it.
   Failure::Kind failure_kind = Failure::Kind::kOther;
-  const char* summary = nullptr;  // A string literal, or null if the votes give the reason.
+  const char* summary = nullptr;  // Of that failure; null if the votes give the reason.
 };
 
 // A call of Acquire. Each of its attempts has its own lease.

@@ -107,9 +107,6 @@ void Releases::RecordOutcome(Lease& lease, StatusDone done, TimePoint now) {
   rounds_.Start(round, now);
 }
 
-// Sets the arguments with which a release hands the lock to the next waiter. All nodes get the same
-// proposed fence and period, so they agree on the next fencing token, and pause the queue for
-// polling clients at the same time.
 void Releases::PlanHandOver(Round& release, TimePoint now) {
   const LeaseInQueue& entry = release.lease().queue;
   release.proposed_fence = nodes_.ProposeFence(now);
@@ -117,15 +114,16 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   if (!entry.may_pause || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
   const std::int64_t period_start_us = nodes_.ToNodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
-  // If the holder asked for the lock only within this period, the release sends no period. That
-  // saves the nodes work in most releases.
+  // The release asks for a pause only if the holder may have requested the lock before this period
+  // began. That saves the nodes work in most releases.
   if (entry.wanted_since == kNever || nodes_.ToNodeMicros(entry.wanted_since) < period_start_us) {
     release.pause_period_us = period_start_us;
   }
 }
 
 void Releases::Count(Round& round, int node, answer::Confirmation confirmation, TimePoint now) {
-  // This client got the lock without queuing, so it has sent a release that cannot hand over.
+  // This client got the lock without queuing, so its release used a script that cannot hand the
+  // lock to a waiter.
   if (confirmation.others_wait && !round.lease().uses_queue()) {
     leases_.SetUsesQueue(round.lease());
     PlanHandOver(round, now);
@@ -153,8 +151,6 @@ void Releases::Decide(Round& round, TimePoint now) {
   rounds_.Complete(round, std::move(status));
 }
 
-// The caller waits until a quorum has the outcome of its run. The call succeeds even without one,
-// because no lock stays taken, and the outcome is repeated in the background.
 void Releases::DecideOutcome(Round& round) {
   const Tally& tally = round.votes;
   const int confirmed = tally.count(Vote::kGranted) + tally.count(Vote::kAbsent);

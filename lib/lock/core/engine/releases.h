@@ -29,13 +29,21 @@ class Releases {
   void Undo(Round& round, TimePoint now);
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
+  // Counts a node's confirmation of a release or of a job's outcome.
   void Count(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
+  // Completes a release or the recording of an outcome, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
 
  private:
   // Writes the outcome of a job's run into its run records, in the background if `done` is null.
   void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
+  // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending. The
+  // call always succeeds, because no lock stays taken, and the request is repeated in the
+  // background.
   void DecideOutcome(Round& round);
+  // Sets the arguments with which a release hands the lock to the next waiter. All nodes get the
+  // same ones, so they agree on the next fencing token, and on when to pause the queue for polling
+  // clients.
   void PlanHandOver(Round& release, TimePoint now);
 
   Context& context_;

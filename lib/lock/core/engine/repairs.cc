@@ -53,7 +53,8 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   // Each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease (R1).
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
-  // The end of repairs is reported only if the lock survives. Otherwise its loss is reported.
+  // The observer learns that a deleted key has stopped all repairs only if the lock survives.
+  // Otherwise it learns of the loss.
   RepairState& repair = lease.repair;
   if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
     repair.was_removal_reported = true;
@@ -62,7 +63,8 @@ void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint n
   if (!answer.has_lock) {
     Start(round, NodeSet().set(node), now);
   } else if (votes.count(Vote::kGranted) == votes.quorum()) {
-    // This answer has completed the quorum, so the nodes that answered before it are due.
+    // This answer has completed the quorum, so the nodes that lacked the key earlier are repaired
+    // now.
     Start(round, votes.nodes_with(Vote::kAbsent), now);
   }
 }

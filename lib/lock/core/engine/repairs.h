@@ -31,6 +31,7 @@ class Repairs {
   std::uint64_t CountWithoutSpare() const;
 
  private:
+  // Puts the keys on the voting nodes among `lacking`, which `extension` has found without them.
   void Start(const Round& extension, NodeSet lacking, TimePoint now);
 
   Context& context_;
@@ -39,7 +40,7 @@ class Repairs {
   Rounds& rounds_;
   Leases& leases_;
   Extensions& extensions_;
-  NodeSet voters_;
+  NodeSet voters_;  // The voting nodes at the last OnVotersChanged().
 };
 
 }  // namespace holdfast::core

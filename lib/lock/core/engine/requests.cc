@@ -19,8 +19,8 @@ namespace {
 // safety.
 constexpr milliseconds kCounterRetention = std::chrono::hours(1);
 
-// For this long, a permit reports when a quorum accepted its number of permits. Clocks drift apart,
-// so an older time cannot be converted to a node's clock (S6).
+// The requests of a permit say when a quorum accepted the semaphore's number of permits, but only
+// for this long. Clocks drift apart, so an older time cannot be converted to a node's clock (S6).
 constexpr milliseconds kLongestLimitReport = std::chrono::minutes(1);
 
 // Arguments with a special meaning for the scripts.
@@ -31,7 +31,7 @@ constexpr std::string_view kCallerPolls = "polls";  // Instead of a fence: set t
 constexpr std::string_view kOthersPoll = "polled";  // Makes wait.lua set the polling flag.
 constexpr std::string_view kOnlyCheck = "";         // Instead of the fence in fire.lua.
 constexpr std::string_view kRunIfUnknown = "run";   // Makes fire.lua apply Unknown::kRun.
-constexpr int kSlotOfExclusiveLock = -1;
+constexpr int kSlotOfExclusiveLock = -1;            // Instead of a permit's slot number.
 
 // Returns for how many ms the nodes keep the fencing counter. The name of a probe is never used
 // again, so its counter may expire at once.
@@ -39,6 +39,7 @@ std::int64_t RetentionOf(const Round& round) {
   return round.is_probe ? 1 : kCounterRetention.count();
 }
 
+// Returns the hash tag that puts all keys into one hash slot, or "" if the node does not need it.
 std::string_view SlotTagOf(const Recipient& to) { return to.needs_one_slot ? kOneSlotTag : ""; }
 
 // Returns the round's deadline in Unix milliseconds by the node's clock, rounded up.
@@ -46,7 +47,8 @@ std::int64_t DeadlineOnNode(const Round& round, const Recipient& to) {
   return FloorMs(round.deadline) + 1 + to.clock_offset_ms;
 }
 
-// Returns the pass for a script that hands the lock over only if it gets one.
+// Returns the pass, the token that lets a script grant the lock to the next waiter, or kNoHandover
+// if the caller wants the lock again at once.
 std::string_view HandoverPassOf(const Lease& lease, const Recipient& to) {
   return lease.queue.will_be_retaken ? kNoHandover : to.pass;
 }
@@ -80,7 +82,7 @@ std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
          EntryText(lease, to, previous->subscribers, previous->preferred_slot);
 }
 
-// Writes the key of the node's guard, and for each name the key of its lock and, if
+// Writes the key of the node's guard hash, and for each name the key of its lock and, if
 // `with_counters`, that of its fencing counter.
 void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
                bool with_counters = true) {
@@ -98,8 +100,9 @@ void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
   }
 }
 
-// The Declare functions add keys that the scripts derive themselves. A call still lists them after
-// its other keys, because some servers and proxies allow a script only declared keys.
+// The Declare functions list keys whose names the scripts compute themselves, because some servers
+// and proxies allow a script only declared keys. The tombstone is the key that a release by token
+// leaves behind.
 void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key,
            absl::StrCat(ToAbsl(kRevokedPrefix.substr(kGuardKey.size())), ToAbsl(lease.nonce())));
@@ -111,6 +114,7 @@ void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
   }
 }
 
+// Declares the key that shows whether anybody has queued on the node recently.
 void DeclareWaitsKey(const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key, kWaitsKey.substr(kGuardKey.size()));
 }
@@ -145,6 +149,7 @@ void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   }
 }
 
+// For wait.lua, which grants the lock or puts the attempt into its queue.
 void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
@@ -175,6 +180,7 @@ void WriteHead(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(RetentionOf(first));
 }
 
+// For finalise.lua, which raises the node's fencing counters to the holder's fencing tokens.
 void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
@@ -186,8 +192,9 @@ void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   }
 }
 
-// A release by token writes a tombstone (R9). A release that has lost an answer reads it, to learn
-// whether somebody else has deleted the lock (rule 17).
+// Whether the release needs the tombstone, the key that marks a lock as released by token. A
+// release by token writes it (R9). A release whose answer was lost reads it, to learn whether
+// somebody else has deleted the lock (rule 17).
 bool UsesTombstone(const Round* release) {
   return release->lease().is_by_token() || release->has_lost_an_answer();
 }
@@ -217,6 +224,7 @@ std::string PauseText(const Round& release) {
                       release.expects_pollers ? "" : ":if-polled");
 }
 
+// For leave.lua, which removes the lease's queue entry and hands the lock to the next waiter.
 void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
@@ -241,12 +249,14 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteFences(lease, call);
 }
 
+// For present.lua, which shows the node that this waiting client is still alive.
 void WritePresent(CallRounds, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Argument(SubscriberText(to.subscriber));
   call.Argument(to.owner);
 }
 
+// For want.lua, which blocks new readers and permits while a writer waits.
 void WriteWant(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const milliseconds block_for = rounds.front()->ttl;
   WriteKeys(rounds, to, call);
@@ -285,12 +295,13 @@ void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   if (run.unknown == Unknown::kRun) call.Argument(kRunIfUnknown);
 }
 
+// For withdraw.lua, which removes the run record of a job that did not start.
 void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteJobHead(rounds.front()->lease(), to, call);
   call.Argument(kRunRecordRetention.count());
 }
 
-// The arguments of ended.lua begin with those of withdraw.lua.
+// For ended.lua, which records how a run ended. Its arguments begin with those of withdraw.lua.
 void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteWithdraw(rounds, to, call);
   const Round& outcome = *rounds.front();
@@ -305,13 +316,14 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
   // An attempt sends its ticket, which orders the queue.
   if (RowOf(round).keys == KindRow::kCreates) return lease.queue.ticket;
-  // A repair sends for how many ms a refusal pauses the queue, if the script's default is too
-  // short. Without automatic extension, the next repair comes after about a third of the ttl (R6).
+  // A node that refuses a repair pauses the lock's queue. The repair says for how many ms, or 0 for
+  // the default. Without automatic extension, the next repair comes after about a third of the ttl
+  // (R6).
   if (round.kind() == RequestKind::kRepair) {
     return lease.extension.is_automatic() ? 0 : round.ttl.count() / 2;
   }
-  // Other requests send when a quorum accepted the number of permits, or 0. The newer number wins
-  // on a node (S6).
+  // Other requests send the time at which a quorum accepted the number of permits, or 0. A node
+  // keeps the number with the later time (S6).
   const bool is_recent =
       lease.share.requested_at > to.now - kLongestLimitReport && to.now <= round.deadline;
   return is_recent ? FloorMs(lease.share.requested_at) + to.clock_offset_ms : 0;
@@ -365,7 +377,7 @@ void WriteRepair(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 
 void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Query& query = rounds.front()->query->query;
-  // The key of the guard begins with the node's hash tag.
+  // The key of the node's guard hash begins with the node's hash tag.
   const std::string_view tag = to.guard_key.substr(0, to.guard_key.size() - kGuardKey.size());
   for (const std::string& key : query.keys) call.Key(tag, key);
   for (const std::string& argument : query.arguments) call.Argument(argument);

@@ -23,7 +23,7 @@ enum class RequestKind : std::uint8_t {
   kCheckRun,         // Checks whether a scheduled run of a job has a run record.
   kRecordRun,        // Writes that run record, so that nobody else starts the run.
   kEndRun,           // Adds the outcome to the run record.
-  kCorrectSlot,      // Moves a permit to the slot that its quorum agreed on.
+  kCorrectSlot,      // Moves a permit to the slot number that its quorum has granted.
   kBlockReaders,     // Blocks new readers and permits, for a writer that has no queue entry.
   kRefreshPresence,  // Shows the nodes that a waiting client is still alive.
   kExtend,
@@ -42,7 +42,7 @@ inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 // The rounds whose requests go out in one script call. There are several only if they are joined.
 using CallRounds = std::span<const Round* const>;
 
-// A script, and the function that writes its keys and arguments.
+// How a request is sent: its script, and the function that writes its keys and arguments.
 struct CallForm {
   const Script* script;  // Null for a query, which brings its own script.
   void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
@@ -66,13 +66,13 @@ struct KindRow {
     kWhileActive,     // Until the round is decided.
     kWhileHeld,       // Also while the lock is held, so that all nodes get it, not only a quorum.
     kUntilConfirmed,  // Until the node confirms it, even after errors and broken connections.
-    kAlways,
+    kAlways,          // Even after the round has ended.
   };
-  // The part whose Decide() decides the round. A round for kNobody runs in the background.
+  // The class whose Decide() acts on the round's votes. A round for kNobody runs in the background.
   enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
   RequestKind kind;
-  const CallForm& form;
+  const CallForm& form;         // For exclusive locks.
   const CallForm& shared_form;  // For readers and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
   Decider decider;
@@ -95,9 +95,9 @@ const CallForm& FormOf(const Round& round);
 // Whether the round's request may share a script call with others.
 bool MayBeJoined(const Round& round);
 
-// For a request with a ttl, writes the two arguments that differ between nodes: the deadline by the
-// node's clock, and the pass or configuration under which the node admitted this client. Replaces
-// what an earlier call of this function has written.
+// For a request with a ttl, writes the two arguments that differ between nodes. One is the deadline
+// by the node's clock. The other lets the node verify this client: the pass that the node has
+// issued to it, or its configuration. Replaces what an earlier call of this function has written.
 void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core

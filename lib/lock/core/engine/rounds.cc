@@ -19,7 +19,8 @@ constexpr milliseconds kDeadlineTolerance{500};
 // The scripts let a queue expire at most this long after it got its last entry.
 constexpr milliseconds kQueueLifetime{610'000};
 
-// A node that seems to deny everything gets a joined call in pieces only once in this time.
+// If a node refuses a script call with several requests, they are resent one by one. For a node
+// that seems to deny everything, that happens only once in this time.
 constexpr milliseconds kSplitInterval{1'000};
 
 // How long the caller of a release waits for nodes whose connections broke.
@@ -31,6 +32,7 @@ constexpr milliseconds kRunRecordRepeatTime = std::chrono::hours(1);
 
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
 
+// Whether the round records how a run of a job has ended.
 bool IsOutcome(const Round& round) { return round.kind() == RequestKind::kEndRun; }
 
 // Whether the request can give a node a key or a queue entry that it did not have.
@@ -158,7 +160,6 @@ void Rounds::StartGated(TimePoint now) {
   }
 }
 
-// Sets the round's deadline, and puts its request into the outbox for the nodes that can take it.
 void Rounds::Launch(Round& round, TimePoint now) {
   const KindRow::Keys keys = RowOf(round).keys;
   LeaveGate(round);
@@ -179,7 +180,8 @@ void Rounds::Launch(Round& round, TimePoint now) {
     AddRequest(round, reached, /*with_text=*/false, now);
     return;
   }
-  // A node that is not connected or not admitted votes at once, so no caller waits for it (rule 5).
+  // A node that is not connected or may not vote counts as failed at once, so no caller waits for
+  // it (rule 5).
   for (const int node : wanted - reached) {
     if (!needed.test(node)) {
       round.votes.Cast(node, Vote::kAbsent);
@@ -188,7 +190,8 @@ void Rounds::Launch(Round& round, TimePoint now) {
     }
   }
   if (RowOf(round).needs_confirmation()) AwaitReconnect(round, now);
-  // An attempt that is lost already is not sent, because the nodes would have to release it again.
+  // An attempt that can no longer reach a quorum is not sent, because the nodes would have to
+  // release it again.
   const bool is_lost_attempt =
       keys == KindRow::kCreates && !round.is_probe && round.votes.verdict() == Verdict::kLost;
   if (reached.any() && !is_lost_attempt) AddRequest(round, reached, /*with_text=*/false, now);
@@ -206,12 +209,11 @@ NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   return nodes_.admission().extending_nodes(now);
 }
 
-// Puts the request into the outbox. It counts as sent and unanswered from here on, because later
-// requests to these nodes depend on that. `with_text` sends the script with EVAL.
 void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
   const KindRow& row = RowOf(round);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
-  // Each script for readers and permits may hand the lock over, and so needs a proposed fence.
+  // Each script for readers and permits may grant the lock to a waiter, and so needs a proposal for
+  // the fencing token.
   if (round.proposed_fence == 0 && round.lease().share.is_shared) {
     round.proposed_fence = nodes_.ProposeFence(now);
   }
@@ -237,7 +239,6 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
       std::max(on_nodes.may_get_keys_until, round.deadline + kDeadlineTolerance);
 }
 
-// Adds the names of a release to `repeated_releases_`, or removes them.
 void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
   // The release of a failed attempt is listed only if that attempt has itself overtaken a release.
@@ -277,7 +278,8 @@ void Rounds::End(Round& round) {
   round.acquisition = nullptr;
   LeaveGate(round);
   context_.ClearTimer(Timer::kRound, round.tag);
-  // Only Unpin() frees a round, so a round without a pin must pass through the list once more.
+  // Only Unpin() frees a round, so a round that nothing refers to is listed once more for Engine,
+  // which unpins it.
   if (round.state_.pin_count == 0) DecideLater(round);
 }
 
@@ -362,7 +364,7 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
 
 Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   Round& round = pool_[tag];
-  // A round that still waits for the gate starts now, with the nodes that are connected.
+  // A round that still waits for connections starts now, with the nodes that are connected.
   if (round.state_.gate_index >= 0) {
     Launch(round, now);
     return nullptr;
@@ -378,7 +380,8 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
 }
 
 void Rounds::ResendUnconfirmedTo(int node, TimePoint now) {
-  // Outcomes go first, because a run that has neither an end nor its lock is reported as unknown.
+  // The outcomes of jobs go before the releases, because a run that has neither an outcome nor its
+  // lock is reported as unknown.
   pool_.ForEach([&](Tag, Round& round) {
     if (IsOutcome(round) && round.confirmations_.outstanding.test(node)) {
       ResendUnconfirmed(round, now);
@@ -390,7 +393,7 @@ void Rounds::ResendUnconfirmedTo(int node, TimePoint now) {
   });
 }
 
-// The requests that a node has refused take turns, so that their number does not add to its load.
+// Only one of the requests that a node has refused is retried at a time, to limit the node's load.
 // Once one succeeds, CountConfirmation() sends all the others (rule 12).
 void Rounds::OnRetryTimer(int node, TimePoint now) {
   Round* oldest = nullptr;
@@ -409,7 +412,6 @@ void Rounds::OnRetryTimer(int node, TimePoint now) {
   AddRequest(*oldest, NodeSet().set(node), /*with_text=*/false, now);
 }
 
-// Handles an error in reply to a request that needs confirmation: OnRetryTimer() will repeat it.
 void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
   Round::Confirmations& confirmations = round.confirmations_;
   if (!round.lease().on_nodes.may_have_keys.test(node)) confirmations.outstanding.reset(node);
@@ -420,9 +422,6 @@ void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
   context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
 }
 
-// Whether the requests of a refused joined call may be resent to the node one by one. A node that
-// denies everything would get each call again in pieces. So if the other nodes are enough for a
-// quorum, only one call in each kSplitInterval is split (rule 12).
 bool Rounds::MaySplit(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_;
   if (!denying_.test(node) || others.count() < context_.quorum()) return true;
@@ -464,13 +463,12 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     if (row.keys == KindRow::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
   }
   if (row.needs_confirmation()) OnConfirmationRefused(round, node, now);
-  // A replica's error is no vote yet: the client reconnects, perhaps to the master with the lock.
+  // An error from a replica does not count as a vote yet: the client reconnects, perhaps to the
+  // master with the lock.
   if (AwaitsReconnect(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
-// Whether a request that the node did not execute may be sent again. That is safe only while its
-// answer matters: an acquire that followed the release of its attempt would leave a lock behind.
 bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
   const KindRow::Resend resend = RowOf(round).resend;
   if (round.state_.given_script_text.test(node)) return false;
@@ -519,15 +517,16 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   }
 
   // If a repeated release finds the lock gone, an earlier one whose answer was lost may have
-  // deleted it. That counts as success, unless a tombstone or an earlier answer proves a loss
-  // (rule 17).
+  // deleted it. That counts as success, unless the node reports a release by somebody else, or had
+  // lacked the key before (rule 17).
   const bool is_loss_proven = confirmation.is_revoked || confirmations.lacked_key.test(node);
   const bool may_have_deleted = confirmations.lost_answer.test(node) && !is_loss_proven;
   const bool was_held = confirmations.had_lock.test(node) || may_have_deleted;
   round.votes.Cast(node, was_held ? Vote::kGranted : Vote::kAbsent);
 
   if (confirmations.sent_without_pass.test(node)) {
-    // Without a pass, the node has handed nothing over. Repeat the release once it is admitted.
+    // The release lacked the pass, the token that allows grants, so no waiter got the lock. It is
+    // repeated once the client has checked whether the node may vote.
     if (nodes_.admission().is_check_complete(node))
       AddRequest(round, this_node, /*with_text=*/false, now);
     return;
@@ -540,7 +539,6 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   confirmations.confirmed.set(node);
 }
 
-// Casts the vote of a node that cannot take the request, with the reason why.
 void Rounds::CastProblem(Round& round, int node, TimePoint now) {
   NodeProblem problem = nodes_.ProblemOf(node, now);
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
@@ -558,8 +556,6 @@ void Rounds::CastUnanswered(Round& round, TimePoint now) {
   }
 }
 
-// Repeats the request on the connected nodes that must still confirm it, except those that have it
-// in flight or have refused it (rule 4).
 void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   const Round::Confirmations& confirmations = round.confirmations_;
   NodeSet due = (confirmations.outstanding & nodes_.connected()) - confirmations.in_flight -
@@ -578,15 +574,11 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   if (due.any()) AddRequest(round, due, /*with_text=*/false, now);
 }
 
-// Whether the caller waits for the node to reconnect and confirm the request. A broken connection
-// is usually restored soon, and gives the real result. A node that was never connected is not
-// waited for (rule 4).
 bool Rounds::AwaitsReconnect(const Round& round, int node) const {
   return round.is_active() &&
          (round.confirmations_.outstanding & nodes_.expected_back()).test(node);
 }
 
-// Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
 void Rounds::AwaitReconnect(Round& round, TimePoint now) {
   const NodeSet disconnected =
       (round.confirmations_.outstanding & nodes_.expected_back()) - nodes_.connected();
@@ -610,8 +602,6 @@ Leftover Rounds::leftover() const {
   return worst;
 }
 
-// Whether the round is a release that must be repeated on a reachable node, because a request from
-// a broken connection may still create the keys there.
 bool Rounds::NeedsLastRelease(const Round& round) const {
   // A node that has confirmed once, and is reconnecting again, does not count as down yet
   // (rule 13).
@@ -620,8 +610,6 @@ bool Rounds::NeedsLastRelease(const Round& round) const {
   return (round.confirmations_.outstanding & round.lease().on_nodes.may_get_keys & reachable).any();
 }
 
-// Whether the round is an acquire that is unanswered on so many nodes that it could keep other
-// clients out. Its release follows it, but a proxy may drop that when the client disconnects.
 bool Rounds::IsAcquireUnderWay(const Round& round) const {
   if (RowOf(round).keys != KindRow::kCreates) return false;
   const LeaseOnNodes& on_nodes = round.lease().on_nodes;
@@ -672,8 +660,9 @@ bool Rounds::SendTo(int node, TimePoint now) {
     first.lease().queue.subscribers.resize(context_.node_count());
     first.lease().queue.subscribers[node] = to.subscriber;
   }
-  // Right after a new connection, the node has not admitted this client and given it a pass, so it
-  // hands no lock over. A release that should hand over is repeated after the admission.
+  // On a new connection, this client does not yet have the node's pass, the token that allows
+  // grants. A release that should hand the lock to a waiter is therefore repeated once the pass is
+  // known.
   if (IsRelease(first) && to.pass.empty() && !nodes_.admission().is_check_complete(node)) {
     for (Round* const round : outbox_.rounds()) {
       const Lease& lease = round->lease();
@@ -685,7 +674,6 @@ bool Rounds::SendTo(int node, TimePoint now) {
   return nodes_.Send(node, outbox_.tags(), outbox_.CallFor(to), IsRelease(first), now);
 }
 
-// Takes back what AddRequest() has recorded for `nodes`, and casts their votes.
 void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.state_.pin_count -= nodes.count();
   round.state_.given_script_text.Assign(nodes, false);

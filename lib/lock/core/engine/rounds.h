@@ -39,8 +39,8 @@ class Rounds {
 
   // Returns an active round. The caller sets its RoundRequest, and starts it.
   Round& New(RequestKind kind, Lease& lease, TimePoint deadline);
-  // Sends the round's request. It first waits for the gate, which holds back the requests of a new
-  // client until its first connections are made, and for a reconnect that the quorum needs.
+  // Sends the round's request. It first waits until a new client has made its first connections,
+  // and for any reconnect that the quorum needs.
   void Start(Round& round, TimePoint now);
   // Whether the round can reach a quorum only after a reconnect that is under way (rule 13).
   bool NeedsReconnect(const Round& round, TimePoint now) const;
@@ -48,7 +48,7 @@ class Rounds {
   void StartWhenSettled(Round& round, TimePoint now);
   // Sends the request to `nodes` at once, as an inactive round: no part waits for its decision.
   void StartInBackground(Round& round, NodeSet nodes, TimePoint now);
-  // Starts the rounds that wait for connections, if the gate has opened or a node has come or gone.
+  // Retries Start() for the rounds that wait for connections, if the state of those has changed.
   void StartGated(TimePoint now);
   // Stops waiting for answers at `time`, if that is before the round's deadline.
   void CutShort(Round& round, TimePoint time);
@@ -57,20 +57,23 @@ class Rounds {
   // Ends the round, and calls its `done`, if it has one.
   void Complete(Round& round, absl::Status status);
 
-  // These four return a round with a pin. The caller must decide the round, and then unpin it.
+  // These four return a round with a counted reference, a pin. The caller must act on the round's
+  // votes, and then call Unpin().
   Round& OnReply(int node, Tag tag, TimePoint now);
   Round& OnNoReply(int node, Tag tag, TimePoint now);
   Round* OnTimer(Tag tag, TimePoint now);  // Null if the timer has only started a gated round.
   Round* NextToDecide();                   // Null if no round is listed by DecideLater().
   // Keeps the round from being freed until Unpin().
   static void Pin(Round& round) { ++round.state_.pin_count; }
+  // The result of Unpin().
   struct Freed {
     Lease* lease = nullptr;    // The lease of the freed round; null if the round still exists.
     bool is_released = false;  // Whether the round was a release that all nodes have confirmed.
   };
-  // Removes a pin. If it was the last, frees an inactive round, or schedules its next repetition.
+  // Drops a counted reference. After the last one, frees an inactive round, or schedules the next
+  // repetition of its request.
   Freed Unpin(Round& round, TimePoint now);
-  // Puts the round on the list that Engine decides before it sends.
+  // Lists the round, so that Engine evaluates its votes before it sends further requests.
   void DecideLater(Round& round) {
     Pin(round);
     to_decide_.push_back(&round);
@@ -87,9 +90,9 @@ class Rounds {
   void OnNotOpen(Round& round, int node, TimePoint now);
   void OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now);
   void CountConfirmation(Round& round, int node, answer::Confirmation confirmation, TimePoint now);
-  // Whether the call's attempt has overtaken this client's own release of one of its names: `node`
-  // has yet to answer a repetition of that release. Only releases count that began before the call,
-  // or that undo an attempt which was replaced for this reason (rule 16).
+  // Whether the call's attempt may have reached `node` before this client's own release of the same
+  // lock, because the node has yet to answer a repetition of that release. A release counts only if
+  // it began before the call, or undoes an attempt that was replaced for this reason (rule 16).
   bool HasOvertaken(const Acquisition& call, int node) const;
   // Casts a vote for each node that has not answered: kNoAnswer, or the reason why it cannot vote.
   void CastUnanswered(Round& round, TimePoint now);
@@ -108,36 +111,63 @@ class Rounds {
     });
   }
   std::size_t in_use() const { return pool_.in_use(); }
+  // Returns what the unconfirmed releases may have left on the nodes.
   Leftover leftover() const;
   // A release is repeated while an unanswered request can still create its keys. Returns when the
   // last such repetition to a connected node is due, or kLongAgo if none can be needed (rule 4).
   TimePoint last_release_at() const;
 
  private:
+  // Holds the round back until nodes have connected, at most until its deadline.
   void AwaitGate(Round& round);
+  // Takes the round off the list of those that wait for connections.
   void LeaveGate(Round& round);
+  // Sets the round's deadline, and puts its request into the outbox for the nodes that can take it.
   void Launch(Round& round, TimePoint now);
+  // Puts the request into the outbox. It counts as sent and unanswered from here on, because later
+  // requests to these nodes depend on that. `with_text` sends the script with EVAL.
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
+  // Adds the names of a release to `repeated_releases_`, or removes them.
   void SetRepeatedRelease(const Round& release, bool is_repeated);
+  // Casts the vote of a node that cannot take the request, with the reason why.
   void CastProblem(Round& round, int node, TimePoint now);
+  // Repeats the request on the connected nodes that must still confirm it, except those that have
+  // it in flight or have refused it (rule 4).
   void ResendUnconfirmed(Round& round, TimePoint now);
+  // Handles an error in reply to a request that needs confirmation: OnRetryTimer() will repeat it.
   void OnConfirmationRefused(Round& round, int node, TimePoint now);
+  // Whether the requests that shared a refused script call may be resent to the node one by one. A
+  // node that denies everything would get each call again in pieces. So if the other nodes are
+  // enough for a quorum, only one call in each kSplitInterval is split (rule 12).
   bool MaySplit(int node, TimePoint now);
+  // Whether a request that the node did not execute may be sent again. That is safe only while its
+  // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
   bool MayResend(const Round& round, int node, TimePoint now) const;
+  // Whether the caller waits for the node to reconnect and confirm the request. A broken connection
+  // is usually restored soon, and gives the real result. A node that was never connected is not
+  // waited for (rule 4).
   bool AwaitsReconnect(const Round& round, int node) const;
+  // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
   void AwaitReconnect(Round& round, TimePoint now);
+  // Whether the round is a release that must be repeated on a reachable node, because a request
+  // from a broken connection may still create the keys there.
   bool NeedsLastRelease(const Round& round) const;
+  // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
+  // clients out. Its release is sent after it, but a proxy may drop the release when the client
+  // disconnects.
   bool IsAcquireUnderWay(const Round& round) const;
+  // Sends the outbox's current script call to the node. Returns false if it was not sent.
   bool SendTo(int node, TimePoint now);
+  // Takes back what AddRequest() has recorded for `nodes`, and casts their votes.
   void OnNotSent(Round& round, NodeSet nodes, TimePoint now);
 
   Context& context_;
   NodeTable& nodes_;
   Pool<Round, Tag> pool_;
   Outbox outbox_;
-  NodeSet retrying_;  // Nodes whose Timer::kRetry is set.
-  // Nodes that have refused a request that was sent alone for its keys, and have executed none
-  // since.
+  NodeSet retrying_;  // Nodes for which OnRetryTimer() is scheduled.
+  // Nodes that seem to deny everything: they have refused a single request because of its keys, and
+  // have executed no script since.
   NodeSet denying_;
   // When the requests of a joined call were last resent one by one to a node in `denying_`.
   TimePoint split_at_ = kLongAgo;
@@ -145,7 +175,7 @@ class Rounds {
   std::vector<Round*> gated_;
   // The lock names and tags of releases that have been sent more than once, for HasOvertaken().
   std::set<std::pair<std::string_view, Tag>> repeated_releases_;
-  std::vector<Round*> to_decide_;
+  std::vector<Round*> to_decide_;  // The rounds that DecideLater() has listed.
   std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.
 };
 

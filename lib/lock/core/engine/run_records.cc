@@ -23,8 +23,9 @@ std::string RefusalText(RunRefusal refusal, const std::string& who) {
   return "already run by " + who;
 }
 
-// Returns the one of `nodes` whose refusal the caller gets to see: a node that names the same owner
-// as most others. A node that missed a run knows only that its time is closed, so it ranks last.
+// Returns the node among `nodes` whose refusal is shown to the caller: one that names the same
+// owner as most others. A node that missed the run knows only that it has an outcome, and so ranks
+// last.
 int MostInformativeNode(const Round& round, NodeSet nodes) {
   const Votes& votes = round.votes;
   const auto rank = [&](int node) {
@@ -85,9 +86,9 @@ Next RunRecords::DecideRecord(const Round& round) {
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {Next::Step::kProceed};
   if (votes.count(Vote::kHeld) >= votes.quorum()) return {Next::Step::kRefuseJob};
-  // With a node down, the first FORGOT already loses each attempt. Wait for the other answers,
-  // since only they can show that no retry will help. But a node for which the run is not due yet
-  // (kLate) will accept a later attempt.
+  // With one node down, a single node that has lost its run records may already fail the attempt.
+  // Wait for the other answers, since only they can show that no retry will help. But a node for
+  // which the run is not due yet (kLate) will accept a later attempt.
   const int forgot = round.job.forgot.count();
   const bool is_final = votes.PreventsQuorum(forgot);
   const bool may_be_final =
@@ -136,8 +137,8 @@ Failure RunRecords::RefusalOf(const Round& round) const {
 void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) {
   lease.job->must_withdraw = false;
   if (lease.job->scheduled_run.overlap != Overlap::kAllow) return;
-  // The lock is free for the next run. The lease stays open, because the caller will report how the
-  // job ended.
+  // The lock is free for the next run. The caller keeps its LeaseId, with which it will report how
+  // the job ended.
   leases_.Unlock(lease, now + (max_hold.count() > 0 ? max_hold : kUnlimitedRun));
   releases_.Start(lease, nullptr, now);
 }

@@ -1,8 +1,8 @@
 // Throttle: limits how many requests for queue entries are unanswered at a time. Each needs its own
 // script call, so thousands at once could miss their deadlines, and be repeated for ever.
 // Owns: each acquisition's ThrottleState, and the timer of a call while the call is deferred.
-// Calls: no other part of the engine.
-// Invariant: calls are deferred only while kMostUnanswered others are admitted.
+// Calls: no other part of the engine. Invariant: calls are deferred only while kMostUnanswered
+// others count towards the limit.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 
@@ -16,6 +16,7 @@ namespace holdfast::core {
 
 class Throttle {
  public:
+  // The limit on requests for queue entries that a quorum has yet to answer.
   static constexpr int kMostUnanswered = 512;
 
   explicit Throttle(Context& context) : context_(context) {}
@@ -23,13 +24,14 @@ class Throttle {
   // Returns whether the call may send an attempt now. If not, its timer fires when it may. The
   // oldest call goes first, and a call near its deadline is never deferred.
   bool Admit(Acquisition& call, TimePoint now);
-  // Stops counting the call, and admits the oldest deferred one if there is room. Called when a
-  // quorum has answered the call's attempt, or when the call needs no answer any more.
+  // Stops counting the call towards the limit, and lets the oldest deferred call proceed if there
+  // is room. Called when a quorum has answered the call's attempt, or when the call needs no answer
+  // any more.
   void Dismiss(Acquisition& call);
 
  private:
   Context& context_;
-  int admitted_count_ = 0;
+  int admitted_count_ = 0;  // The number of calls that count towards the limit.
   // The deferred calls, ordered by when they started.
   std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> deferred_;
 };

@@ -43,8 +43,6 @@ void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
   current.incarnations_seen = std::max(current.incarnations_seen, incarnations_seen);
 }
 
-// Copies the node's confirmation to the second half of `confirmed_`, before another incarnation
-// replaces it.
 void Validity::KeepAsPrevious(int node) {
   if (!has_previous_) std::fill(confirmed_.begin() + nodes(), confirmed_.end(), Confirmed());
   has_previous_ = true;
@@ -56,7 +54,7 @@ void Validity::RemoveConfirmation(int node) {
   if (has_previous_) confirmed_[nodes() + node] = {};
 }
 
-// If several incarnations ever ran at the same moment, they all ran when the newest of them was
+// If several server processes ever ran at the same moment, they all ran when the newest of them was
 // first seen. So only those moments are checked.
 TimePoint Validity::ValidUntil(int quorum) const {
   const TimePoint last = LatestUntil();
@@ -83,13 +81,11 @@ TimePoint Validity::LatestUntil() const {
   return last;
 }
 
-// A fast check for the usual case, in which a quorum has confirmed the same time. False can also
-// mean that a full check is needed.
 bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
-  // All incarnations that are counted were running from the first to the last of these moments.
+  // All server processes that are counted were running from the first to the last of these moments.
   std::uint32_t first_moment = 0;
   std::uint32_t last_moment = std::numeric_limits<std::uint32_t>::max();
-  // One bit for each incarnation. Two that share a bit count as one, which is safe.
+  // One bit for each server process. Two that share a bit count as one, which is safe.
   std::uint64_t incarnation_bits = 0;
   int server_count = 0;
   for (const Confirmed& confirmed : Current()) {
@@ -103,8 +99,6 @@ bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
   return first_moment <= last_moment && server_count >= quorum;
 }
 
-// Returns the validity that results from the incarnations that were running at `moment`. Each node
-// has one vote, and so does each server, even if two nodes lead to it.
 TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const {
   std::array<Confirmed, kMaxNodes> votes;
   auto end = votes.begin();
@@ -128,7 +122,6 @@ TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) cons
   return nth->until;
 }
 
-// Returns the node's longest confirmation by an incarnation that was running at `moment`, if any.
 Validity::Confirmed Validity::RunningAt(std::uint32_t moment, std::size_t node) const {
   Confirmed latest;
   for (std::size_t i = node; i < All().size(); i += nodes()) {

@@ -32,8 +32,9 @@ class Validity {
   // Removes all confirmations.
   void Reset(int nodes);
 
-  // Records that `node`, whose server is `incarnation`, has confirmed the key until `until`. When
-  // it was asked, the client had seen `incarnations_seen`. Never shortens an earlier confirmation.
+  // Records that `node` has confirmed the key until `until`. `incarnation` numbers its server
+  // process, and `incarnations_seen` is how many such processes the client had seen when it asked.
+  // Never shortens an earlier confirmation.
   void Confirm(int node, TimePoint until, std::uint32_t incarnation,
                std::uint32_t incarnations_seen);
 
@@ -48,8 +49,9 @@ class Validity {
   NodeSet ConfirmedBeyond(TimePoint time) const;
 
  private:
-  // One node's confirmation. Moments are measured in the number of incarnations that the client had
-  // seen: the server was running at least from the moment `incarnation` to `incarnations_seen`.
+  // One node's confirmation. An incarnation is a server process, and a moment is given as the
+  // number of incarnations that the client had seen by then. The server was running at least from
+  // the moment `incarnation` to the moment `incarnations_seen`.
   struct Confirmed {
     TimePoint until = kLongAgo;
     std::uint32_t incarnation = 0;
@@ -61,18 +63,26 @@ class Validity {
   std::span<const Confirmed> All() const {
     return {confirmed_.data(), has_previous_ ? confirmed_.size() : nodes()};
   }
+  // Copies the node's confirmation to the second half of `confirmed_`, before that of a new server
+  // process replaces it.
   void KeepAsPrevious(int node);
+  // Returns when the longest-lasting confirmation ends.
   TimePoint LatestUntil() const;
+  // A fast check for the usual case, in which a quorum has confirmed exactly `until`. False can
+  // also mean that a full check is needed.
   bool IsConfirmedBy(int quorum, TimePoint until) const;
+  // Returns the end of the validity, counting only the server processes that were running at
+  // `moment`. Each node has one vote, and so does each server, even if two nodes lead to it.
   TimePoint UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const;
+  // Returns the node's longest confirmation by a server process that was running at `moment`, if
+  // any.
   Confirmed RunningAt(std::uint32_t moment, std::size_t node) const;
 
-  // Whether the second half of `confirmed_`, with the confirmations of previous incarnations, is
-  // valid.
+  // Whether the second half of `confirmed_` is in use.
   bool has_previous_ = false;
-  // The first half has each node's current confirmation. If a node's incarnation has changed, the
-  // second half keeps its previous one, which may form a longer quorum with the other nodes. Up to
-  // five nodes need no allocation.
+  // The first half has each node's current confirmation. If a node's server process has changed,
+  // the second half keeps its previous one, which may form a longer quorum with the other nodes. Up
+  // to five nodes need no allocation.
   absl::InlinedVector<Confirmed, 10> confirmed_;
 };
 

@@ -9,15 +9,15 @@
 namespace holdfast::core {
 namespace {
 
-// For this long, a call expects its client's subscriptions to become ready, and overtakes no queue.
-// If they are still missing then, it polls.
+// For this long, a call respects the queue while its client's Pub/Sub subscriptions are being set
+// up. If they are still missing then, it polls.
 constexpr milliseconds kSubscribeTime{1'000};
 
 // If the nodes deny a call the queue, it polls for this long, and then tries the queue again.
 constexpr milliseconds kPollTimeAfterDenial{3'000};
 
-// How often in a row a call for several names skips the retry delay although only a minority of the
-// nodes has refused the name that it will wait for.
+// A call for several locks normally queues for the held one without a retry delay. If only a
+// minority of the nodes reports that lock as held, the call does so at most this often in a row.
 constexpr int kMostMinorityRefusals = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
@@ -30,7 +30,7 @@ constexpr milliseconds kPresenceInterval{2'000};
 constexpr milliseconds kPresenceStale{4'500};
 
 // Returns how many nodes have refused an attempt at several names because `name` is held. For such
-// an attempt, Acquirer::Count() stores the held name as the node's reason.
+// an attempt, Acquirer::CountBusy() stores the held name as the node's reason.
 int RefusalsOf(const Votes& votes, const std::string& name) {
   int refusals = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
@@ -77,7 +77,8 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   WaitProgress& waiting = call.waiting;
   waiting.is_split = false;
   waiting.poll_at = kNever;
-  // The ticket is the start of the wait by the nodes' clocks. It stays 0 until a node is connected.
+  // The ticket orders the queue: it is the start of the wait, by the nodes' clocks. It stays 0
+  // until a node is connected.
   if (waiting.ticket == 0) {
     RemoveWaiter(call);
     waiting.ticket = nodes_.ToNodeMicros(call.started_at);
@@ -90,8 +91,8 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   leases_.SetUsesQueue(lease);
   lease.queue.ticket = waiting.ticket;
   lease.queue.waiting_round = call.round;
-  // The waiter reports older versions of Holdfast that poll, because the holder may not know of
-  // them, above all if it releases by token (Q3).
+  // The request says whether clients of an older Holdfast version poll on these nodes. The holder
+  // may not know of them, above all if it releases by token (Q3).
   call.round->expects_pollers = nodes_.any_has_old_clients();
 
   std::optional<EntryId>& previous = lease.queue.previous_entry;
@@ -133,7 +134,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   int most_refusals = 0;
   for (int index = 0; index < std::ssize(call.names); ++index) {
     const int refusals = RefusalsOf(call.votes, call.names[index]);
-    // In a tie, the name whose turn the call has just had loses.
+    // In a tie, prefer another name than the one that the call was last granted from a queue.
     const bool wins_tie = refusals == most_refusals && most_refusals > 0 &&
                           waiting.name_index == waiting.last_turn_index;
     if (refusals > most_refusals || wins_tie) waiting.name_index = index;
@@ -159,7 +160,6 @@ void WaitQueue::RemoveWaiter(Acquisition& call) {
   if (waiters.empty()) waiters_.erase(found);
 }
 
-// Whether the call has the oldest ticket among this client's waiters for its name.
 bool WaitQueue::IsFirstOfClient(const Acquisition& call) const {
   return waiters_.at(AwaitedName(call)).begin()->second == &call;
 }
@@ -185,8 +185,8 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   const int pending = votes.count(Vote::kPending);
   const int queued = round.queue.queued.count();
   if (granted >= votes.quorum()) return DecideGrants(call, now);
-  // Unproven grants are no votes, but a new attempt gets them again in its replies, where they
-  // count.
+  // Some notifications of grants cannot count as votes. A new attempt gets those grants again in
+  // its replies, where they do count.
   const int reported_grants = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
   if (reported_grants >= votes.quorum()) return {Next::Step::kRequeue};
 
@@ -201,8 +201,8 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
     return {Next::Step::kRequeue};
   }
   if (round.lease().share.is_pinned) {
-    // An attempt that accepts only one slot holds up the queue until that is free, so it is
-    // replaced soon.
+    // An attempt that accepts only one particular permit holds up the queue until that permit is
+    // free, so it is replaced soon.
     if (call.waiting.is_split) return {};
     call.waiting.is_split = true;
     WakeAt(call, now + SplitDelay(votes, call.slot.disagreement_count));
@@ -232,7 +232,6 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   return {};
 }
 
-// Decides a queued attempt that a quorum has granted.
 Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
@@ -271,7 +270,6 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   return {Next::Step::kProceed};
 }
 
-// After a split vote, gives the other nodes some time to grant before the attempt is replaced.
 void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
   if (call.waiting.is_split) return;
   call.waiting.is_split = true;
@@ -309,8 +307,8 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
 }
 
 // A notification is a delayed answer to the attempt's request, so the validity counts from that
-// request. The node's address may lead to another server by now. So a grant counts only if it has
-// the request's pass, which identifies the server that got the request.
+// request. The node's address may lead to another server by now. So a grant counts only if it
+// carries the same pass as the request: a token that identifies the server.
 WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, bool persisted,
                                               TimePoint now) {
   using Event = Notification::Event;
@@ -363,8 +361,6 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   return {.round = &round};
 }
 
-// Releases a grant that nobody waits for: the node has missed the release of an attempt, and has
-// handed the lock to its queue entry.
 void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoint now) {
   const std::vector<std::string>& tags = context_.options.admission.tags;
   const std::size_t name_start =
@@ -374,12 +370,14 @@ void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoi
       notification.nonce.size() != kNonceDigits || notification.key.size() <= name_start;
   if (is_malformed) return;
   const std::string name(notification.key.substr(name_start));
-  // The grant of a reader or a permit lists slots. Its release works with any slot, so 0 will do.
+  // The grant of a reader or a permit lists slot numbers. Its release works with any number, so 0
+  // will do.
   const bool is_shared = notification.grant.find(',') != std::string_view::npos;
   const std::string token = std::string(notification.nonce) + (is_shared ? TokenSuffix(0) : "");
   Lease& stray = leases_.NewFromToken(std::span(&name, 1), token, now);
   // The release goes only to this node, and is not repeated on a later connection. Only the present
-  // one proves that the grant is not for a copy of this process from a memory snapshot (rule 11).
+  // connection proves that the grant is for this process, and not for another one restored from the
+  // same VM snapshot (rule 11).
   stray.on_nodes = {.may_have_keys = NodeSet().set(node)};
   releases_.Start(stray, nullptr, now);
 }

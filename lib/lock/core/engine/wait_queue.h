@@ -38,9 +38,9 @@ class WaitQueue {
   // Makes the call's new attempt request a queue entry, which replaces that of its previous
   // attempt.
   void Enqueue(Acquisition& call, TimePoint now);
-  // Returns the ticket for the attempt of a reader or a permit, which must not overtake earlier
-  // waiters even if it does not queue: 0 if the call polls, and the last rank if it has no ticket
-  // yet.
+  // Returns the ticket, or rank in the queue, for an attempt at a read lock or a permit. Such an
+  // attempt must not overtake earlier waiters even if it does not queue. The result is 0 if the
+  // call polls, and the last rank if it has no ticket yet.
   std::int64_t TicketOf(const Acquisition& call, TimePoint now) const;
   // After a failed attempt at several names, chooses the name in whose queue the call waits.
   // Returns whether it should queue at once, without the retry delay.
@@ -62,24 +62,33 @@ class WaitQueue {
     bool must_requeue = false;
   };
   Notified OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
+  // Handles a node's error reply, which matters here only if it refuses to keep this client's queue
+  // entries alive.
   void OnError(const Round& round, int node, std::string_view error);
   // Stops relying on this client's queue entries on the node, which may have dropped them.
   void ForgetEntries(int node);
-  // A node drops the entries of a client that has not refreshed its presence key. If that may have
-  // happened, forgets all entries and returns true.
+  // A node drops the queue entries of a client that has not refreshed its presence key, which shows
+  // that it is alive. If that may have happened, forgets all entries and returns true.
   bool ForgetStaleEntries(TimePoint now);
   // Refreshes this client's presence key on the nodes, as long as any of its calls waits.
   void OnPresenceTimer(TimePoint now);
 
  private:
-  // This client's calls that wait for one name, ordered by ticket.
+  // This client's calls that wait for one lock, ordered by when they began to wait.
   using Waiters = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
+  // Whether the call has waited longest among this client's waiters for its lock.
   bool IsFirstOfClient(const Acquisition& call) const;
+  // Sets the call's timer to `time`, or to its deadline if that is earlier.
   void WakeAt(const Acquisition& call, TimePoint time);
+  // Returns what the call must do next, after a quorum has granted its queued attempt.
   Next DecideGrants(Acquisition& call, TimePoint now);
+  // After a split vote, gives the other nodes some time to grant before the attempt is replaced.
   void AwaitOtherNodes(Acquisition& call, TimePoint now);
+  // Sets the timer at which the call repeats its attempt if no grant comes.
   void SchedulePoll(Acquisition& call, TimePoint now);
+  // Releases a grant that nobody waits for: the node has missed the release of an attempt, and has
+  // handed the lock to its queue entry.
   void ReleaseStray(int node, const Notification& notification, TimePoint now);
 
   Context& context_;

@@ -12,39 +12,39 @@
 namespace holdfast::core {
 
 extern const Script kAcquireScript;
-extern const Script kAcquireAllScript;
+extern const Script kAcquireAllScript;  // Takes several locks together.
 extern const Script kReleaseScript;
 extern const Script kExtendScript;
-extern const Script kRepairScript;
-extern const Script kInspectScript;
-extern const Script kFinaliseScript;
-extern const Script kAdmitScript;
-extern const Script kOpenScript;
-extern const Script kExamineScript;
-extern const Script kFireScript;
-extern const Script kWithdrawScript;
-extern const Script kEndedScript;
-extern const Script kJobScript;
-extern const Script kHeartbeatScript;
-extern const Script kWaitScript;
-extern const Script kLeaveScript;
-extern const Script kPresentScript;
-extern const Script kShareAcquireScript;
-extern const Script kShareExtendScript;
-extern const Script kShareReleaseScript;
-extern const Script kShareResizeScript;
-extern const Script kWantScript;
-extern const Script kFencedSetScript;
-extern const Script kScanScript;
-extern const Script kListScript;
-extern const Script kBreakScript;
-extern const Script kPurgeScript;
+extern const Script kRepairScript;        // Restores a held lock on a node that lacks it.
+extern const Script kInspectScript;       // Reads the state of a lock.
+extern const Script kFinaliseScript;      // Raises fencing counters to the holder's token.
+extern const Script kAdmitScript;         // Checks whether a node may vote for this client.
+extern const Script kOpenScript;          // Lets a node vote after its quarantine.
+extern const Script kExamineScript;       // Checks that a server has had no lock since its start.
+extern const Script kFireScript;          // Checks or records the start of a scheduled run.
+extern const Script kWithdrawScript;      // Removes the record of a run that did not start.
+extern const Script kEndedScript;         // Records how a run ended.
+extern const Script kJobScript;           // Reads or updates the stored state of a job.
+extern const Script kHeartbeatScript;     // Reads and writes the schedulers' heartbeats.
+extern const Script kWaitScript;          // Takes a lock, or joins its queue.
+extern const Script kLeaveScript;         // Leaves a queue, and hands the lock to the next waiter.
+extern const Script kPresentScript;       // Shows that a waiting client is still alive.
+extern const Script kShareAcquireScript;  // Takes a read lock or a permit.
+extern const Script kShareExtendScript;   // Extends a read lock or a permit.
+extern const Script kShareReleaseScript;  // Releases a read lock or a permit.
+extern const Script kShareResizeScript;   // Sets a semaphore's number of permits.
+extern const Script kWantScript;          // Blocks new readers while a writer waits.
+extern const Script kFencedSetScript;     // Writes a key unless a newer fencing token has.
+extern const Script kScanScript;          // Finds one page of keys.
+extern const Script kListScript;          // Reads the state of many locks.
+extern const Script kBreakScript;         // Frees a lock by force.
+extern const Script kPurgeScript;         // Deletes the keys that outlast a lock.
 // Only returns 1. Its text contains a hash of all scripts above, and it is loaded last. So if a
 // server has it, the handshake need not load scripts (docs/internals/locks.md, Loading scripts).
 extern const Script kReceiptScript;
 
-// Shows by its presence in the script cache that a server has been used: every client that can take
-// locks loads it, and none runs it. Its text must never change (rule 14).
+// Shows by its presence in the script cache that a server has served Holdfast's clients: every
+// client that can take locks loads it, and none runs it. Its text must never change (rule 14).
 inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",
                                          "return 'holdfast'"};
 
@@ -52,8 +52,8 @@ inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8
 // (docs/internals/locks.md, Admission).
 inline constexpr std::string_view kGuardKey = "holdfast:guard";
 
-// Returns the key of the guard on a node whose keys start with the hash tag `tag`. The tag is empty
-// unless the node is a seat, which is a hash slot of a cluster.
+// Returns the key of the guard hash on a node whose keys start with the hash tag `tag`. The tag is
+// empty unless the node is a seat: a cluster slot that votes.
 inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
 
 // Fencing counters stay below this bound, because Lua's numbers are exact only up to it.

@@ -15,7 +15,7 @@ namespace {
 constexpr std::chrono::seconds kLongestFailover{30};
 
 // How long before the end of a wait its last attempt starts.
-constexpr milliseconds kLastChance{20};
+constexpr milliseconds kLastAttemptLeadTime{20};
 
 // Returns the failure of a call that was cancelled.
 Failure Cancellation(const char* summary = "the client was closed") {
@@ -85,7 +85,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.job.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
-    Abort(call, Cancellation(), now);
+    AbortCall(call, Cancellation(), now);
   } else {
     StartAttempt(call, now);
   }
@@ -122,7 +122,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   Lease& lease = leases_.New(names, options.ttl);
   Round& round = rounds_.New(kind, lease, call.deadline);
   round.proposed_fence = nodes_.ProposeFenceForAttempt(now);
-  SetStage(call, will_queue ? Stage::kQueued : Stage::kAsking, &round);
+  SetStage(call, will_queue ? Stage::kQueued : Stage::kAskingWithoutQueue, &round);
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
   if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
@@ -130,7 +130,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   rounds_.Start(round, now);
 }
 
-void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint now) {
+void Acquirer::CountBusy(Round& round, int node, const answer::Busy& busy, TimePoint now) {
   NodeView& view = round.votes.ViewOf(node);
   view.ttl = busy.ttl;
   view.holder = busy.holder;
@@ -141,7 +141,8 @@ void Acquirer::Count(Round& round, int node, const answer::Busy& busy, TimePoint
   if (round.acquisition && round.acquisition->names.size() > keys.size()) {
     view.reason = keys.name(0);
   }
-  const bool is_asking = round.acquisition && round.acquisition->stage == Stage::kAsking;
+  const bool is_asking =
+      round.acquisition && round.acquisition->stage == Stage::kAskingWithoutQueue;
   if (is_asking && rounds_.HasOvertaken(*round.acquisition, node)) {
     round.lease().on_nodes.has_overtaken_release = true;
   }
@@ -158,9 +159,9 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   Assert(&round == &*(is_check ? call.job.round : call.round), "a call knows its active rounds");
   const Next next = is_check ? jobs_.DecideCheck(call) : DecideStage(call, now);
   if (next.step == Next::Step::kRefuseJob) {
-    Abort(call, jobs_.RefusalOf(round), now);
+    AbortCall(call, jobs_.RefusalOf(round), now);
   } else {
-    Act(call, next, now);
+    CarryOutStep(call, next, now);
   }
 }
 
@@ -172,7 +173,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
     if (answered >= context_.quorum()) throttle_.Dismiss(call);
     return queue_.Decide(call, now);
   }
-  if (call.stage == Stage::kFinalising) return DecideFinalise(round);
+  if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
   if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
@@ -187,7 +188,7 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
 }
 
 // The fencing token is final only if every node that was asked has stored it (rule 3).
-Next Acquirer::DecideFinalise(const Round& round) {
+Next Acquirer::DecideFenceRound(const Round& round) {
   const int confirmed = round.votes.count(Vote::kGranted);
   const int answered = context_.node_count() - round.votes.count(Vote::kPending);
   if (answered > confirmed) {
@@ -209,31 +210,31 @@ void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
   } else {
     Assert(call.stage == Stage::kQueued, "only a paused or queued call has a timer");
     const Next next = queue_.OnTimer(call, now);
-    Act(call, next, now);
+    CarryOutStep(call, next, now);
   }
 }
 
-void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
+void Acquirer::CarryOutStep(Acquisition& call, const Next& next, TimePoint now) {
   switch (next.step) {
     case Next::Step::kWait:
     case Next::Step::kRefuseJob:  // Decide() handles this, because it needs the refusing round.
       break;
     case Next::Step::kProceed:
-      Proceed(call, now);
+      ProceedAfterStage(call, now);
       break;
     case Next::Step::kRequeue:
       Requeue(call, now);
       break;
-    case Next::Step::kTakeAll:
-      Undo(call, now);
+    case Next::Step::kRequestAllNames:
+      UndoAttempt(call, now);
       StartAttempt(call, now);
       break;
     case Next::Step::kRepeat:
-      Repeat(call, next.start_at, now);
+      RepeatAttempt(call, next.start_at, now);
       break;
     case Next::Step::kFail:
-      if (GrantExtraAttempt(call, next, now)) {
-        Repeat(call, now, now);
+      if (AllowExtraAttempt(call, next, now)) {
+        RepeatAttempt(call, now, now);
       } else {
         FailAttempt(call, next, now);
       }
@@ -241,16 +242,16 @@ void Acquirer::Act(Acquisition& call, const Next& next, TimePoint now) {
   }
 }
 
-// The stages after the grant are kFinalising and kRecordingRun, in this order. Most calls need
+// The stages after the grant are kFinalisingFence and kRecordingRun, in this order. Most calls need
 // neither.
-void Acquirer::Proceed(Acquisition& call, TimePoint now) {
+void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
-  if (call.stage == Stage::kAsking || call.stage == Stage::kQueued) {
+  if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
     permits_.KeepAgreedSlot(round, now);
     if (context_.options.fencing) {
       const bool counters_agree = SetFences(round);
       if (!counters_agree) {
-        Advance(call, Stage::kFinalising, NewFinalise(round), now);
+        StartStage(call, Stage::kFinalisingFence, NewFenceRound(round), now);
         return;
       }
       ++context_.counters.final_in_one_round_trip;
@@ -258,19 +259,19 @@ void Acquirer::Proceed(Acquisition& call, TimePoint now) {
   }
   const bool must_record_run = call.stage != Stage::kRecordingRun && call.options->firing;
   if (must_record_run) {
-    Round& record = jobs_.NewRecordRound(call, DeadlineAfter(round));
-    Advance(call, Stage::kRecordingRun, record, now);
+    Round& record = jobs_.NewRecordRound(call, NextRoundDeadline(round));
+    StartStage(call, Stage::kRecordingRun, record, now);
   } else {
-    Win(call, now);
+    CompleteWithLock(call, now);
   }
 }
 
 // Only the granting nodes whose counters are below the fencing token are asked. Each raises its
 // counter if it still has this very grant. If other nodes could complete the quorum, or the round
 // were repeated, two holders could get the same token (rule 3).
-Round& Acquirer::NewFinalise(const Round& grants) {
+Round& Acquirer::NewFenceRound(const Round& grants) {
   Lease& lease = grants.lease();
-  Round& round = rounds_.New(RequestKind::kFinalise, lease, DeadlineAfter(grants));
+  Round& round = rounds_.New(RequestKind::kFinalise, lease, NextRoundDeadline(grants));
   round.counters = grants.counters;
   round.skipped = context_.all_nodes();
   for (const int node : grants.votes.nodes_with(Vote::kGranted)) {
@@ -280,17 +281,17 @@ Round& Acquirer::NewFinalise(const Round& grants) {
   return round;
 }
 
-TimePoint Acquirer::DeadlineAfter(const Round& last) const {
+TimePoint Acquirer::NextRoundDeadline(const Round& last) const {
   return std::min(last.deadline, leases_.LostAt(last.lease()));
 }
 
-void Acquirer::Advance(Acquisition& call, Stage stage, Round& round, TimePoint now) {
+void Acquirer::StartStage(Acquisition& call, Stage stage, Round& round, TimePoint now) {
   rounds_.End(*call.round);
   SetStage(call, stage, &round);
   rounds_.Start(round, now);
 }
 
-void Acquirer::Win(Acquisition& call, TimePoint now) {
+void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
   Lease& lease = call.round->lease();
   // Grants may arrive late, so the validity is checked as the last step before success (rule 1).
   if (now >= leases_.LostAt(lease)) {
@@ -308,7 +309,7 @@ void Acquirer::Win(Acquisition& call, TimePoint now) {
   report_.Acquired(lease, call, now);
   permits_.UnblockReaders(call, now);
   if (options.firing) jobs_.OnAcquired(lease, options.max_hold, now);
-  Finish(call, id);
+  FinishCall(call, id);
 }
 
 // On each node, the new request replaces the queue entry of the old attempt, and gets the lock if
@@ -326,7 +327,7 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);
-  releases_.Undo(old, now);
+  releases_.UndoAttempt(old, now);
 }
 
 void Acquirer::WakeWaiters(TimePoint now) {
@@ -340,13 +341,13 @@ void Acquirer::WakeWaiters(TimePoint now) {
   });
 }
 
-void Acquirer::Undo(Acquisition& call, TimePoint now) {
-  releases_.Undo(*call.round, now);
+void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
+  releases_.UndoAttempt(*call.round, now);
   throttle_.Dismiss(call);
   SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
-bool Acquirer::GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const {
+bool Acquirer::AllowExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
   if ((broken - call.repeated_for).none()) return false;
@@ -354,8 +355,8 @@ bool Acquirer::GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoi
   return true;
 }
 
-void Acquirer::Repeat(Acquisition& call, TimePoint start_at, TimePoint now) {
-  Undo(call, now);
+void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint now) {
+  UndoAttempt(call, now);
   --call.attempts;
   context_.SetTimer(Timer::kAcquisition, call.number, start_at);
 }
@@ -365,14 +366,15 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
   // If the client's Pub/Sub subscriptions became ready during this attempt, WakeWaiters() has
   // skipped the call, so it must be woken here.
-  const bool can_queue_now = call.stage == Stage::kAsking && call.waiting.name_index >= 0 &&
-                             queue_.IsListening() && queue_.MayQueue(call);
+  const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
+                             call.waiting.name_index >= 0 && queue_.IsListening() &&
+                             queue_.MayQueue(call);
   // The polling flag asks the nodes to pause their queues. A call for several locks also sets it
   // once it has reached the front of one queue, because a pause frees all its locks together (Q1).
   const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_turn_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
-  Undo(call, now);
-  if (failure.kind == Failure::Kind::kNoQuorum) WaitForQuarantine(call, now);
+  UndoAttempt(call, now);
+  if (failure.kind == Failure::Kind::kNoQuorum) ExtendWaitForQuarantine(call, now);
 
   // If the end of the wait cut this attempt short, the result of the previous attempt says more.
   const bool is_time_over = now >= call.deadline;
@@ -381,7 +383,7 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
 
   const bool may_retry = !is_time_over && !failure.is_final;
   if (!may_retry || !ScheduleRetry(call, now)) {
-    Refuse(call, call.failure_kind, LastFailureOf(call, failure.is_final), now);
+    FailCall(call, call.failure_kind, LastFailureOf(call, failure.is_final), now);
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
@@ -397,7 +399,7 @@ absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten
   return MakeFailure(Joined(call.names), failure);
 }
 
-void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
+void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
   const AcquireOptions& options = *call.options;
   if (!options.firing || !options.firing->waits_for_quarantine) return;
   // A quarantine that is found after the end of the original wait means another data loss, so the
@@ -410,7 +412,7 @@ void Acquirer::WaitForQuarantine(Acquisition& call, TimePoint now) const {
   }
 }
 
-bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
+bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
   if (call.votes.RefusesLimit()) return true;
   if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
   const AcquireOptions& options = *call.options;
@@ -425,13 +427,13 @@ bool Acquirer::IsHopeless(const Acquisition& call, TimePoint now) const {
 bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const bool is_out_of_attempts = options.max_attempts > 0 && call.attempts >= options.max_attempts;
-  if (options.wait.count() == 0 || is_out_of_attempts || IsHopeless(call, now)) return false;
+  if (options.wait.count() == 0 || is_out_of_attempts || IsRetryHopeless(call, now)) return false;
   const nanoseconds jitter = std::min(options.retry_jitter, options.retry_delay);
   const nanoseconds delay =
       options.retry_delay - jitter + context_.RandomTime(2 * jitter + nanoseconds(1));
   // If the wait would end during the delay, there is a last attempt shortly before the end, which
   // leaves some time for the answers.
-  const TimePoint last_chance = call.deadline - kLastChance;
+  const TimePoint last_chance = call.deadline - kLastAttemptLeadTime;
   if (now >= last_chance) return false;
   const TimePoint retry_at = std::min(now + delay, last_chance);
 
@@ -449,26 +451,27 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
 
 void Acquirer::Cancel(std::uint64_t call_id, TimePoint now) {
   const auto found = cancellable_.find(call_id);
-  if (found != cancellable_.end()) Abort(*found->second, Cancellation("cancelled"), now);
+  if (found != cancellable_.end()) AbortCall(*found->second, Cancellation("cancelled"), now);
 }
 
 void Acquirer::CancelAll(TimePoint now) {
   is_closed_ = true;
-  pool_.ForEach([&](AcquisitionNumber, Acquisition& call) { Abort(call, Cancellation(), now); });
+  pool_.ForEach(
+      [&](AcquisitionNumber, Acquisition& call) { AbortCall(call, Cancellation(), now); });
 }
 
-void Acquirer::Abort(Acquisition& call, const Failure& failure, TimePoint now) {
+void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint now) {
   context_.ClearTimer(Timer::kAcquisition, call.number);
-  if (call.stage != Stage::kBetweenAttempts) Undo(call, now);
-  Refuse(call, failure.kind, MakeFailure(Joined(call.names), failure), now);
+  if (call.stage != Stage::kBetweenAttempts) UndoAttempt(call, now);
+  FailCall(call, failure.kind, MakeFailure(Joined(call.names), failure), now);
 }
 
-void Acquirer::Refuse(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now) {
+void Acquirer::FailCall(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now) {
   report_.Refused(call, kind, status, now);
-  Finish(call, std::move(status));
+  FinishCall(call, std::move(status));
 }
 
-void Acquirer::Finish(Acquisition& call, absl::StatusOr<LeaseId> result) {
+void Acquirer::FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result) {
   Assert(!call.round || !call.round->is_active(), "a finished call has no active round");
   AcquireDone done = std::move(call.done);
   jobs_.EndCheck(call);

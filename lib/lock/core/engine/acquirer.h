@@ -1,6 +1,6 @@
 // Acquirer: makes attempts at a lock until one succeeds or the time is over
 // (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of Progress::Stage.
-// Each stage decides on the nodes' votes and returns a Next, which Act() carries out.
+// Each stage decides on the nodes' votes and returns a Next, which CarryOutStep() carries out.
 // Owns: the pool of acquisitions, the Progress of each, and the fencing tokens of leases.
 // Calls: all other parts of the engine except Queries and Repairs.
 // Invariants:
@@ -37,7 +37,7 @@ class Acquirer {
   void Abandon(const absl::Status& status);
 
   // Records that a node has refused an attempt because the lock is held.
-  void Count(Round& round, int node, const answer::Busy& busy, TimePoint now);
+  void CountBusy(Round& round, int node, const answer::Busy& busy, TimePoint now);
   // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
   // Starts the call's next attempt, or lets a queued call poll or time out.
@@ -59,27 +59,27 @@ class Acquirer {
   // Returns what the call must do next, given the votes in its current stage.
   Next DecideStage(Acquisition& call, TimePoint now);
   // Returns what the call must do next, given the nodes' answers to storing its fencing token.
-  Next DecideFinalise(const Round& round);
+  Next DecideFenceRound(const Round& round);
   // Carries out the step in `next`.
-  void Act(Acquisition& call, const Next& next, TimePoint now);
+  void CarryOutStep(Acquisition& call, const Next& next, TimePoint now);
   // After a stage has succeeded, starts the next one or gives the lock to the caller.
-  void Proceed(Acquisition& call, TimePoint now);
+  void ProceedAfterStage(Acquisition& call, TimePoint now);
   // Returns a round that raises the counters of the nodes in `grants` to the fencing token.
-  Round& NewFinalise(const Round& grants);
+  Round& NewFenceRound(const Round& grants);
   // Returns the deadline of the round that follows `last` in the same attempt.
-  TimePoint DeadlineAfter(const Round& last) const;
+  TimePoint NextRoundDeadline(const Round& last) const;
   // Ends the call's current round, and starts `round` as that of `stage`.
-  void Advance(Acquisition& call, Stage stage, Round& round, TimePoint now);
+  void StartStage(Acquisition& call, Stage stage, Round& round, TimePoint now);
   // Gives the lock to the caller, or fails the attempt if its validity has run out.
-  void Win(Acquisition& call, TimePoint now);
+  void CompleteWithLock(Acquisition& call, TimePoint now);
   // Ends the current attempt, and releases its keys.
-  void Undo(Acquisition& call, TimePoint now);
+  void UndoAttempt(Acquisition& call, TimePoint now);
   // Allows the call an extra attempt if this one failed because a connection broke, and returns
   // whether it did. Each node can cause one extra attempt, because idle connections are found
   // broken one after another (rule 13).
-  bool GrantExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const;
+  bool AllowExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const;
   // Replaces the attempt by one that starts at `at`. The two count as one towards max_attempts.
-  void Repeat(Acquisition& call, TimePoint at, TimePoint now);
+  void RepeatAttempt(Acquisition& call, TimePoint at, TimePoint now);
   // Releases the failed attempt, and either schedules the next one or fails the call.
   void FailAttempt(Acquisition& call, const Next& failure, TimePoint now);
   // Returns the error of the call's latest failed attempt. `has_forgotten_runs`: the attempt failed
@@ -87,17 +87,17 @@ class Acquirer {
   absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
   // Postpones the deadline of a call for a job, so that its wait begins when the nodes' quarantine
   // ends. The call itself may have started that quarantine, which is longer than most waits (J13).
-  void WaitForQuarantine(Acquisition& call, TimePoint now) const;
+  void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
   // Whether further attempts must fail too, until somebody changes a setting.
-  bool IsHopeless(const Acquisition& call, TimePoint now) const;
+  bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;
   // Sets the timer for the call's next attempt. Returns false if there must be no further attempt.
   bool ScheduleRetry(Acquisition& call, TimePoint now);
   // Releases the current attempt, if there is one, and fails the call.
-  void Abort(Acquisition& call, const Failure& failure, TimePoint now);
+  void AbortCall(Acquisition& call, const Failure& failure, TimePoint now);
   // Reports the failure of a call that has no attempt under way, and finishes the call.
-  void Refuse(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now);
+  void FailCall(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now);
   // Frees the call's record, and passes `result` to its callback.
-  void Finish(Acquisition& call, absl::StatusOr<LeaseId> result);
+  void FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result);
 
   Engine& engine_;
   Context& context_;

@@ -90,7 +90,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
       },
       [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
-      [&](const answer::Busy& busy) { acquirer_.Count(round, node, busy, now); },
+      [&](const answer::Busy& busy) { acquirer_.CountBusy(round, node, busy, now); },
       [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
         releases_.Count(round, node, confirmation, now);

@@ -485,12 +485,12 @@ enum class ThrottleState : std::uint8_t {
 // The arguments of an Acquire call, and how far it has come. Written by Acquirer.
 struct Progress {
   enum class Stage : std::uint8_t {
-    kBetweenAttempts,  // The call has no round, and waits for its timer.
-    kAsking,           // The attempt does not queue: each node grants or refuses at once.
-    kQueued,           // Nodes that refuse put the attempt in their queue, and may grant later.
-    kRequeuing,        // The queued attempt will be replaced as soon as Throttle permits.
-    kFinalising,       // A quorum has granted, and must still store the same fencing token.
-    kRecordingRun,     // The lock of a job is granted, and a quorum must write the run record.
+    kBetweenAttempts,     // The call has no round, and waits for its timer.
+    kAskingWithoutQueue,  // The attempt does not queue: each node grants or refuses at once.
+    kQueued,              // Nodes that refuse put the attempt in their queue, and may grant later.
+    kRequeuing,           // The queued attempt will be replaced as soon as Throttle permits.
+    kFinalisingFence,     // A quorum has granted, and must still store the same fencing token.
+    kRecordingRun,        // The lock of a job is granted, and a quorum must write the run record.
   };
 
   Stage stage = Stage::kBetweenAttempts;
@@ -524,13 +524,13 @@ struct Acquisition : Progress {
 // they return this value to it.
 struct Next {
   enum class Step : std::uint8_t {
-    kWait,       // Wait for further answers, or for a timer that is already set.
-    kProceed,    // The stage has succeeded: go on to the next one, or return the lock.
-    kRequeue,    // Replace the attempt by a new one that keeps its position in the queue.
-    kTakeAll,    // The name that the call waited for is free: request all of its names.
-    kRepeat,     // Undo the attempt without counting it, and start another one at `start_at`.
-    kFail,       // The attempt has failed. Another one may follow, unless `is_final` is set.
-    kRefuseJob,  // A quorum says that the job must not run.
+    kWait,             // Wait for further answers, or for a timer that is already set.
+    kProceed,          // The stage has succeeded: go on to the next one, or return the lock.
+    kRequeue,          // Replace the attempt by a new one that keeps its position in the queue.
+    kRequestAllNames,  // The name that the call waited for is free: request all of its names.
+    kRepeat,           // Undo the attempt without counting it, and start another one at `start_at`.
+    kFail,             // The attempt has failed. Another one may follow, unless `is_final` is set.
+    kRefuseJob,        // A quorum says that the job must not run.
   };
   static Next Fail(Failure::Kind kind, const char* summary = nullptr) {
     return {.step = Step::kFail, .kind = kind, .summary = summary};

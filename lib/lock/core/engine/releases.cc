@@ -70,7 +70,7 @@ void Releases::Forget(LeaseId id, TimePoint now) {
 // A failed attempt is released on all nodes that were sent it, even if they refused or did not
 // answer. The release follows the acquire on the same connection, so it cannot overtake it
 // (rule 4).
-void Releases::Undo(Round& round, TimePoint now) {
+void Releases::UndoAttempt(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   rounds_.End(round);
   leases_.End(lease);

@@ -26,7 +26,7 @@ class Releases {
   void Forget(LeaseId id, TimePoint now);
 
   // Ends the round and the lease of a failed attempt, and releases its keys.
-  void Undo(Round& round, TimePoint now);
+  void UndoAttempt(Round& round, TimePoint now);
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
   // Counts a node's confirmation of a release or of a job's outcome.

@@ -240,7 +240,7 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
     RemoveWaiter(call);
     call.waiting.last_turn_index = std::exchange(call.waiting.name_index, -1);
     round.lease().queue.will_be_retaken = true;
-    return {Next::Step::kTakeAll};
+    return {Next::Step::kRequestAllNames};
   }
   if (!Permits::HasAgreedSlot(round)) {
     permits_.ChooseNextSlot(call);

@@ -44,7 +44,7 @@ bool LacksAnswers(Failure::Kind kind) {
 }
 
 // Saves the failure and the votes of an attempt in its call, for the error that the caller may get.
-void SaveFailure(Acquisition& call, Round& round, const Next& failure) {
+void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
   call.failure_kind = failure.kind;
   call.summary = failure.summary;
   std::swap(call.votes, round.votes);
@@ -55,7 +55,7 @@ void SaveFailure(Acquisition& call, Round& round, const Next& failure) {
 
 Acquirer::Acquirer(Engine& engine, Context& context, Report& report, NodeTable& nodes,
                    Rounds& rounds, Leases& leases, Extensions& extensions, Releases& releases,
-                   RunRecords& jobs, Permits& permits, WaitQueue& queue)
+                   RunRecords& run_records, Permits& permits, WaitQueue& queue)
     : engine_(engine),
       context_(context),
       report_(report),
@@ -64,7 +64,7 @@ Acquirer::Acquirer(Engine& engine, Context& context, Report& report, NodeTable& 
       leases_(leases),
       extensions_(extensions),
       releases_(releases),
-      jobs_(jobs),
+      run_records_(run_records),
       permits_(permits),
       queue_(queue) {}
 
@@ -73,7 +73,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   const AcquisitionNumber number = pool_.Take();
   Acquisition& call = pool_[number];
   call.number = number;
-  static_cast<Progress&>(call) = {};
+  static_cast<AcquireProgress&>(call) = {};
   call.call_id = call_id;
   call.done = std::move(done);
   call.names = names;
@@ -126,11 +126,11 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
   if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
-  if (options.firing) jobs_.StartCheck(call, now);
+  if (options.firing) run_records_.StartCheck(call, now);
   rounds_.Start(round, now);
 }
 
-void Acquirer::CountBusy(Round& round, int node, const answer::Busy& busy, TimePoint now) {
+void Acquirer::CountBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now) {
   NodeView& view = round.votes.ViewOf(node);
   view.ttl = busy.ttl;
   view.holder = busy.holder;
@@ -157,15 +157,15 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   Acquisition& call = *round.acquisition;
   const bool is_check = round.kind() == RequestKind::kCheckRun;
   Assert(&round == &*(is_check ? call.job.round : call.round), "a call knows its active rounds");
-  const Next next = is_check ? jobs_.DecideCheck(call) : DecideStage(call, now);
-  if (next.step == Next::Step::kRefuseJob) {
-    AbortCall(call, jobs_.RefusalOf(round), now);
+  const NextAction next = is_check ? run_records_.DecideCheck(call) : DecideStage(call, now);
+  if (next.step == NextAction::Step::kRefuseJob) {
+    AbortCall(call, run_records_.RefusalOf(round), now);
   } else {
     CarryOutStep(call, next, now);
   }
 }
 
-Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
+NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
   if (call.stage == Stage::kRequeuing) return {};
   if (call.stage == Stage::kQueued) {
@@ -178,27 +178,27 @@ Next Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
-    return {.step = Next::Step::kRepeat, .start_at = now};
+    return {.step = NextAction::Step::kRepeat, .start_at = now};
   }
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
-  if (verdict == Verdict::kLost) return Next::Fail(FailureKindOf(round.votes));
-  if (!Permits::HasAgreedSlot(round)) return permits_.DecideDisagreement(call, now);
-  return {Next::Step::kProceed};
+  if (verdict == Verdict::kLost) return NextAction::Fail(FailureKindOf(round.votes));
+  if (!Permits::HasAgreedSlot(round)) return permits_.DecideSlotMismatch(call, now);
+  return {NextAction::Step::kProceed};
 }
 
 // The fencing token is final only if every node that was asked has stored it (rule 3).
-Next Acquirer::DecideFenceRound(const Round& round) {
+NextAction Acquirer::DecideFenceRound(const Round& round) {
   const int confirmed = round.votes.count(Vote::kGranted);
   const int answered = context_.node_count() - round.votes.count(Vote::kPending);
   if (answered > confirmed) {
     ++context_.counters.finalise_failed;
-    return Next::Fail(Failure::Kind::kUndecided, "its fence could not be made final");
+    return NextAction::Fail(Failure::Kind::kUndecided, "its fence could not be made final");
   }
   const int asked = context_.node_count() - round.skipped.count();
   if (confirmed < asked) return {};
   ++context_.counters.finalised;
-  return {Next::Step::kProceed};
+  return {NextAction::Step::kProceed};
 }
 
 void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
@@ -209,30 +209,31 @@ void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
     Requeue(call, now);
   } else {
     Assert(call.stage == Stage::kQueued, "only a paused or queued call has a timer");
-    const Next next = queue_.OnTimer(call, now);
+    const NextAction next = queue_.OnTimer(call, now);
     CarryOutStep(call, next, now);
   }
 }
 
-void Acquirer::CarryOutStep(Acquisition& call, const Next& next, TimePoint now) {
+void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now) {
   switch (next.step) {
-    case Next::Step::kWait:
-    case Next::Step::kRefuseJob:  // Decide() handles this, because it needs the refusing round.
+    case NextAction::Step::kWait:
+    case NextAction::Step::kRefuseJob:  // Decide() handles this, because it needs the refusing
+                                        // round.
       break;
-    case Next::Step::kProceed:
+    case NextAction::Step::kProceed:
       ProceedAfterStage(call, now);
       break;
-    case Next::Step::kRequeue:
+    case NextAction::Step::kRequeue:
       Requeue(call, now);
       break;
-    case Next::Step::kRequestAllNames:
+    case NextAction::Step::kRequestAllNames:
       UndoAttempt(call, now);
       StartAttempt(call, now);
       break;
-    case Next::Step::kRepeat:
+    case NextAction::Step::kRepeat:
       RepeatAttempt(call, next.start_at, now);
       break;
-    case Next::Step::kFail:
+    case NextAction::Step::kFail:
       if (AllowExtraAttempt(call, next, now)) {
         RepeatAttempt(call, now, now);
       } else {
@@ -259,7 +260,7 @@ void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   }
   const bool must_record_run = call.stage != Stage::kRecordingRun && call.options->firing;
   if (must_record_run) {
-    Round& record = jobs_.NewRecordRound(call, NextRoundDeadline(round));
+    Round& record = run_records_.NewRecordRound(call, NextRoundDeadline(round));
     StartStage(call, Stage::kRecordingRun, record, now);
   } else {
     CompleteWithLock(call, now);
@@ -296,19 +297,19 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
   // Grants may arrive late, so the validity is checked as the last step before success (rule 1).
   if (now >= leases_.LostAt(lease)) {
     const char* const why = "its validity ran out while it was acquired";
-    FailAttempt(call, Next::Fail(Failure::Kind::kUndecided, why), now);
+    FailAttempt(call, NextAction::Fail(Failure::Kind::kUndecided, why), now);
     return;
   }
   const AcquireOptions& options = *call.options;
   const LeaseId id = leases_.Open(lease);
-  lease.queue.may_pause = options.gives_way;
+  lease.queue.may_pause_queue = options.gives_way;
   lease.queue.wanted_since = call.started_at;
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
   rounds_.End(*call.round);
   report_.Acquired(lease, call, now);
   permits_.UnblockReaders(call, now);
-  if (options.firing) jobs_.OnAcquired(lease, options.max_hold, now);
+  if (options.firing) run_records_.OnAcquired(lease, options.max_hold, now);
   FinishCall(call, id);
 }
 
@@ -323,7 +324,7 @@ void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   }
   rounds_.CastUnanswered(old, now);
   const Failure::Kind kind = FailureKindOf(old.votes);
-  if (!LacksAnswers(kind) || call.attempts == 1) SaveFailure(call, old, Next::Fail(kind));
+  if (!LacksAnswers(kind) || call.attempts == 1) SaveFailure(call, old, NextAction::Fail(kind));
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
   context_.ClearTimer(Timer::kAcquisition, call.number);
   StartAttempt(call, now);
@@ -347,11 +348,12 @@ void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
   SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
-bool Acquirer::AllowExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const {
+bool Acquirer::AllowExtraAttempt(Acquisition& call, const NextAction& failure,
+                                 TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
-  if ((broken - call.repeated_for).none()) return false;
-  call.repeated_for |= broken;
+  if ((broken - call.gave_extra_attempt).none()) return false;
+  call.gave_extra_attempt |= broken;
   return true;
 }
 
@@ -361,7 +363,7 @@ void Acquirer::RepeatAttempt(Acquisition& call, TimePoint start_at, TimePoint no
   context_.SetTimer(Timer::kAcquisition, call.number, start_at);
 }
 
-void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now) {
+void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now) {
   Round& round = *call.round;
   const bool has_waited_in_queue = call.stage == Stage::kQueued && !LacksAnswers(failure.kind);
   // If the client's Pub/Sub subscriptions became ready during this attempt, WakeWaiters() has
@@ -371,7 +373,7 @@ void Acquirer::FailAttempt(Acquisition& call, const Next& failure, TimePoint now
                              queue_.MayQueue(call);
   // The polling flag asks the nodes to pause their queues. A call for several locks also sets it
   // once it has reached the front of one queue, because a pause frees all its locks together (Q1).
-  const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_turn_index >= 0;
+  const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_granted_name_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   UndoAttempt(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) ExtendWaitForQuarantine(call, now);
@@ -413,7 +415,7 @@ void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
 }
 
 bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
-  if (call.votes.RefusesLimit()) return true;
+  if (call.votes.HasLimitMismatch()) return true;
   if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
   const AcquireOptions& options = *call.options;
   const NodeTable::Patience patience = {
@@ -474,7 +476,7 @@ void Acquirer::FailCall(Acquisition& call, Failure::Kind kind, absl::Status stat
 void Acquirer::FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result) {
   Assert(!call.round || !call.round->is_active(), "a finished call has no active round");
   AcquireDone done = std::move(call.done);
-  jobs_.EndCheck(call);
+  run_records_.EndCheck(call);
   queue_.RemoveWaiter(call);
   throttle_.Dismiss(call);
   if (call.call_id != 0) cancellable_.erase(call.call_id);
@@ -493,7 +495,7 @@ void Acquirer::Abandon(const absl::Status& status) {
 void Acquirer::CountWaiting(Stats& stats) const {
   stats.waiting = pool_.in_use();
   pool_.ForEach([&stats](AcquisitionNumber, const Acquisition& call) {
-    if (!call.waiting.is_listed || call.waiting.position == 0) return;
+    if (!call.waiting.is_listed_as_waiter || call.waiting.position == 0) return;
     ++stats.queued;
     stats.queue_position = std::max<std::uint64_t>(stats.queue_position, call.waiting.position);
     stats.queue_length = std::max<std::uint64_t>(stats.queue_length, call.waiting.queue_length);

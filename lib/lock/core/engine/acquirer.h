@@ -1,9 +1,8 @@
 // Acquirer: makes attempts at a lock until one succeeds or the time is over
-// (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of Progress::Stage.
-// Each stage decides on the nodes' votes and returns a Next, which CarryOutStep() carries out.
-// Owns: the pool of acquisitions, the Progress of each, and the fencing tokens of leases.
-// Calls: all other parts of the engine except Queries and Repairs.
-// Invariants:
+// (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of
+// AcquireProgress::Stage. Each stage decides on the nodes' votes and returns a Next, which
+// CarryOutStep() carries out. Owns: the pool of acquisitions, the Progress of each, and the fencing
+// tokens of leases. Calls: all other parts of the engine except Queries and Repairs. Invariants:
 //   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
 //     stage and the round.
 //   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
@@ -26,7 +25,7 @@ class Acquirer {
  public:
   // `engine` is only passed on to each AcquireDone.
   Acquirer(Engine& engine, Context& context, Report& report, NodeTable& nodes, Rounds& rounds,
-           Leases& leases, Extensions& extensions, Releases& releases, RunRecords& jobs,
+           Leases& leases, Extensions& extensions, Releases& releases, RunRecords& run_records,
            Permits& permits, WaitQueue& queue);
 
   // These implement the functions of the same names in engine.h.
@@ -37,7 +36,7 @@ class Acquirer {
   void Abandon(const absl::Status& status);
 
   // Records that a node has refused an attempt because the lock is held.
-  void CountBusy(Round& round, int node, const answer::Busy& busy, TimePoint now);
+  void CountBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
   // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
   // Starts the call's next attempt, or lets a queued call poll or time out.
@@ -57,11 +56,11 @@ class Acquirer {
   // Requests the lock under a new nonce, unless Throttle defers the call.
   void StartAttempt(Acquisition& call, TimePoint now);
   // Returns what the call must do next, given the votes in its current stage.
-  Next DecideStage(Acquisition& call, TimePoint now);
+  NextAction DecideStage(Acquisition& call, TimePoint now);
   // Returns what the call must do next, given the nodes' answers to storing its fencing token.
-  Next DecideFenceRound(const Round& round);
+  NextAction DecideFenceRound(const Round& round);
   // Carries out the step in `next`.
-  void CarryOutStep(Acquisition& call, const Next& next, TimePoint now);
+  void CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now);
   // After a stage has succeeded, starts the next one or gives the lock to the caller.
   void ProceedAfterStage(Acquisition& call, TimePoint now);
   // Returns a round that raises the counters of the nodes in `grants` to the fencing token.
@@ -77,11 +76,11 @@ class Acquirer {
   // Allows the call an extra attempt if this one failed because a connection broke, and returns
   // whether it did. Each node can cause one extra attempt, because idle connections are found
   // broken one after another (rule 13).
-  bool AllowExtraAttempt(Acquisition& call, const Next& failure, TimePoint now) const;
+  bool AllowExtraAttempt(Acquisition& call, const NextAction& failure, TimePoint now) const;
   // Replaces the attempt by one that starts at `at`. The two count as one towards max_attempts.
   void RepeatAttempt(Acquisition& call, TimePoint at, TimePoint now);
   // Releases the failed attempt, and either schedules the next one or fails the call.
-  void FailAttempt(Acquisition& call, const Next& failure, TimePoint now);
+  void FailAttempt(Acquisition& call, const NextAction& failure, TimePoint now);
   // Returns the error of the call's latest failed attempt. `has_forgotten_runs`: the attempt failed
   // because nodes may have lost the job's run records.
   absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
@@ -107,7 +106,7 @@ class Acquirer {
   Leases& leases_;
   Extensions& extensions_;
   Releases& releases_;
-  RunRecords& jobs_;
+  RunRecords& run_records_;
   Permits& permits_;
   WaitQueue& queue_;
   Throttle throttle_{context_};

@@ -57,7 +57,7 @@ int CountOf(ReplyView number) {
 // if the request has missed its deadline.
 Answer ParseRefusal(ReplyView reply) {
   const std::string_view word = reply.at(kWordField).text();
-  if (word == "SHUT") return answer::NotOpen{};
+  if (word == "SHUT") return answer::MayNotVote{};
   if (word != "LATE") return kUnknown;
   const std::int64_t node_ms = reply.at(kLateNodeTimeField).integer();
   if (node_ms < 0 || node_ms > kMaxUnixMs) return kUnknown;
@@ -81,7 +81,7 @@ Answer ParseCounters(std::size_t name_count, bool has_fencing, ReplyView reply) 
   return granted;
 }
 
-answer::Busy ParseBusy(std::size_t name_count, ReplyView reply) {
+answer::LockBusy ParseBusy(std::size_t name_count, ReplyView reply) {
   const milliseconds ttl(reply.at(kBusyTtlMs).integer());
   const int name_from_one = CountOf(reply.at(kBusyName));
   const bool is_shared = reply.size() > kBusyLimit && reply.at(kBusyHolders).integer() >= 0;
@@ -131,7 +131,7 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
   if (permits > 0 && word == "LIMIT") {
     const int limit = CountOf(reply.at(kLimitPermitsField));
     if (limit < 1 || limit > kMaxPermits) return kUnknown;
-    return answer::OtherLimit{limit};
+    return answer::LimitMismatch{limit};
   }
   if (word == "BUSY") return ParseBusy(name_count, reply);
   return ParseRefusal(reply);
@@ -149,7 +149,7 @@ Answer ParseRun(const Round&, ReplyView reply) {
   if (word == "FIRED" || word == "FREE") return answer::PlainVote{Vote::kGranted};
   if (word == "UNSURE") return answer::EarlierRun{.state = State::kUnsure};
   if (word == "GONE") return answer::PlainVote{Vote::kAbsent};
-  if (word == "SHUT") return answer::NotOpen{};
+  if (word == "SHUT") return answer::MayNotVote{};
   if (word == "EARLY") {
     return answer::PlainVote{Vote::kLate, "by its clock, the job is not due yet"};
   }

@@ -21,7 +21,7 @@ struct PlainVote {
 };
 // The node refuses to vote: it is in quarantine, or was flushed or reconfigured since this client
 // last checked it.
-struct NotOpen {};
+struct MayNotVote {};
 // By the node's clock, the request came after its deadline.
 struct Late {
   std::int64_t node_ms;  // The node's Unix time.
@@ -32,11 +32,11 @@ struct Granted {
 };
 // The node refuses, because the semaphore has `limit` permits and the caller expects another
 // number.
-struct OtherLimit {
+struct LimitMismatch {
   int limit;
 };
 // The node refuses an attempt, because somebody else holds the lock or is ahead in the queue.
-struct Busy {
+struct LockBusy {
   std::optional<milliseconds> ttl;  // Until the holder's key expires; nullopt if it never does.
   std::string_view holder;          // The holder's `owner` text.
   std::int64_t counter;             // The holder's fencing counter; 0 if it has none.
@@ -82,8 +82,8 @@ struct EarlierRun {
 }  // namespace answer
 
 // Any parsed reply. Its string views point into the reply. The answer to a query stays a ReplyView.
-using Answer = std::variant<answer::PlainVote, answer::NotOpen, answer::Late, answer::Granted,
-                            Grant, answer::OtherLimit, answer::Busy, answer::Extended,
+using Answer = std::variant<answer::PlainVote, answer::MayNotVote, answer::Late, answer::Granted,
+                            Grant, answer::LimitMismatch, answer::LockBusy, answer::Extended,
                             answer::Confirmation, answer::EarlierRun, ReplyView>;
 
 // The parsers that kKindRows (requests.cc) assigns to the kinds of requests. `reply` is not an

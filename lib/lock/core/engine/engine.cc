@@ -76,7 +76,7 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
           round.votes.Cast(node, plain.vote, plain.reason);
         }
       },
-      [&](answer::NotOpen) {
+      [&](answer::MayNotVote) {
         rounds_.OnNotOpen(round, node, now);
         OnVotersChanged(now);
       },
@@ -89,8 +89,8 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         const bool has_wrong_slot = permits_.CorrectSlot(round.lease(), node, grant, now);
         if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
       },
-      [&](answer::OtherLimit other) { Permits::Count(round, node, other); },
-      [&](const answer::Busy& busy) { acquirer_.CountBusy(round, node, busy, now); },
+      [&](answer::LimitMismatch other) { Permits::Count(round, node, other); },
+      [&](const answer::LockBusy& busy) { acquirer_.CountBusy(round, node, busy, now); },
       [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
         releases_.Count(round, node, confirmation, now);
@@ -137,7 +137,7 @@ void Engine::PrefetchRounds(Tag soon, Tag later) const {
   Prefetch(rounds_.at(later));
   const Round& round = rounds_.at(soon);
   Prefetch(round.lease());
-  if (round.acquisition) Prefetch<Progress>(*round.acquisition);
+  if (round.acquisition) Prefetch<AcquireProgress>(*round.acquisition);
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {

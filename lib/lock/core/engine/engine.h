@@ -112,9 +112,9 @@ class Engine {
     releases_.Release(id, std::move(done), now);
   }
   // Call this before Release() if the lease's job did not start, so that another client may run it.
-  void WithdrawRun(LeaseId id) { jobs_.WithdrawRun(id); }
+  void WithdrawRun(LeaseId id) { run_records_.WithdrawRun(id); }
   // Call this before Release() if the lease's job has run, so that the nodes record its outcome.
-  void SetHowEnded(LeaseId id, std::string how) { jobs_.SetHowEnded(id, std::move(how)); }
+  void SetHowEnded(LeaseId id, std::string how) { run_records_.SetHowEnded(id, std::move(how)); }
   // Invalidates `id` without releasing the lock, whose keys are left to expire.
   void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
 
@@ -210,12 +210,12 @@ class Engine {
   Repairs repairs_{context_, report_, nodes_, rounds_, leases_, extensions_};
   Releases releases_{context_, report_, nodes_, rounds_, leases_, extensions_};
   Queries queries_{context_, nodes_, rounds_, leases_};
-  RunRecords jobs_{context_, rounds_, leases_, releases_};
+  RunRecords run_records_{context_, rounds_, leases_, releases_};
   Permits permits_{context_, rounds_, leases_, extensions_};
   WaitQueue queue_{context_, report_, nodes_, rounds_, leases_, releases_, permits_};
   // clang-format off
   Acquirer acquirer_{*this, context_, report_, nodes_, rounds_, leases_, extensions_, releases_,
-                     jobs_, permits_, queue_};
+                     run_records_, permits_, queue_};
   // clang-format on
 };
 

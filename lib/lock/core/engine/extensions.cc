@@ -36,7 +36,7 @@ void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint
     done(leases_.LostStatus(*lease));
     return;
   }
-  if (lease->is_unlocked()) {
+  if (lease->runs_without_lock()) {
     done(absl::OkStatus());
     return;
   }
@@ -60,8 +60,8 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
   // A grant from a queue may have used up much of the ttl already, so its extension comes sooner.
   const TimePoint granted_at = std::min(now, lease.valid_until() - lease.ttl() * 3 / 4);
   lease.extension.next_at = kNever;
-  lease.extension.regular_at = granted_at + lease.ttl() / kExtensionsPerTtl;
-  ExtendNoLaterThan(lease, lease.extension.regular_at);
+  lease.extension.regular_due_at = granted_at + lease.ttl() / kExtensionsPerTtl;
+  ExtendNoLaterThan(lease, lease.extension.regular_due_at);
   // Some node may not grant the lock. An early extension finds and repairs it (R8).
   ExtendAfterDelay(lease, now);
 }
@@ -82,11 +82,11 @@ void Extensions::ExtendAfterDelay(Lease& lease, TimePoint now) {
 }
 
 void Extensions::OnAutoExtendTimer(Lease& lease, TimePoint now) {
-  const bool is_early = lease.extension.next_at < lease.extension.regular_at;
+  const bool is_early = lease.extension.next_at < lease.extension.regular_due_at;
   lease.extension.next_at = kNever;
   // An early extension only serves to repair voting nodes that lack the keys.
   if (is_early && (nodes_.admission().voters() - lease.ConfirmedBeyond(now)).none()) {
-    ExtendNoLaterThan(lease, lease.extension.regular_at);
+    ExtendNoLaterThan(lease, lease.extension.regular_due_at);
     return;
   }
   milliseconds ttl = lease.ttl();
@@ -174,11 +174,11 @@ void Extensions::Complete(Round& round, absl::Status status, TimePoint now) {
   if (!IsDowngrade(round) && !is_obsolete) report_.Extended(round, status, now);
   if (round.is_automatic && lease.is_held()) {
     if (status.ok()) {
-      lease.extension.regular_at = round.sent_at() + lease.ttl() / kExtensionsPerTtl;
-      ExtendNoLaterThan(lease, lease.extension.regular_at);
+      lease.extension.regular_due_at = round.sent_at() + lease.ttl() / kExtensionsPerTtl;
+      ExtendNoLaterThan(lease, lease.extension.regular_due_at);
     } else {
       // A failed extension is retried until the lock is lost.
-      lease.extension.regular_at = now;
+      lease.extension.regular_due_at = now;
       ExtendAfterDelay(lease, now);
     }
   }

@@ -64,9 +64,9 @@ LeaseId Leases::Open(Lease& lease) {
 LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
   nodes_.OnEvidenceOfUse();  // The token shows that the nodes have granted a lock before.
   Lease& lease = NewFromToken(names, token, now);
-  lease.state_.is_by_token = true;
+  lease.state_.is_attached_by_token = true;
   lease.releaser_id_ = context_.Random();
-  lease.queue.may_pause = true;
+  lease.queue.may_pause_queue = true;
   Report::Attached(lease, now);
   return GiveToCaller(lease);
 }
@@ -81,7 +81,7 @@ LeaseId Leases::GiveToCaller(Lease& lease) {
 }
 
 void Leases::Unlock(Lease& lease, TimePoint until) {
-  lease.state_.is_unlocked = true;
+  lease.state_.runs_without_lock = true;
   lease.state_.valid_until = until;
   OnValidityChanged(lease);
 }
@@ -167,7 +167,7 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
 }
 
 void Leases::UpdateValidity(Lease& lease, TimePoint now) {
-  if (!lease.is_held() || lease.is_unlocked()) return;
+  if (!lease.is_held() || lease.runs_without_lock()) return;
   const TimePoint until = lease.validity_.ValidUntil(context_.quorum());
   // A lease that is only known by its token has no validity until a quorum has confirmed it in
   // time.
@@ -217,9 +217,9 @@ void Leases::NotifyHolder(Lease& lease) {
   const TimePoint lost_at = lease.valid_until() - lease.state_.loss_margin;
   const bool is_accepted = lease.state_.observer->OnValidity(lease.valid_until(), lost_at);
   if (is_accepted) {
-    lease.state_.holder_lost_at = lost_at;
+    lease.state_.holder_timer_at = lost_at;
   } else {
-    Lose(lease, lease.state_.holder_lost_at,
+    Lose(lease, lease.state_.holder_timer_at,
          "its holder was told by the clock before this was read");
   }
 }
@@ -236,7 +236,7 @@ void Leases::Expire(Lease& lease) {
   }
   // A job that runs without its lock expires only at max_hold.
   const char* const why =
-      has_reached_max_hold || lease.state_.is_unlocked
+      has_reached_max_hold || lease.state_.runs_without_lock
           ? "it was held for its max_hold: raise that limit if the work needs longer"
           : "it was not extended in time";
   Lose(lease, lease.valid_until() - lease.state_.loss_margin, why);

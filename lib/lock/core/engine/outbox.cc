@@ -6,14 +6,15 @@ namespace holdfast::core {
 
 void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
   const bool sends_ttl = RowOf(round).sends_ttl();
-  entries_.push_back({&round,
-                      {.is_joinable = MayBeJoined(round) && (round.unjoined & nodes).none(),
-                       .with_text = with_text,
-                       .nodes = nodes,
-                       .form = &FormOf(round),
-                       .names = round.lease().keys.size(),
-                       .ttl = sends_ttl ? round.ttl : milliseconds(0),
-                       .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
+  entries_.push_back(
+      {&round,
+       {.is_joinable = MayBeJoined(round) && (round.needs_own_call_on & nodes).none(),
+        .with_text = with_text,
+        .nodes = nodes,
+        .form = &FormOf(round),
+        .names = round.lease().keys.size(),
+        .ttl = sends_ttl ? round.ttl : milliseconds(0),
+        .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
 }
 
 // Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them

@@ -114,7 +114,7 @@ void Votes::Reset(int nodes, int quorum) {
   queue_length = 0;
   holders = 0;
   max_holders = 0;
-  other_limit.reset();
+  limit_mismatch.reset();
 }
 
 Failure::Kind FailureKindOf(const Tally& tally) {
@@ -147,10 +147,10 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   failure.kind = FailureKindOf(votes);
   failure.votes = WithReasons(votes, nodes);
   failure.max_holders = votes.max_holders;
-  if (votes.RefusesLimit()) {
-    failure.summary =
-        absl::StrCat("its number of permits is ", votes.max_holders, ", not ", votes.asked_holders,
-                     ": ask with the same number, or change it by `holdfast resize`");
+  if (votes.HasLimitMismatch()) {
+    failure.summary = absl::StrCat("its number of permits is ", votes.max_holders, ", not ",
+                                   votes.requested_max_holders,
+                                   ": ask with the same number, or change it by `holdfast resize`");
     return failure;
   }
   if (failure.kind != Failure::Kind::kHeld) {

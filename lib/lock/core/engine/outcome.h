@@ -30,15 +30,15 @@ struct Votes : Tally {
   // The largest position in a queue, where 1 is next, and the largest length that a node reports.
   int queue_position = 0;
   int queue_length = 0;
-  int holders = 0;        // The number of readers or permits that hold the lock.
-  int max_holders = 0;    // The semaphore's number of permits, according to the nodes.
-  NodeSet other_limit;    // Nodes that refuse the caller because it has another number of permits.
-  int asked_holders = 0;  // The caller's number of permits, if a node refuses it.
+  int holders = 0;         // The number of readers or permits that hold the lock.
+  int max_holders = 0;     // The semaphore's number of permits, according to the nodes.
+  NodeSet limit_mismatch;  // Nodes that refuse the caller because it has another number of permits.
+  int requested_max_holders = 0;  // The caller's number of permits, if a node refuses it.
   // The latest scheduled time that a node refuses, because it may have lost the job's run records.
   std::chrono::sys_time<milliseconds> refused_up_to = {};
 
   // Whether so many nodes refuse the caller's number of permits that no quorum is left.
-  bool RefusesLimit() const { return PreventsQuorum(other_limit.count()); }
+  bool HasLimitMismatch() const { return PreventsQuorum(limit_mismatch.count()); }
   // Returns the node's entry in `views`, which it creates if necessary.
   NodeView& ViewOf(int node) {
     views.resize(nodes());

@@ -13,7 +13,7 @@ constexpr int kMostDoublings = 7;  // How often SplitDelay() doubles at most.
 constexpr milliseconds kShortestSplitDelay = kLongestSplitDelay / (1 << kMostDoublings);
 
 // How often a call that does not queue tries again because the nodes granted different slots.
-constexpr int kMostDisagreements = 6;
+constexpr int kMaxSlotMismatches = 6;
 
 // A waiting writer blocks new readers for this much longer than it expects to need, but never for
 // longer than kLongestBlock, because the writer may be gone.
@@ -42,10 +42,11 @@ void Permits::PrepareAttempt(Acquisition& call) {
   share = {.is_shared = true, .limit = call.options->max_holders};
   if (share.limit == 0) return;
   call.round->slots.assign(context_.node_count(), {});
-  const int likeliest = std::exchange(call.slot.likeliest, 0);
-  share.preferred_slot =
-      likeliest > 0 ? likeliest : 1 + static_cast<int>(context_.Random() % share.limit);
-  share.is_pinned = likeliest > 0 && call.stage == Acquisition::Stage::kQueued;
+  const int next_permit_slot = std::exchange(call.slot.next_permit_slot, 0);
+  share.preferred_slot = next_permit_slot > 0
+                             ? next_permit_slot
+                             : 1 + static_cast<int>(context_.Random() % share.limit);
+  share.is_pinned = next_permit_slot > 0 && call.stage == Acquisition::Stage::kQueued;
 }
 
 bool Permits::HasAgreedSlot(const Round& round) {
@@ -56,11 +57,11 @@ bool Permits::HasAgreedSlot(const Round& round) {
 // given each caller its own number. If that happens again, they choose at random among the numbers
 // that most nodes offer.
 void Permits::ChooseNextSlot(Acquisition& call) {
-  const std::uint64_t choice = call.slot.disagreement_count == 0 ? 0 : context_.Random();
-  call.slot.likeliest = LikeliestSlot(call.round->slots, choice);
+  const std::uint64_t choice = call.slot.slot_mismatch_count == 0 ? 0 : context_.Random();
+  call.slot.next_permit_slot = LikeliestSlot(call.round->slots, choice);
 }
 
-Next Permits::DecideDisagreement(Acquisition& call, TimePoint now) {
+NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   ChooseNextSlot(call);
   const nanoseconds delay = SplitDelay(round.votes, /*earlier_splits=*/0);
@@ -70,12 +71,12 @@ Next Permits::DecideDisagreement(Acquisition& call, TimePoint now) {
     return {};
   }
   const TimePoint retry_at = now + context_.RandomTime(delay);
-  ++call.slot.disagreement_count;
-  if (call.slot.disagreement_count > kMostDisagreements || retry_at + delay >= call.deadline) {
-    return Next::Fail(Failure::Kind::kUndecided, "the nodes granted different permits");
+  ++call.slot.slot_mismatch_count;
+  if (call.slot.slot_mismatch_count > kMaxSlotMismatches || retry_at + delay >= call.deadline) {
+    return NextAction::Fail(Failure::Kind::kUndecided, "the nodes granted different permits");
   }
   // A permit is probably free, so even a caller that wants a single attempt gets another one.
-  return {.step = Next::Step::kRepeat, .start_at = retry_at};
+  return {.step = NextAction::Step::kRepeat, .start_at = retry_at};
 }
 
 void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
@@ -115,14 +116,14 @@ void Permits::CountGrant(Round& round, int node, const Grant& grant) {
   round.votes.Recast(node, Vote::kGranted);
 }
 
-void Permits::Count(Round& round, int node, answer::OtherLimit other) {
-  round.votes.other_limit.set(node);
+void Permits::Count(Round& round, int node, answer::LimitMismatch other) {
+  round.votes.limit_mismatch.set(node);
   round.votes.max_holders = other.limit;
-  round.votes.asked_holders = round.lease().share.limit;
+  round.votes.requested_max_holders = round.lease().share.limit;
   round.votes.Cast(node, Vote::kRefused, absl::StrCat("its number of permits is ", other.limit));
 }
 
-void Permits::CountHolders(Round& round, int node, const answer::Busy& busy) {
+void Permits::CountHolders(Round& round, int node, const answer::LockBusy& busy) {
   if (!busy.holders) return;
   Votes& votes = round.votes;
   std::string& holder = votes.ViewOf(node).holder;
@@ -134,7 +135,7 @@ void Permits::CountHolders(Round& round, int node, const answer::Busy& busy) {
   // The node has accepted the caller's number of permits. Holders may have an older one.
   const Share& own = round.lease().share;
   const int limit = busy.limit > 0 && own.limit > 0 ? own.limit : busy.limit;
-  if (votes.other_limit.none()) votes.max_holders = limit;
+  if (votes.limit_mismatch.none()) votes.max_holders = limit;
   holder = HoldersText(*busy.holders, limit);
   // Readers do not exclude a reader, so a waiting writer must have caused the refusal.
   const bool is_reader = own.is_shared && own.limit == 0;

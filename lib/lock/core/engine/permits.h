@@ -1,7 +1,7 @@
 // Permits: what read locks and semaphores need beyond exclusive locks (docs/internals/locks.md,
 // Several holders). Each permit of a semaphore has a slot, a number from 1 to its limit, and a
 // quorum of nodes must grant it the same slot.
-// Owns: each acquisition's SlotChoice, each lease's Share, each round's `slots`.
+// Owns: each acquisition's SharedLockProgress, each lease's Share, each round's `slots`.
 // Calls: Extensions, Leases, Rounds.
 // Invariant: only the grants of one slot count for a held permit (S4).
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_PERMITS_H_
@@ -38,7 +38,7 @@ class Permits {
   void ChooseNextSlot(Acquisition& call);
   // Returns what to do after a quorum has granted a permit, but with different slot numbers. Only
   // for attempts that do not queue.
-  Next DecideDisagreement(Acquisition& call, TimePoint now);
+  NextAction DecideSlotMismatch(Acquisition& call, TimePoint now);
   // Stores in the lease the slot number that a quorum has granted. Asks nodes that granted another
   // number to move the permit.
   void KeepAgreedSlot(Round& round, TimePoint now);
@@ -49,9 +49,9 @@ class Permits {
   // Counts the grant of a single name as the node's vote, even if the node has refused before.
   void CountGrant(Round& round, int node, const Grant& grant);
   // Records that the node refuses because the semaphore has another number of permits.
-  static void Count(Round& round, int node, answer::OtherLimit other);
+  static void Count(Round& round, int node, answer::LimitMismatch other);
   // If readers or permits hold a busy lock, records their number and describes them for messages.
-  static void CountHolders(Round& round, int node, const answer::Busy& busy);
+  static void CountHolders(Round& round, int node, const answer::LockBusy& busy);
 
   // After a writer's attempt has failed, asks the nodes to block new readers and permits, which
   // would otherwise starve it. `will_queue`: the writer's next attempt waits in a queue (S3).

@@ -127,7 +127,7 @@ bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint
   if (notification.event == Event::kPauseBehindFirst) poll_at += kDelayBehindFirst;
   if (notification.event == Event::kExpiry) {
     poll_at = now + notification.expires_in + kExpiryMargin;
-    if (waiting.is_split || poll_at >= waiting.poll_at) return false;
+    if (waiting.has_split_vote || poll_at >= waiting.poll_at) return false;
   }
   waiting.poll_at = poll_at;
   return true;

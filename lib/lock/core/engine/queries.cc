@@ -121,7 +121,7 @@ void Queries::StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease
   Round& round = rounds_.New(kind, lease, context_.Deadline(now));
   round.is_probe = true;
   round.skipped = skipped;
-  round.unjoined = context_.all_nodes();
+  round.needs_own_call_on = context_.all_nodes();
   if (kind == RequestKind::kAcquire) round.proposed_fence = nodes_.ProposeFence(now);
   // An extension never shortens a key's life, so it needs a longer ttl to change anything.
   if (kind == RequestKind::kExtend) round.ttl *= 2;

@@ -80,7 +80,7 @@ struct LeaseOnNodes {
   NodeSet lost_answer = {};
   // Nodes that may still execute an acquire or a repair from a broken connection, and so create the
   // keys even after their release (rule 4).
-  NodeSet may_get_keys = {};
+  NodeSet may_create_keys_late = {};
   // Whether an extension or a repair was sent, so the keys may outlast the known validity.
   bool was_extension_sent = false;
   // Whether a node refused this attempt while this client's own release of the same lock was still
@@ -91,7 +91,7 @@ struct LeaseOnNodes {
   // The number of rounds that refer to the lease. It cannot be freed until this is 0.
   int round_count = 0;
   // After this time, no node executes any of the requests sent so far that can create the keys.
-  TimePoint may_get_keys_until = kLongAgo;
+  TimePoint may_create_keys_until = kLongAgo;
   // By this time, the keys have expired on all nodes, so a release need not be repeated.
   TimePoint keys_expire_by = kLongAgo;
 };
@@ -106,7 +106,7 @@ struct ExtensionState {
   TimePoint next_at = kLongAgo;
   // When the next extension is needed to keep the lock. An extension before this time only serves
   // to find and repair nodes that lack the keys.
-  TimePoint regular_at;
+  TimePoint regular_due_at;
 
   bool is_automatic() const { return next_at != kLongAgo; }
 };
@@ -132,14 +132,14 @@ struct RepairState {
 
 // For each node, the client ID under which an attempt has requested a queue entry there, or 0 if it
 // has not. Empty if the attempt did not queue. The ID changes with each connection.
-using Subscribers = std::vector<std::uint64_t>;
+using SubscriberIds = std::vector<std::uint64_t>;
 
 // Identifies the queue entry of an attempt, so that the call's next attempt can replace it.
-struct EntryId {
+struct QueueEntryId {
   std::array<char, kNonceDigits> nonce;
   // The slot number that a permit asks for, as Share::slot_argument() encodes it.
   int preferred_slot;
-  Subscribers subscribers = {};
+  SubscriberIds subscribers = {};
 };
 
 // After a quorum has granted a queued attempt, the other nodes may still grant it by a
@@ -159,7 +159,7 @@ struct LateGrants {
 struct LeaseInQueue {
   // Whether the release may pause the queue, so that clients that poll get a chance at the lock
   // (AcquireOptions::gives_way).
-  bool may_pause = false;
+  bool may_pause_queue = false;
   // Whether the attempt was refused, and its caller polls instead of queuing. The release then sets
   // the polling flag on the nodes, which makes the queue pause for pollers (Q1).
   bool is_caller_polling = false;
@@ -172,8 +172,9 @@ struct LeaseInQueue {
   std::int64_t ticket = 0;
   // When the holder called Acquire; kNever if it attached the lock by its release token.
   TimePoint wanted_since = kNever;
-  Subscribers subscribers;                // Written by Rounds, when it sends the request.
-  std::optional<EntryId> previous_entry;  // The queue entry of the attempt that this one replaces.
+  SubscriberIds subscribers;  // Written by Rounds, when it sends the request.
+  std::optional<QueueEntryId>
+      previous_entry;  // The queue entry of the attempt that this one replaces.
   LateGrants late_grants;
   SlotPtr<Round> waiting_round;  // The attempt's round while it waits in the queue; otherwise null.
 
@@ -190,7 +191,7 @@ struct LeaseJob {
   std::vector<std::string> earlier_nonces;
   std::string how_ended = {};  // The outcome of the run, for its records. May be empty.
   // Whether the release must remove the attempt's run records, because the job does not run.
-  bool must_withdraw = false;
+  bool must_withdraw_record = false;
   // Whether the run may be a duplicate: a node has accepted it, but may have lost the record of an
   // earlier start (J13).
   bool may_repeat = false;
@@ -213,12 +214,12 @@ class Lease {
   // validity of such a lease is unknown.
   bool is_unconfirmed() const { return state_.is_unconfirmed; }
   // Whether this client has attached the lock by its release token, instead of acquiring it.
-  bool is_by_token() const { return state_.is_by_token; }
+  bool is_attached_by_token() const { return state_.is_attached_by_token; }
   // A random ID that a release by token writes into its tombstone on the nodes. With it, a repeated
   // release can distinguish its own deletion from somebody else's (rule 17).
   std::uint64_t releaser_id() const { return releaser_id_; }
   // Whether the job runs on without its lock, which Overlap::kAllow releases at the start of a run.
-  bool is_unlocked() const { return state_.is_unlocked; }
+  bool runs_without_lock() const { return state_.runs_without_lock; }
   // Whether the lease uses the lock's queue: it has requested an entry, or its release has found
   // waiters. Its release then removes the entry and hands the lock over.
   bool uses_queue() const { return state_.uses_queue; }
@@ -226,7 +227,7 @@ class Lease {
   milliseconds ttl() const { return state_.ttl; }
   std::string_view nonce() const { return {nonce_.data(), nonce_.size()}; }
   // Whether the release must remove run records from the nodes, because the job does not run.
-  bool must_withdraw_run() const { return job != nullptr && job->must_withdraw; }
+  bool must_withdraw_run() const { return job != nullptr && job->must_withdraw_record; }
   // Returns the nodes that are certain to keep the keys beyond `time`.
   NodeSet ConfirmedBeyond(TimePoint time) const { return validity_.ConfirmedBeyond(time); }
 
@@ -249,9 +250,9 @@ class Lease {
     Phase phase = Phase::kAcquiring;
     bool is_open = false;  // Whether a caller has the LeaseId, even if the lock is lost.
     // The accessors of the same names explain the next four members.
-    bool is_by_token = false;
+    bool is_attached_by_token = false;
     bool is_unconfirmed = false;
-    bool is_unlocked = false;
+    bool runs_without_lock = false;
     bool uses_queue = false;
     TimePoint valid_until = kLongAgo;
     milliseconds ttl{0};
@@ -259,7 +260,7 @@ class Lease {
     LeaseObserver* observer = nullptr;
     // When the holder's own timer will report the loss: the last `lost_at` that the observer
     // accepted.
-    TimePoint holder_lost_at = {};
+    TimePoint holder_timer_at = {};
   };
 
   State state_;
@@ -275,7 +276,8 @@ struct RoundRequest {
       false;              // Whether this is an extension that a timer has started, not a caller.
   bool is_probe = false;  // Whether the round is a step of Engine::Probe().
   NodeSet skipped;        // Nodes that get no request.
-  NodeSet unjoined;       // Nodes on which the request must not share a script call with others.
+  NodeSet
+      needs_own_call_on;  // Nodes on which the request must not share a script call with others.
   // For an extension: the nodes that had already notified this client of a grant from their queue
   // when the extension was sent (LateGrants).
   NodeSet notified_before;
@@ -301,7 +303,7 @@ struct QueueVotes {
   NodeSet queued;     // Nodes that have the attempt in their queue.
   // Nodes that have notified this client of a grant that cannot count as a vote, because the grant
   // lacks a fencing counter or may not be on disk yet.
-  NodeSet unproven;
+  NodeSet uncounted_grants;
   // Whether a node has granted the lock by a notification, so the other nodes' refusals may be
   // outdated.
   bool was_notified = false;
@@ -376,7 +378,7 @@ class Round : public RoundRequest {
     bool is_overdue = false;    // The deadline passed before the decision.
     NodeSet given_script_text;  // Nodes that were sent the script with EVAL, after NOSCRIPT.
     // The round's index in Rounds::gated_ while it waits for connections; otherwise -1.
-    int gate_index = -1;
+    int connection_wait_index = -1;
     int pin_count = 0;  // A reference count: unanswered requests, and decisions to be made.
     std::uint32_t incarnations_seen = 0;
     TimePoint sent_at;
@@ -424,19 +426,19 @@ struct WaitProgress {
   // The index of the name that the call waits for; -1 until an attempt shows which name is held.
   int name_index = 0;
   // The index of the name for which the call last reached the front of a queue; -1 if it never has.
-  int last_turn_index = -1;
+  int last_granted_name_index = -1;
   // The number of attempts in a row in which no single name was held on enough nodes to prevent a
   // quorum.
   int minority_refusals = 0;
   // The number of attempts in a row that some nodes granted, but fewer than a quorum.
   int split_count = 0;
   // Whether only some nodes have granted the current attempt, and a timer will replace it.
-  bool is_split = false;
+  bool has_split_vote = false;
   // Whether an attempt was repeated because its grant came late and left little validity. The next
   // grant is accepted even if it is late, too.
   bool has_repeated_late_grant = false;
   // Whether the call is in WaitQueue's list of this client's calls that wait for the same lock.
-  bool is_listed = false;
+  bool is_listed_as_waiter = false;
   // Whether the lock got a new holder while the call did not advance, so somebody bypasses the
   // queue.
   bool was_overtaken = false;
@@ -453,23 +455,23 @@ struct WaitProgress {
   // Until this time, the call polls instead of queuing, because nodes have denied it the queue.
   TimePoint polls_until = kLongAgo;
   // The queue entry of the call's latest attempt that queued.
-  std::optional<EntryId> latest_entry = {};
+  std::optional<QueueEntryId> latest_entry = {};
 };
 
 // What an Acquire call remembers about permits and readers from one attempt to the next. The
 // permits of a semaphore are numbered slots, and a quorum must grant the same slot. Written by
 // Permits.
-struct SlotChoice {
+struct SharedLockProgress {
   // Whether the call is a writer that has asked the nodes to block new readers and permits.
   bool has_blocked_readers = false;
   // The permit slot that the next attempt requests, after the nodes have granted different ones;
   // otherwise 0.
-  int likeliest = 0;
-  int disagreement_count = 0;  // How often the nodes have granted different slots.
+  int next_permit_slot = 0;
+  int slot_mismatch_count = 0;  // How often the nodes have granted different slots.
 };
 
 // What an Acquire call for a scheduled run keeps besides its attempt. Written by RunRecords.
-struct JobCheck {
+struct RunCheck {
   SlotPtr<Round> round;  // The round that checks whether the job has run; null if none is active.
   // The nonces of the call's attempts that may have left run records on the nodes.
   std::vector<std::string> recorded_nonces;
@@ -483,7 +485,7 @@ enum class ThrottleState : std::uint8_t {
 };
 
 // The arguments of an Acquire call, and how far it has come. Written by Acquirer.
-struct Progress {
+struct AcquireProgress {
   enum class Stage : std::uint8_t {
     kBetweenAttempts,     // The call has no round, and waits for its timer.
     kAskingWithoutQueue,  // The attempt does not queue: each node grants or refuses at once.
@@ -495,7 +497,7 @@ struct Progress {
 
   Stage stage = Stage::kBetweenAttempts;
   // Nodes whose broken connection has already earned the call an extra attempt (rule 13).
-  NodeSet repeated_for;
+  NodeSet gave_extra_attempt;
   int attempts = 0;           // The number of attempts that count towards max_attempts.
   SlotPtr<Round> round;       // The round of the current stage.
   std::uint64_t call_id = 0;  // For Engine::Cancel(); 0 if the call cannot be cancelled.
@@ -509,20 +511,20 @@ struct Progress {
 };
 
 // A call of Acquire. Each of its attempts has its own lease.
-struct Acquisition : Progress {
+struct Acquisition : AcquireProgress {
   bool used = false;  // Set by Pool while the record is taken.
   ThrottleState throttle_state = ThrottleState::kIdle;
   AcquisitionNumber number = {};
   AcquireDone done;
   WaitProgress waiting;
-  SlotChoice slot;
-  JobCheck job;
+  SharedLockProgress slot;
+  RunCheck job;
   Votes votes;  // The votes of the latest attempt that failed.
 };
 
 // What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so
 // they return this value to it.
-struct Next {
+struct NextAction {
   enum class Step : std::uint8_t {
     kWait,             // Wait for further answers, or for a timer that is already set.
     kProceed,          // The stage has succeeded: go on to the next one, or return the lock.
@@ -532,7 +534,7 @@ struct Next {
     kFail,             // The attempt has failed. Another one may follow, unless `is_final` is set.
     kRefuseJob,        // A quorum says that the job must not run.
   };
-  static Next Fail(Failure::Kind kind, const char* summary = nullptr) {
+  static NextAction Fail(Failure::Kind kind, const char* summary = nullptr) {
     return {.step = Step::kFail, .kind = kind, .summary = summary};
   }
 

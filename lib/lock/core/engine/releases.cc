@@ -27,22 +27,22 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   extensions_.Cancel(lease, now);
 
   // If the caller must wait for a round, `done` moves there. Otherwise it is called at the end.
-  const bool has_run_job = lease.job != nullptr && !lease.job->must_withdraw;
+  const bool has_run_job = lease.job != nullptr && !lease.job->must_withdraw_record;
   if (has_run_job) {
     // A run that holds no lock has no release to wait for, so its caller waits for the outcome.
     StatusDone outcome_done = nullptr;
-    if (!is_lost && lease.is_unlocked()) outcome_done = std::exchange(done, nullptr);
+    if (!is_lost && lease.runs_without_lock()) outcome_done = std::exchange(done, nullptr);
     RecordOutcome(lease, std::move(outcome_done), now);
   }
   // If a caller waits for the release, Decide() reports it.
-  if (!is_lost && (!done || lease.is_unlocked())) report_.Released(lease, status);
+  if (!is_lost && (!done || lease.runs_without_lock())) report_.Released(lease, status);
 
   // The keys of an expired lock are gone. But the lock may have been lost before it expired, or an
   // extension may have been executed too late to count.
   const TimePoint keys_until =
       on_nodes.was_extension_sent ? on_nodes.keys_expire_by : lease.valid_until();
-  const bool may_have_keys = !lease.is_unlocked() && now < keys_until;
-  if (!is_lost && !lease.is_unlocked()) {
+  const bool may_have_keys = !lease.runs_without_lock() && now < keys_until;
+  if (!is_lost && !lease.runs_without_lock()) {
     StatusDone release_done = std::exchange(done, nullptr);
     Start(lease, std::move(release_done), now);
   } else if (may_have_keys || lease.must_withdraw_run() || lease.uses_queue()) {
@@ -79,7 +79,8 @@ void Releases::UndoAttempt(Round& round, TimePoint now) {
 }
 
 void Releases::Start(Lease& lease, StatusDone done, TimePoint now) {
-  Assert(!lease.is_held() || lease.is_unlocked(), "no caller believes to hold a released lock");
+  Assert(!lease.is_held() || lease.runs_without_lock(),
+         "no caller believes to hold a released lock");
   Round& round = rounds_.New(RequestKind::kRelease, lease, context_.Deadline(now));
   if (lease.uses_queue()) {
     // Until a node gets the release, it may hand the lock to the queue entry, for a whole ttl.
@@ -111,7 +112,7 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   const LeaseInQueue& entry = release.lease().queue;
   release.proposed_fence = nodes_.ProposeFence(now);
   const PauseForPollers pause = context_.options.pause_for_pollers;
-  if (!entry.may_pause || pause == PauseForPollers::kNever) return;
+  if (!entry.may_pause_queue || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
   const std::int64_t period_start_us = nodes_.ToNodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
   // The release asks for a pause only if the holder may have requested the lock before this period

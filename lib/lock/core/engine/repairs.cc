@@ -14,7 +14,7 @@ constexpr std::chrono::microseconds kEarlyExtensionSpacing{200};
 // Only the client that acquired a lock repairs it. One that attached it by its release token lacks
 // the fencing tokens, and could undo a release by the original holder (R1).
 bool MayBeRepaired(const Lease& lease) {
-  return lease.is_held() && !lease.is_by_token() && lease.repair.removed_on_node < 0;
+  return lease.is_held() && !lease.is_attached_by_token() && lease.repair.removed_on_node < 0;
 }
 
 // Whether the node is known to have had the key before it executed `round`. Replies arrive in
@@ -106,7 +106,7 @@ void Repairs::OnVotersChanged(TimePoint now) {
 std::uint64_t Repairs::CountWithoutSpare() const {
   std::uint64_t count = 0;
   leases_.ForEach([&](const Lease& lease) {
-    if (!lease.is_held() || lease.is_unconfirmed() || lease.is_unlocked()) return;
+    if (!lease.is_held() || lease.is_unconfirmed() || lease.runs_without_lock()) return;
     // A node that has missed the last two extensions does not count as having the lock.
     const NodeSet with_lock = lease.ConfirmedBeyond(lease.valid_until() - lease.ttl() / 2);
     if ((with_lock & nodes_.admission().voters()).count() <= context_.quorum()) ++count;

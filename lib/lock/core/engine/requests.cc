@@ -55,7 +55,7 @@ std::string_view HandoverPassOf(const Lease& lease, const Recipient& to) {
 
 // Returns a queue entry without its nonce: ":<client>:<ttl>:<pass>", and for a reader or a permit
 // also "/<limit>/<slot>".
-std::string EntryText(const Lease& lease, const Recipient& to, const Subscribers& subscribers,
+std::string EntryText(const Lease& lease, const Recipient& to, const SubscriberIds& subscribers,
                       int preferred_slot) {
   const std::uint64_t subscriber = subscribers.empty() ? 0 : subscribers[to.node];
   std::string entry = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
@@ -76,7 +76,7 @@ std::string EntryText(const Lease& lease, const Recipient& to) {
 // Returns the queue entry of the attempt that `lease` replaces, with its nonce; "" if there is
 // none.
 std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
-  const std::optional<EntryId>& previous = lease.queue.previous_entry;
+  const std::optional<QueueEntryId>& previous = lease.queue.previous_entry;
   if (!previous) return "";
   return std::string(previous->nonce.data(), kNonceDigits) +
          EntryText(lease, to, previous->subscribers, previous->preferred_slot);
@@ -125,7 +125,7 @@ void DeclareWaitsKey(const Recipient& to, ScriptCall& call) {
 // the release and the holder's last repair, which take up to max_ttl each (R9).
 void WriteFences(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
-    if (lease.is_by_token()) {
+    if (lease.is_attached_by_token()) {
       call.Argument(absl::StrCat("-", 2 * lease.ttl().count(), ".", lease.releaser_id()));
     } else {
       call.Argument(fence);
@@ -196,7 +196,7 @@ void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 // release by token writes it (R9). A release whose answer was lost reads it, to learn whether
 // somebody else has deleted the lock (rule 17).
 bool UsesTombstone(const Round* release) {
-  return release->lease().is_by_token() || release->has_lost_an_answer();
+  return release->lease().is_attached_by_token() || release->has_lost_an_answer();
 }
 
 void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {

@@ -52,8 +52,9 @@ TimePoint RepeatUntil(const Round& round) {
 // from a broken connection can create the keys any more (rule 4).
 TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
   const TimePoint regular_at = now + kRepeatInterval;
-  if (on_nodes.may_get_keys.none() || now > on_nodes.may_get_keys_until) return regular_at;
-  return std::min(regular_at, on_nodes.may_get_keys_until + milliseconds(1));
+  if (on_nodes.may_create_keys_late.none() || now > on_nodes.may_create_keys_until)
+    return regular_at;
+  return std::min(regular_at, on_nodes.may_create_keys_until + milliseconds(1));
 }
 
 // Whether one of `nodes` may have a queue entry of the lease. An entry outlives the keys (Q4).
@@ -138,15 +139,15 @@ void Rounds::StartInBackground(Round& round, NodeSet nodes, TimePoint now) {
 }
 
 void Rounds::AwaitGate(Round& round) {
-  round.state_.gate_index = static_cast<int>(gated_.size());
+  round.state_.connection_wait_index = static_cast<int>(gated_.size());
   gated_.push_back(&round);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
 }
 
 void Rounds::LeaveGate(Round& round) {
-  if (round.state_.gate_index < 0) return;
-  gated_[round.state_.gate_index] = nullptr;
-  round.state_.gate_index = -1;
+  if (round.state_.connection_wait_index < 0) return;
+  gated_[round.state_.connection_wait_index] = nullptr;
+  round.state_.connection_wait_index = -1;
 }
 
 void Rounds::StartGated(TimePoint now) {
@@ -155,7 +156,7 @@ void Rounds::StartGated(TimePoint now) {
   const std::vector<Round*> waiting = std::exchange(gated_, {});
   for (Round* const round : waiting) {
     if (round == nullptr) continue;
-    round->state_.gate_index = -1;
+    round->state_.connection_wait_index = -1;
     Start(*round, now);
   }
 }
@@ -228,15 +229,15 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
     }
     round.confirmations_.in_flight |= nodes;
     round.confirmations_.sent_without_pass.Assign(nodes, false);
-    round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_get_keys_until);
+    round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_create_keys_until);
   }
   if (!row.sends_ttl()) return;
   if (row.keys == KindRow::kExtends) on_nodes.was_extension_sent = true;
   on_nodes.may_have_keys |= nodes;
   on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;
-  on_nodes.may_get_keys_until =
-      std::max(on_nodes.may_get_keys_until, round.deadline + kDeadlineTolerance);
+  on_nodes.may_create_keys_until =
+      std::max(on_nodes.may_create_keys_until, round.deadline + kDeadlineTolerance);
 }
 
 void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
@@ -352,7 +353,7 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   round.confirmations_.lost_answer.set(node);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   on_nodes.lost_answer.set(node);
-  if (CreatesKeys(round)) on_nodes.may_get_keys.set(node);
+  if (CreatesKeys(round)) on_nodes.may_create_keys_late.set(node);
   if (AwaitsReconnect(round, node)) {
     AwaitReconnect(round, now);
   } else {
@@ -365,7 +366,7 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
 Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   Round& round = pool_[tag];
   // A round that still waits for connections starts now, with the nodes that are connected.
-  if (round.state_.gate_index >= 0) {
+  if (round.state_.connection_wait_index >= 0) {
     Launch(round, now);
     return nullptr;
   }
@@ -449,8 +450,8 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   }
   if (IsRefusedForKeys(error)) {
     const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
-    if (row.is_joinable && !round.unjoined.test(node) && !is_own_denial) {
-      round.unjoined.set(node);
+    if (row.is_joinable && !round.needs_own_call_on.test(node) && !is_own_denial) {
+      round.needs_own_call_on.set(node);
       if (may_resend && MaySplit(node, now)) {
         AddRequest(round, this_node, /*with_text=*/false, now);
         return;
@@ -499,7 +500,7 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
     confirmations.had_lock.set(node);
     // The keys show that the acquire request has arrived, unless a repair may have created them.
     // That request is sent only once, so it cannot create them again (rule 5).
-    if (!on_nodes.was_extension_sent) on_nodes.may_get_keys.reset(node);
+    if (!on_nodes.was_extension_sent) on_nodes.may_create_keys_late.reset(node);
   } else if (!confirmations.lost_answer.test(node)) {
     confirmations.lacked_key.set(node);
   }
@@ -534,7 +535,7 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   // Requests of a broken connection may still be executed after this release. So the confirmation
   // is final only if the release was sent when no such request could follow.
   const bool is_final =
-      !on_nodes.may_get_keys.test(node) || confirmations.got_final_request.test(node);
+      !on_nodes.may_create_keys_late.test(node) || confirmations.got_final_request.test(node);
   if (is_final) confirmations.outstanding.reset(node);
   confirmations.confirmed.set(node);
 }
@@ -607,7 +608,9 @@ bool Rounds::NeedsLastRelease(const Round& round) const {
   // (rule 13).
   const NodeSet reachable =
       nodes_.connected() | (nodes_.reconnecting() & round.confirmations_.confirmed);
-  return (round.confirmations_.outstanding & round.lease().on_nodes.may_get_keys & reachable).any();
+  return (round.confirmations_.outstanding & round.lease().on_nodes.may_create_keys_late &
+          reachable)
+      .any();
 }
 
 bool Rounds::IsAcquireUnderWay(const Round& round) const {
@@ -624,7 +627,7 @@ TimePoint Rounds::last_release_at() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
     if (!NeedsLastRelease(round) && !IsAcquireUnderWay(round)) return;
-    last = std::max(last, round.lease().on_nodes.may_get_keys_until);
+    last = std::max(last, round.lease().on_nodes.may_create_keys_until);
   });
   return last;
 }

@@ -55,11 +55,11 @@ void RunRecords::StartCheck(Acquisition& call, TimePoint now) {
 }
 
 // Only a quorum proves an earlier run, because run records on fewer nodes may still be withdrawn.
-Next RunRecords::DecideCheck(Acquisition& call) {
+NextAction RunRecords::DecideCheck(Acquisition& call) {
   const Round& round = *call.job.round;
   const int running = round.job.running.count();
   const int done = round.votes.count(Vote::kHeld) - running;
-  if (std::max(running, done) >= context_.quorum()) return {Next::Step::kRefuseJob};
+  if (std::max(running, done) >= context_.quorum()) return {NextAction::Step::kRefuseJob};
   if (round.votes.count(Vote::kPending) == 0) EndCheck(call);
   return {};
 }
@@ -73,7 +73,7 @@ void RunRecords::EndCheck(Acquisition& call) {
 Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   Lease& lease = call.round->lease();
   EndCheck(call);  // From here on, only the answers to this attempt's own run records count.
-  lease.job->must_withdraw = true;
+  lease.job->must_withdraw_record = true;
   call.job.recorded_nonces.emplace_back(lease.nonce());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
   round.skipped = context_.all_nodes() - lease.on_nodes.may_have_keys;
@@ -81,11 +81,11 @@ Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   return round;
 }
 
-Next RunRecords::DecideRecord(const Round& round) {
+NextAction RunRecords::DecideRecord(const Round& round) {
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
-  if (votes.verdict() == Verdict::kWon) return {Next::Step::kProceed};
-  if (votes.count(Vote::kHeld) >= votes.quorum()) return {Next::Step::kRefuseJob};
+  if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
+  if (votes.count(Vote::kHeld) >= votes.quorum()) return {NextAction::Step::kRefuseJob};
   // With one node down, a single node that has lost its run records may already fail the attempt.
   // Wait for the other answers, since only they can show that no retry will help. But a node for
   // which the run is not due yet (kLate) will accept a later attempt.
@@ -99,10 +99,11 @@ Next RunRecords::DecideRecord(const Round& round) {
   const int refused = votes.count(Vote::kHeld) + votes.count(Vote::kAbsent) +
                       votes.count(Vote::kLate) + votes.count(Vote::kQuarantined) +
                       votes.count(Vote::kDenied);
-  round.lease().job->must_withdraw = refused < votes.nodes();
-  Next next = Next::Fail(FailureKindOf(votes));
+  round.lease().job->must_withdraw_record = refused < votes.nodes();
+  NextAction next = NextAction::Fail(FailureKindOf(votes));
   if (next.kind == Failure::Kind::kHeld || next.kind == Failure::Kind::kLost) {
-    next = Next::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
+    next =
+        NextAction::Fail(Failure::Kind::kUndecided, "the start of the job could not be recorded");
   }
   // A retry cannot help, because a node never recovers run records that it has lost.
   next.is_final = is_final;
@@ -135,7 +136,7 @@ Failure RunRecords::RefusalOf(const Round& round) const {
 }
 
 void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) {
-  lease.job->must_withdraw = false;
+  lease.job->must_withdraw_record = false;
   if (lease.job->scheduled_run.overlap != Overlap::kAllow) return;
   // The lock is free for the next run. The caller keeps its LeaseId, with which it will report how
   // the job ended.
@@ -177,7 +178,7 @@ void RunRecords::Count(Round& round, int node, const answer::EarlierRun& run) {
 
 void RunRecords::WithdrawRun(LeaseId id) {
   const Lease* const lease = leases_.FindOpen(id);
-  if (lease != nullptr && lease->job != nullptr) lease->job->must_withdraw = true;
+  if (lease != nullptr && lease->job != nullptr) lease->job->must_withdraw_record = true;
 }
 
 void RunRecords::SetHowEnded(LeaseId id, std::string how) {

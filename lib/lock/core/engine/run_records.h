@@ -2,7 +2,7 @@
 // (docs/internals/jobs.md). After an attempt has got the job's lock, it must write a run record on
 // a quorum. A run record is a node's vote for that attempt, and each node votes only once for a
 // scheduled time.
-// Owns: each acquisition's JobCheck, each lease's LeaseJob, each round's JobVotes.
+// Owns: each acquisition's RunCheck, each lease's LeaseJob, each round's JobVotes.
 // Calls: Releases, Leases, Rounds.
 // Invariant: the release of an attempt withdraws its run records, unless the job was started.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_
@@ -23,13 +23,13 @@ class RunRecords {
   // attempt, so that a late caller is refused after one round trip.
   void StartCheck(Acquisition& call, TimePoint now);
   // Returns kRefuseJob if a quorum says that the run is done or the previous one still in progress.
-  Next DecideCheck(Acquisition& call);
+  NextAction DecideCheck(Acquisition& call);
   // Ends the round of StartCheck(), if it is still active.
   void EndCheck(Acquisition& call);
   // Returns the round that writes the run records, once the lock is granted. The caller starts it.
   Round& NewRecordRound(Acquisition& call, TimePoint deadline);
   // Returns what the call must do next, given the nodes' answers to writing its run record.
-  static Next DecideRecord(const Round& round);
+  static NextAction DecideRecord(const Round& round);
   // Returns why the job must not run, after Next::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   // Keeps the run records, because the job starts. If runs may overlap, it releases the lock.

@@ -75,7 +75,7 @@ bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
 
 void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   WaitProgress& waiting = call.waiting;
-  waiting.is_split = false;
+  waiting.has_split_vote = false;
   waiting.poll_at = kNever;
   // The ticket orders the queue: it is the start of the wait, by the nodes' clocks. It stays 0
   // until a node is connected.
@@ -83,8 +83,8 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
     RemoveWaiter(call);
     waiting.ticket = nodes_.ToNodeMicros(call.started_at);
   }
-  if (!waiting.is_listed) {
-    waiting.is_listed = true;
+  if (!waiting.is_listed_as_waiter) {
+    waiting.is_listed_as_waiter = true;
     waiters_[AwaitedName(call)][{waiting.ticket, call.number}] = &call;
   }
   Lease& lease = call.round->lease();
@@ -95,9 +95,9 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   // may not know of them, above all if it releases by token (Q3).
   call.round->expects_pollers = nodes_.any_has_old_clients();
 
-  std::optional<EntryId>& previous = lease.queue.previous_entry;
+  std::optional<QueueEntryId>& previous = lease.queue.previous_entry;
   previous = std::move(waiting.latest_entry);
-  waiting.latest_entry = EntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
+  waiting.latest_entry = QueueEntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
   lease.nonce().copy(waiting.latest_entry->nonce.data(), kNonceDigits);
   if (previous) {
     const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
@@ -127,7 +127,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.names.size() == 1) return false;
   WaitProgress& waiting = call.waiting;
   // If the failed attempt tried to queue, it got no entry, and the next one needs the retry delay.
-  const bool was_queued = waiting.is_listed;
+  const bool was_queued = waiting.is_listed_as_waiter;
   RemoveWaiter(call);
   waiting.name_index = -1;
   if (call.failure_kind != Failure::Kind::kHeld || !MayQueue(call)) return false;
@@ -136,7 +136,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
     const int refusals = RefusalsOf(call.votes, call.names[index]);
     // In a tie, prefer another name than the one that the call was last granted from a queue.
     const bool wins_tie = refusals == most_refusals && most_refusals > 0 &&
-                          waiting.name_index == waiting.last_turn_index;
+                          waiting.name_index == waiting.last_granted_name_index;
     if (refusals > most_refusals || wins_tie) waiting.name_index = index;
     most_refusals = std::max(most_refusals, refusals);
   }
@@ -149,8 +149,8 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
 }
 
 void WaitQueue::RemoveWaiter(Acquisition& call) {
-  if (!call.waiting.is_listed) return;
-  call.waiting.is_listed = false;
+  if (!call.waiting.is_listed_as_waiter) return;
+  call.waiting.is_listed_as_waiter = false;
   context_.ClearTimer(Timer::kAcquisition, call.number);
   const auto found = waiters_.find(AwaitedName(call));
   Assert(found != waiters_.end(), "a call keeps its name and ticket while it is in a line");
@@ -168,7 +168,7 @@ void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
   context_.SetTimer(Timer::kAcquisition, call.number, std::min(time, call.deadline));
 }
 
-void WaitQueue::CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now) {
+void WaitQueue::CountEntry(Round& round, int node, const answer::LockBusy& busy, TimePoint now) {
   if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent_at(), now);
   if (busy.position == 0) return;
   Votes& votes = round.votes;
@@ -178,7 +178,7 @@ void WaitQueue::CountEntry(Round& round, int node, const answer::Busy& busy, Tim
   votes.queue_length = std::max(votes.queue_length, busy.queue_length);
 }
 
-Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
+NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
   const Round& round = *call.round;
   const Votes& votes = round.votes;
   const int granted = votes.count(Vote::kGranted);
@@ -187,26 +187,27 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   if (granted >= votes.quorum()) return DecideGrants(call, now);
   // Some notifications of grants cannot count as votes. A new attempt gets those grants again in
   // its replies, where they do count.
-  const int reported_grants = (votes.nodes_with(Vote::kGranted) | round.queue.unproven).count();
-  if (reported_grants >= votes.quorum()) return {Next::Step::kRequeue};
+  const int reported_grants =
+      (votes.nodes_with(Vote::kGranted) | round.queue.uncounted_grants).count();
+  if (reported_grants >= votes.quorum()) return {NextAction::Step::kRequeue};
 
   const bool is_quorum_possible = granted + pending + queued >= votes.quorum();
   if (!is_quorum_possible) {
     const Failure::Kind kind = FailureKindOf(votes);
     const bool is_contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
-    if (round.queue.denied.none() || is_contended) return Next::Fail(kind);
+    if (round.queue.denied.none() || is_contended) return NextAction::Fail(kind);
     // Nodes deny the queue. That may concern one name or end soon, so only this call polls
     // (rule 12).
     call.waiting.polls_until = now + kPollTimeAfterDenial;
-    return {Next::Step::kRequeue};
+    return {NextAction::Step::kRequeue};
   }
   if (round.lease().share.is_pinned) {
     // An attempt that accepts only one particular permit holds up the queue until that permit is
     // free, so it is replaced soon.
-    if (call.waiting.is_split) return {};
-    call.waiting.is_split = true;
-    WakeAt(call, now + SplitDelay(votes, call.slot.disagreement_count));
-    ++call.slot.disagreement_count;
+    if (call.waiting.has_split_vote) return {};
+    call.waiting.has_split_vote = true;
+    WakeAt(call, now + SplitDelay(votes, call.slot.slot_mismatch_count));
+    ++call.slot.slot_mismatch_count;
     return {};
   }
 
@@ -232,31 +233,31 @@ Next WaitQueue::Decide(Acquisition& call, TimePoint now) {
   return {};
 }
 
-Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
+NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
     // The caller releases this name, and requests all its names in the same socket write. If
     // another name is held by now, it queues for that one with its old ticket.
     RemoveWaiter(call);
-    call.waiting.last_turn_index = std::exchange(call.waiting.name_index, -1);
+    call.waiting.last_granted_name_index = std::exchange(call.waiting.name_index, -1);
     round.lease().queue.will_be_retaken = true;
-    return {Next::Step::kRequestAllNames};
+    return {NextAction::Step::kRequestAllNames};
   }
   if (!Permits::HasAgreedSlot(round)) {
     permits_.ChooseNextSlot(call);
     const bool expects_more_grants =
         round.votes.count(Vote::kPending) > 0 || round.queue.queued.any();
-    if (!expects_more_grants) return {Next::Step::kRequeue};
+    if (!expects_more_grants) return {NextAction::Step::kRequeue};
     AwaitOtherNodes(call, now);
     return {};
   }
-  call.slot.likeliest = 0;
+  call.slot.next_permit_slot = 0;
   // The validity counts from the request, so little is left of a late grant. A new attempt takes
   // the lock over from this one, with a full ttl.
   const bool is_late = now > round.sent_at() + round.ttl / 4;
   if (is_late && !call.waiting.has_repeated_late_grant) {
     call.waiting.has_repeated_late_grant = true;
-    return {Next::Step::kRequeue};
+    return {NextAction::Step::kRequeue};
   }
   context_.ClearTimer(Timer::kAcquisition, call.number);
   // A node whose answer is missing may have the attempt in the queue all the same.
@@ -267,27 +268,27 @@ Next WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
                        .sent_at = round.sent_at()};
   entry.waiting_round = nullptr;
   round.deadline = std::min(call.deadline, context_.Deadline(now));
-  return {Next::Step::kProceed};
+  return {NextAction::Step::kProceed};
 }
 
 void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
-  if (call.waiting.is_split) return;
-  call.waiting.is_split = true;
+  if (call.waiting.has_split_vote) return;
+  call.waiting.has_split_vote = true;
   WakeAt(call, PlanSplit(call, std::ssize(waiters_), now));
 }
 
 void WaitQueue::SchedulePoll(Acquisition& call, TimePoint now) {
-  call.waiting.is_split = false;
+  call.waiting.has_split_vote = false;
   WakeAt(call, PlanPoll(call, std::ssize(waiters_), context_, now));
 }
 
-Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
+NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (now >= call.deadline) {
     rounds_.CastUnanswered(round, now);
-    return Next::Fail(FailureKindOf(round.votes));
+    return NextAction::Fail(FailureKindOf(round.votes));
   }
-  if (call.waiting.is_split) return {Next::Step::kRequeue};
+  if (call.waiting.has_split_vote) return {NextAction::Step::kRequeue};
   // This client's first waiter polls for all of them. The others need not, as long as they are
   // queued on every node that can notify them.
   const NodeSet listening = nodes_.listening();
@@ -303,7 +304,7 @@ Next WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
     call.waiting.split_count = 0;
     call.waiting.has_repeated_late_grant = false;
   }
-  return {Next::Step::kRequeue};
+  return {NextAction::Step::kRequeue};
 }
 
 // A notification is a delayed answer to the attempt's request, so the validity counts from that
@@ -354,7 +355,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   // A client without fencing hands a lock over without a counter.
   const bool lacks_counter = context_.options.fencing && grant->counter == 0;
   if (!persisted || lacks_counter) {
-    round.queue.unproven.set(node);
+    round.queue.uncounted_grants.set(node);
     return {.round = &round};
   }
   permits_.CountGrant(round, node, *grant);

@@ -49,10 +49,10 @@ class WaitQueue {
   void RemoveWaiter(Acquisition& call);
 
   // Records the queue position, and the node's time, that a refusal reports.
-  void CountEntry(Round& round, int node, const answer::Busy& busy, TimePoint now);
+  void CountEntry(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
   // Decide() and OnTimer() are only for calls in the stage kQueued.
-  Next Decide(Acquisition& call, TimePoint now);
-  Next OnTimer(Acquisition& call, TimePoint now);
+  NextAction Decide(Acquisition& call, TimePoint now);
+  NextAction OnTimer(Acquisition& call, TimePoint now);
 
   // What Engine must do after a notification.
   struct Notified {
@@ -82,7 +82,7 @@ class WaitQueue {
   // Sets the call's timer to `time`, or to its deadline if that is earlier.
   void WakeAt(const Acquisition& call, TimePoint time);
   // Returns what the call must do next, after a quorum has granted its queued attempt.
-  Next DecideGrants(Acquisition& call, TimePoint now);
+  NextAction DecideGrants(Acquisition& call, TimePoint now);
   // After a split vote, gives the other nodes some time to grant before the attempt is replaced.
   void AwaitOtherNodes(Acquisition& call, TimePoint now);
   // Sets the timer at which the call repeats its attempt if no grant comes.

@@ -105,8 +105,8 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   const AcquireOptions& options = *call.options;
   const bool will_queue = queue_.NextAttemptQueues(call, now);
   if (!will_queue) {
-    throttle_.Dismiss(call);
-  } else if (!throttle_.Admit(call, now)) {
+    throttle_.StopCounting(call);
+  } else if (!throttle_.TryStartRequest(call, now)) {
     return;  // Throttle has set the call's timer.
   }
   ++call.attempts;
@@ -126,7 +126,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   if (WantsSharedLock(options)) permits_.PrepareAttempt(call);
   if (will_queue) queue_.Enqueue(call, now);
   if (WantsSharedLock(options)) lease.queue.ticket = queue_.TicketOf(call, now);
-  if (options.firing) run_records_.StartCheck(call, now);
+  if (options.firing) run_records_.StartRunCheck(call, now);
   rounds_.Start(round, now);
 }
 
@@ -149,7 +149,7 @@ void Acquirer::CountBusy(Round& round, int node, const answer::LockBusy& busy, T
   nodes_.ObserveCounter(busy.counter);
   nodes_.OnVoted(node, round.sent_at());
   Permits::CountHolders(round, node, busy);
-  queue_.CountEntry(round, node, busy, now);
+  queue_.RecordQueuePosition(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);
 }
 
@@ -157,7 +157,7 @@ void Acquirer::Decide(Round& round, TimePoint now) {
   Acquisition& call = *round.acquisition;
   const bool is_check = round.kind() == RequestKind::kCheckRun;
   Assert(&round == &*(is_check ? call.job.round : call.round), "a call knows its active rounds");
-  const NextAction next = is_check ? run_records_.DecideCheck(call) : DecideStage(call, now);
+  const NextAction next = is_check ? run_records_.DecideRunCheck(call) : DecideStage(call, now);
   if (next.step == NextAction::Step::kRefuseJob) {
     AbortCall(call, run_records_.RefusalOf(round), now);
   } else {
@@ -170,11 +170,11 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kRequeuing) return {};
   if (call.stage == Stage::kQueued) {
     const int answered = context_.node_count() - round.votes.count(Vote::kPending);
-    if (answered >= context_.quorum()) throttle_.Dismiss(call);
+    if (answered >= context_.quorum()) throttle_.StopCounting(call);
     return queue_.Decide(call, now);
   }
   if (call.stage == Stage::kFinalisingFence) return DecideFenceRound(round);
-  if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRecord(round);
+  if (call.stage == Stage::kRecordingRun) return RunRecords::DecideRunRecord(round);
   // A node has refused the attempt while this client's own release of the name was still under way
   // there. A new attempt reaches the node after that release, so it can start at once (rule 16).
   if (round.lease().on_nodes.has_overtaken_release && now < call.deadline) {
@@ -183,7 +183,7 @@ NextAction Acquirer::DecideStage(Acquisition& call, TimePoint now) {
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kUndecided) return {};
   if (verdict == Verdict::kLost) return NextAction::Fail(FailureKindOf(round.votes));
-  if (!Permits::HasAgreedSlot(round)) return permits_.DecideSlotMismatch(call, now);
+  if (!Permits::HasAgreedPermitSlot(round)) return permits_.DecideSlotMismatch(call, now);
   return {NextAction::Step::kProceed};
 }
 
@@ -248,7 +248,7 @@ void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint
 void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
-    permits_.KeepAgreedSlot(round, now);
+    permits_.KeepAgreedPermitSlot(round, now);
     if (context_.options.fencing) {
       const bool counters_agree = SetFences(round);
       if (!counters_agree) {
@@ -260,7 +260,7 @@ void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   }
   const bool must_record_run = call.stage != Stage::kRecordingRun && call.options->firing;
   if (must_record_run) {
-    Round& record = run_records_.NewRecordRound(call, NextRoundDeadline(round));
+    Round& record = run_records_.NewRunRecordRound(call, NextRoundDeadline(round));
     StartStage(call, Stage::kRecordingRun, record, now);
   } else {
     CompleteWithLock(call, now);
@@ -283,7 +283,7 @@ Round& Acquirer::NewFenceRound(const Round& grants) {
 }
 
 TimePoint Acquirer::NextRoundDeadline(const Round& last) const {
-  return std::min(last.deadline, leases_.LostAt(last.lease()));
+  return std::min(last.deadline, leases_.LossReportTime(last.lease()));
 }
 
 void Acquirer::StartStage(Acquisition& call, Stage stage, Round& round, TimePoint now) {
@@ -295,7 +295,7 @@ void Acquirer::StartStage(Acquisition& call, Stage stage, Round& round, TimePoin
 void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
   Lease& lease = call.round->lease();
   // Grants may arrive late, so the validity is checked as the last step before success (rule 1).
-  if (now >= leases_.LostAt(lease)) {
+  if (now >= leases_.LossReportTime(lease)) {
     const char* const why = "its validity ran out while it was acquired";
     FailAttempt(call, NextAction::Fail(Failure::Kind::kUndecided, why), now);
     return;
@@ -318,11 +318,11 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
 // new request.
 void Acquirer::Requeue(Acquisition& call, TimePoint now) {
   Round& old = *call.round;
-  if (!throttle_.Admit(call, now)) {
+  if (!throttle_.TryStartRequest(call, now)) {
     SetStage(call, Stage::kRequeuing, &old);
     return;
   }
-  rounds_.CastUnanswered(old, now);
+  rounds_.CastMissingVotes(old, now);
   const Failure::Kind kind = FailureKindOf(old.votes);
   if (!LacksAnswers(kind) || call.attempts == 1) SaveFailure(call, old, NextAction::Fail(kind));
   // If the new attempt cannot queue, it sets no timer, and the old timer would cut it short.
@@ -344,7 +344,7 @@ void Acquirer::WakeWaiters(TimePoint now) {
 
 void Acquirer::UndoAttempt(Acquisition& call, TimePoint now) {
   releases_.UndoAttempt(*call.round, now);
-  throttle_.Dismiss(call);
+  throttle_.StopCounting(call);
   SetStage(call, Stage::kBetweenAttempts, nullptr);
 }
 
@@ -395,8 +395,9 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
 absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
   const std::vector<std::string>& nodes = context_.options.admission.nodes;
   if (call.summary == nullptr) return MakeFailure(Joined(call.names), FailureOf(call.votes, nodes));
-  Failure failure = {
-      .kind = call.failure_kind, .summary = call.summary, .votes = WithReasons(call.votes, nodes)};
+  Failure failure = {.kind = call.failure_kind,
+                     .summary = call.summary,
+                     .votes = VotesWithReasons(call.votes, nodes)};
   if (has_forgotten_runs) failure.refused_up_to = call.votes.refused_up_to;
   return MakeFailure(Joined(call.names), failure);
 }
@@ -476,9 +477,9 @@ void Acquirer::FailCall(Acquisition& call, Failure::Kind kind, absl::Status stat
 void Acquirer::FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result) {
   Assert(!call.round || !call.round->is_active(), "a finished call has no active round");
   AcquireDone done = std::move(call.done);
-  run_records_.EndCheck(call);
+  run_records_.EndRunCheck(call);
   queue_.RemoveWaiter(call);
-  throttle_.Dismiss(call);
+  throttle_.StopCounting(call);
   if (call.call_id != 0) cancellable_.erase(call.call_id);
   pool_.GiveBack(call.number);
   ++context_.callbacks;

@@ -10,19 +10,20 @@
 namespace holdfast::core {
 namespace {
 
-constexpr answer::PlainVote kUnknown = {Vote::kError, kUnknownAnswer};
+constexpr answer::PlainVote kUnparsableReply = {Vote::kError, kUnknownAnswer};
 
 // Caps the ttl that a node reports: a key of another program may have one that overflows in
 // nanoseconds.
-constexpr milliseconds kLongestRemaining = std::chrono::hours(24 * 365 * 100);
+constexpr milliseconds kMaxReportedTtl = std::chrono::hours(24 * 365 * 100);
 
 // The year 5138, in Unix milliseconds. Later times of a node are invalid.
 constexpr std::int64_t kMaxUnixMs = 100'000'000'000'000;
 
 // The integer replies of release.lua. If others wait, it keeps the keys for a handover.
 constexpr std::int64_t kDeleted = -1;
-constexpr std::int64_t kAwaited = -2;        // Others wait, and the lease had all of its keys.
-constexpr std::int64_t kAwaitedInPart = -3;  // Others wait, and some keys were missing or foreign.
+constexpr std::int64_t kOthersWait = -2;  // Others wait, and the lease had all of its keys.
+constexpr std::int64_t kOthersWaitKeysMissing =
+    -3;  // Others wait, and some keys were missing or foreign.
 
 // An array reply begins with a word such as BUSY. The other fields depend on that word.
 constexpr std::size_t kWordField = 0;
@@ -48,7 +49,7 @@ enum BusyField : std::uint8_t {
 };
 
 // Reads an integer reply as a count, clamped to a range that fits an int.
-int CountOf(ReplyView number) {
+int ParseCount(ReplyView number) {
   constexpr std::int64_t kLargestCount = 1'000'000'000;
   return static_cast<int>(std::clamp<std::int64_t>(number.integer(), 0, kLargestCount));
 }
@@ -58,9 +59,9 @@ int CountOf(ReplyView number) {
 Answer ParseRefusal(ReplyView reply) {
   const std::string_view word = reply.at(kWordField).text();
   if (word == "SHUT") return answer::MayNotVote{};
-  if (word != "LATE") return kUnknown;
+  if (word != "LATE") return kUnparsableReply;
   const std::int64_t node_ms = reply.at(kLateNodeTimeField).integer();
-  if (node_ms < 0 || node_ms > kMaxUnixMs) return kUnknown;
+  if (node_ms < 0 || node_ms > kMaxUnixMs) return kUnparsableReply;
   return answer::Late{node_ms};
 }
 
@@ -69,13 +70,13 @@ Answer ParseRefusal(ReplyView reply) {
 Answer ParseCounters(std::size_t name_count, bool has_fencing, ReplyView reply) {
   const bool is_integer = reply.type() == ReplyType::kInteger;
   const std::size_t counter_count = is_integer ? 1 : reply.size() - 1;
-  if (counter_count != name_count) return kUnknown;
+  if (counter_count != name_count) return kUnparsableReply;
   answer::Granted granted;
   ReplyView::Iterator field = reply.begin();
   for (std::size_t i = 0; i < name_count; ++i) {
     if (!is_integer) ++field;
     const std::int64_t counter = is_integer ? reply.integer() : (*field).integer();
-    if (!IsCounter(counter) || (counter > 0) != has_fencing) return kUnknown;
+    if (!IsCounter(counter) || (counter > 0) != has_fencing) return kUnparsableReply;
     granted.counters.push_back(counter);
   }
   return granted;
@@ -83,18 +84,18 @@ Answer ParseCounters(std::size_t name_count, bool has_fencing, ReplyView reply) 
 
 answer::LockBusy ParseBusy(std::size_t name_count, ReplyView reply) {
   const milliseconds ttl(reply.at(kBusyTtlMs).integer());
-  const int name_from_one = CountOf(reply.at(kBusyName));
+  const int name_from_one = ParseCount(reply.at(kBusyName));
   const bool is_shared = reply.size() > kBusyLimit && reply.at(kBusyHolders).integer() >= 0;
   const std::int64_t node_us = reply.at(kBusyNodeTimeUs).integer();
   const bool is_time_valid = node_us > 0 && node_us / 1'000 <= kMaxUnixMs;
-  return {.ttl = ttl.count() < 0 ? std::nullopt : std::optional(std::min(ttl, kLongestRemaining)),
+  return {.ttl = ttl.count() < 0 ? std::nullopt : std::optional(std::min(ttl, kMaxReportedTtl)),
           .holder = reply.at(kBusyOwner).text(),
           .counter = std::max<std::int64_t>(reply.at(kBusyCounter).integer(), 0),
           .name_index = std::cmp_less_equal(name_from_one, name_count) ? name_from_one - 1 : -1,
-          .position = CountOf(reply.at(kBusyPosition)),
-          .queue_length = CountOf(reply.at(kBusyQueueLength)),
-          .holders = is_shared ? std::optional(CountOf(reply.at(kBusyHolders))) : std::nullopt,
-          .limit = CountOf(reply.at(kBusyLimit)),
+          .position = ParseCount(reply.at(kBusyPosition)),
+          .queue_length = ParseCount(reply.at(kBusyQueueLength)),
+          .holders = is_shared ? std::optional(ParseCount(reply.at(kBusyHolders))) : std::nullopt,
+          .limit = ParseCount(reply.at(kBusyLimit)),
           .node_us = is_time_valid ? node_us : 0};
 }
 
@@ -125,12 +126,12 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
   }
   if (permits > 0 && word == "SLOT") {
     std::optional<Grant> grant = ParseGrant(reply.at(kSlotGrantField).text(), permits);
-    if (!grant || (grant->counter > 0) != has_fencing) return kUnknown;
+    if (!grant || (grant->counter > 0) != has_fencing) return kUnparsableReply;
     return *std::move(grant);
   }
   if (permits > 0 && word == "LIMIT") {
-    const int limit = CountOf(reply.at(kLimitPermitsField));
-    if (limit < 1 || limit > kMaxPermits) return kUnknown;
+    const int limit = ParseCount(reply.at(kLimitPermitsField));
+    if (limit < 1 || limit > kMaxPermits) return kUnparsableReply;
     return answer::LimitMismatch{limit};
   }
   if (word == "BUSY") return ParseBusy(name_count, reply);
@@ -140,7 +141,7 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
 Answer ParseFinalise(const Round&, ReplyView reply) {
   if (reply.text() == "FINAL") return answer::PlainVote{Vote::kGranted};
   if (reply.text() == "GONE") return answer::PlainVote{Vote::kAbsent};
-  return kUnknown;
+  return kUnparsableReply;
 }
 
 Answer ParseRun(const Round&, ReplyView reply) {
@@ -170,7 +171,7 @@ Answer ParseRun(const Round&, ReplyView reply) {
                               .owner = reply.at(kRunOwnerField).text(),
                               .detail = "since " + FormatUtc(since)};
   }
-  return kUnknown;
+  return kUnparsableReply;
 }
 
 Answer ParseResize(const Round&, ReplyView reply) {
@@ -189,15 +190,15 @@ Answer ParseExtend(const Round&, ReplyView reply) {
 Answer ParseRelease(const Round&, ReplyView reply) {
   const std::int64_t code = reply.integer();
   if (code == kDeleted) return answer::Confirmation{.had_lock = true};
-  if (code == kAwaited || code == kAwaitedInPart) {
-    return answer::Confirmation{.had_lock = code == kAwaited, .others_wait = true};
+  if (code == kOthersWait || code == kOthersWaitKeysMissing) {
+    return answer::Confirmation{.had_lock = code == kOthersWait, .others_wait = true};
   }
   const std::string_view text = reply.text();
   if (text == "ABSENT" || text == "FOREIGN") return answer::Confirmation{.had_lock = false};
   if (text == "REVOKED") return answer::Confirmation{.had_lock = false, .is_revoked = true};
   const bool is_notification = text.find(':') == kNonceDigits;
   if (is_notification) return answer::Confirmation{.had_lock = true, .notification = text};
-  return kUnknown;
+  return kUnparsableReply;
 }
 
 std::optional<Notification> ParseNotification(std::string_view text) {

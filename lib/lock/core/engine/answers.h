@@ -99,7 +99,7 @@ inline Answer ParseConfirmation(const Round&, ReplyView) {
   return answer::Confirmation{.had_lock = false};
 }
 // For a request whose reply does not matter: any reply counts as a grant.
-inline Answer ParseNothing(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
+inline Answer IgnoreReply(const Round&, ReplyView) { return answer::PlainVote{Vote::kGranted}; }
 // For a query, whose caller parses the reply.
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 

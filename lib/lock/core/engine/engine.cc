@@ -10,7 +10,7 @@ namespace {
 
 // A cleared timer stays in the heap, and is removed up to this long before its time. So the engine
 // neither wakes up for each cleared timer, nor removes all of them at once.
-constexpr milliseconds kSettleAhead{10};
+constexpr milliseconds kTimerCleanupLeadTime{10};
 
 template <class... Functions>
 struct Overloaded : Functions... {
@@ -34,7 +34,7 @@ void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint n
 }
 
 void Engine::OnVotersChanged(TimePoint now) {
-  rounds_.StartGated(now);
+  rounds_.StartAwaitingRounds(now);
   repairs_.OnVotersChanged(now);
 }
 
@@ -62,12 +62,12 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
     queue_.OnError(round, node, reply.text());
   } else {
     rounds_.OnExecuted(node);
-    Count(round, node, RowOf(round).parse(round, reply), now);
+    CountAnswer(round, node, RowOf(round).parse(round, reply), now);
   }
   Decide(round, now);
 }
 
-void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) {
+void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint now) {
   const Overloaded count = {
       [&](answer::PlainVote plain) {
         if (plain.reason == nullptr) {
@@ -86,20 +86,20 @@ void Engine::Count(Round& round, int node, const Answer& answer, TimePoint now) 
         round.votes.Cast(node, Vote::kGranted);
       },
       [&](const Grant& grant) {
-        const bool has_wrong_slot = permits_.CorrectSlot(round.lease(), node, grant, now);
+        const bool has_wrong_slot = permits_.MovePermitIfWrongSlot(round.lease(), node, grant, now);
         if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
       },
-      [&](answer::LimitMismatch other) { Permits::Count(round, node, other); },
+      [&](answer::LimitMismatch other) { Permits::CountLimitMismatch(round, node, other); },
       [&](const answer::LockBusy& busy) { acquirer_.CountBusy(round, node, busy, now); },
-      [&](answer::Extended extended) { repairs_.Count(round, node, extended, now); },
+      [&](answer::Extended extended) { repairs_.CountExtension(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
-        releases_.Count(round, node, confirmation, now);
+        releases_.CountConfirmation(round, node, confirmation, now);
         if (!confirmation.notification.empty()) {
           OnNotification(node, confirmation.notification, now);
         }
       },
-      [&](const answer::EarlierRun& run) { RunRecords::Count(round, node, run); },
-      [&](ReplyView reply) { Queries::Count(round, node, reply); }};
+      [&](const answer::EarlierRun& run) { RunRecords::CountEarlierRun(round, node, run); },
+      [&](ReplyView reply) { Queries::CountReply(round, node, reply); }};
   std::visit(count, answer);
 }
 
@@ -123,11 +123,11 @@ void Engine::Decide(Round& round, TimePoint now) {
         Assert(false, "a round without a judge runs in the background");
     }
   }
-  const Rounds::Freed freed = rounds_.Unpin(round, now);
+  const Rounds::UnpinResult freed = rounds_.Unpin(round, now);
   if (freed.lease != nullptr) leases_.OnRoundFreed(*freed.lease, freed.is_released);
 }
 
-void Engine::DecideListed(TimePoint now) {
+void Engine::DecidePendingRounds(TimePoint now) {
   while (Round* const round = rounds_.NextToDecide()) Decide(*round, now);
 }
 
@@ -153,12 +153,12 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
   }
   // Pending rounds are decided first. A call whose attempt failed only after WakeWaiters() would
   // wait for its whole retry delay.
-  DecideListed(now);
+  DecidePendingRounds(now);
   acquirer_.WakeWaiters(now);
 }
 
 void Engine::OnNotification(int node, std::string_view text, TimePoint now, bool persisted) {
-  const WaitQueue::Notified notified = queue_.OnNotification(node, text, persisted, now);
+  const WaitQueue::NotificationResult notified = queue_.OnNotification(node, text, persisted, now);
   if (notified.must_requeue) {
     acquirer_.Requeue(*notified.round->acquisition, now);
   } else if (notified.round != nullptr) {
@@ -171,13 +171,13 @@ void Engine::OnNotification(int node, std::string_view text, TimePoint now, bool
 // decision may cause further requests.
 void Engine::SendPending(TimePoint now) {
   do {
-    DecideListed(now);
+    DecidePendingRounds(now);
   } while (rounds_.SendNext(now));
 }
 
 void Engine::OnTimer(TimePoint now) {
   while (true) {
-    context_.timers.Settle(now + kSettleAhead);
+    context_.timers.Settle(now + kTimerCleanupLeadTime);
     if (context_.timers.none_before() > now) return;
     const std::uint32_t id = context_.timers.Pop();
     DispatchTimer(static_cast<Timer>(id % kTimerKinds), id / kTimerKinds, now);
@@ -188,11 +188,11 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
   switch (timer) {
     case Timer::kStartupGate:
       nodes_.OnStartupGateTimer(now);
-      rounds_.StartGated(now);
+      rounds_.StartAwaitingRounds(now);
       break;
     case Timer::kReconnect:
       nodes_.OnReconnectTimer(static_cast<int>(number), now);
-      rounds_.StartGated(now);
+      rounds_.StartAwaitingRounds(now);
       break;
     case Timer::kAdmission:
       nodes_.SendGuardRequests(now);
@@ -235,7 +235,7 @@ void Engine::AddTo(StatsSum& sum, TimePoint now) const {
   Stats stats = context_.counters;
   nodes_.FillNodeStats(stats, now);
   acquirer_.CountWaiting(stats);
-  stats.held_without_spare = repairs_.CountWithoutSpare();
+  stats.held_without_spare = repairs_.CountLocksWithoutSpareNode();
   leases_.ForEach([now](Lease& lease) {
     if (lease.is_held()) Report::CheckMaxHold(lease, now);
   });
@@ -245,11 +245,11 @@ void Engine::AddTo(StatsSum& sum, TimePoint now) const {
 void Engine::CancelAll(TimePoint now) {
   acquirer_.CancelAll(now);
   nodes_.CancelAll(now);
-  rounds_.StartGated(now);
+  rounds_.StartAwaitingRounds(now);
 }
 
 bool Engine::is_in_use() const {
-  if (leases_.any_open()) return true;
+  if (leases_.has_caller_with_lease()) return true;
   bool has_active_round = false;
   rounds_.ForEachActive([&](const Round&) { has_active_round = true; });
   return has_active_round;
@@ -258,7 +258,7 @@ bool Engine::is_in_use() const {
 void Engine::Stop(TimePoint now) {
   nodes_.Stop();  // From here on, no release waits for a node to reconnect.
   rounds_.ForEachActive([&](const Round& round) { DispatchTimer(Timer::kRound, round.tag, now); });
-  DecideListed(now);
+  DecidePendingRounds(now);
 }
 
 void Engine::Abandon() {

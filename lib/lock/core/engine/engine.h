@@ -191,12 +191,12 @@ class Engine {
   // Must be called whenever the set of nodes that may vote can have changed.
   void OnVotersChanged(TimePoint now);
   // Passes an answer to the part that turns it into a vote.
-  void Count(Round& round, int node, const Answer& answer, TimePoint now);
+  void CountAnswer(Round& round, int node, const Answer& answer, TimePoint now);
   // Passes an active round to the part that acts on its votes. Then drops the caller's counted
   // reference to the round, which may free it.
   void Decide(Round& round, TimePoint now);
   // Calls Decide() for each round that Rounds::DecideLater() has listed.
-  void DecideListed(TimePoint now);
+  void DecidePendingRounds(TimePoint now);
   // Handles a timer that has fired. `number` identifies its node, round, lease or acquisition.
   void DispatchTimer(Timer timer, std::uint32_t number, TimePoint now);
 

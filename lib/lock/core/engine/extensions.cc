@@ -26,9 +26,9 @@ bool IsDowngrade(const Round& round) { return round.ttl.count() <= 0; }
 }  // namespace
 
 void Extensions::Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
-  Lease* const lease = leases_.FindOpen(id);
+  Lease* const lease = leases_.FindById(id);
   if (lease == nullptr) {
-    done(Leases::ClosedStatus());
+    done(Leases::InvalidIdStatus());
     return;
   }
   leases_.CheckExpiry(*lease, now);
@@ -144,7 +144,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
     again.done = std::move(round.done);
     --lease.extension.pending_count;
     rounds_.End(round);
-    rounds_.StartWhenSettled(again, now);
+    rounds_.StartAfterFirstConnects(again, now);
     return;
   }
   Complete(round, leases_.FailureOf(round), now);
@@ -153,7 +153,7 @@ void Extensions::Decide(Round& round, TimePoint now) {
 void Extensions::Cancel(Lease& lease, TimePoint now) {
   const auto cancel = [&](Round& round) {
     if (round.kind() != RequestKind::kExtend || &round.lease() != &lease) return;
-    rounds_.CastUnanswered(round, now);
+    rounds_.CastMissingVotes(round, now);
     Complete(round, leases_.LostStatus(lease, &round), now);
   };
   // Many locks may be lost at the same time, so the usual case of a single extension must be fast.

@@ -13,7 +13,7 @@ namespace holdfast::core {
 namespace {
 
 // Writes 16 random bytes as hexadecimal digits.
-void DrawNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce) {
+void GenerateNonce(Randomness& randomness, std::array<char, kNonceDigits>& nonce) {
   constexpr char kDigits[] = "0123456789abcdef";
   std::array<std::uint8_t, kNonceDigits / 2> random;
   randomness.Fill(std::as_writable_bytes(std::span(random)));
@@ -40,7 +40,7 @@ Lease& Leases::New(std::span<const std::string> names, milliseconds ttl) {
   lease.state_ = {.ttl = ttl, .loss_margin = LossMargin(ttl)};
   ++lease.generation_;
   lease.validity_.Reset(context_.node_count());
-  DrawNonce(context_.randomness, lease.nonce_);
+  GenerateNonce(context_.randomness, lease.nonce_);
   return lease;
 }
 
@@ -75,12 +75,12 @@ LeaseId Leases::GiveToCaller(Lease& lease) {
   Assert(lease.phase() == Lease::Phase::kAcquiring, "a lease is granted once, before its end");
   lease.state_.phase = Lease::Phase::kHeld;
   lease.state_.is_open = true;
-  ++open_count_;
+  ++caller_lease_count_;
   ++context_.counters.held;
   return {lease.number, lease.generation_};
 }
 
-void Leases::Unlock(Lease& lease, TimePoint until) {
+void Leases::MarkRunningWithoutLock(Lease& lease, TimePoint until) {
   lease.state_.runs_without_lock = true;
   lease.state_.valid_until = until;
   OnValidityChanged(lease);
@@ -98,7 +98,7 @@ void Leases::Close(Lease& lease) {
   Assert(lease.state_.is_open && lease.phase() == Lease::Phase::kEnded,
          "a lease is closed once ended");
   lease.state_.is_open = false;
-  --open_count_;
+  --caller_lease_count_;
   FreeIfUnused(lease);
 }
 
@@ -116,7 +116,7 @@ void Leases::FreeIfUnused(Lease& lease) {
   pool_.GiveBack(lease.number);
 }
 
-Lease* Leases::FindOpen(LeaseId id) const {
+Lease* Leases::FindById(LeaseId id) const {
   if (!pool_.InUse(id.slot)) return nullptr;
   Lease& lease = pool_[id.slot];
   const bool is_open = lease.state_.is_open && lease.generation_ == id.generation;
@@ -133,10 +133,10 @@ void Leases::CountGrant(Round& round, int node, std::span<const std::int64_t> co
     }
     nodes_.OnCounterWritten(node, largest);
   }
-  Confirm(round, node);
+  RecordConfirmation(round, node);
 }
 
-void Leases::Confirm(const Round& round, int node) {
+void Leases::RecordConfirmation(const Round& round, int node) {
   nodes_.OnVoted(node, round.sent_at());
   const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
   round.lease().validity_.Confirm(node, until, nodes_.admission().incarnation(node),
@@ -158,7 +158,7 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
   if (has_lock) {
     // A confirmation that comes after the end of the old validity cannot save the lock (rule 6).
     if (!lease.is_unconfirmed() && now >= lease.valid_until()) Expire(lease);
-    Confirm(round, node);
+    RecordConfirmation(round, node);
   } else {
     RemoveConfirmation(lease, node);
   }
@@ -175,7 +175,7 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now) {
     return;
   }
   if (now >= until) {
-    Lose(lease, now, "its keys are gone");
+    MarkLost(lease, now, "its keys are gone");
     return;
   }
   if (until == lease.valid_until()) return;
@@ -184,7 +184,7 @@ void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   OnValidityChanged(lease);
 }
 
-TimePoint Leases::LostAt(const Lease& lease) const {
+TimePoint Leases::LossReportTime(const Lease& lease) const {
   return lease.validity_.ValidUntil(context_.quorum()) - lease.state_.loss_margin;
 }
 
@@ -202,7 +202,7 @@ void Leases::CheckExpiry(Lease& lease, TimePoint now) {
 }
 
 void Leases::Observe(LeaseId id, LeaseObserver* observer) {
-  Lease* const lease = FindOpen(id);
+  Lease* const lease = FindById(id);
   if (lease == nullptr) return;
   lease->state_.observer = observer;
   if (!lease->is_unconfirmed()) NotifyHolder(*lease);
@@ -219,8 +219,8 @@ void Leases::NotifyHolder(Lease& lease) {
   if (is_accepted) {
     lease.state_.holder_timer_at = lost_at;
   } else {
-    Lose(lease, lease.state_.holder_timer_at,
-         "its holder was told by the clock before this was read");
+    MarkLost(lease, lease.state_.holder_timer_at,
+             "its holder was told by the clock before this was read");
   }
 }
 
@@ -239,10 +239,10 @@ void Leases::Expire(Lease& lease) {
       has_reached_max_hold || lease.state_.runs_without_lock
           ? "it was held for its max_hold: raise that limit if the work needs longer"
           : "it was not extended in time";
-  Lose(lease, lease.valid_until() - lease.state_.loss_margin, why);
+  MarkLost(lease, lease.valid_until() - lease.state_.loss_margin, why);
 }
 
-void Leases::Lose(Lease& lease, TimePoint lost_at, const char* why) {
+void Leases::MarkLost(Lease& lease, TimePoint lost_at, const char* why) {
   if (!lease.is_held()) return;
   lease.state_.phase = Lease::Phase::kLost;
   context_.ClearTimer(Timer::kAutoExtend, lease.number);
@@ -289,7 +289,8 @@ absl::Status Leases::FailureOf(const Round& round) const {
 absl::Status Leases::ErrorOf(const Lease& lease, Failure::Kind kind, const char* summary,
                              const Round* round) const {
   Failure failure = {.kind = kind, .summary = summary};
-  if (round != nullptr) failure.votes = WithReasons(round->votes, context_.options.admission.nodes);
+  if (round != nullptr)
+    failure.votes = VotesWithReasons(round->votes, context_.options.admission.nodes);
   return MakeFailure(lease.keys.Text(), failure);
 }
 
@@ -304,7 +305,7 @@ absl::Status Leases::LostStatus(const Lease& lease, const Round* round) const {
   return ErrorOf(lease, Failure::Kind::kLost, "lost: it could not be extended in time", round);
 }
 
-absl::Status Leases::ClosedStatus() {
+absl::Status Leases::InvalidIdStatus() {
   return MakeFailure("lock", {.kind = Failure::Kind::kLost, .summary = "it was released before"});
 }
 

@@ -64,7 +64,7 @@ class Leases {
   // Returns the ID of a new lease for a lock that was acquired elsewhere.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Notes that the job keeps running without its lock. The lease stays valid until `until`.
-  void Unlock(Lease& lease, TimePoint until);
+  void MarkRunningWithoutLock(Lease& lease, TimePoint until);
   // Notes that the lease is released, forgotten or failed, and stops its timers.
   void End(Lease& lease);
   // Invalidates the LeaseId of a lease that has ended. This may free the lease.
@@ -74,14 +74,14 @@ class Leases {
   void OnRoundFreed(Lease& lease, bool is_released);
 
   // Returns the lease, or null if its caller has released or forgotten it.
-  Lease* FindOpen(LeaseId id) const;
+  Lease* FindById(LeaseId id) const;
   Lease& at(LeaseNumber number) const { return pool_[number]; }
   template <class Function>
   void ForEach(const Function& function) const {
     pool_.ForEach([&](LeaseNumber, Lease& lease) { function(lease); });
   }
   // Whether any caller still has a LeaseId, even of a lost lock.
-  bool any_open() const { return open_count_ > 0; }
+  bool has_caller_with_lease() const { return caller_lease_count_ > 0; }
   std::size_t in_use() const { return pool_.in_use(); }
 
   // Records the fencing counters and the validity of a node's grant. The caller casts the vote.
@@ -95,7 +95,7 @@ class Leases {
     lease.validity_.RemoveConfirmation(node);
   }
   // Returns when the lock will be reported as lost, unless nodes confirm it for longer.
-  TimePoint LostAt(const Lease& lease) const;
+  TimePoint LossReportTime(const Lease& lease) const;
   // A loss is reported a margin before the lock expires. Sets that margin to suit `ttl`.
   void SetLossMargin(Lease& lease, milliseconds ttl);
   // Reports the loss now if it is due, because the timer may be late.
@@ -128,13 +128,13 @@ class Leases {
   // Returns the error for an operation on a lease that is not held any more.
   absl::Status LostStatus(const Lease& lease, const Round* round = nullptr) const;
   // Returns the error for a call with an invalid LeaseId.
-  static absl::Status ClosedStatus();
+  static absl::Status InvalidIdStatus();
 
  private:
   // Marks the lease as held, and returns the ID by which the caller refers to it.
   LeaseId GiveToCaller(Lease& lease);
   // Records that the node has the lease's keys for the round's ttl, counted from the request.
-  void Confirm(const Round& round, int node);
+  void RecordConfirmation(const Round& round, int node);
   // Recomputes the validity from the nodes' confirmations. A new confirmation can only lengthen it.
   // A node that lacks the keys may leave the lease without a quorum, and then it is lost at once.
   void UpdateValidity(Lease& lease, TimePoint now);
@@ -142,14 +142,14 @@ class Leases {
   void OnValidityChanged(Lease& lease);
   // Passes the validity to the observer. Loses the lock if the holder already considers it lost.
   void NotifyHolder(Lease& lease);
-  void Lose(Lease& lease, TimePoint lost_at, const char* why);
+  void MarkLost(Lease& lease, TimePoint lost_at, const char* why);
   void FreeIfUnused(Lease& lease);
 
   Context& context_;
   Report& report_;
   NodeTable& nodes_;
   Pool<Lease, LeaseNumber> pool_;
-  int open_count_ = 0;  // The number of leases whose LeaseId a caller still has.
+  int caller_lease_count_ = 0;  // The number of leases whose LeaseId a caller still has.
   absl::flat_hash_map<std::string, Lease*> queued_;  // By nonce.
   // The nonces of locks that were given up without a release, and of released ones. A notification
   // of a grant may arrive after such a lease was freed, and must not cause a release.

@@ -19,7 +19,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
 
 // Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them
 // carries the text. Joined requests share one copy anyway.
-bool Outbox::NeedsText(const Round& round, int node) {
+bool Outbox::NeedsScriptText(const Round& round, int node) {
   const Script* const script = FormOf(round).script;
   if (script == nullptr || MayBeJoined(round)) return true;
   const auto is_same = [&](const ScriptInFlight& text) {
@@ -30,7 +30,7 @@ bool Outbox::NeedsText(const Round& round, int node) {
   return true;
 }
 
-bool Outbox::Next() {
+bool Outbox::SelectNextCall() {
   rounds_.clear();
   tags_.clear();
   call_.Clear();
@@ -40,7 +40,7 @@ bool Outbox::Next() {
     return false;
   }
   properties_ = entries_[next_].properties;
-  for (std::size_t count = CountJoined(); count > 0; --count) {
+  for (std::size_t count = CountJoinableRequests(); count > 0; --count) {
     Round* const round = entries_[next_].round;
     ++next_;
     rounds_.push_back(round);
@@ -49,7 +49,7 @@ bool Outbox::Next() {
   return true;
 }
 
-std::size_t Outbox::CountJoined() const {
+std::size_t Outbox::CountJoinableRequests() const {
   if (!properties_.is_joinable) return 1;
   // Each name has the key of its lock and that of its fencing counter.
   const std::size_t keys_per_request = 2 * properties_.names;

@@ -25,9 +25,9 @@ class Outbox {
   void Add(Round& round, NodeSet nodes, bool with_text);
   // For a node that may lack the round's script: returns whether the request must carry the
   // script's text, which it need not if another request already does. If so, the caller must call
-  // OnTextDone() when the request is answered or has failed.
-  bool NeedsText(const Round& round, int node);
-  void OnTextDone(const Round& round, int node) {
+  // OnScriptTextDone() when the request is answered or has failed.
+  bool NeedsScriptText(const Round& round, int node);
+  void OnScriptTextDone(const Round& round, int node) {
     if (scripts_in_flight_.empty()) return;
     std::erase_if(scripts_in_flight_, [&](const ScriptInFlight& text) {
       return text.round == &round && text.node == node;
@@ -36,7 +36,7 @@ class Outbox {
   bool empty() const { return entries_.empty(); }
 
   // Moves on to the next requests that can be sent in one call. Returns false if there are none.
-  bool Next();
+  bool SelectNextCall();
   // The rounds of the current call, their tags, and the nodes that get the call.
   std::span<Round* const> rounds() const { return rounds_; }
   std::span<const Tag> tags() const { return tags_; }
@@ -70,7 +70,7 @@ class Outbox {
   };
 
   // Returns how many of the next requests can be sent in one call.
-  std::size_t CountJoined() const;
+  std::size_t CountJoinableRequests() const;
 
   const bool has_seats_;  // Whether each node is a cluster slot, with keys of its own.
   std::vector<ScriptInFlight> scripts_in_flight_;

@@ -128,7 +128,7 @@ Failure::Kind FailureKindOf(const Tally& tally) {
   return Failure::Kind::kUndecided;
 }
 
-std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::string> nodes) {
+std::vector<NodeVote> VotesWithReasons(const Votes& votes, std::span<const std::string> nodes) {
   std::vector<NodeVote> node_votes;
   for (int node = 0; node < votes.nodes(); ++node) {
     const Vote vote = votes.vote(node);
@@ -145,7 +145,7 @@ std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::strin
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
   Failure failure;
   failure.kind = FailureKindOf(votes);
-  failure.votes = WithReasons(votes, nodes);
+  failure.votes = VotesWithReasons(votes, nodes);
   failure.max_holders = votes.max_holders;
   if (votes.HasLimitMismatch()) {
     failure.summary = absl::StrCat("its number of permits is ", votes.max_holders, ", not ",

@@ -54,7 +54,7 @@ std::optional<milliseconds> TimeUntilFree(const Votes& votes);
 Failure::Kind FailureKindOf(const Tally& tally);
 
 // Returns the votes with their reasons. `nodes` are the names of the nodes.
-std::vector<NodeVote> WithReasons(const Votes& votes, std::span<const std::string> nodes);
+std::vector<NodeVote> VotesWithReasons(const Votes& votes, std::span<const std::string> nodes);
 
 // Returns the complete failure that follows from these votes.
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes);

@@ -9,16 +9,16 @@
 namespace holdfast::core {
 namespace {
 
-constexpr int kMostDoublings = 7;  // How often SplitDelay() doubles at most.
-constexpr milliseconds kShortestSplitDelay = kLongestSplitDelay / (1 << kMostDoublings);
+constexpr int kMaxDelayDoublings = 7;  // How often SplitVoteDelay() doubles at most.
+constexpr milliseconds kMinSplitVoteDelay = kMaxSplitVoteDelay / (1 << kMaxDelayDoublings);
 
 // How often a call that does not queue tries again because the nodes granted different slots.
 constexpr int kMaxSlotMismatches = 6;
 
 // A waiting writer blocks new readers for this much longer than it expects to need, but never for
-// longer than kLongestBlock, because the writer may be gone.
-constexpr milliseconds kBlockMargin{100};
-constexpr milliseconds kLongestBlock{5'000};
+// longer than kMaxReaderBlock, because the writer may be gone.
+constexpr milliseconds kReaderBlockMargin{100};
+constexpr milliseconds kMaxReaderBlock{5'000};
 
 // A writer that polls for several locks blocks readers only in the first 24 of every 32 attempts.
 constexpr int kAttemptsPerCycle = 32;
@@ -26,8 +26,8 @@ constexpr int kBlockingAttemptsPerCycle = 24;
 
 }  // namespace
 
-nanoseconds SplitDelay(const Votes& votes, int earlier_splits) {
-  nanoseconds delay = kShortestSplitDelay * (1 << std::min(earlier_splits, kMostDoublings));
+nanoseconds SplitVoteDelay(const Votes& votes, int earlier_splits) {
+  nanoseconds delay = kMinSplitVoteDelay * (1 << std::min(earlier_splits, kMaxDelayDoublings));
   for (int node = 0; node < votes.nodes(); ++node) {
     delay = std::max(delay, votes.round_trips[node] * 5 / 4);  // A round trip, and a margin.
   }
@@ -49,25 +49,25 @@ void Permits::PrepareAttempt(Acquisition& call) {
   share.is_pinned = next_permit_slot > 0 && call.stage == Acquisition::Stage::kQueued;
 }
 
-bool Permits::HasAgreedSlot(const Round& round) {
+bool Permits::HasAgreedPermitSlot(const Round& round) {
   return round.lease().share.limit == 0 || AgreedSlot(round.slots, round.votes.quorum()) != 0;
 }
 
 // When the nodes first grant different slot numbers, all callers follow the first node, which has
 // given each caller its own number. If that happens again, they choose at random among the numbers
 // that most nodes offer.
-void Permits::ChooseNextSlot(Acquisition& call) {
+void Permits::ChooseNextPermitSlot(Acquisition& call) {
   const std::uint64_t choice = call.slot.slot_mismatch_count == 0 ? 0 : context_.Random();
   call.slot.next_permit_slot = LikeliestSlot(call.round->slots, choice);
 }
 
 NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
-  ChooseNextSlot(call);
-  const nanoseconds delay = SplitDelay(round.votes, /*earlier_splits=*/0);
+  ChooseNextPermitSlot(call);
+  const nanoseconds delay = SplitVoteDelay(round.votes, /*earlier_splits=*/0);
   if (round.votes.count(Vote::kPending) > 0) {
     // The missing answers may still complete a quorum for one slot, so wait for them briefly.
-    rounds_.CutShort(round, now + delay);
+    rounds_.StopWaitingAt(round, now + delay);
     return {};
   }
   const TimePoint retry_at = now + context_.RandomTime(delay);
@@ -79,7 +79,7 @@ NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
   return {.step = NextAction::Step::kRepeat, .start_at = retry_at};
 }
 
-void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
+void Permits::KeepAgreedPermitSlot(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   if (lease.share.limit == 0) return;
   lease.share.slot = AgreedSlot(round.slots, context_.quorum());
@@ -92,19 +92,19 @@ void Permits::KeepAgreedSlot(Round& round, TimePoint now) {
     round.votes.Recast(node, Vote::kAbsent);
     wrong_slot.set(node);
   }
-  if (wrong_slot.any()) StartSlotCorrection(lease, wrong_slot, now);
+  if (wrong_slot.any()) StartMovingPermit(lease, wrong_slot, now);
 }
 
-bool Permits::CorrectSlot(Lease& lease, int node, const Grant& grant, TimePoint now) {
+bool Permits::MovePermitIfWrongSlot(Lease& lease, int node, const Grant& grant, TimePoint now) {
   const int agreed = lease.share.slot;
   if (agreed == 0 || grant.slots.empty() || grant.slots.front() == agreed) return false;
-  StartSlotCorrection(lease, NodeSet().set(node), now);
+  StartMovingPermit(lease, NodeSet().set(node), now);
   return true;
 }
 
-void Permits::StartSlotCorrection(Lease& lease, NodeSet wrong_slot, TimePoint now) {
+void Permits::StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now) {
   if (lease.phase() == Lease::Phase::kEnded) return;
-  Round& round = rounds_.New(RequestKind::kCorrectSlot, lease, context_.Deadline(now));
+  Round& round = rounds_.New(RequestKind::kMovePermit, lease, context_.Deadline(now));
   round.ttl = milliseconds(0);
   rounds_.StartInBackground(round, wrong_slot, now);
 }
@@ -116,7 +116,7 @@ void Permits::CountGrant(Round& round, int node, const Grant& grant) {
   round.votes.Recast(node, Vote::kGranted);
 }
 
-void Permits::Count(Round& round, int node, answer::LimitMismatch other) {
+void Permits::CountLimitMismatch(Round& round, int node, answer::LimitMismatch other) {
   round.votes.limit_mismatch.set(node);
   round.votes.max_holders = other.limit;
   round.votes.requested_max_holders = round.lease().share.limit;
@@ -156,8 +156,8 @@ void Permits::BlockReaders(Acquisition& call, bool will_queue, TimePoint next_at
   const bool is_end_of_cycle = call.attempts % kAttemptsPerCycle >= kBlockingAttemptsPerCycle;
   if (has_several_names && !will_queue && is_end_of_cycle) return;
   const nanoseconds expected_wait = will_queue ? now - call.started_at : next_attempt - now;
-  const milliseconds block_for =
-      std::min(std::chrono::ceil<milliseconds>(expected_wait) + kBlockMargin, kLongestBlock);
+  const milliseconds block_for = std::min(
+      std::chrono::ceil<milliseconds>(expected_wait) + kReaderBlockMargin, kMaxReaderBlock);
   call.slot.has_blocked_readers = true;
   SendReaderBlock(call, block_for, now);
 }
@@ -175,7 +175,7 @@ void Permits::SendReaderBlock(const Acquisition& call, milliseconds block_for, T
 // A downgrade is an extension with ttl 0. A node that misses it still keeps writers out, so the
 // validity does not change (S7).
 void Permits::Downgrade(LeaseId id, StatusDone done, TimePoint now) {
-  Lease* const lease = leases_.FindOpen(id);
+  Lease* const lease = leases_.FindById(id);
   if (lease != nullptr && !lease->share.is_shared) {
     lease->share = {.is_shared = true, .was_downgraded = true};
   }

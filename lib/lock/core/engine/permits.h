@@ -16,12 +16,12 @@ inline bool WantsSharedLock(const AcquireOptions& options) {
   return options.shared || options.max_holders > 0;
 }
 
-// The limit up to which SplitDelay() doubles.
-inline constexpr milliseconds kLongestSplitDelay{640};
+// The limit up to which SplitVoteDelay() doubles.
+inline constexpr milliseconds kMaxSplitVoteDelay{640};
 
 // Returns the delay before an attempt is repeated because the nodes' grants are split between
 // callers or slots. It doubles with each of `earlier_splits`, and exceeds the slowest round trip.
-nanoseconds SplitDelay(const Votes& votes, int earlier_splits);
+nanoseconds SplitVoteDelay(const Votes& votes, int earlier_splits);
 
 class Permits {
  public:
@@ -32,24 +32,24 @@ class Permits {
   // number.
   void PrepareAttempt(Acquisition& call);
   // Whether a quorum has granted a permit the same slot number. Always true for other locks.
-  static bool HasAgreedSlot(const Round& round);
+  static bool HasAgreedPermitSlot(const Round& round);
   // Chooses the slot number for the next attempt, after the nodes have granted this one different
   // numbers.
-  void ChooseNextSlot(Acquisition& call);
+  void ChooseNextPermitSlot(Acquisition& call);
   // Returns what to do after a quorum has granted a permit, but with different slot numbers. Only
   // for attempts that do not queue.
   NextAction DecideSlotMismatch(Acquisition& call, TimePoint now);
   // Stores in the lease the slot number that a quorum has granted. Asks nodes that granted another
   // number to move the permit.
-  void KeepAgreedSlot(Round& round, TimePoint now);
+  void KeepAgreedPermitSlot(Round& round, TimePoint now);
 
   // If `grant` is for another slot number than a quorum has given the permit, asks the node to move
   // the permit, and returns true. Such a grant must not be counted.
-  bool CorrectSlot(Lease& lease, int node, const Grant& grant, TimePoint now);
+  bool MovePermitIfWrongSlot(Lease& lease, int node, const Grant& grant, TimePoint now);
   // Counts the grant of a single name as the node's vote, even if the node has refused before.
   void CountGrant(Round& round, int node, const Grant& grant);
   // Records that the node refuses because the semaphore has another number of permits.
-  static void Count(Round& round, int node, answer::LimitMismatch other);
+  static void CountLimitMismatch(Round& round, int node, answer::LimitMismatch other);
   // If readers or permits hold a busy lock, records their number and describes them for messages.
   static void CountHolders(Round& round, int node, const answer::LockBusy& busy);
 
@@ -64,7 +64,7 @@ class Permits {
  private:
   // Asks the nodes in `wrong_slot` to move the permit to the slot number of its quorum. Otherwise
   // they would hand the wrong number to the next holder, too (S5).
-  void StartSlotCorrection(Lease& lease, NodeSet wrong_slot, TimePoint now);
+  void StartMovingPermit(Lease& lease, NodeSet wrong_slot, TimePoint now);
   // Blocks new readers and permits of the call's names. A duration of 0 lifts the block.
   void SendReaderBlock(const Acquisition& call, milliseconds block_for, TimePoint now);
 

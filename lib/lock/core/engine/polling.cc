@@ -6,34 +6,34 @@ namespace holdfast::core {
 namespace {
 
 // The first waiter polls kExpiryMargin after the holder's key expires. The others poll at a random
-// time within a further kTurnSpread for each waiter ahead of them, up to kLongestSpread.
+// time within a further kPollSpreadPerWaiter for each waiter ahead of them, up to kMaxPollSpread.
 constexpr milliseconds kExpiryMargin{2};
-constexpr milliseconds kTurnSpread{20};
-constexpr milliseconds kLongestSpread{1'000};
+constexpr milliseconds kPollSpreadPerWaiter{20};
+constexpr milliseconds kMaxPollSpread{1'000};
 
 // Waiters also poll before the key expires, because a holder may release the lock without a
-// handover. They share the work: at position n, a waiter polls within kShortestPoll + n *
-// kPollPerPosition.
-constexpr milliseconds kPollPerPosition{200};
-constexpr milliseconds kShortestPoll{50};
-constexpr milliseconds kLongestPollOfFirst{1'800};
-constexpr milliseconds kLongestPoll{10'000};  // The scripts rely on this bound to expire queues.
-constexpr int kLargestPosition = 1'000;       // Later positions poll like this one.
+// handover. They share the work: at position n, a waiter polls within kMinPollDelay + n *
+// kPollDelayPerPosition.
+constexpr milliseconds kPollDelayPerPosition{200};
+constexpr milliseconds kMinPollDelay{50};
+constexpr milliseconds kMaxFirstWaiterPollDelay{1'800};
+constexpr milliseconds kMaxPollDelay{10'000};  // The scripts rely on this bound to expire queues.
+constexpr int kLargestPosition = 1'000;        // Later positions poll like this one.
 
 // A client that waits for many names polls more rarely, or its polls would overload the nodes.
-constexpr milliseconds kPollPerName{1};
+constexpr milliseconds kPollDelayPerName{1};
 
 // A client that waits for many names also waits longer for the remaining grants of a split vote,
 // because nodes fall behind each other in a burst of handovers.
-constexpr std::chrono::microseconds kLagPerName{100};
-constexpr milliseconds kLongestLag{1'000};
+constexpr std::chrono::microseconds kGrantLagPerName{100};
+constexpr milliseconds kMaxGrantLag{1'000};
 
 // After a pause for polling clients, later waiters retry this much after the first one, in case
 // the first one is gone.
 constexpr milliseconds kDelayBehindFirst{30};
 
 // Whether another library holds the lock, which shows in a key without a fencing counter.
-bool IsForeign(const Votes& votes) {
+bool IsHeldByOtherLibrary(const Votes& votes) {
   for (const int node : votes.nodes_with(Vote::kHeld)) {
     if (votes.views[node].counter > 0) return false;
   }
@@ -41,7 +41,7 @@ bool IsForeign(const Votes& votes) {
 }
 
 // Whether a quorum has refused the attempt because of one and the same grant.
-bool IsHeldByOne(const Votes& votes) {
+bool HasOneHolderOnQuorum(const Votes& votes) {
   const NodeSet refusing = votes.nodes_with(Vote::kHeld);
   for (const int node : refusing) {
     int agreeing = 0;
@@ -71,20 +71,22 @@ void RecordPosition(const Votes& votes, WaitProgress& waiting) {
 
 }  // namespace
 
-bool IsSplit(const Round& round) { return round.queue.was_notified || !IsHeldByOne(round.votes); }
+bool IsSplitVote(const Round& round) {
+  return round.queue.was_notified || !HasOneHolderOnQuorum(round.votes);
+}
 
 // Too few nodes have granted the lock. If the others have given it to another client, both clients
 // repeat their attempts, and the older ticket gets all nodes.
-TimePoint PlanSplit(Acquisition& call, std::int64_t awaited_names, TimePoint now) {
+TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names, TimePoint now) {
   const Votes& votes = call.round->votes;
-  nanoseconds delay = SplitDelay(votes, call.waiting.split_count);
+  nanoseconds delay = SplitVoteDelay(votes, call.waiting.split_count);
   ++call.waiting.split_count;
   // The other nodes may have a holder that died, so retry no later than when its keys expire.
   if (const auto free_in = TimeUntilFree(votes)) {
-    const nanoseconds shortest = SplitDelay(votes, /*earlier_splits=*/0);
+    const nanoseconds shortest = SplitVoteDelay(votes, /*earlier_splits=*/0);
     delay = std::clamp<nanoseconds>(*free_in + kExpiryMargin, shortest, delay);
   }
-  const nanoseconds lag = std::min<nanoseconds>(kLagPerName * awaited_names, kLongestLag);
+  const nanoseconds lag = std::min<nanoseconds>(kGrantLagPerName * awaited_names, kMaxGrantLag);
   return now + std::max(delay, lag);
 }
 
@@ -93,35 +95,35 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
   RecordPosition(votes, call.waiting);
   const int position = std::clamp(votes.queue_position, 1, kLargestPosition);
   const nanoseconds delay_by_position =
-      kShortestPoll + context.RandomTime(position * kPollPerPosition);
-  nanoseconds longest = position == 1 ? kLongestPollOfFirst : kLongestPoll;
+      kMinPollDelay + context.RandomTime(position * kPollDelayPerPosition);
+  nanoseconds longest = position == 1 ? kMaxFirstWaiterPollDelay : kMaxPollDelay;
   // The holder may want to repair its lock on a node that has granted this attempt, and only a poll
   // gives that grant up (R6).
   const bool has_grant = votes.count(Vote::kGranted) > 0;
-  if (has_grant) longest = kLongestSplitDelay;
+  if (has_grant) longest = kMaxSplitVoteDelay;
   // The longer a call has waited, the more rarely it polls. But other libraries and older versions
   // hand nothing over, so such a call would lose the lock to their clients each time.
-  const bool must_compete = IsForeign(votes) || call.waiting.was_overtaken;
+  const bool must_compete = IsHeldByOtherLibrary(votes) || call.waiting.was_overtaken;
   const nanoseconds delay_by_age = must_compete ? nanoseconds(0) : (now - call.started_at) / 4;
 
   // This function runs again for further answers to the attempt, which must not postpone its poll.
   TimePoint& poll_at = call.waiting.poll_at;
   if (poll_at == kNever || (has_grant && poll_at > now + longest)) {
     const nanoseconds delay = std::min(std::max(delay_by_position, delay_by_age), longest);
-    const nanoseconds load_interval = std::min(kPollPerName * awaited_names, kLongestPoll);
+    const nanoseconds load_interval = std::min(kPollDelayPerName * awaited_names, kMaxPollDelay);
     const nanoseconds delay_by_load = load_interval - context.RandomTime(load_interval / 2);
     poll_at = now + std::max(delay, delay_by_load);
   }
   if (const auto free_in = TimeUntilFree(votes)) {
-    const nanoseconds spread =
-        std::clamp<nanoseconds>(kTurnSpread * (position - 1), nanoseconds(1), kLongestSpread);
+    const nanoseconds spread = std::clamp<nanoseconds>(kPollSpreadPerWaiter * (position - 1),
+                                                       nanoseconds(1), kMaxPollSpread);
     const TimePoint after_expiry = now + *free_in + kExpiryMargin + context.RandomTime(spread);
     poll_at = std::min(poll_at, after_expiry);
   }
   return poll_at;
 }
 
-bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
+bool ReschedulePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
   using Event = Notification::Event;
   TimePoint poll_at = now + kPollerPause;
   if (notification.event == Event::kPauseBehindFirst) poll_at += kDelayBehindFirst;

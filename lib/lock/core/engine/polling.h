@@ -13,17 +13,17 @@ namespace holdfast::core {
 
 // For an attempt with too few grants: whether the nodes may have granted the lock to different
 // waiters. If false, one holder has a quorum, and the nodes that granted merely lack its key.
-bool IsSplit(const Round& round);
+bool IsSplitVote(const Round& round);
 
 // Returns when an attempt with a split vote is repeated, and counts the split.
-TimePoint PlanSplit(Acquisition& call, std::int64_t awaited_names, TimePoint now);
+TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names, TimePoint now);
 
 // Returns when a refused attempt is repeated, and records the call's position in the queue.
 TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& context, TimePoint now);
 
 // Adapts the time of the next poll to a notification that the lock will soon be free without a
 // handover. Returns whether it has set `waiting.poll_at`.
-bool MovePoll(WaitProgress& waiting, const Notification& notification, TimePoint now);
+bool ReschedulePoll(WaitProgress& waiting, const Notification& notification, TimePoint now);
 
 }  // namespace holdfast::core
 

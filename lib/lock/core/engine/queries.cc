@@ -11,7 +11,7 @@
 namespace holdfast::core {
 namespace {
 
-constexpr milliseconds kLongestProbe{5'000};
+constexpr milliseconds kMaxProbeTtl{5'000};
 
 // Copies the failures in `latest`, the votes of `round`, to `votes` for each node that has not
 // failed before. Their reasons get the prefix `failed_step`.
@@ -43,7 +43,7 @@ void Queries::Run(Query query, QueryDone done, TimePoint now) {
   }
 }
 
-void Queries::Count(Round& round, int node, ReplyView reply) {
+void Queries::CountReply(Round& round, int node, ReplyView reply) {
   if (!round.is_active()) return;
   round.query->result.nodes[node].reply = detail::ReplyAccess::Copy(reply);
   round.votes.Cast(node, Vote::kGranted);
@@ -108,7 +108,7 @@ void Queries::Probe(VotesDone done, TimePoint now) {
   const EngineOptions& options = context_.options;
   // The ttl is short, so that the key expires soon if the process ends before the release.
   const milliseconds ttl =
-      std::min({options.admission.max_ttl / 2, options.command_timeout, kLongestProbe});
+      std::min({options.admission.max_ttl / 2, options.command_timeout, kMaxProbeTtl});
   const std::string name =
       absl::StrCat("holdfast-probe:", context_.Random(), "-", context_.Random());
   Lease& lease = leases_.New(std::span(&name, 1), ttl);
@@ -138,7 +138,7 @@ void Queries::ContinueProbe(Round& last, TimePoint now) {
   probes_.erase(running);
   rounds_.End(last);
   Lease& lease = last.lease();
-  std::vector<NodeVote> votes = WithReasons(last.votes, context_.options.admission.nodes);
+  std::vector<NodeVote> votes = VotesWithReasons(last.votes, context_.options.admission.nodes);
   if (last.kind() == RequestKind::kRelease) {
     MergeProbeVotes(std::move(votes), last,
                     "it takes a lock, but does not release it: ", probe.votes);

@@ -377,7 +377,8 @@ class Round : public RoundRequest {
         false;                  // Some nodes were connecting for the first time when it was sent.
     bool is_overdue = false;    // The deadline passed before the decision.
     NodeSet given_script_text;  // Nodes that were sent the script with EVAL, after NOSCRIPT.
-    // The round's index in Rounds::gated_ while it waits for connections; otherwise -1.
+    // The round's index in Rounds::awaiting_connections_ while it waits for connections; otherwise
+    // -1.
     int connection_wait_index = -1;
     int pin_count = 0;  // A reference count: unanswered requests, and decisions to be made.
     std::uint32_t incarnations_seen = 0;
@@ -481,7 +482,7 @@ struct RunCheck {
 enum class ThrottleState : std::uint8_t {
   kIdle,      // The call has no such request to send or to wait for.
   kDeferred,  // The call must wait, because too many requests of other calls are unanswered.
-  kAdmitted,  // The call counts towards the limit, until a quorum has answered its request.
+  kCounted,   // The call counts towards the limit, until a quorum has answered its request.
 };
 
 // The arguments of an Acquire call, and how far it has come. Written by Acquirer.

@@ -8,9 +8,9 @@
 namespace holdfast::core {
 
 void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
-  Lease* const open = leases_.FindOpen(id);
+  Lease* const open = leases_.FindById(id);
   if (open == nullptr) {
-    if (done) done(Leases::ClosedStatus());
+    if (done) done(Leases::InvalidIdStatus());
     return;
   }
   Lease& lease = *open;
@@ -54,7 +54,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
 }
 
 void Releases::Forget(LeaseId id, TimePoint now) {
-  Lease* const lease = leases_.FindOpen(id);
+  Lease* const lease = leases_.FindById(id);
   if (lease == nullptr) return;
   if (lease->uses_queue()) leases_.OnDetached(*lease);
   // The process that takes over a detached lock does not know its queue entries. If a node handed
@@ -122,7 +122,8 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   }
 }
 
-void Releases::Count(Round& round, int node, answer::Confirmation confirmation, TimePoint now) {
+void Releases::CountConfirmation(Round& round, int node, answer::Confirmation confirmation,
+                                 TimePoint now) {
   // This client got the lock without queuing, so its release used a script that cannot hand the
   // lock to a waiter.
   if (confirmation.others_wait && !round.lease().uses_queue()) {

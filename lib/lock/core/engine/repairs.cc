@@ -27,7 +27,7 @@ bool HadKeyBefore(const Round& round, int node, TimePoint now) {
 
 }  // namespace
 
-void Repairs::Count(Round& round, int node, answer::Extended answer, TimePoint now) {
+void Repairs::CountExtension(Round& round, int node, answer::Extended answer, TimePoint now) {
   Lease& lease = round.lease();
   // A node that has lost a confirmed key in a restart is still in quarantine. So if a voting node
   // lacks one, somebody has deleted it, and repairs must not undo that (R4).
@@ -103,7 +103,7 @@ void Repairs::OnVotersChanged(TimePoint now) {
   });
 }
 
-std::uint64_t Repairs::CountWithoutSpare() const {
+std::uint64_t Repairs::CountLocksWithoutSpareNode() const {
   std::uint64_t count = 0;
   leases_.ForEach([&](const Lease& lease) {
     if (!lease.is_held() || lease.is_unconfirmed() || lease.runs_without_lock()) return;

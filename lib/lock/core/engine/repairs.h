@@ -24,11 +24,11 @@ class Repairs {
         extensions_(extensions) {}
 
   // Counts the answer to an extension or to a repair.
-  void Count(Round& round, int node, answer::Extended answer, TimePoint now);
+  void CountExtension(Round& round, int node, answer::Extended answer, TimePoint now);
   // Must be called whenever the set of voting nodes can have changed.
   void OnVotersChanged(TimePoint now);
   // Returns how many held locks would be lost if one more node stopped.
-  std::uint64_t CountWithoutSpare() const;
+  std::uint64_t CountLocksWithoutSpareNode() const;
 
  private:
   // Puts the keys on the voting nodes among `lacking`, which `extension` has found without them.

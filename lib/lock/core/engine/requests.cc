@@ -21,7 +21,7 @@ constexpr milliseconds kCounterRetention = std::chrono::hours(1);
 
 // The requests of a permit say when a quorum accepted the semaphore's number of permits, but only
 // for this long. Clocks drift apart, so an older time cannot be converted to a node's clock (S6).
-constexpr milliseconds kLongestLimitReport = std::chrono::minutes(1);
+constexpr milliseconds kMaxPermitLimitAge = std::chrono::minutes(1);
 
 // Arguments with a special meaning for the scripts.
 constexpr std::string_view kNoHandover = "";        // Instead of the pass.
@@ -325,7 +325,7 @@ std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   // Other requests send the time at which a quorum accepted the number of permits, or 0. A node
   // keeps the number with the later time (S6).
   const bool is_recent =
-      lease.share.requested_at > to.now - kLongestLimitReport && to.now <= round.deadline;
+      lease.share.requested_at > to.now - kMaxPermitLimitAge && to.now <= round.deadline;
   return is_recent ? FloorMs(lease.share.requested_at) + to.clock_offset_ms : 0;
 }
 
@@ -468,10 +468,10 @@ constexpr KindRow kKindRows[] = {
         .resend = KindRow::kUntilConfirmed,
     },
     {
-        .kind = RequestKind::kCorrectSlot,
+        .kind = RequestKind::kMovePermit,
         .form = kShareExtendForm,
         .shared_form = kShareExtendForm,
-        .parse = ParseNothing,
+        .parse = IgnoreReply,
         .decider = KindRow::kNobody,
         .recipients = KindRow::kVoters,
         .resend = KindRow::kAlways,
@@ -480,7 +480,7 @@ constexpr KindRow kKindRows[] = {
         .kind = RequestKind::kBlockReaders,
         .form = kWantForm,
         .shared_form = kWantForm,
-        .parse = ParseNothing,
+        .parse = IgnoreReply,
         .decider = KindRow::kNobody,
         .recipients = KindRow::kVoters,
         .resend = KindRow::kAlways,
@@ -489,7 +489,7 @@ constexpr KindRow kKindRows[] = {
         .kind = RequestKind::kRefreshPresence,
         .form = kPresentForm,
         .shared_form = kPresentForm,
-        .parse = ParseNothing,
+        .parse = IgnoreReply,
         .decider = KindRow::kNobody,
         .recipients = KindRow::kConnected,
         .resend = KindRow::kAlways,

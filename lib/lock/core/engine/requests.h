@@ -23,7 +23,7 @@ enum class RequestKind : std::uint8_t {
   kCheckRun,         // Checks whether a scheduled run of a job has a run record.
   kRecordRun,        // Writes that run record, so that nobody else starts the run.
   kEndRun,           // Adds the outcome to the run record.
-  kCorrectSlot,      // Moves a permit to the slot number that its quorum has granted.
+  kMovePermit,       // Moves a permit to the slot number that its quorum has granted.
   kBlockReaders,     // Blocks new readers and permits, for a writer that has no queue entry.
   kRefreshPresence,  // Shows the nodes that a waiting client is still alive.
   kExtend,

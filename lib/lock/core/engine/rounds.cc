@@ -21,7 +21,7 @@ constexpr milliseconds kQueueLifetime{610'000};
 
 // If a node refuses a script call with several requests, they are resent one by one. For a node
 // that seems to deny everything, that happens only once in this time.
-constexpr milliseconds kSplitInterval{1'000};
+constexpr milliseconds kJoinedCallSplitInterval{1'000};
 
 // How long the caller of a release waits for nodes whose connections broke.
 constexpr milliseconds kReconnectWait{1'000};
@@ -33,7 +33,7 @@ constexpr milliseconds kRunRecordRepeatTime = std::chrono::hours(1);
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
 
 // Whether the round records how a run of a job has ended.
-bool IsOutcome(const Round& round) { return round.kind() == RequestKind::kEndRun; }
+bool RecordsJobOutcome(const Round& round) { return round.kind() == RequestKind::kEndRun; }
 
 // Whether the request can give a node a key or a queue entry that it did not have.
 bool CreatesKeys(const Round& round) {
@@ -42,7 +42,7 @@ bool CreatesKeys(const Round& round) {
 
 // Returns when the client stops repeating a request that some node has not confirmed.
 TimePoint RepeatUntil(const Round& round) {
-  if (IsOutcome(round)) return round.sent_at() + kRunRecordRepeatTime;
+  if (RecordsJobOutcome(round)) return round.sent_at() + kRunRecordRepeatTime;
   const Lease& lease = round.lease();
   if (lease.must_withdraw_run()) return lease.on_nodes.keys_expire_by + kRunRecordRepeatTime;
   return lease.on_nodes.keys_expire_by;
@@ -58,7 +58,7 @@ TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
 }
 
 // Whether one of `nodes` may have a queue entry of the lease. An entry outlives the keys (Q4).
-bool MayKeepEntry(const Lease& lease, NodeSet nodes) {
+bool MayHaveQueueEntry(const Lease& lease, NodeSet nodes) {
   for (const int node : nodes) {
     if (lease.queue.has_requested_entry(node)) return true;
   }
@@ -104,9 +104,9 @@ Round& Rounds::New(RequestKind kind, Lease& lease, TimePoint deadline) {
 
 void Rounds::Start(Round& round, TimePoint now) {
   if (nodes_.startup_gate().is_open() && !NeedsReconnect(round, now)) {
-    Launch(round, now);
+    LaunchRequest(round, now);
   } else {
-    AwaitGate(round);
+    AwaitConnections(round);
   }
 }
 
@@ -124,9 +124,9 @@ bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
          (recipients | nodes_.reconnecting()).count() >= context_.quorum();
 }
 
-void Rounds::StartWhenSettled(Round& round, TimePoint now) {
+void Rounds::StartAfterFirstConnects(Round& round, TimePoint now) {
   if (nodes_.startup_gate().is_starting_up(now)) {
-    AwaitGate(round);
+    AwaitConnections(round);
   } else {
     Start(round, now);
   }
@@ -135,25 +135,25 @@ void Rounds::StartWhenSettled(Round& round, TimePoint now) {
 void Rounds::StartInBackground(Round& round, NodeSet nodes, TimePoint now) {
   round.state_.is_active = false;
   round.skipped = context_.all_nodes() - nodes;
-  Launch(round, now);
+  LaunchRequest(round, now);
 }
 
-void Rounds::AwaitGate(Round& round) {
-  round.state_.connection_wait_index = static_cast<int>(gated_.size());
-  gated_.push_back(&round);
+void Rounds::AwaitConnections(Round& round) {
+  round.state_.connection_wait_index = static_cast<int>(awaiting_connections_.size());
+  awaiting_connections_.push_back(&round);
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
 }
 
-void Rounds::LeaveGate(Round& round) {
+void Rounds::StopAwaitingConnections(Round& round) {
   if (round.state_.connection_wait_index < 0) return;
-  gated_[round.state_.connection_wait_index] = nullptr;
+  awaiting_connections_[round.state_.connection_wait_index] = nullptr;
   round.state_.connection_wait_index = -1;
 }
 
-void Rounds::StartGated(TimePoint now) {
+void Rounds::StartAwaitingRounds(TimePoint now) {
   if (!nodes_.TakeGateEvent()) return;
-  // Start() may put a round back into `gated_`.
-  const std::vector<Round*> waiting = std::exchange(gated_, {});
+  // Start() may put a round back into `awaiting_connections_`.
+  const std::vector<Round*> waiting = std::exchange(awaiting_connections_, {});
   for (Round* const round : waiting) {
     if (round == nullptr) continue;
     round->state_.connection_wait_index = -1;
@@ -161,9 +161,9 @@ void Rounds::StartGated(TimePoint now) {
   }
 }
 
-void Rounds::Launch(Round& round, TimePoint now) {
+void Rounds::LaunchRequest(Round& round, TimePoint now) {
   const KindRow::Keys keys = RowOf(round).keys;
-  LeaveGate(round);
+  StopAwaitingConnections(round);
   round.state_.sent_at = now;
   round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
   round.state_.began_while_connecting = nodes_.startup_gate().is_starting_up(now);
@@ -187,7 +187,7 @@ void Rounds::Launch(Round& round, TimePoint now) {
     if (!needed.test(node)) {
       round.votes.Cast(node, Vote::kAbsent);
     } else if (!AwaitsReconnect(round, node)) {
-      CastProblem(round, node, now);
+      CastUnavailableVote(round, node, now);
     }
   }
   if (RowOf(round).needs_confirmation()) AwaitReconnect(round, now);
@@ -269,7 +269,7 @@ bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
   return false;
 }
 
-void Rounds::CutShort(Round& round, TimePoint time) {
+void Rounds::StopWaitingAt(Round& round, TimePoint time) {
   context_.SetTimer(Timer::kRound, round.tag, std::min(time, round.deadline));
 }
 
@@ -277,7 +277,7 @@ void Rounds::End(Round& round) {
   Assert(round.is_active(), "a round ends once");
   round.state_.is_active = false;
   round.acquisition = nullptr;
-  LeaveGate(round);
+  StopAwaitingConnections(round);
   context_.ClearTimer(Timer::kRound, round.tag);
   // Only Unpin() frees a round, so a round that nothing refers to is listed once more for Engine,
   // which unpins it.
@@ -302,7 +302,7 @@ Round* Rounds::NextToDecide() {
   return nullptr;
 }
 
-Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
+Rounds::UnpinResult Rounds::Unpin(Round& round, TimePoint now) {
   Assert(round.state_.pin_count > 0, "a round has a pin while it is judged");
   --round.state_.pin_count;
   if (round.state_.pin_count > 0 || round.is_active()) return {};
@@ -313,7 +313,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
   TimePoint repeat_until = RepeatUntil(round);
   // A node that refuses to remove a queue entry is asked until that queue can have expired (Q4).
   if (outstanding.any() && now >= repeat_until &&
-      MayKeepEntry(lease, outstanding & round.confirmations_.refused)) {
+      MayHaveQueueEntry(lease, outstanding & round.confirmations_.refused)) {
     repeat_until += kQueueLifetime;
     round.state_.is_overdue = true;
   }
@@ -339,7 +339,7 @@ Rounds::Freed Rounds::Unpin(Round& round, TimePoint now) {
 Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
   Round& round = pool_[tag];
   nodes_.backlogs().OnAnswer(node, now);
-  outbox_.OnTextDone(round, node);
+  outbox_.OnScriptTextDone(round, node);
   round.confirmations_.in_flight.reset(node);
   round.votes.round_trips[node] = now - round.sent_at();
   return round;
@@ -348,7 +348,7 @@ Round& Rounds::OnReply(int node, Tag tag, TimePoint now) {
 Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   Round& round = pool_[tag];
   nodes_.backlogs().OnNoAnswer(node, now);
-  outbox_.OnTextDone(round, node);
+  outbox_.OnScriptTextDone(round, node);
   round.confirmations_.in_flight.reset(node);
   round.confirmations_.lost_answer.set(node);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
@@ -367,13 +367,13 @@ Round* Rounds::OnTimer(Tag tag, TimePoint now) {
   Round& round = pool_[tag];
   // A round that still waits for connections starts now, with the nodes that are connected.
   if (round.state_.connection_wait_index >= 0) {
-    Launch(round, now);
+    LaunchRequest(round, now);
     return nullptr;
   }
   if (round.is_active()) {
     round.state_.is_overdue = true;
     if (IsRelease(round)) round.lease().on_nodes.is_release_overdue = true;
-    CastUnanswered(round, now);
+    CastMissingVotes(round, now);
   }
   ResendUnconfirmed(round, now);
   Pin(round);
@@ -384,7 +384,7 @@ void Rounds::ResendUnconfirmedTo(int node, TimePoint now) {
   // The outcomes of jobs go before the releases, because a run that has neither an outcome nor its
   // lock is reported as unknown.
   pool_.ForEach([&](Tag, Round& round) {
-    if (IsOutcome(round) && round.confirmations_.outstanding.test(node)) {
+    if (RecordsJobOutcome(round) && round.confirmations_.outstanding.test(node)) {
       ResendUnconfirmed(round, now);
     }
   });
@@ -405,7 +405,7 @@ void Rounds::OnRetryTimer(int node, TimePoint now) {
     }
   });
   if (oldest == nullptr || !nodes_.connected().test(node)) {
-    retrying_.reset(node);
+    nodes_with_retry_timer_.reset(node);
     return;
   }
   context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
@@ -418,16 +418,17 @@ void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
   if (!round.lease().on_nodes.may_have_keys.test(node)) confirmations.outstanding.reset(node);
   confirmations.refused.Assign(NodeSet().set(node), confirmations.outstanding.test(node));
   confirmations.refused_at = now;
-  if (retrying_.test(node)) return;
-  retrying_.set(node);
+  if (nodes_with_retry_timer_.test(node)) return;
+  nodes_with_retry_timer_.set(node);
   context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
 }
 
-bool Rounds::MaySplit(int node, TimePoint now) {
-  const NodeSet others = nodes_.admission().voters() - denying_;
-  if (!denying_.test(node) || others.count() < context_.quorum()) return true;
-  if (now >= split_at_ + kSplitInterval) split_at_ = now;
-  return now == split_at_;  // The requests of one call get their errors with the same `now`.
+bool Rounds::MaySplitJoinedCall(int node, TimePoint now) {
+  const NodeSet others = nodes_.admission().voters() - denying_nodes_;
+  if (!denying_nodes_.test(node) || others.count() < context_.quorum()) return true;
+  if (now >= joined_call_split_at_ + kJoinedCallSplitInterval) joined_call_split_at_ = now;
+  return now ==
+         joined_call_split_at_;  // The requests of one call get their errors with the same `now`.
 }
 
 void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
@@ -435,7 +436,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   const bool may_resend = MayResend(round, node, now);
   const NodeSet this_node = NodeSet().set(node);
   if (error.starts_with("NOSCRIPT") && may_resend) {
-    const bool with_text = outbox_.NeedsText(round, node);
+    const bool with_text = outbox_.NeedsScriptText(round, node);
     AddRequest(round, this_node, with_text, now);
     return;
   }
@@ -452,13 +453,13 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
     const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
     if (row.is_joinable && !round.needs_own_call_on.test(node) && !is_own_denial) {
       round.needs_own_call_on.set(node);
-      if (may_resend && MaySplit(node, now)) {
+      if (may_resend && MaySplitJoinedCall(node, now)) {
         AddRequest(round, this_node, /*with_text=*/false, now);
         return;
       }
       problem.vote = Vote::kError;  // Another request of the joined call may have caused the error.
     } else {
-      denying_.set(node);
+      denying_nodes_.set(node);
     }
     // The node has executed nothing, so it needs no release (rule 4).
     if (row.keys == KindRow::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
@@ -540,19 +541,19 @@ void Rounds::CountConfirmation(Round& round, int node, answer::Confirmation conf
   confirmations.confirmed.set(node);
 }
 
-void Rounds::CastProblem(Round& round, int node, TimePoint now) {
+void Rounds::CastUnavailableVote(Round& round, int node, TimePoint now) {
   NodeProblem problem = nodes_.ProblemOf(node, now);
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
-void Rounds::CastUnanswered(Round& round, TimePoint now) {
+void Rounds::CastMissingVotes(Round& round, TimePoint now) {
   const NodeSet recipients = RecipientsOf(round, now);
   for (const int node : context_.all_nodes() - round.skipped) {
     if (round.votes.vote(node) != Vote::kPending) continue;
     if (recipients.test(node)) {
       round.votes.Cast(node, Vote::kNoAnswer, "connected, but silent until the deadline");
     } else {
-      CastProblem(round, node, now);
+      CastUnavailableVote(round, node, now);
     }
   }
 }
@@ -567,7 +568,7 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   // held (rule 13).
   if (lease.job != nullptr || lease.share.is_shared || lease.uses_queue()) {
     for (const int node : (due & nodes_.reconnecting())) {
-      const bool with_text = outbox_.NeedsText(round, node);
+      const bool with_text = outbox_.NeedsScriptText(round, node);
       AddRequest(round, NodeSet().set(node), with_text, now);
     }
     due = due - nodes_.reconnecting();
@@ -633,7 +634,7 @@ TimePoint Rounds::last_release_at() const {
 }
 
 bool Rounds::SendNext(TimePoint now) {
-  if (!outbox_.Next()) return false;
+  if (!outbox_.SelectNextCall()) return false;
   if (IsRelease(*outbox_.rounds().front())) {
     const bool is_single = outbox_.rounds().size() == 1;
     for (Round* const round : outbox_.rounds()) round->confirmations_.was_sent_alone = is_single;
@@ -680,7 +681,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
 void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.state_.pin_count -= nodes.count();
   round.state_.given_script_text.Assign(nodes, false);
-  for (const int node : nodes) outbox_.OnTextDone(round, node);
+  for (const int node : nodes) outbox_.OnScriptTextDone(round, node);
   round.confirmations_.in_flight.Assign(nodes, false);
   // A node that was sent nothing needs no release. If this request was sent to it before, the node
   // did not execute it (rule 4).
@@ -691,7 +692,7 @@ void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   if (!context_.options.admission.tags.empty()) reason += ", or its server was silent for too long";
   const NodeSet recipients = RecipientsOf(round, now);
   for (const int node : (nodes & recipients)) round.votes.Cast(node, Vote::kNoAnswer, reason);
-  for (const int node : nodes - recipients) CastProblem(round, node, now);
+  for (const int node : nodes - recipients) CastUnavailableVote(round, node, now);
   DecideLater(round);
 }
 

@@ -45,13 +45,13 @@ class Rounds {
   // Whether the round can reach a quorum only after a reconnect that is under way (rule 13).
   bool NeedsReconnect(const Round& round, TimePoint now) const;
   // Like Start(), but waits until the first connection to every node has succeeded or failed.
-  void StartWhenSettled(Round& round, TimePoint now);
+  void StartAfterFirstConnects(Round& round, TimePoint now);
   // Sends the request to `nodes` at once, as an inactive round: no part waits for its decision.
   void StartInBackground(Round& round, NodeSet nodes, TimePoint now);
   // Retries Start() for the rounds that wait for connections, if the state of those has changed.
-  void StartGated(TimePoint now);
+  void StartAwaitingRounds(TimePoint now);
   // Stops waiting for answers at `time`, if that is before the round's deadline.
-  void CutShort(Round& round, TimePoint time);
+  void StopWaitingAt(Round& round, TimePoint time);
   // Makes the round inactive, because it is decided or no longer needed.
   void End(Round& round);
   // Ends the round, and calls its `done`, if it has one.
@@ -66,13 +66,13 @@ class Rounds {
   // Keeps the round from being freed until Unpin().
   static void Pin(Round& round) { ++round.state_.pin_count; }
   // The result of Unpin().
-  struct Freed {
+  struct UnpinResult {
     Lease* lease = nullptr;    // The lease of the freed round; null if the round still exists.
     bool is_released = false;  // Whether the round was a release that all nodes have confirmed.
   };
   // Drops a counted reference. After the last one, frees an inactive round, or schedules the next
   // repetition of its request.
-  Freed Unpin(Round& round, TimePoint now);
+  UnpinResult Unpin(Round& round, TimePoint now);
   // Lists the round, so that Engine evaluates its votes before it sends further requests.
   void DecideLater(Round& round) {
     Pin(round);
@@ -84,7 +84,7 @@ class Rounds {
   // Repeats one of the requests that the node has answered with an error instead of a confirmation.
   void OnRetryTimer(int node, TimePoint now);
   // Notes that the node has executed a script, so its ACL does not deny everything.
-  void OnExecuted(int node) { denying_.reset(node); }
+  void OnExecuted(int node) { denying_nodes_.reset(node); }
   // These four handle a reply: each casts the node's vote, or sends the request again.
   void OnError(Round& round, int node, std::string_view error, TimePoint now);
   void OnNotOpen(Round& round, int node, TimePoint now);
@@ -95,7 +95,7 @@ class Rounds {
   // it began before the call, or undoes an attempt that was replaced for this reason (rule 16).
   bool HasOvertaken(const Acquisition& call, int node) const;
   // Casts a vote for each node that has not answered: kNoAnswer, or the reason why it cannot vote.
-  void CastUnanswered(Round& round, TimePoint now);
+  void CastMissingVotes(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
   NodeSet RecipientsOf(const Round& round, TimePoint now) const;
 
@@ -119,18 +119,18 @@ class Rounds {
 
  private:
   // Holds the round back until nodes have connected, at most until its deadline.
-  void AwaitGate(Round& round);
+  void AwaitConnections(Round& round);
   // Takes the round off the list of those that wait for connections.
-  void LeaveGate(Round& round);
+  void StopAwaitingConnections(Round& round);
   // Sets the round's deadline, and puts its request into the outbox for the nodes that can take it.
-  void Launch(Round& round, TimePoint now);
+  void LaunchRequest(Round& round, TimePoint now);
   // Puts the request into the outbox. It counts as sent and unanswered from here on, because later
   // requests to these nodes depend on that. `with_text` sends the script with EVAL.
   void AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now);
   // Adds the names of a release to `repeated_releases_`, or removes them.
   void SetRepeatedRelease(const Round& release, bool is_repeated);
   // Casts the vote of a node that cannot take the request, with the reason why.
-  void CastProblem(Round& round, int node, TimePoint now);
+  void CastUnavailableVote(Round& round, int node, TimePoint now);
   // Repeats the request on the connected nodes that must still confirm it, except those that have
   // it in flight or have refused it (rule 4).
   void ResendUnconfirmed(Round& round, TimePoint now);
@@ -138,8 +138,8 @@ class Rounds {
   void OnConfirmationRefused(Round& round, int node, TimePoint now);
   // Whether the requests that shared a refused script call may be resent to the node one by one. A
   // node that denies everything would get each call again in pieces. So if the other nodes are
-  // enough for a quorum, only one call in each kSplitInterval is split (rule 12).
-  bool MaySplit(int node, TimePoint now);
+  // enough for a quorum, only one call in each kJoinedCallSplitInterval is split (rule 12).
+  bool MaySplitJoinedCall(int node, TimePoint now);
   // Whether a request that the node did not execute may be sent again. That is safe only while its
   // answer matters: an acquire that followed the release of its attempt would leave a lock behind.
   bool MayResend(const Round& round, int node, TimePoint now) const;
@@ -165,14 +165,14 @@ class Rounds {
   NodeTable& nodes_;
   Pool<Round, Tag> pool_;
   Outbox outbox_;
-  NodeSet retrying_;  // Nodes for which OnRetryTimer() is scheduled.
+  NodeSet nodes_with_retry_timer_;  // Nodes for which OnRetryTimer() is scheduled.
   // Nodes that seem to deny everything: they have refused a single request because of its keys, and
   // have executed no script since.
-  NodeSet denying_;
-  // When the requests of a joined call were last resent one by one to a node in `denying_`.
-  TimePoint split_at_ = kLongAgo;
+  NodeSet denying_nodes_;
+  // When the requests of a joined call were last resent one by one to a node in `denying_nodes_`.
+  TimePoint joined_call_split_at_ = kLongAgo;
   // The rounds that wait for connections. An entry is null if its round has started or ended.
-  std::vector<Round*> gated_;
+  std::vector<Round*> awaiting_connections_;
   // The lock names and tags of releases that have been sent more than once, for HasOvertaken().
   std::set<std::pair<std::string_view, Tag>> repeated_releases_;
   std::vector<Round*> to_decide_;  // The rounds that DecideLater() has listed.

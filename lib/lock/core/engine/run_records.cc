@@ -10,7 +10,7 @@ namespace holdfast::core {
 namespace {
 
 // How long a run that holds no lock stays valid if it has no max_hold: in effect for ever.
-constexpr milliseconds kUnlimitedRun = std::chrono::hours(24 * 365 * 100);
+constexpr milliseconds kUnlimitedRunValidity = std::chrono::hours(24 * 365 * 100);
 
 // Returns why a job must not run. `who` has run, paused or resumed it.
 std::string RefusalText(RunRefusal refusal, const std::string& who) {
@@ -45,8 +45,8 @@ int MostInformativeNode(const Round& round, NodeSet nodes) {
 
 }  // namespace
 
-void RunRecords::StartCheck(Acquisition& call, TimePoint now) {
-  EndCheck(call);
+void RunRecords::StartRunCheck(Acquisition& call, TimePoint now) {
+  EndRunCheck(call);
   Lease& lease = call.round->lease();
   lease.job = std::make_unique<LeaseJob>(LeaseJob{*call.options->firing, call.job.recorded_nonces});
   call.job.round = &rounds_.New(RequestKind::kCheckRun, lease, call.deadline);
@@ -55,24 +55,24 @@ void RunRecords::StartCheck(Acquisition& call, TimePoint now) {
 }
 
 // Only a quorum proves an earlier run, because run records on fewer nodes may still be withdrawn.
-NextAction RunRecords::DecideCheck(Acquisition& call) {
+NextAction RunRecords::DecideRunCheck(Acquisition& call) {
   const Round& round = *call.job.round;
   const int running = round.job.running.count();
   const int done = round.votes.count(Vote::kHeld) - running;
   if (std::max(running, done) >= context_.quorum()) return {NextAction::Step::kRefuseJob};
-  if (round.votes.count(Vote::kPending) == 0) EndCheck(call);
+  if (round.votes.count(Vote::kPending) == 0) EndRunCheck(call);
   return {};
 }
 
-void RunRecords::EndCheck(Acquisition& call) {
+void RunRecords::EndRunCheck(Acquisition& call) {
   if (!call.job.round) return;
   rounds_.End(*call.job.round);
   call.job.round = nullptr;
 }
 
-Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
+Round& RunRecords::NewRunRecordRound(Acquisition& call, TimePoint deadline) {
   Lease& lease = call.round->lease();
-  EndCheck(call);  // From here on, only the answers to this attempt's own run records count.
+  EndRunCheck(call);  // From here on, only the answers to this attempt's own run records count.
   lease.job->must_withdraw_record = true;
   call.job.recorded_nonces.emplace_back(lease.nonce());
   Round& round = rounds_.New(RequestKind::kRecordRun, lease, deadline);
@@ -81,7 +81,7 @@ Round& RunRecords::NewRecordRound(Acquisition& call, TimePoint deadline) {
   return round;
 }
 
-NextAction RunRecords::DecideRecord(const Round& round) {
+NextAction RunRecords::DecideRunRecord(const Round& round) {
   const Votes& votes = round.votes;
   if (votes.verdict() == Verdict::kUndecided) return {};
   if (votes.verdict() == Verdict::kWon) return {NextAction::Step::kProceed};
@@ -140,11 +140,12 @@ void RunRecords::OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now) 
   if (lease.job->scheduled_run.overlap != Overlap::kAllow) return;
   // The lock is free for the next run. The caller keeps its LeaseId, with which it will report how
   // the job ended.
-  leases_.Unlock(lease, now + (max_hold.count() > 0 ? max_hold : kUnlimitedRun));
+  leases_.MarkRunningWithoutLock(lease,
+                                 now + (max_hold.count() > 0 ? max_hold : kUnlimitedRunValidity));
   releases_.Start(lease, nullptr, now);
 }
 
-void RunRecords::Count(Round& round, int node, const answer::EarlierRun& run) {
+void RunRecords::CountEarlierRun(Round& round, int node, const answer::EarlierRun& run) {
   using State = answer::EarlierRun::State;
   if (run.state == State::kUnsure) {
     round.lease().job->may_repeat = true;
@@ -177,12 +178,12 @@ void RunRecords::Count(Round& round, int node, const answer::EarlierRun& run) {
 }
 
 void RunRecords::WithdrawRun(LeaseId id) {
-  const Lease* const lease = leases_.FindOpen(id);
+  const Lease* const lease = leases_.FindById(id);
   if (lease != nullptr && lease->job != nullptr) lease->job->must_withdraw_record = true;
 }
 
 void RunRecords::SetHowEnded(LeaseId id, std::string how) {
-  const Lease* const lease = leases_.FindOpen(id);
+  const Lease* const lease = leases_.FindById(id);
   if (lease != nullptr && lease->job != nullptr) lease->job->how_ended = std::move(how);
 }
 

@@ -21,22 +21,22 @@ class RunRecords {
 
   // Asks the nodes whether the job has run, without writing a record. The request goes out with the
   // attempt, so that a late caller is refused after one round trip.
-  void StartCheck(Acquisition& call, TimePoint now);
+  void StartRunCheck(Acquisition& call, TimePoint now);
   // Returns kRefuseJob if a quorum says that the run is done or the previous one still in progress.
-  NextAction DecideCheck(Acquisition& call);
-  // Ends the round of StartCheck(), if it is still active.
-  void EndCheck(Acquisition& call);
+  NextAction DecideRunCheck(Acquisition& call);
+  // Ends the round of StartRunCheck(), if it is still active.
+  void EndRunCheck(Acquisition& call);
   // Returns the round that writes the run records, once the lock is granted. The caller starts it.
-  Round& NewRecordRound(Acquisition& call, TimePoint deadline);
+  Round& NewRunRecordRound(Acquisition& call, TimePoint deadline);
   // Returns what the call must do next, given the nodes' answers to writing its run record.
-  static NextAction DecideRecord(const Round& round);
+  static NextAction DecideRunRecord(const Round& round);
   // Returns why the job must not run, after Next::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   // Keeps the run records, because the job starts. If runs may overlap, it releases the lock.
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
 
   // Casts the vote of a node that knows of an earlier run, or cannot rule one out.
-  static void Count(Round& round, int node, const answer::EarlierRun& run);
+  static void CountEarlierRun(Round& round, int node, const answer::EarlierRun& run);
 
   // These implement the functions of the same names in engine.h.
   void WithdrawRun(LeaseId id);

@@ -23,15 +23,15 @@ class Throttle {
 
   // Returns whether the call may send an attempt now. If not, its timer fires when it may. The
   // oldest call goes first, and a call near its deadline is never deferred.
-  bool Admit(Acquisition& call, TimePoint now);
+  bool TryStartRequest(Acquisition& call, TimePoint now);
   // Stops counting the call towards the limit, and lets the oldest deferred call proceed if there
   // is room. Called when a quorum has answered the call's attempt, or when the call needs no answer
   // any more.
-  void Dismiss(Acquisition& call);
+  void StopCounting(Acquisition& call);
 
  private:
   Context& context_;
-  int admitted_count_ = 0;  // The number of calls that count towards the limit.
+  int unanswered_count_ = 0;  // The number of calls that count towards the limit.
   // The deferred calls, ordered by when they started.
   std::map<std::pair<TimePoint, AcquisitionNumber>, Acquisition*> deferred_;
 };

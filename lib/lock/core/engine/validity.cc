@@ -57,12 +57,12 @@ void Validity::RemoveConfirmation(int node) {
 // If several server processes ever ran at the same moment, they all ran when the newest of them was
 // first seen. So only those moments are checked.
 TimePoint Validity::ValidUntil(int quorum) const {
-  const TimePoint last = LatestUntil();
+  const TimePoint last = LatestExpiry();
   if (IsConfirmedBy(quorum, last)) return last;
   TimePoint until = kLongAgo;
   for (const Confirmed& latest : All()) {
     if (latest.until <= until) continue;
-    until = std::max(until, UntilOfThoseRunningAt(latest.incarnation, quorum));
+    until = std::max(until, ValidUntilForServersAt(latest.incarnation, quorum));
   }
   return until;
 }
@@ -75,7 +75,7 @@ NodeSet Validity::ConfirmedBeyond(TimePoint time) const {
   return found;
 }
 
-TimePoint Validity::LatestUntil() const {
+TimePoint Validity::LatestExpiry() const {
   TimePoint last = kLongAgo;
   for (const Confirmed& confirmed : All()) last = std::max(last, confirmed.until);
   return last;
@@ -99,11 +99,11 @@ bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
   return first_moment <= last_moment && server_count >= quorum;
 }
 
-TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const {
+TimePoint Validity::ValidUntilForServersAt(std::uint32_t moment, int quorum) const {
   std::array<Confirmed, kMaxNodes> votes;
   auto end = votes.begin();
   for (std::size_t node = 0; node < nodes(); ++node) {
-    const Confirmed vote = RunningAt(moment, node);
+    const Confirmed vote = ConfirmationOfServerAt(moment, node);
     if (vote.until == kLongAgo) continue;
     const auto same = std::find_if(votes.begin(), end, [&](const Confirmed& other) {
       return other.incarnation == vote.incarnation;
@@ -122,7 +122,7 @@ TimePoint Validity::UntilOfThoseRunningAt(std::uint32_t moment, int quorum) cons
   return nth->until;
 }
 
-Validity::Confirmed Validity::RunningAt(std::uint32_t moment, std::size_t node) const {
+Validity::Confirmed Validity::ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const {
   Confirmed latest;
   for (std::size_t i = node; i < All().size(); i += nodes()) {
     const Confirmed& confirmed = confirmed_[i];

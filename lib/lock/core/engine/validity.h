@@ -67,16 +67,16 @@ class Validity {
   // process replaces it.
   void KeepAsPrevious(int node);
   // Returns when the longest-lasting confirmation ends.
-  TimePoint LatestUntil() const;
+  TimePoint LatestExpiry() const;
   // A fast check for the usual case, in which a quorum has confirmed exactly `until`. False can
   // also mean that a full check is needed.
   bool IsConfirmedBy(int quorum, TimePoint until) const;
   // Returns the end of the validity, counting only the server processes that were running at
   // `moment`. Each node has one vote, and so does each server, even if two nodes lead to it.
-  TimePoint UntilOfThoseRunningAt(std::uint32_t moment, int quorum) const;
+  TimePoint ValidUntilForServersAt(std::uint32_t moment, int quorum) const;
   // Returns the node's longest confirmation by a server process that was running at `moment`, if
   // any.
-  Confirmed RunningAt(std::uint32_t moment, std::size_t node) const;
+  Confirmed ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const;
 
   // Whether the second half of `confirmed_` is in use.
   bool has_previous_ = false;

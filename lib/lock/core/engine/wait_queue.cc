@@ -21,13 +21,13 @@ constexpr milliseconds kPollTimeAfterDenial{3'000};
 constexpr int kMostMinorityRefusals = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
-constexpr milliseconds kFirstWaiterCheck{1'000};
+constexpr milliseconds kFirstWaiterCheckInterval{1'000};
 
 // A node drops the queue entries of a client whose presence key has expired, which takes 5 s. The
 // client refreshes the key at this interval. Each request for a queue entry refreshes it, too.
 constexpr milliseconds kPresenceInterval{2'000};
 // After this long without a refresh, the client assumes that the key may have expired.
-constexpr milliseconds kPresenceStale{4'500};
+constexpr milliseconds kPresenceStaleAfter{4'500};
 
 // Returns how many nodes have refused an attempt at several names because `name` is held. For such
 // an attempt, Acquirer::CountBusy() stores the held name as the node's reason.
@@ -160,7 +160,7 @@ void WaitQueue::RemoveWaiter(Acquisition& call) {
   if (waiters.empty()) waiters_.erase(found);
 }
 
-bool WaitQueue::IsFirstOfClient(const Acquisition& call) const {
+bool WaitQueue::IsClientsFirstWaiter(const Acquisition& call) const {
   return waiters_.at(AwaitedName(call)).begin()->second == &call;
 }
 
@@ -168,7 +168,8 @@ void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
   context_.SetTimer(Timer::kAcquisition, call.number, std::min(time, call.deadline));
 }
 
-void WaitQueue::CountEntry(Round& round, int node, const answer::LockBusy& busy, TimePoint now) {
+void WaitQueue::RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy,
+                                    TimePoint now) {
   if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent_at(), now);
   if (busy.position == 0) return;
   Votes& votes = round.votes;
@@ -206,7 +207,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     // free, so it is replaced soon.
     if (call.waiting.has_split_vote) return {};
     call.waiting.has_split_vote = true;
-    WakeAt(call, now + SplitDelay(votes, call.slot.slot_mismatch_count));
+    WakeAt(call, now + SplitVoteDelay(votes, call.slot.slot_mismatch_count));
     ++call.slot.slot_mismatch_count;
     return {};
   }
@@ -214,7 +215,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
   // Until a quorum has answered, a grant only shows that one node is nearer than the others.
   if (granted + votes.count(Vote::kHeld) < votes.quorum()) return {};
   if (reported_grants > 0) {
-    if (IsSplit(round)) {
+    if (IsSplitVote(round)) {
       AwaitOtherNodes(call, now);
     } else {
       SchedulePoll(call, now);
@@ -227,7 +228,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     }
     SchedulePoll(call, now);
     if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
-  } else if (queued >= votes.quorum() && IsFirstOfClient(call)) {
+  } else if (queued >= votes.quorum() && IsClientsFirstWaiter(call)) {
     SchedulePoll(call, now);  // A silent node must not keep the client from polling.
   }
   return {};
@@ -243,8 +244,8 @@ NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
     round.lease().queue.will_be_retaken = true;
     return {NextAction::Step::kRequestAllNames};
   }
-  if (!Permits::HasAgreedSlot(round)) {
-    permits_.ChooseNextSlot(call);
+  if (!Permits::HasAgreedPermitSlot(round)) {
+    permits_.ChooseNextPermitSlot(call);
     const bool expects_more_grants =
         round.votes.count(Vote::kPending) > 0 || round.queue.queued.any();
     if (!expects_more_grants) return {NextAction::Step::kRequeue};
@@ -274,7 +275,7 @@ NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
 void WaitQueue::AwaitOtherNodes(Acquisition& call, TimePoint now) {
   if (call.waiting.has_split_vote) return;
   call.waiting.has_split_vote = true;
-  WakeAt(call, PlanSplit(call, std::ssize(waiters_), now));
+  WakeAt(call, PlanRetryAfterSplitVote(call, std::ssize(waiters_), now));
 }
 
 void WaitQueue::SchedulePoll(Acquisition& call, TimePoint now) {
@@ -285,7 +286,7 @@ void WaitQueue::SchedulePoll(Acquisition& call, TimePoint now) {
 NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (now >= call.deadline) {
-    rounds_.CastUnanswered(round, now);
+    rounds_.CastMissingVotes(round, now);
     return NextAction::Fail(FailureKindOf(round.votes));
   }
   if (call.waiting.has_split_vote) return {NextAction::Step::kRequeue};
@@ -294,8 +295,8 @@ NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   const NodeSet listening = nodes_.listening();
   const bool is_queued_everywhere =
       (round.queue.queued & listening) == (rounds_.RecipientsOf(round, now) & listening);
-  if (is_queued_everywhere && !IsFirstOfClient(call)) {
-    WakeAt(call, now + kFirstWaiterCheck);
+  if (is_queued_everywhere && !IsClientsFirstWaiter(call)) {
+    WakeAt(call, now + kFirstWaiterCheckInterval);
     return {};
   }
   // If a quorum has refused this attempt, earlier split votes and late grants concerned an earlier
@@ -310,8 +311,8 @@ NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
 // A notification is a delayed answer to the attempt's request, so the validity counts from that
 // request. The node's address may lead to another server by now. So a grant counts only if it
 // carries the same pass as the request: a token that identifies the server.
-WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, bool persisted,
-                                              TimePoint now) {
+WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_view text,
+                                                        bool persisted, TimePoint now) {
   using Event = Notification::Event;
   const std::optional<Notification> notification = ParseNotification(text);
   if (!notification) return {};
@@ -319,7 +320,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   // The attempt has ended, or only its token is known. A release by token leaves the queue entries,
   // so nodes may still grant them afterwards.
   if (lease == nullptr || lease->is_unconfirmed()) {
-    if (notification->event == Event::kGrant) ReleaseStray(node, *notification, now);
+    if (notification->event == Event::kGrant) ReleaseStrayGrant(node, *notification, now);
     return {};
   }
   const bool announces_free_lock =
@@ -328,7 +329,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
     lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
   }
   const std::optional<Grant> grant = ParseGrant(notification->grant, lease->share.limit);
-  if (grant && permits_.CorrectSlot(*lease, node, *grant, now)) return {};
+  if (grant && permits_.MovePermitIfWrongSlot(*lease, node, *grant, now)) return {};
   // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
   // won, one more node makes the lock safer.
   if (!lease->queue.waiting_round) {
@@ -346,7 +347,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   Acquisition& call = *round.acquisition;
   // A call that is about to replace its attempt must keep its timer.
   if (call.stage == Acquisition::Stage::kRequeuing) return {};
-  if (announces_free_lock && MovePoll(call.waiting, *notification, now)) {
+  if (announces_free_lock && ReschedulePoll(call.waiting, *notification, now)) {
     WakeAt(call, call.waiting.poll_at);
   }
   if (notification->event == Event::kNotServed) return {.round = &round, .must_requeue = true};
@@ -362,7 +363,7 @@ WaitQueue::Notified WaitQueue::OnNotification(int node, std::string_view text, b
   return {.round = &round};
 }
 
-void WaitQueue::ReleaseStray(int node, const Notification& notification, TimePoint now) {
+void WaitQueue::ReleaseStrayGrant(int node, const Notification& notification, TimePoint now) {
   const std::vector<std::string>& tags = context_.options.admission.tags;
   const std::size_t name_start =
       context_.options.key_prefix.size() + (tags.empty() ? 0 : tags[node].size());
@@ -400,7 +401,7 @@ void WaitQueue::ForgetEntries(int node) {
 }
 
 bool WaitQueue::ForgetStaleEntries(TimePoint now) {
-  if (now < presence_refreshed_at_ + kPresenceStale) return false;
+  if (now < presence_refreshed_at_ + kPresenceStaleAfter) return false;
   for (const int node : nodes_.listening()) ForgetEntries(node);
   return true;
 }

@@ -49,19 +49,19 @@ class WaitQueue {
   void RemoveWaiter(Acquisition& call);
 
   // Records the queue position, and the node's time, that a refusal reports.
-  void CountEntry(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
+  void RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
   // Decide() and OnTimer() are only for calls in the stage kQueued.
   NextAction Decide(Acquisition& call, TimePoint now);
   NextAction OnTimer(Acquisition& call, TimePoint now);
 
   // What Engine must do after a notification.
-  struct Notified {
+  struct NotificationResult {
     Round* round = nullptr;  // The waiting attempt that it affects; null if nothing is to be done.
     // If true, the node will not serve the attempt, which must be replaced. Otherwise the round has
     // a new grant, and must be decided.
     bool must_requeue = false;
   };
-  Notified OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
+  NotificationResult OnNotification(int node, std::string_view text, bool persisted, TimePoint now);
   // Handles a node's error reply, which matters here only if it refuses to keep this client's queue
   // entries alive.
   void OnError(const Round& round, int node, std::string_view error);
@@ -78,7 +78,7 @@ class WaitQueue {
   using Waiters = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
   // Whether the call has waited longest among this client's waiters for its lock.
-  bool IsFirstOfClient(const Acquisition& call) const;
+  bool IsClientsFirstWaiter(const Acquisition& call) const;
   // Sets the call's timer to `time`, or to its deadline if that is earlier.
   void WakeAt(const Acquisition& call, TimePoint time);
   // Returns what the call must do next, after a quorum has granted its queued attempt.
@@ -89,7 +89,7 @@ class WaitQueue {
   void SchedulePoll(Acquisition& call, TimePoint now);
   // Releases a grant that nobody waits for: the node has missed the release of an attempt, and has
   // handed the lock to its queue entry.
-  void ReleaseStray(int node, const Notification& notification, TimePoint now);
+  void ReleaseStrayGrant(int node, const Notification& notification, TimePoint now);
 
   Context& context_;
   Report& report_;

@@ -86,7 +86,7 @@ using Answer = std::variant<answer::PlainVote, answer::MayNotVote, answer::Late,
                             Grant, answer::LimitMismatch, answer::LockBusy, answer::Extended,
                             answer::Confirmation, answer::EarlierRun, ReplyView>;
 
-// The parsers that kKindRows (requests.cc) assigns to the kinds of requests. `reply` is not an
+// The parsers that kRequestTraits (requests.cc) assigns to the kinds of requests. `reply` is not an
 // error.
 Answer ParseAcquire(const Round& round, ReplyView reply);
 Answer ParseFinalise(const Round& round, ReplyView reply);

@@ -62,7 +62,7 @@ void Engine::OnNodeReply(int node, Tag tag, ReplyView reply, TimePoint now) {
     queue_.OnError(round, node, reply.text());
   } else {
     rounds_.OnExecuted(node);
-    CountAnswer(round, node, RowOf(round).parse(round, reply), now);
+    CountAnswer(round, node, TraitsOf(round).parse(round, reply), now);
   }
   Decide(round, now);
 }
@@ -105,21 +105,22 @@ void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint
 
 void Engine::Decide(Round& round, TimePoint now) {
   if (round.is_active()) {
-    const KindRow::Decider decider = round.is_probe ? KindRow::kQueries : RowOf(round).decider;
+    const RequestTraits::Decider decider =
+        round.is_probe ? RequestTraits::kQueries : TraitsOf(round).decider;
     switch (decider) {
-      case KindRow::kAcquirer:
+      case RequestTraits::kAcquirer:
         acquirer_.Decide(round, now);
         break;
-      case KindRow::kExtensions:
+      case RequestTraits::kExtensions:
         extensions_.Decide(round, now);
         break;
-      case KindRow::kReleases:
+      case RequestTraits::kReleases:
         releases_.Decide(round, now);
         break;
-      case KindRow::kQueries:
+      case RequestTraits::kQueries:
         queries_.Decide(round, now);
         break;
-      case KindRow::kNobody:
+      case RequestTraits::kNobody:
         Assert(false, "a round without a judge runs in the background");
     }
   }

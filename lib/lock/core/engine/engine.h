@@ -67,7 +67,7 @@ class Engine {
 
   // Whether `tag` is that of an extension or a repair.
   bool IsExtension(Tag tag) const {
-    return tag < kGuardTag && RowOf(rounds_.at(tag)).keys == KindRow::kExtends;
+    return tag < kGuardTag && TraitsOf(rounds_.at(tag)).keys == RequestTraits::kExtends;
   }
 
   // Whether there are requests to send or rounds to decide, so SendPending() should follow soon.

@@ -5,13 +5,13 @@
 namespace holdfast::core {
 
 void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
-  const bool sends_ttl = RowOf(round).sends_ttl();
+  const bool sends_ttl = TraitsOf(round).sends_ttl();
   entries_.push_back(
       {&round,
        {.is_joinable = MayBeJoined(round) && (round.needs_own_call_on & nodes).none(),
         .with_text = with_text,
         .nodes = nodes,
-        .form = &FormOf(round),
+        .writer = &ScriptWriterOf(round),
         .names = round.lease().keys.size(),
         .ttl = sends_ttl ? round.ttl : milliseconds(0),
         .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
@@ -20,7 +20,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
 // Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them
 // carries the text. Joined requests share one copy anyway.
 bool Outbox::NeedsScriptText(const Round& round, int node) {
-  const Script* const script = FormOf(round).script;
+  const Script* const script = ScriptWriterOf(round).script;
   if (script == nullptr || MayBeJoined(round)) return true;
   const auto is_same = [&](const ScriptInFlight& text) {
     return text.script == script && text.node == node;
@@ -61,17 +61,17 @@ std::size_t Outbox::CountJoinableRequests() const {
 }
 
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
-  const CallForm& form = *properties_.form;
+  const ScriptWriter& writer = *properties_.writer;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
-  if (form.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
-    WriteDeadline(first, to, call_);
+  if (writer.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
+    WriteNodeArguments(first, to, call_);
     return call_;
   }
   in_one_slot_ = to.needs_one_slot;
-  const Script& script = form.script != nullptr ? *form.script : *first.query->query.script;
+  const Script& script = writer.script != nullptr ? *writer.script : *first.query->query.script;
   call_.Clear(script, properties_.with_text);
-  form.write(rounds_, to, call_);
+  writer.write(rounds_, to, call_);
   return call_;
 }
 

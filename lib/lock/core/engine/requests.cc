@@ -35,12 +35,12 @@ constexpr int kSlotOfExclusiveLock = -1;            // Instead of a permit's slo
 
 // Returns for how many ms the nodes keep the fencing counter. The name of a probe is never used
 // again, so its counter may expire at once.
-std::int64_t RetentionOf(const Round& round) {
+std::int64_t CounterRetentionMsOf(const Round& round) {
   return round.is_probe ? 1 : kCounterRetention.count();
 }
 
 // Returns the hash tag that puts all keys into one hash slot, or "" if the node does not need it.
-std::string_view SlotTagOf(const Recipient& to) { return to.needs_one_slot ? kOneSlotTag : ""; }
+std::string_view HashTagOf(const Recipient& to) { return to.needs_one_slot ? kOneSlotTag : ""; }
 
 // Returns the round's deadline in Unix milliseconds by the node's clock, rounded up.
 std::int64_t DeadlineOnNode(const Round& round, const Recipient& to) {
@@ -55,8 +55,8 @@ std::string_view HandoverPassOf(const Lease& lease, const Recipient& to) {
 
 // Returns a queue entry without its nonce: ":<client>:<ttl>:<pass>", and for a reader or a permit
 // also "/<limit>/<slot>".
-std::string EntryText(const Lease& lease, const Recipient& to, const SubscriberIds& subscribers,
-                      int preferred_slot) {
+std::string QueueEntryText(const Lease& lease, const Recipient& to,
+                           const SubscriberIds& subscribers, int preferred_slot) {
   const std::uint64_t subscriber = subscribers.empty() ? 0 : subscribers[to.node];
   std::string entry = absl::StrCat(":", SubscriberText(subscriber), ":", lease.ttl().count(), ":",
                                    ToAbsl(to.queue_pass));
@@ -68,9 +68,9 @@ std::string EntryText(const Lease& lease, const Recipient& to, const SubscriberI
 }
 
 // Returns the queue entry that `lease` may have on the node, without its nonce; "" if it has none.
-std::string EntryText(const Lease& lease, const Recipient& to) {
+std::string QueueEntryText(const Lease& lease, const Recipient& to) {
   if (!lease.queue.has_requested_entry(to.node)) return "";
-  return EntryText(lease, to, lease.queue.subscribers, lease.share.slot_argument());
+  return QueueEntryText(lease, to, lease.queue.subscribers, lease.share.slot_argument());
 }
 
 // Returns the queue entry of the attempt that `lease` replaces, with its nonce; "" if there is
@@ -79,7 +79,7 @@ std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
   const std::optional<QueueEntryId>& previous = lease.queue.previous_entry;
   if (!previous) return "";
   return std::string(previous->nonce.data(), kNonceDigits) +
-         EntryText(lease, to, previous->subscribers, previous->preferred_slot);
+         QueueEntryText(lease, to, previous->subscribers, previous->preferred_slot);
 }
 
 // Writes the key of the node's guard hash, and for each name the key of its lock and, if
@@ -94,8 +94,8 @@ void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
       continue;
     }
     for (std::size_t i = 0; i < keys.size(); ++i) {
-      call.Key(SlotTagOf(to), keys.lock(to.node, i));
-      if (with_counters) call.Key(SlotTagOf(to), keys.counter(to.node, i));
+      call.Key(HashTagOf(to), keys.lock(to.node, i));
+      if (with_counters) call.Key(HashTagOf(to), keys.counter(to.node, i));
     }
   }
 }
@@ -110,7 +110,7 @@ void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call)
 
 void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
-    call.Key(SlotTagOf(to), QueueKeyOf(lease.keys.counter(to.node, i)));
+    call.Key(HashTagOf(to), QueueKeyOf(lease.keys.counter(to.node, i)));
   }
 }
 
@@ -139,9 +139,9 @@ void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteKeys(rounds, to, call);
   call.Argument(first.lease().nonce());
   call.Argument(first.ttl.count());
-  WriteDeadline(first, to, call);
+  WriteNodeArguments(first, to, call);
   call.Argument(first.proposed_fence);
-  call.Argument(RetentionOf(first));
+  call.Argument(CounterRetentionMsOf(first));
   call.Argument(to.owner);
   for (const Round* round : rounds.subspan(1)) {
     call.Argument(round->lease().nonce());
@@ -168,23 +168,23 @@ void WriteExtend(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   WriteKeys(rounds, to, call, /*with_counters=*/false);
   call.Argument(first.lease().nonce());
   call.Argument(first.ttl.count());
-  WriteDeadline(first, to, call);
+  WriteNodeArguments(first, to, call);
   for (const Round* round : rounds.subspan(1)) call.Argument(round->lease().nonce());
 }
 
 // Writes the keys and the first two arguments of finalise.lua, release.lua and leave.lua.
-void WriteHead(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteCommonArguments(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
   call.Argument(first.lease().nonce());
-  call.Argument(RetentionOf(first));
+  call.Argument(CounterRetentionMsOf(first));
 }
 
 // For finalise.lua, which raises the node's fencing counters to the holder's fencing tokens.
 void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
-  WriteHead(rounds, to, call);
+  WriteCommonArguments(rounds, to, call);
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
     const std::int64_t granted_counter = round.counters[to.node * lease.keys.size() + i];
     call.Argument(granted_counter);
@@ -200,7 +200,7 @@ bool UsesTombstone(const Round* release) {
 }
 
 void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  WriteHead(rounds, to, call);
+  WriteCommonArguments(rounds, to, call);
   for (const Round* round : rounds) {
     const Lease& lease = round->lease();
     if (round != rounds.front()) call.Argument(lease.nonce());
@@ -225,15 +225,15 @@ std::string PauseText(const Round& release) {
 }
 
 // For leave.lua, which removes the lease's queue entry and hands the lock to the next waiter.
-void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteLeaveQueue(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
-  WriteHead(rounds, to, call);
+  WriteCommonArguments(rounds, to, call);
   DeclareWaitsKey(to, call);
   DeclareQueues(lease, to, call);
   call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);
-  const std::string entry = EntryText(lease, to);
+  const std::string entry = QueueEntryText(lease, to);
   // Even without an entry, the node needs the client ID, to notify this client's waiters in its
   // reply.
   call.Argument(entry.empty() ? ":" + SubscriberText(to.subscriber) : entry);
@@ -250,29 +250,29 @@ void WriteLeave(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // For present.lua, which shows the node that this waiting client is still alive.
-void WritePresent(CallRounds, const Recipient& to, ScriptCall& call) {
+void WritePresenceRefresh(CallRounds, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Argument(SubscriberText(to.subscriber));
   call.Argument(to.owner);
 }
 
 // For want.lua, which blocks new readers and permits while a writer waits.
-void WriteWant(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteReaderBlock(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const milliseconds block_for = rounds.front()->ttl;
   WriteKeys(rounds, to, call);
   call.Argument(block_for.count());
 }
 
 // Writes the keys and the first argument of fire.lua, withdraw.lua and ended.lua.
-void WriteJobHead(const Lease& lease, const Recipient& to, ScriptCall& call) {
+void WriteCommonJobArguments(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
-  call.Key(SlotTagOf(to), lease.keys.lock(to.node, 0));
-  call.Key(SlotTagOf(to), RunRecordsKeyOf(lease.keys.counter(to.node, 0)));
+  call.Key(HashTagOf(to), lease.keys.lock(to.node, 0));
+  call.Key(HashTagOf(to), RunRecordsKeyOf(lease.keys.counter(to.node, 0)));
   call.Argument(lease.nonce());
 }
 
 // For fire.lua, which checks or writes a run record.
-void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteRunRecord(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   const Firing& run = lease.job->scheduled_run;
@@ -280,7 +280,7 @@ void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const std::int64_t deduplication_window_ms = run.apart.count();
   const std::int64_t catch_up_to_ms =
       run.catch_up_to ? run.catch_up_to->time_since_epoch().count() : 0;
-  WriteJobHead(lease, to, call);
+  WriteCommonJobArguments(lease, to, call);
   call.Argument(scheduled_ms);
   call.Argument(deduplication_window_ms);
   if (round.kind() == RequestKind::kRecordRun) {
@@ -296,26 +296,26 @@ void WriteRun(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // For withdraw.lua, which removes the run record of a job that did not start.
-void WriteWithdraw(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  WriteJobHead(rounds.front()->lease(), to, call);
+void WriteRunWithdrawal(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteCommonJobArguments(rounds.front()->lease(), to, call);
   call.Argument(kRunRecordRetention.count());
 }
 
 // For ended.lua, which records how a run ended. Its arguments begin with those of withdraw.lua.
-void WriteEnded(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  WriteWithdraw(rounds, to, call);
+void WriteRunOutcome(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+  WriteRunWithdrawal(rounds, to, call);
   const Round& outcome = *rounds.front();
   const milliseconds ended_ago = std::chrono::floor<milliseconds>(to.now - outcome.sent_at());
   call.Argument(outcome.lease().job->how_ended);
   call.Argument(ended_ago.count());
 }
 
-// Returns the time argument that WriteShares() sends for each lease. Its meaning depends on the
-// script.
+// Returns the time argument that WriteSharedLockArguments() sends for each lease. Its meaning
+// depends on the script.
 std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
   // An attempt sends its ticket, which orders the queue.
-  if (RowOf(round).keys == KindRow::kCreates) return lease.queue.ticket;
+  if (TraitsOf(round).keys == RequestTraits::kCreates) return lease.queue.ticket;
   // A node that refuses a repair pauses the lock's queue. The repair says for how many ms, or 0 for
   // the default. Without automatic extension, the next repair comes after about a third of the ttl
   // (R6).
@@ -335,9 +335,9 @@ std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {
 }
 
 // For repair.lua and all share_*.lua scripts, which take the same keys and arguments.
-void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteSharedLockArguments(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
-  const bool is_attempt = RowOf(first).keys == KindRow::kCreates;
+  const bool is_attempt = TraitsOf(first).keys == RequestTraits::kCreates;
   const auto names_per_lease = static_cast<std::int64_t>(first.lease().keys.size());
   WriteKeys(rounds, to, call);
   call.Argument(first.ttl.count());
@@ -356,7 +356,7 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     call.Argument(round->proposed_fence);
     call.Argument(lease.share.limit);
     call.Argument(SlotArgumentOf(lease.share, is_attempt));
-    call.Argument(sends_entry ? EntryText(lease, to) : "");
+    call.Argument(sends_entry ? QueueEntryText(lease, to) : "");
     call.Argument(TimeArgumentOf(*round, to));
     // An attempt has no fencing token yet, so that argument can carry the entry that it replaces.
     if (is_attempt && lease.queue.previous_entry) {
@@ -368,7 +368,7 @@ void WriteShares(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 void WriteRepair(CallRounds rounds, const Recipient& to, ScriptCall& call) {
-  WriteShares(rounds, to, call);
+  WriteSharedLockArguments(rounds, to, call);
   for (const Round* round : rounds) {
     DeclareTombstone(round->lease(), to, call);
     DeclareQueues(round->lease(), to, call);
@@ -384,188 +384,192 @@ void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   call.Argument(tag);
 }
 
-constexpr CallForm kAcquireForm = {
+constexpr ScriptWriter kAcquireWriter = {
     .script = &kAcquireScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
-constexpr CallForm kAcquireAllForm = {
+constexpr ScriptWriter kAcquireAllWriter = {
     .script = &kAcquireAllScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
-constexpr CallForm kExtendForm = {
+constexpr ScriptWriter kExtendWriter = {
     .script = &kExtendScript, .write = WriteExtend, .is_same_for_all_nodes = true};
-constexpr CallForm kReleaseForm = {
+constexpr ScriptWriter kReleaseWriter = {
     .script = &kReleaseScript, .write = WriteRelease, .is_same_for_all_nodes = true};
-constexpr CallForm kWaitForm = {.script = &kWaitScript, .write = WriteWait};
-constexpr CallForm kFinaliseForm = {.script = &kFinaliseScript, .write = WriteFinalise};
-constexpr CallForm kLeaveForm = {.script = &kLeaveScript, .write = WriteLeave};
-constexpr CallForm kPresentForm = {.script = &kPresentScript, .write = WritePresent};
-constexpr CallForm kWantForm = {.script = &kWantScript, .write = WriteWant};
-constexpr CallForm kRunForm = {.script = &kFireScript, .write = WriteRun};
-constexpr CallForm kWithdrawForm = {.script = &kWithdrawScript, .write = WriteWithdraw};
-constexpr CallForm kEndedForm = {.script = &kEndedScript, .write = WriteEnded};
-constexpr CallForm kShareAcquireForm = {.script = &kShareAcquireScript, .write = WriteShares};
-constexpr CallForm kShareExtendForm = {.script = &kShareExtendScript, .write = WriteShares};
-constexpr CallForm kShareReleaseForm = {.script = &kShareReleaseScript, .write = WriteShares};
-constexpr CallForm kRepairForm = {.script = &kRepairScript, .write = WriteRepair};
-constexpr CallForm kResizeForm = {.script = &kShareResizeScript, .write = WriteShares};
-constexpr CallForm kQueryForm = {.script = nullptr, .write = WriteQuery};
+constexpr ScriptWriter kWaitWriter = {.script = &kWaitScript, .write = WriteWait};
+constexpr ScriptWriter kFinaliseWriter = {.script = &kFinaliseScript, .write = WriteFinalise};
+constexpr ScriptWriter kLeaveWriter = {.script = &kLeaveScript, .write = WriteLeaveQueue};
+constexpr ScriptWriter kPresentWriter = {.script = &kPresentScript, .write = WritePresenceRefresh};
+constexpr ScriptWriter kWantWriter = {.script = &kWantScript, .write = WriteReaderBlock};
+constexpr ScriptWriter kRunWriter = {.script = &kFireScript, .write = WriteRunRecord};
+constexpr ScriptWriter kWithdrawWriter = {.script = &kWithdrawScript, .write = WriteRunWithdrawal};
+constexpr ScriptWriter kEndedWriter = {.script = &kEndedScript, .write = WriteRunOutcome};
+constexpr ScriptWriter kShareAcquireWriter = {.script = &kShareAcquireScript,
+                                              .write = WriteSharedLockArguments};
+constexpr ScriptWriter kShareExtendWriter = {.script = &kShareExtendScript,
+                                             .write = WriteSharedLockArguments};
+constexpr ScriptWriter kShareReleaseWriter = {.script = &kShareReleaseScript,
+                                              .write = WriteSharedLockArguments};
+constexpr ScriptWriter kRepairWriter = {.script = &kRepairScript, .write = WriteRepair};
+constexpr ScriptWriter kResizeWriter = {.script = &kShareResizeScript,
+                                        .write = WriteSharedLockArguments};
+constexpr ScriptWriter kQueryWriter = {.script = nullptr, .write = WriteQuery};
 
 }  // namespace
 
-constexpr KindRow kKindRows[] = {
+constexpr RequestTraits kRequestTraits[] = {
     {
         .kind = RequestKind::kAcquire,
-        .form = kAcquireForm,
-        .shared_form = kShareAcquireForm,
+        .writer = kAcquireWriter,
+        .shared_writer = kShareAcquireWriter,
         .parse = ParseAcquire,
-        .decider = KindRow::kAcquirer,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kWhileActive,
-        .keys = KindRow::kCreates,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kWhileActive,
+        .keys = RequestTraits::kCreates,
         .is_joinable = true,
     },
     {
         .kind = RequestKind::kWait,
-        .form = kWaitForm,
-        .shared_form = kShareAcquireForm,
+        .writer = kWaitWriter,
+        .shared_writer = kShareAcquireWriter,
         .parse = ParseAcquire,
-        .decider = KindRow::kAcquirer,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kWhileActive,
-        .keys = KindRow::kCreates,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kWhileActive,
+        .keys = RequestTraits::kCreates,
     },
     {
         .kind = RequestKind::kFinalise,
-        .form = kFinaliseForm,
-        .shared_form = kFinaliseForm,
+        .writer = kFinaliseWriter,
+        .shared_writer = kFinaliseWriter,
         .parse = ParseFinalise,
-        .decider = KindRow::kAcquirer,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kWhileActive,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kWhileActive,
     },
     {
         .kind = RequestKind::kCheckRun,
-        .form = kRunForm,
-        .shared_form = kRunForm,
+        .writer = kRunWriter,
+        .shared_writer = kRunWriter,
         .parse = ParseRun,
-        .decider = KindRow::kAcquirer,
-        .recipients = KindRow::kConnected,
-        .resend = KindRow::kWhileActive,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kWhileActive,
     },
     {
         .kind = RequestKind::kRecordRun,
-        .form = kRunForm,
-        .shared_form = kRunForm,
+        .writer = kRunWriter,
+        .shared_writer = kRunWriter,
         .parse = ParseRun,
-        .decider = KindRow::kAcquirer,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kWhileHeld,
+        .decider = RequestTraits::kAcquirer,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kWhileHeld,
     },
     {
         .kind = RequestKind::kEndRun,
-        .form = kEndedForm,
-        .shared_form = kEndedForm,
+        .writer = kEndedWriter,
+        .shared_writer = kEndedWriter,
         .parse = ParseConfirmation,
-        .decider = KindRow::kReleases,
-        .recipients = KindRow::kConnected,
-        .resend = KindRow::kUntilConfirmed,
+        .decider = RequestTraits::kReleases,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kUntilConfirmed,
     },
     {
         .kind = RequestKind::kMovePermit,
-        .form = kShareExtendForm,
-        .shared_form = kShareExtendForm,
+        .writer = kShareExtendWriter,
+        .shared_writer = kShareExtendWriter,
         .parse = IgnoreReply,
-        .decider = KindRow::kNobody,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kAlways,
+        .decider = RequestTraits::kNobody,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kAlways,
     },
     {
         .kind = RequestKind::kBlockReaders,
-        .form = kWantForm,
-        .shared_form = kWantForm,
+        .writer = kWantWriter,
+        .shared_writer = kWantWriter,
         .parse = IgnoreReply,
-        .decider = KindRow::kNobody,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kAlways,
+        .decider = RequestTraits::kNobody,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kAlways,
     },
     {
         .kind = RequestKind::kRefreshPresence,
-        .form = kPresentForm,
-        .shared_form = kPresentForm,
+        .writer = kPresentWriter,
+        .shared_writer = kPresentWriter,
         .parse = IgnoreReply,
-        .decider = KindRow::kNobody,
-        .recipients = KindRow::kConnected,
-        .resend = KindRow::kAlways,
+        .decider = RequestTraits::kNobody,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kAlways,
     },
     {
         .kind = RequestKind::kExtend,
-        .form = kExtendForm,
-        .shared_form = kShareExtendForm,
+        .writer = kExtendWriter,
+        .shared_writer = kShareExtendWriter,
         .parse = ParseExtend,
-        .decider = KindRow::kExtensions,
-        .recipients = KindRow::kExtenders,
-        .resend = KindRow::kWhileHeld,
-        .keys = KindRow::kExtends,
+        .decider = RequestTraits::kExtensions,
+        .recipients = RequestTraits::kExtenders,
+        .resend = RequestTraits::kWhileHeld,
+        .keys = RequestTraits::kExtends,
         .is_joinable = true,
     },
     {
         .kind = RequestKind::kRepair,
-        .form = kRepairForm,
-        .shared_form = kRepairForm,
+        .writer = kRepairWriter,
+        .shared_writer = kRepairWriter,
         .parse = ParseExtend,
-        .decider = KindRow::kNobody,
-        .recipients = KindRow::kVoters,
-        .resend = KindRow::kWhileHeld,
-        .keys = KindRow::kExtends,
+        .decider = RequestTraits::kNobody,
+        .recipients = RequestTraits::kVoters,
+        .resend = RequestTraits::kWhileHeld,
+        .keys = RequestTraits::kExtends,
         .is_joinable = true,
     },
     {
         .kind = RequestKind::kRelease,
-        .form = kReleaseForm,
-        .shared_form = kShareReleaseForm,
+        .writer = kReleaseWriter,
+        .shared_writer = kShareReleaseWriter,
         .parse = ParseRelease,
-        .decider = KindRow::kReleases,
-        .recipients = KindRow::kConnected,
-        .resend = KindRow::kUntilConfirmed,
-        .keys = KindRow::kDeletes,
+        .decider = RequestTraits::kReleases,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kUntilConfirmed,
+        .keys = RequestTraits::kDeletes,
         .is_joinable = true,
     },
     {
         .kind = RequestKind::kDequeue,
-        .form = kLeaveForm,
-        .shared_form = kLeaveForm,
+        .writer = kLeaveWriter,
+        .shared_writer = kLeaveWriter,
         .parse = ParseConfirmation,
-        .decider = KindRow::kNobody,
-        .recipients = KindRow::kConnected,
-        .resend = KindRow::kUntilConfirmed,
-        .keys = KindRow::kDeletes,
+        .decider = RequestTraits::kNobody,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kUntilConfirmed,
+        .keys = RequestTraits::kDeletes,
     },
     {
         .kind = RequestKind::kResize,
-        .form = kResizeForm,
-        .shared_form = kResizeForm,
+        .writer = kResizeWriter,
+        .shared_writer = kResizeWriter,
         .parse = ParseResize,
-        .decider = KindRow::kQueries,
-        .recipients = KindRow::kExtenders,
-        .resend = KindRow::kWhileActive,
+        .decider = RequestTraits::kQueries,
+        .recipients = RequestTraits::kExtenders,
+        .resend = RequestTraits::kWhileActive,
     },
     {
         .kind = RequestKind::kQuery,
-        .form = kQueryForm,
-        .shared_form = kQueryForm,
+        .writer = kQueryWriter,
+        .shared_writer = kQueryWriter,
         .parse = KeepReply,
-        .decider = KindRow::kQueries,
-        .recipients = KindRow::kConnected,
-        .resend = KindRow::kWhileActive,
+        .decider = RequestTraits::kQueries,
+        .recipients = RequestTraits::kConnected,
+        .resend = RequestTraits::kWhileActive,
     },
 };
 
-const CallForm& FormOf(const Round& round) {
-  const KindRow& row = RowOf(round);
-  Assert(row.kind == round.kind(), "the rows of kKindRows are in the order of RequestKind");
+const ScriptWriter& ScriptWriterOf(const Round& round) {
+  const RequestTraits& traits = TraitsOf(round);
+  Assert(traits.kind == round.kind(), "the rows of kKindRows are in the order of RequestKind");
   const Lease& lease = round.lease();
-  if (lease.share.is_shared) return row.shared_form;
-  if (row.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllForm;
-  if (row.kind == RequestKind::kRelease && lease.must_withdraw_run()) return kWithdrawForm;
-  if (row.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveForm;
-  return row.form;
+  if (lease.share.is_shared) return traits.shared_writer;
+  if (traits.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllWriter;
+  if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run()) return kWithdrawWriter;
+  if (traits.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveWriter;
+  return traits.writer;
 }
 
 bool MayBeJoined(const Round& round) {
@@ -573,15 +577,16 @@ bool MayBeJoined(const Round& round) {
   // The recipients of an extension depend on is_unconfirmed(), which may change before the call is
   // sent. And the scripts that use a queue take only one request.
   const bool needs_own_call =
-      RowOf(round).keys == KindRow::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
-  return RowOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&
+      TraitsOf(round).keys == RequestTraits::kExtends ? lease.is_unconfirmed() : lease.uses_queue();
+  return TraitsOf(round).is_joinable && !needs_own_call && !lease.must_withdraw_run() &&
          lease.keys.Encoded(0).size() <= kLongestJoinedKeys;
 }
 
-void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call) {
-  const KindRow& row = RowOf(round);
-  if (!row.sends_ttl()) return;
-  const std::string_view pass_or_config = row.keys == KindRow::kCreates ? to.pass : to.config;
+void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& call) {
+  const RequestTraits& traits = TraitsOf(round);
+  if (!traits.sends_ttl()) return;
+  const std::string_view pass_or_config =
+      traits.keys == RequestTraits::kCreates ? to.pass : to.config;
   call.ArgumentsOfServer(DeadlineOnNode(round, to), pass_or_config);
 }
 

@@ -15,7 +15,7 @@
 
 namespace holdfast::core {
 
-// In the order of the rows of kKindRows.
+// In the order of the rows of kRequestTraits.
 enum class RequestKind : std::uint8_t {
   kAcquire,
   kWait,             // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
@@ -43,16 +43,16 @@ inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 using CallRounds = std::span<const Round* const>;
 
 // How a request is sent: its script, and the function that writes its keys and arguments.
-struct CallForm {
+struct ScriptWriter {
   const Script* script;  // Null for a query, which brings its own script.
   void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
   // Whether the call can be written once for all nodes, because they differ only in the arguments
-  // of WriteDeadline().
+  // of WriteNodeArguments().
   bool is_same_for_all_nodes = false;
 };
 
-// The properties of one kind of request: a row of the table kKindRows.
-struct KindRow {
+// The properties of one kind of request: a row of the table kRequestTraits.
+struct RequestTraits {
   // The nodes that may get the request.
   enum Recipients : std::uint8_t {
     kVoters,     // The nodes that may grant locks.
@@ -72,8 +72,8 @@ struct KindRow {
   enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
   RequestKind kind;
-  const CallForm& form;         // For exclusive locks.
-  const CallForm& shared_form;  // For readers and permits.
+  const ScriptWriter& writer;         // For exclusive locks.
+  const ScriptWriter& shared_writer;  // For readers and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
   Decider decider;
   Recipients recipients;
@@ -85,20 +85,20 @@ struct KindRow {
   bool needs_confirmation() const { return resend == kUntilConfirmed; }
 };
 
-extern const KindRow kKindRows[];
-inline const KindRow& RowOf(const Round& round) {
-  return kKindRows[static_cast<int>(round.kind())];
+extern const RequestTraits kRequestTraits[];
+inline const RequestTraits& TraitsOf(const Round& round) {
+  return kRequestTraits[static_cast<int>(round.kind())];
 }
 
 // Returns the script for the round's request, which depends on the current state of its lease.
-const CallForm& FormOf(const Round& round);
+const ScriptWriter& ScriptWriterOf(const Round& round);
 // Whether the round's request may share a script call with others.
 bool MayBeJoined(const Round& round);
 
 // For a request with a ttl, writes the two arguments that differ between nodes. One is the deadline
 // by the node's clock. The other lets the node verify this client: the pass that the node has
 // issued to it, or its configuration. Replaces what an earlier call of this function has written.
-void WriteDeadline(const Round& round, const Recipient& to, ScriptCall& call);
+void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core
 

@@ -37,7 +37,7 @@ bool RecordsJobOutcome(const Round& round) { return round.kind() == RequestKind:
 
 // Whether the request can give a node a key or a queue entry that it did not have.
 bool CreatesKeys(const Round& round) {
-  return RowOf(round).keys == KindRow::kCreates || round.kind() == RequestKind::kRepair;
+  return TraitsOf(round).keys == RequestTraits::kCreates || round.kind() == RequestKind::kRepair;
 }
 
 // Returns when the client stops repeating a request that some node has not confirmed.
@@ -162,20 +162,20 @@ void Rounds::StartAwaitingRounds(TimePoint now) {
 }
 
 void Rounds::LaunchRequest(Round& round, TimePoint now) {
-  const KindRow::Keys keys = RowOf(round).keys;
+  const RequestTraits::Keys keys = TraitsOf(round).keys;
   StopAwaitingConnections(round);
   round.state_.sent_at = now;
   round.state_.incarnations_seen = nodes_.admission().incarnations_seen();
   round.state_.began_while_connecting = nodes_.startup_gate().is_starting_up(now);
   round.deadline = std::min(round.deadline, context_.Deadline(now));
-  if (keys == KindRow::kCreates) {
+  if (keys == RequestTraits::kCreates) {
     round.deadline =
         std::min(round.deadline, CertainUntil(now, round.ttl, context_.options.drift_factor));
   }
   context_.SetTimer(Timer::kRound, round.tag, round.deadline);
   const NodeSet wanted = context_.all_nodes() - round.skipped;
   const NodeSet needed = IsRelease(round) ? wanted & round.lease().on_nodes.may_have_keys : wanted;
-  if (RowOf(round).needs_confirmation()) round.confirmations_.outstanding = needed;
+  if (TraitsOf(round).needs_confirmation()) round.confirmations_.outstanding = needed;
   const NodeSet reached = needed & RecipientsOf(round, now);
   if (reached == wanted) {
     AddRequest(round, reached, /*with_text=*/false, now);
@@ -190,28 +190,28 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
       CastUnavailableVote(round, node, now);
     }
   }
-  if (RowOf(round).needs_confirmation()) AwaitReconnect(round, now);
+  if (TraitsOf(round).needs_confirmation()) AwaitReconnect(round, now);
   // An attempt that can no longer reach a quorum is not sent, because the nodes would have to
   // release it again.
   const bool is_lost_attempt =
-      keys == KindRow::kCreates && !round.is_probe && round.votes.verdict() == Verdict::kLost;
+      keys == RequestTraits::kCreates && !round.is_probe && round.votes.verdict() == Verdict::kLost;
   if (reached.any() && !is_lost_attempt) AddRequest(round, reached, /*with_text=*/false, now);
   DecideLater(round);
 }
 
 NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
-  const KindRow::Recipients recipients = RowOf(round).recipients;
-  if (recipients == KindRow::kConnected) return nodes_.connected();
+  const RequestTraits::Recipients recipients = TraitsOf(round).recipients;
+  if (recipients == RequestTraits::kConnected) return nodes_.connected();
   // A lock that is only known by its token must not count nodes in quarantine, because they may
   // have forgotten its release.
-  if (recipients == KindRow::kVoters || round.lease().is_unconfirmed()) {
+  if (recipients == RequestTraits::kVoters || round.lease().is_unconfirmed()) {
     return nodes_.admission().voters();
   }
   return nodes_.admission().extending_nodes(now);
 }
 
 void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint now) {
-  const KindRow& row = RowOf(round);
+  const RequestTraits& traits = TraitsOf(round);
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   // Each script for readers and permits may grant the lock to a waiter, and so needs a proposal for
   // the fencing token.
@@ -222,17 +222,17 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   round.state_.pin_count += nodes.count();
   // A request that is sent again may need another script, or meet another server.
   round.state_.given_script_text.Assign(nodes, with_text);
-  if (row.needs_confirmation()) {
+  if (traits.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
-    if (is_repetition && row.keys == KindRow::kDeletes) {
+    if (is_repetition && traits.keys == RequestTraits::kDeletes) {
       SetRepeatedRelease(round, /*is_repeated=*/true);
     }
     round.confirmations_.in_flight |= nodes;
     round.confirmations_.sent_without_pass.Assign(nodes, false);
     round.confirmations_.got_final_request.Assign(nodes, now > on_nodes.may_create_keys_until);
   }
-  if (!row.sends_ttl()) return;
-  if (row.keys == KindRow::kExtends) on_nodes.was_extension_sent = true;
+  if (!traits.sends_ttl()) return;
+  if (traits.keys == RequestTraits::kExtends) on_nodes.was_extension_sent = true;
   on_nodes.may_have_keys |= nodes;
   on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, round.deadline + round.ttl);
   if (!CreatesKeys(round)) return;
@@ -432,7 +432,7 @@ bool Rounds::MaySplitJoinedCall(int node, TimePoint now) {
 }
 
 void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
-  const KindRow& row = RowOf(round);
+  const RequestTraits& traits = TraitsOf(round);
   const bool may_resend = MayResend(round, node, now);
   const NodeSet this_node = NodeSet().set(node);
   if (error.starts_with("NOSCRIPT") && may_resend) {
@@ -445,13 +445,13 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   if (round.kind() == RequestKind::kWait) {
     // The error may concern only the commands or keys of queues, so polling may still work.
     if (lacks_command || problem.vote == Vote::kDenied) round.queue.denied.set(node);
-  } else if (lacks_command && row.decider == KindRow::kAcquirer) {
+  } else if (lacks_command && traits.decider == RequestTraits::kAcquirer) {
     nodes_.OnMissingCommand(node);
     problem = MissingCommandProblem(error);
   }
   if (IsRefusedForKeys(error)) {
     const bool is_own_denial = round.confirmations_.was_sent_alone && problem.vote == Vote::kDenied;
-    if (row.is_joinable && !round.needs_own_call_on.test(node) && !is_own_denial) {
+    if (traits.is_joinable && !round.needs_own_call_on.test(node) && !is_own_denial) {
       round.needs_own_call_on.set(node);
       if (may_resend && MaySplitJoinedCall(node, now)) {
         AddRequest(round, this_node, /*with_text=*/false, now);
@@ -462,9 +462,9 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
       denying_nodes_.set(node);
     }
     // The node has executed nothing, so it needs no release (rule 4).
-    if (row.keys == KindRow::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
+    if (traits.keys == RequestTraits::kCreates) round.lease().on_nodes.may_have_keys.reset(node);
   }
-  if (row.needs_confirmation()) OnConfirmationRefused(round, node, now);
+  if (traits.needs_confirmation()) OnConfirmationRefused(round, node, now);
   // An error from a replica does not count as a vote yet: the client reconnects, perhaps to the
   // master with the lock.
   if (AwaitsReconnect(round, node) && ShowsReplica(error)) return;
@@ -472,12 +472,12 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
 }
 
 bool Rounds::MayResend(const Round& round, int node, TimePoint now) const {
-  const KindRow::Resend resend = RowOf(round).resend;
+  const RequestTraits::Resend resend = TraitsOf(round).resend;
   if (round.state_.given_script_text.test(node)) return false;
-  if (resend == KindRow::kAlways) return true;
-  if (resend == KindRow::kUntilConfirmed) return round.confirmations_.outstanding.test(node);
+  if (resend == RequestTraits::kAlways) return true;
+  if (resend == RequestTraits::kUntilConfirmed) return round.confirmations_.outstanding.test(node);
   const bool serves_held_lock =
-      resend == KindRow::kWhileHeld && round.lease().is_held() && now <= round.deadline;
+      resend == RequestTraits::kWhileHeld && round.lease().is_held() && now <= round.deadline;
   return (round.is_active() || serves_held_lock) && RecipientsOf(round, now).test(node);
 }
 
@@ -615,7 +615,7 @@ bool Rounds::NeedsLastRelease(const Round& round) const {
 }
 
 bool Rounds::IsAcquireUnderWay(const Round& round) const {
-  if (RowOf(round).keys != KindRow::kCreates) return false;
+  if (TraitsOf(round).keys != RequestTraits::kCreates) return false;
   const LeaseOnNodes& on_nodes = round.lease().on_nodes;
   int silent = 0;
   for (const int node : (on_nodes.may_have_keys & nodes_.connected()) - on_nodes.lost_answer) {
@@ -653,7 +653,7 @@ bool Rounds::SendTo(int node, TimePoint now) {
   // The recipients may have changed since AddRequest().
   const NodeSet recipients = RecipientsOf(first, now);
   if (!recipients.test(node)) return false;
-  if (RowOf(first).keys == KindRow::kCreates &&
+  if (TraitsOf(first).keys == RequestTraits::kCreates &&
       nodes_.backlogs().IsLeftBehind(node, recipients, context_.quorum())) {
     return false;
   }
@@ -685,7 +685,7 @@ void Rounds::OnNotSent(Round& round, NodeSet nodes, TimePoint now) {
   round.confirmations_.in_flight.Assign(nodes, false);
   // A node that was sent nothing needs no release. If this request was sent to it before, the node
   // did not execute it (rule 4).
-  if (RowOf(round).keys == KindRow::kCreates) {
+  if (TraitsOf(round).keys == RequestTraits::kCreates) {
     round.lease().on_nodes.may_have_keys.Assign(nodes, false);
   }
   std::string reason = "too many commands are unanswered";

@@ -53,12 +53,12 @@ void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
 
 }  // namespace
 
-Acquirer::Acquirer(Engine& engine, Context& context, Report& report, NodeTable& nodes,
+Acquirer::Acquirer(Engine& engine, Context& context, EventReporter& report, NodeTable& nodes,
                    Rounds& rounds, Leases& leases, Extensions& extensions, Releases& releases,
                    RunRecords& run_records, Permits& permits, WaitQueue& queue)
     : engine_(engine),
       context_(context),
-      report_(report),
+      event_reporter_(report),
       nodes_(nodes),
       rounds_(rounds),
       leases_(leases),
@@ -307,7 +307,7 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
   if (options.auto_extend && keeps_lock) extensions_.StartAutoExtend(lease, options.max_hold, now);
   rounds_.End(*call.round);
-  report_.Acquired(lease, call, now);
+  event_reporter_.OnAcquired(lease, call, now);
   permits_.UnblockReaders(call, now);
   if (options.firing) run_records_.OnAcquired(lease, options.max_hold, now);
   FinishCall(call, id);
@@ -389,7 +389,8 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
     return;
   }
   if (can_queue_now) context_.SetTimer(Timer::kAcquisition, call.number, now);
-  if (report_.observed()) report_.AttemptFailed(call.names, LastFailureOf(call));
+  if (event_reporter_.has_observer())
+    event_reporter_.OnAttemptFailed(call.names, LastFailureOf(call));
 }
 
 absl::Status Acquirer::LastFailureOf(const Acquisition& call, bool has_forgotten_runs) const {
@@ -470,7 +471,7 @@ void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint no
 }
 
 void Acquirer::FailCall(Acquisition& call, Failure::Kind kind, absl::Status status, TimePoint now) {
-  report_.Refused(call, kind, status, now);
+  event_reporter_.OnAcquireFailed(call, kind, status, now);
   FinishCall(call, std::move(status));
 }
 

@@ -24,9 +24,9 @@ namespace holdfast::core {
 class Acquirer {
  public:
   // `engine` is only passed on to each AcquireDone.
-  Acquirer(Engine& engine, Context& context, Report& report, NodeTable& nodes, Rounds& rounds,
-           Leases& leases, Extensions& extensions, Releases& releases, RunRecords& run_records,
-           Permits& permits, WaitQueue& queue);
+  Acquirer(Engine& engine, Context& context, EventReporter& report, NodeTable& nodes,
+           Rounds& rounds, Leases& leases, Extensions& extensions, Releases& releases,
+           RunRecords& run_records, Permits& permits, WaitQueue& queue);
 
   // These implement the functions of the same names in engine.h.
   void Acquire(std::uint64_t call_id, std::span<const std::string> names,
@@ -100,7 +100,7 @@ class Acquirer {
 
   Engine& engine_;
   Context& context_;
-  Report& report_;
+  EventReporter& event_reporter_;
   NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;

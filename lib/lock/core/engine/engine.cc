@@ -238,9 +238,9 @@ void Engine::AddTo(StatsSum& sum, TimePoint now) const {
   acquirer_.CountWaiting(stats);
   stats.held_without_spare = repairs_.CountLocksWithoutSpareNode();
   leases_.ForEach([now](Lease& lease) {
-    if (lease.is_held()) Report::CheckMaxHold(lease, now);
+    if (lease.is_held()) EventReporter::CountIfNearMaxHold(lease, now);
   });
-  report_.AddTo(sum, std::move(stats));
+  event_reporter_.AddTo(sum, std::move(stats));
 }
 
 void Engine::CancelAll(TimePoint now) {

@@ -202,19 +202,19 @@ class Engine {
 
   // The parts, from the bottom up: each may only call those that are declared before it.
   Context context_;
-  Report report_{context_};
+  EventReporter event_reporter_{context_};
   NodeTable nodes_;
   Rounds rounds_{context_, nodes_};
-  Leases leases_{context_, report_, nodes_};
-  Extensions extensions_{context_, report_, nodes_, rounds_, leases_};
-  Repairs repairs_{context_, report_, nodes_, rounds_, leases_, extensions_};
-  Releases releases_{context_, report_, nodes_, rounds_, leases_, extensions_};
+  Leases leases_{context_, event_reporter_, nodes_};
+  Extensions extensions_{context_, event_reporter_, nodes_, rounds_, leases_};
+  Repairs repairs_{context_, event_reporter_, nodes_, rounds_, leases_, extensions_};
+  Releases releases_{context_, event_reporter_, nodes_, rounds_, leases_, extensions_};
   Queries queries_{context_, nodes_, rounds_, leases_};
   RunRecords run_records_{context_, rounds_, leases_, releases_};
   Permits permits_{context_, rounds_, leases_, extensions_};
-  WaitQueue queue_{context_, report_, nodes_, rounds_, leases_, releases_, permits_};
+  WaitQueue queue_{context_, event_reporter_, nodes_, rounds_, leases_, releases_, permits_};
   // clang-format off
-  Acquirer acquirer_{*this, context_, report_, nodes_, rounds_, leases_, extensions_, releases_,
+  Acquirer acquirer_{*this, context_, event_reporter_, nodes_, rounds_, leases_, extensions_, releases_,
                      run_records_, permits_, queue_};
   // clang-format on
 };

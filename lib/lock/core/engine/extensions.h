@@ -15,9 +15,13 @@ namespace holdfast::core {
 
 class Extensions {
  public:
-  Extensions(Context& context, Report& report, const NodeTable& nodes, Rounds& rounds,
+  Extensions(Context& context, EventReporter& report, const NodeTable& nodes, Rounds& rounds,
              Leases& leases)
-      : context_(context), report_(report), nodes_(nodes), rounds_(rounds), leases_(leases) {}
+      : context_(context),
+        event_reporter_(report),
+        nodes_(nodes),
+        rounds_(rounds),
+        leases_(leases) {}
 
   // Extends the lock to `ttl` from now, at a caller's request.
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
@@ -40,7 +44,7 @@ class Extensions {
   void Complete(Round& round, absl::Status status, TimePoint now);
 
   Context& context_;
-  Report& report_;
+  EventReporter& event_reporter_;
   const NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;

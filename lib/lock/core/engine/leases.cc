@@ -67,7 +67,7 @@ LeaseId Leases::Attach(std::span<const std::string> names, std::string_view toke
   lease.state_.is_attached_by_token = true;
   lease.releaser_id_ = context_.Random();
   lease.queue.may_pause_queue = true;
-  Report::Attached(lease, now);
+  EventReporter::OnAttached(lease, now);
   return GiveToCaller(lease);
 }
 
@@ -249,8 +249,8 @@ void Leases::MarkLost(Lease& lease, TimePoint lost_at, const char* why) {
   --context_.counters.held;
   LeaseObserver* const observer = std::exchange(lease.state_.observer, nullptr);
   if (observer != nullptr) observer->OnLost();  // This call may destroy the observer.
-  Report::EndHold(lease, lost_at);
-  report_.Lost(lease, why);
+  EventReporter::RecordHoldTime(lease, lost_at);
+  event_reporter_.OnLost(lease, why);
 }
 
 void Leases::Abandon() {

@@ -51,8 +51,8 @@ class RecentNonces {
 
 class Leases {
  public:
-  Leases(Context& context, Report& report, NodeTable& nodes)
-      : context_(context), report_(report), nodes_(nodes) {}
+  Leases(Context& context, EventReporter& report, NodeTable& nodes)
+      : context_(context), event_reporter_(report), nodes_(nodes) {}
 
   // Returns a lease with a new nonce. The caller must start a round for it.
   Lease& New(std::span<const std::string> names, milliseconds ttl);
@@ -146,7 +146,7 @@ class Leases {
   void FreeIfUnused(Lease& lease);
 
   Context& context_;
-  Report& report_;
+  EventReporter& event_reporter_;
   NodeTable& nodes_;
   Pool<Lease, LeaseNumber> pool_;
   int caller_lease_count_ = 0;  // The number of leases whose LeaseId a caller still has.

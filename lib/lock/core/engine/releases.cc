@@ -21,7 +21,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
     on_nodes.keys_expire_by = std::max(on_nodes.keys_expire_by, now + lease.ttl());
   }
   const bool is_lost = !lease.is_held();
-  if (!is_lost) Report::EndHold(lease, now);
+  if (!is_lost) EventReporter::RecordHoldTime(lease, now);
   absl::Status status = is_lost ? leases_.LostStatus(lease) : absl::OkStatus();
   leases_.End(lease);
   extensions_.Cancel(lease, now);
@@ -35,7 +35,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
     RecordOutcome(lease, std::move(outcome_done), now);
   }
   // If a caller waits for the release, Decide() reports it.
-  if (!is_lost && (!done || lease.runs_without_lock())) report_.Released(lease, status);
+  if (!is_lost && (!done || lease.runs_without_lock())) event_reporter_.OnReleased(lease, status);
 
   // The keys of an expired lock are gone. But the lock may have been lost before it expired, or an
   // extension may have been executed too late to count.
@@ -148,8 +148,8 @@ void Releases::Decide(Round& round, TimePoint now) {
       tally.count(Vote::kPending) > 0 && (!is_free || round.awaits_confirmation());
   if (needs_more_answers && !was_lost && tally.verdict() != Verdict::kWon) return;
   absl::Status status = is_free && !was_lost ? absl::OkStatus() : leases_.FailureOf(round);
-  if (status.ok()) report_.ReleaseTook(now - round.sent_at());
-  report_.Released(round.lease(), status);
+  if (status.ok()) event_reporter_.RecordReleaseTime(now - round.sent_at());
+  event_reporter_.OnReleased(round.lease(), status);
   rounds_.Complete(round, std::move(status));
 }
 

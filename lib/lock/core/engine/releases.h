@@ -12,10 +12,10 @@ namespace holdfast::core {
 
 class Releases {
  public:
-  Releases(Context& context, Report& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
-           Extensions& extensions)
+  Releases(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
+           Leases& leases, Extensions& extensions)
       : context_(context),
-        report_(report),
+        event_reporter_(report),
         nodes_(nodes),
         rounds_(rounds),
         leases_(leases),
@@ -47,7 +47,7 @@ class Releases {
   void PlanHandOver(Round& release, TimePoint now);
 
   Context& context_;
-  Report& report_;
+  EventReporter& event_reporter_;
   NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;

@@ -58,7 +58,7 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
   RepairState& repair = lease.repair;
   if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
     repair.was_removal_reported = true;
-    report_.RepairEnded(lease, context_.options.admission.nodes[repair.removed_on_node]);
+    event_reporter_.OnRepairEnded(lease, context_.options.admission.nodes[repair.removed_on_node]);
   }
   if (!answer.has_lock) {
     Start(round, NodeSet().set(node), now);

@@ -14,10 +14,10 @@ namespace holdfast::core {
 
 class Repairs {
  public:
-  Repairs(Context& context, Report& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
+  Repairs(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
           Extensions& extensions)
       : context_(context),
-        report_(report),
+        event_reporter_(report),
         nodes_(nodes),
         rounds_(rounds),
         leases_(leases),
@@ -35,7 +35,7 @@ class Repairs {
   void Start(const Round& extension, NodeSet lacking, TimePoint now);
 
   Context& context_;
-  Report& report_;
+  EventReporter& event_reporter_;
   NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;

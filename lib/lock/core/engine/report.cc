@@ -45,7 +45,7 @@ std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
 
 }  // namespace
 
-void Report::Acquired(Lease& lease, const Acquisition& acquisition, TimePoint now) {
+void EventReporter::OnAcquired(Lease& lease, const Acquisition& acquisition, TimePoint now) {
   const nanoseconds took = now - acquisition.started_at;
   ++counters_.acquired;
   acquire_times_.Record(took);
@@ -61,21 +61,21 @@ void Report::Acquired(Lease& lease, const Acquisition& acquisition, TimePoint no
   observer_->OnAcquired(EventOf(name, lease), took, acquisition.attempts);
 }
 
-void Report::CheckMaxHold(Lease& lease, TimePoint now) {
+void EventReporter::CountIfNearMaxHold(Lease& lease, TimePoint now) {
   if (now <= lease.times.near_max_hold_at) return;
   lease.times.near_max_hold_at = kNever;
   ++lease.times.stats->near_max_hold;
 }
 
-void Report::EndHold(Lease& lease, TimePoint end) {
+void EventReporter::RecordHoldTime(Lease& lease, TimePoint end) {
   HoldTimes& times = lease.times;
   times.held = std::max(end, times.held_since) - times.held_since;
-  CheckMaxHold(lease, end);
+  CountIfNearMaxHold(lease, end);
   if (times.stats != nullptr) RecordDuration(times.held, times.stats->hold);
 }
 
-void Report::Refused(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
-                     TimePoint now) {
+void EventReporter::OnAcquireFailed(const Acquisition& call, Failure::Kind kind,
+                                    const absl::Status& status, TimePoint now) {
   const nanoseconds waited = now - call.started_at;
   RecordDuration(waited, labels_->Of(call.names.front()).wait);
   ++CounterOf(kind, counters_);
@@ -85,7 +85,7 @@ void Report::Refused(const Acquisition& call, Failure::Kind kind, const absl::St
   }
 }
 
-void Report::Extended(const Round& round, const absl::Status& status, TimePoint now) {
+void EventReporter::OnExtended(const Round& round, const absl::Status& status, TimePoint now) {
   if (status.ok()) {
     ++counters_.extended;
     if (round.is_automatic) ++counters_.auto_extended;
@@ -103,7 +103,7 @@ void Report::Extended(const Round& round, const absl::Status& status, TimePoint 
   }
 }
 
-void Report::Released(const Lease& lease, const absl::Status& status) {
+void EventReporter::OnReleased(const Lease& lease, const absl::Status& status) {
   if (status.ok()) {
     ++counters_.released;
   } else {
@@ -114,7 +114,7 @@ void Report::Released(const Lease& lease, const absl::Status& status) {
   observer_->OnReleased(EventOf(name, lease), status);
 }
 
-void Report::RepairEnded(const Lease& lease, std::string_view node) {
+void EventReporter::OnRepairEnded(const Lease& lease, std::string_view node) {
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();
   observer_->OnRepairEnded(EventOf(name, lease), "its key was deleted or evicted on " +
@@ -124,7 +124,7 @@ void Report::RepairEnded(const Lease& lease, std::string_view node) {
                                                      "before you restart a server");
 }
 
-void Report::Lost(const Lease& lease, const char* why) {
+void EventReporter::OnLost(const Lease& lease, const char* why) {
   ++counters_.lost;
   if (observer_ == nullptr) return;
   const std::string name = lease.keys.Text();

@@ -39,35 +39,35 @@ class StatsSum {
 
 // Counts the events of one engine, and passes them to the observer. Without an observer, it builds
 // no strings.
-class Report {
+class EventReporter {
  public:
-  explicit Report(Context& context)
+  explicit EventReporter(Context& context)
       : observer_(context.options.observer),
         counters_(context.counters),
         labels_(context.options.labels ? context.options.labels : std::make_shared<LabelTable>()) {}
 
-  bool observed() const { return observer_ != nullptr; }
+  bool has_observer() const { return observer_ != nullptr; }
 
-  void Acquired(Lease& lease, const Acquisition& acquisition, TimePoint now);
+  void OnAcquired(Lease& lease, const Acquisition& acquisition, TimePoint now);
   // Starts the hold time of a lock that was taken over by its release token.
-  static void Attached(Lease& lease, TimePoint now) { lease.times = {.held_since = now}; }
+  static void OnAttached(Lease& lease, TimePoint now) { lease.times = {.held_since = now}; }
   // Counts a lock, once, if it has been held for most of its max_hold. This needs no timer, because
   // it is called whenever statistics are read.
-  static void CheckMaxHold(Lease& lease, TimePoint now);
-  // Records how long the lock was held. Must be called before Released() or Lost().
-  static void EndHold(Lease& lease, TimePoint end);
+  static void CountIfNearMaxHold(Lease& lease, TimePoint now);
+  // Records how long the lock was held. Must be called before OnReleased() or OnLost().
+  static void RecordHoldTime(Lease& lease, TimePoint end);
   // Reports that an Acquire call has failed for good.
-  void Refused(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
-               TimePoint now);
-  void AttemptFailed(std::span<const std::string> names, const absl::Status& status) {
+  void OnAcquireFailed(const Acquisition& call, Failure::Kind kind, const absl::Status& status,
+                       TimePoint now);
+  void OnAttemptFailed(std::span<const std::string> names, const absl::Status& status) {
     if (observer_ != nullptr) observer_->OnAttemptFailed({.name = Joined(names)}, status);
   }
-  void Extended(const Round& round, const absl::Status& status, TimePoint now);
-  void Released(const Lease& lease, const absl::Status& status);
-  void ReleaseTook(nanoseconds took) { release_times_.Record(took); }
+  void OnExtended(const Round& round, const absl::Status& status, TimePoint now);
+  void OnReleased(const Lease& lease, const absl::Status& status);
+  void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
   // Reports that the lock is no longer repaired, because its key was deleted on `node`.
-  void RepairEnded(const Lease& lease, std::string_view node);
-  void Lost(const Lease& lease, const char* why);
+  void OnRepairEnded(const Lease& lease, std::string_view node);
+  void OnLost(const Lease& lease, const char* why);
 
   // Adds `counters`, and this engine's latencies and statistics per label, to `sum`.
   void AddTo(StatsSum& sum, Stats counters) const {

@@ -45,10 +45,10 @@ const std::string& AwaitedName(const Acquisition& call) {
 
 }  // namespace
 
-WaitQueue::WaitQueue(Context& context, Report& report, NodeTable& nodes, Rounds& rounds,
+WaitQueue::WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
                      Leases& leases, Releases& releases, Permits& permits)
     : context_(context),
-      report_(report),
+      event_reporter_(report),
       nodes_(nodes),
       rounds_(rounds),
       leases_(leases),
@@ -227,7 +227,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
       presence_refreshed_at_ = std::max(presence_refreshed_at_, round.sent_at());
     }
     SchedulePoll(call, now);
-    if (report_.observed()) report_.AttemptFailed(call.names, leases_.FailureOf(round));
+    if (event_reporter_.has_observer())
+      event_reporter_.OnAttemptFailed(call.names, leases_.FailureOf(round));
   } else if (queued >= votes.quorum() && IsClientsFirstWaiter(call)) {
     SchedulePoll(call, now);  // A silent node must not keep the client from polling.
   }

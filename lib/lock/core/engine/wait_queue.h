@@ -22,8 +22,8 @@ namespace holdfast::core {
 
 class WaitQueue {
  public:
-  WaitQueue(Context& context, Report& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
-            Releases& releases, Permits& permits);
+  WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
+            Leases& leases, Releases& releases, Permits& permits);
 
   // Whether the call may queue as soon as a quorum of nodes can notify this client.
   bool MayQueue(const Acquisition& call) const;
@@ -92,7 +92,7 @@ class WaitQueue {
   void ReleaseStrayGrant(int node, const Notification& notification, TimePoint now);
 
   Context& context_;
-  Report& report_;
+  EventReporter& event_reporter_;
   NodeTable& nodes_;
   Rounds& rounds_;
   Leases& leases_;

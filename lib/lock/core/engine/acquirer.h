@@ -1,12 +1,11 @@
 // Acquirer: makes attempts at a lock until one succeeds or the time is over
 // (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of
-// AcquireProgress::Stage. Each stage decides on the nodes' votes and returns a Next, which
-// CarryOutStep() carries out. Owns: the pool of acquisitions, the Progress of each, and the fencing
-// tokens of leases. Calls: all other parts of the engine except Queries and Repairs. Invariants:
-//   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
-//     stage and the round.
-//   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
-//   - A call's `done` is called once, as the last step.
+// AcquireProgress::Stage. Each stage decides on the nodes' votes and returns a NextAction for
+// CarryOutStep(). Owns: the pool of acquisitions, the Progress of each, and the fencing tokens of
+// leases. Calls: all other parts of the engine except Queries and Repairs. Invariants: - A call has
+// an active round unless its stage is kBetweenAttempts. Only SetStage() changes the stage and the
+// round. - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5). - A
+// call's `done` is called once, as the last step.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 

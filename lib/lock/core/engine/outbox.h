@@ -78,7 +78,7 @@ class Outbox {
   std::vector<Entry> entries_;
   std::size_t next_ = 0;  // The index of the next entry to send.
 
-  // The current call, which Next() has selected.
+  // The current call, which SelectNextCall() has selected.
   CallProperties properties_;
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;

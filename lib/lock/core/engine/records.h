@@ -111,7 +111,7 @@ struct ExtensionState {
   bool is_automatic() const { return next_at != kLongAgo; }
 };
 
-// The times of a held lock, for statistics and the observer. Written by Report.
+// The times of a held lock, for statistics and the observer. Written by EventReporter.
 struct HoldTimes {
   LabelStats* stats = nullptr;  // Null for a lock that was attached by its release token.
   TimePoint held_since = {};    // When the lock was acquired or attached.

@@ -30,7 +30,7 @@ class RunRecords {
   Round& NewRunRecordRound(Acquisition& call, TimePoint deadline);
   // Returns what the call must do next, given the nodes' answers to writing its run record.
   static NextAction DecideRunRecord(const Round& round);
-  // Returns why the job must not run, after Next::Step::kRefuseJob.
+  // Returns why the job must not run, after NextAction::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
   // Keeps the run records, because the job starts. If runs may overlap, it releases the lock.
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);

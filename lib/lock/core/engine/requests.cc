@@ -395,11 +395,11 @@ constexpr ScriptWriter kReleaseWriter = {
 constexpr ScriptWriter kWaitWriter = {.script = &kWaitScript, .write = WriteWait};
 constexpr ScriptWriter kFinaliseWriter = {.script = &kFinaliseScript, .write = WriteFinalise};
 constexpr ScriptWriter kLeaveWriter = {.script = &kLeaveScript, .write = WriteLeaveQueue};
-constexpr ScriptWriter kPresentWriter = {.script = &kPresentScript, .write = WritePresenceRefresh};
-constexpr ScriptWriter kWantWriter = {.script = &kWantScript, .write = WriteReaderBlock};
+constexpr ScriptWriter kPresenceWriter = {.script = &kPresentScript, .write = WritePresenceRefresh};
+constexpr ScriptWriter kReaderBlockWriter = {.script = &kWantScript, .write = WriteReaderBlock};
 constexpr ScriptWriter kRunWriter = {.script = &kFireScript, .write = WriteRunRecord};
 constexpr ScriptWriter kWithdrawWriter = {.script = &kWithdrawScript, .write = WriteRunWithdrawal};
-constexpr ScriptWriter kEndedWriter = {.script = &kEndedScript, .write = WriteRunOutcome};
+constexpr ScriptWriter kRunOutcomeWriter = {.script = &kEndedScript, .write = WriteRunOutcome};
 constexpr ScriptWriter kShareAcquireWriter = {.script = &kShareAcquireScript,
                                               .write = WriteSharedLockArguments};
 constexpr ScriptWriter kShareExtendWriter = {.script = &kShareExtendScript,
@@ -464,8 +464,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kEndRun,
-        .writer = kEndedWriter,
-        .shared_writer = kEndedWriter,
+        .writer = kRunOutcomeWriter,
+        .shared_writer = kRunOutcomeWriter,
         .parse = ParseConfirmation,
         .decider = RequestTraits::kReleases,
         .recipients = RequestTraits::kConnected,
@@ -482,8 +482,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kBlockReaders,
-        .writer = kWantWriter,
-        .shared_writer = kWantWriter,
+        .writer = kReaderBlockWriter,
+        .shared_writer = kReaderBlockWriter,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,
@@ -491,8 +491,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRefreshPresence,
-        .writer = kPresentWriter,
-        .shared_writer = kPresentWriter,
+        .writer = kPresenceWriter,
+        .shared_writer = kPresenceWriter,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,

@@ -50,8 +50,8 @@ struct LockBusy {
 // The answer to an extension or a repair.
 struct Extended {
   bool has_lock;  // Whether the node has the lease's keys.
-  bool is_revoked =
-      false;  // Somebody has released the lock by its token, as `holdfast break` does.
+  // Somebody has released the lock by its token, as `holdfast break` does.
+  bool is_revoked = false;
 };
 // The node has executed a request that is repeated until each node confirms it. The members
 // describe a release, and are all false or empty for other requests.

@@ -214,8 +214,8 @@ class Engine {
   Permits permits_{context_, rounds_, leases_, extensions_};
   WaitQueue queue_{context_, event_reporter_, nodes_, rounds_, leases_, releases_, permits_};
   // clang-format off
-  Acquirer acquirer_{*this, context_, event_reporter_, nodes_, rounds_, leases_, extensions_, releases_,
-                     run_records_, permits_, queue_};
+  Acquirer acquirer_{*this, context_, event_reporter_, nodes_, rounds_, leases_, extensions_,
+                     releases_, run_records_, permits_, queue_};
   // clang-format on
 };
 

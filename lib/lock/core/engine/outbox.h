@@ -50,8 +50,8 @@ class Outbox {
     bool is_joinable = false;
     bool with_text = false;  // For nodes that do not know the script.
     NodeSet nodes;
-    const ScriptWriter* writer =
-        nullptr;  // Chosen in Add(), because the lease may change afterwards.
+    // Chosen in Add(), because the lease may change afterwards.
+    const ScriptWriter* writer = nullptr;
     std::size_t names = 0;
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;

@@ -272,8 +272,8 @@ class Lease {
 
 // The parameters of a round. The part that creates the round sets them before it starts the round.
 struct RoundRequest {
-  bool is_automatic =
-      false;              // Whether this is an extension that a timer has started, not a caller.
+  // Whether this is an extension that a timer has started, not a caller.
+  bool is_automatic = false;
   bool is_probe = false;  // Whether the round is a step of Engine::Probe().
   NodeSet skipped;        // Nodes that get no request.
   NodeSet
@@ -373,8 +373,8 @@ class Round : public RoundRequest {
   struct State {
     RequestKind kind = {};
     bool is_active = false;
-    bool began_while_connecting =
-        false;                  // Some nodes were connecting for the first time when it was sent.
+    // Some nodes were connecting for the first time when it was sent.
+    bool began_while_connecting = false;
     bool is_overdue = false;    // The deadline passed before the decision.
     NodeSet given_script_text;  // Nodes that were sent the script with EVAL, after NOSCRIPT.
     // The round's index in Rounds::awaiting_connections_ while it waits for connections; otherwise

@@ -110,7 +110,8 @@ void JobNode::Update(const QueryAnswer& answer) {
   incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
   // A node without its guard hash may have lost all data, and so its votes for any time until now.
-  lost_up_to = has_guard ? ParseJobTime(reply[kJobReplyLostUpTo].text()) : now + kJobClockSlack;
+  votes_lost_up_to =
+      has_guard ? ParseJobTime(reply[kJobReplyLostUpTo].text()) : now + kJobClockSlack;
 }
 
 bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
@@ -120,8 +121,8 @@ bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
 
 JobTime JobNode::RefusesTimesUpTo(Unknown unknown) const {
   // With `unknown: run`, the node also accepts times for which it may have lost its vote (J13).
-  const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : lost_up_to;
-  const JobTime too_old = std::max(forgotten, now - kOldestJobTime);
+  const JobTime forgotten = unknown == Unknown::kRun ? JobTime() : votes_lost_up_to;
+  const JobTime too_old = std::max(forgotten, now - kMaxScheduledTimeAge);
   for (const RunEntry& line : entries.lines()) {
     // An attempt that still has the lock, or has only just got this vote, may yet fail and withdraw
     // the vote (J4).
@@ -134,7 +135,7 @@ JobTime JobNode::RefusesTimesUpTo(Unknown unknown) const {
 
 JobTime JobNode::RemembersVotesAfter() const {
   const JobTime oldest = has_failed_admission ? JobTime() : entries.OldestTime();
-  return std::max(lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
+  return std::max(votes_lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
 JobNodes::JobNodes(const QueryResult& result) : quorum_(std::max(result.quorum, 1)) {
@@ -156,14 +157,14 @@ JobTime JobNodes::EarliestBoundOfQuorum(const TimeOfNode& time_of) const {
 
 JobTime JobNodes::QuorumClock() const { return NthLatest(quorum_, &JobNode::now); }
 
-JobTime JobNodes::RefusedUpTo(Unknown unknown) const {
+JobTime JobNodes::TimesRefusedUpTo(Unknown unknown) const {
   return NthLatest(nodes_to_block_quorum(),
                    [unknown](const JobNode& node) { return node.RefusesTimesUpTo(unknown); });
 }
 
-JobTime JobNodes::ForgottenUpTo() const {
+JobTime JobNodes::VotesForgottenUpTo() const {
   return EarliestBoundOfQuorum(
-      [](const JobNode& node) { return node.has_guard ? node.lost_up_to : JobTime(); });
+      [](const JobNode& node) { return node.has_guard ? node.votes_lost_up_to : JobTime(); });
 }
 
 JobTime JobNodes::QuorumAcceptsTimesAfter(Unknown unknown) const {
@@ -175,7 +176,7 @@ JobTime JobNodes::QuorumAcceptsTimesAfter(Unknown unknown) const {
   return std::min(EarliestBoundOfQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
-JobTime JobNodes::RememberedAfter() const {
+JobTime JobNodes::VotesRememberedAfter() const {
   return EarliestBoundOfQuorum(&JobNode::RemembersVotesAfter);
 }
 
@@ -241,7 +242,7 @@ void JobNodes::MergeInto(JobState& state) const {
     return node.state.schedule().number > 0 && node.state.last_loaded_at() == JobTime();
   };
   if (state.last_loaded_at() != JobTime() && QuorumAgrees(lacks_load_time))
-    state.NoteLoadAt(QuorumClock());
+    state.NoteLoadedAt(QuorumClock());
   for (const JobNode& node : nodes_) {
     std::optional<JobPause> command = PauseByOlderVersion(node);
     if (!command) continue;

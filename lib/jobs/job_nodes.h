@@ -23,7 +23,7 @@ namespace holdfast::core {
 // A node accepts scheduled times up to this far ahead of its clock. fire.lua has the same limit.
 inline constexpr milliseconds kJobClockSlack{1'000};
 // A node refuses scheduled times that are this far behind its clock. fire.lua has the same limit.
-inline constexpr milliseconds kOldestJobTime = std::chrono::hours(31 * 24);
+inline constexpr milliseconds kMaxScheduledTimeAge = std::chrono::hours(31 * 24);
 
 // Returns the query that reads a job. `lock_key` is the job's name with the key prefix.
 Query ReadJobQuery(const std::string& lock_key);
@@ -60,7 +60,7 @@ struct JobNode {
   // check it with admit.lua.
   bool awaits_admission = false;
   // The node may have lost its votes for scheduled times up to this one (J3).
-  JobTime lost_up_to{};
+  JobTime votes_lost_up_to{};
   // Whether the client has failed to check the node for a loss of data, so that one may be
   // undetected.
   bool has_failed_admission = false;
@@ -103,7 +103,7 @@ class JobNodes {
   // Returns the latest time that the clocks of a quorum have reached.
   JobTime QuorumClock() const;
   // Returns the scheduled time up to which so many nodes refuse to vote that no quorum is left.
-  JobTime RefusedUpTo(Unknown unknown = Unknown::kSkip) const;
+  JobTime TimesRefusedUpTo(Unknown unknown = Unknown::kSkip) const;
   // Returns the scheduled time up to which so many nodes have already voted or refuse to vote that
   // no quorum is left for a new attempt. Votes count even if they may still be withdrawn.
   JobTime VotedOrRefusedUpTo() const;
@@ -112,9 +112,9 @@ class JobNodes {
   JobTime QuorumAcceptsTimesAfter(Unknown unknown) const;
   // Returns the scheduled time up to which each possible quorum includes a node that may have lost
   // its votes for runs, or zero.
-  JobTime ForgottenUpTo() const;
+  JobTime VotesForgottenUpTo() const;
   // Returns the scheduled time after which a quorum certainly still has all its votes for runs.
-  JobTime RememberedAfter() const;
+  JobTime VotesRememberedAfter() const;
   // A wrong clock can record a run in the future, which blocks the job (J11). If that has happened,
   // returns the time up to which the job counts as run.
   std::optional<JobTime> BlockedUntil(const JobState& state) const;

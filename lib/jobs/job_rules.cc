@@ -26,7 +26,7 @@ constexpr milliseconds kSupersededAgainAfter{10'000};
 constexpr std::size_t kMostRunsToCatchUp = 100;
 // Runs that are older than this are not caught up. That leaves an attempt one minute before the
 // nodes refuse its scheduled time as too old.
-constexpr milliseconds kMaxCatchUpAge = kOldestJobTime - std::chrono::minutes(1);
+constexpr milliseconds kMaxCatchUpAge = kMaxScheduledTimeAge - std::chrono::minutes(1);
 
 // Returns the verdict to wait. `why` is for the log, and is empty for a routine wait.
 JobVerdict WaitVerdict(std::string why) {
@@ -94,7 +94,7 @@ JobVerdict JobRules::Decide(const JobSpec& spec, JobTime now,
   if (auto verdict = SkipIfCatchUpIsTooSlow(spec, now)) return *verdict;
   const JobTime start_by = StartDeadline(spec, situation_.state, due_at, is_previous_running);
   if (auto verdict = GiveUpIfLate(spec, now, start_by)) return *verdict;
-  const JobTime refused_up_to = situation_.nodes.RefusedUpTo(spec.unknown);
+  const JobTime refused_up_to = situation_.nodes.TimesRefusedUpTo(spec.unknown);
   if (situation_.time <= refused_up_to) {
     return GiveUp(std::min(refused_up_to, due_up_to), GapReason::kOvertaken);
   }
@@ -208,7 +208,7 @@ JobVerdict JobRules::GiveUp(JobTime end, GapReason reason) const {
   end = std::min(end, situation_.state.NextTimeWithOutcome(situation_.time) - kSmallestTimeStep);
   if (situation_.gap_being_given_up && situation_.gap_being_given_up->first == situation_.time)
     end = std::min(end, situation_.gap_being_given_up->last);
-  const JobTime remembered_after = situation_.nodes.RememberedAfter();
+  const JobTime remembered_after = situation_.nodes.VotesRememberedAfter();
   if (situation_.time <= remembered_after) end = std::min(end, remembered_after);
   for (const JobNode& node : situation_.nodes.all()) {
     for (const RunEntry& line : node.entries.lines()) {

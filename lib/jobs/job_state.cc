@@ -256,8 +256,8 @@ void JobState::ParseLine(std::string_view text) {
   } else if (line.Matches("success:", /*field_count=*/1)) {
     last_success_ = line.NextTime();
   } else if (line.Matches("trimmed:", /*field_count=*/2)) {
-    trimmed_failure_ = line.NextTime();
-    trimmed_unknown_ = line.NextTime();
+    last_trimmed_failure_at_ = line.NextTime();
+    last_trimmed_unknown_at_ = line.NextTime();
   } else if (line.Matches("listed:", /*field_count=*/1)) {
     last_loaded_at_ = line.NextTime();
   } else if (line.Matches("sponsor:", /*field_count=*/3)) {
@@ -301,9 +301,9 @@ std::string JobState::Text() const {
     absl::StrAppend(&text, "reset:", reset_.number, ":", UnixMs(reset_.at), "\n");
   }
   if (last_success_ != JobTime()) absl::StrAppend(&text, "success:", UnixMs(last_success_), "\n");
-  if (std::max(trimmed_failure_, trimmed_unknown_) != JobTime()) {
-    absl::StrAppend(&text, "trimmed:", UnixMs(trimmed_failure_), ":", UnixMs(trimmed_unknown_),
-                    "\n");
+  if (std::max(last_trimmed_failure_at_, last_trimmed_unknown_at_) != JobTime()) {
+    absl::StrAppend(&text, "trimmed:", UnixMs(last_trimmed_failure_at_), ":",
+                    UnixMs(last_trimmed_unknown_at_), "\n");
   }
   if (last_loaded_at_ != JobTime())
     absl::StrAppend(&text, "listed:", UnixMs(last_loaded_at_), "\n");
@@ -334,17 +334,18 @@ void JobState::Merge(JobState other) {
   MergeFact(other.schedule_, other.settled_up_to_);
   MergeFact(other.pause_);
   last_success_ = std::max(last_success_, other.last_success_);
-  trimmed_failure_ = std::max(trimmed_failure_, other.trimmed_failure_);
-  // History that this merge trims must not raise `trimmed_unknown_`: an outdated copy may call an
-  // outcome unknown that is known by now. So this value is restored at the end.
-  const JobTime trimmed_unknown = std::max(trimmed_unknown_, other.trimmed_unknown_);
-  NoteLoadAt(other.last_loaded_at_);
+  last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, other.last_trimmed_failure_at_);
+  // History that this merge trims must not raise `last_trimmed_unknown_at_`: an outdated copy may
+  // call an outcome unknown that is known by now. So this value is restored at the end.
+  const JobTime last_trimmed_unknown_at =
+      std::max(last_trimmed_unknown_at_, other.last_trimmed_unknown_at_);
+  NoteLoadedAt(other.last_loaded_at_);
   if (other.responsible_scheduler_.rank() > responsible_scheduler_.rank())
     responsible_scheduler_ = other.responsible_scheduler_;
   for (const auto& [planned, run] : other.runs_) MergeFact(run);
   gaps_.insert(gaps_.end(), other.gaps_.begin(), other.gaps_.end());
   JoinAndTrimGaps();
-  trimmed_unknown_ = trimmed_unknown;
+  last_trimmed_unknown_at_ = last_trimmed_unknown_at;
 }
 
 void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
@@ -372,9 +373,9 @@ void JobState::MergeFact(StartedRun started) {
 
 void JobState::TrimOldestRun() {
   const auto& [planned, oldest] = *runs_.begin();
-  trimmed_failure_ = std::max(trimmed_failure_, oldest.failed_at());
+  last_trimmed_failure_at_ = std::max(last_trimmed_failure_at_, oldest.failed_at());
   if (!oldest.run.ended && !oldest.run.overlaps) {
-    trimmed_unknown_ = std::max(trimmed_unknown_, planned);
+    last_trimmed_unknown_at_ = std::max(last_trimmed_unknown_at_, planned);
   }
   runs_.erase(runs_.begin());
 }
@@ -432,7 +433,7 @@ void JobState::JoinAndTrimGaps() {
   while (gaps_.size() > kMostRunsOrGaps) {
     const JobGap& oldest = gaps_.front();
     if (InfoOfGapReason(oldest.reason).kind == GapKind::kUnknown) {
-      trimmed_unknown_ = std::max(trimmed_unknown_, oldest.last);
+      last_trimmed_unknown_at_ = std::max(last_trimmed_unknown_at_, oldest.last);
     }
     gaps_.erase(gaps_.begin());
   }
@@ -456,7 +457,7 @@ void JobState::MergeFact(const JobReset& reset) {
   if (reset.rank() <= reset_.rank()) return;
   reset_ = reset;
   for (JobTime* const time : {&settled_up_to_, &schedule_.since, &pause_.at, &last_success_,
-                              &trimmed_failure_, &trimmed_unknown_}) {
+                              &last_trimmed_failure_at_, &last_trimmed_unknown_at_}) {
     *time = std::min(*time, reset.at);
   }
   runs_.erase(runs_.upper_bound(reset.at), runs_.end());

@@ -187,7 +187,7 @@ class JobState {
   void SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
                                std::string user = "");
   // Notes that a scheduler started or reloaded at `time`, and that this job was among its jobs.
-  void NoteLoadAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }
+  void NoteLoadedAt(JobTime time) { last_loaded_at_ = std::max(last_loaded_at_, time); }
   // Notes that each scheduled time up to `time` is settled: it has a run, or a reason for none.
   void SettleUpTo(JobTime time) { settled_up_to_ = std::max(settled_up_to_, time); }
 
@@ -199,9 +199,9 @@ class JobState {
   // When the last successful run ended, or zero.
   JobTime last_success() const { return last_success_; }
   // The end of the latest failed run that was trimmed from the history, or zero.
-  JobTime trimmed_failure() const { return trimmed_failure_; }
+  JobTime last_trimmed_failure_at() const { return last_trimmed_failure_at_; }
   // The latest scheduled time with an unknown outcome that was trimmed from the history, or zero.
-  JobTime trimmed_unknown() const { return trimmed_unknown_; }
+  JobTime last_trimmed_unknown_at() const { return last_trimmed_unknown_at_; }
   // Returns null if no scheduler has become responsible for the present schedule.
   const ResponsibleScheduler* responsible_scheduler() const {
     return responsible_scheduler_.number > 0 && responsible_scheduler_.since == schedule_.since
@@ -236,12 +236,13 @@ class JobState {
   bool IsGapFilledByRun(const JobGap& gap) const;
 
   JobSchedule schedule_;
-  JobTime settled_up_to_{};    // Each scheduled time up to this one has a recorded outcome.
-  JobPause pause_;             // The last pause or resume.
-  JobReset reset_;             // The last reset by an operator.
-  JobTime last_success_{};     // When the last successful run ended.
-  JobTime trimmed_failure_{};  // The end of the latest failed run that was trimmed from `runs_`.
-  JobTime trimmed_unknown_{};  // The latest time with an unknown outcome that was trimmed.
+  JobTime settled_up_to_{};            // Each scheduled time up to this one has a recorded outcome.
+  JobPause pause_;                     // The last pause or resume.
+  JobReset reset_;                     // The last reset by an operator.
+  JobTime last_success_{};             // When the last successful run ended.
+  JobTime last_trimmed_failure_at_{};  // The end of the latest failed run that was trimmed from
+                                       // `runs_`.
+  JobTime last_trimmed_unknown_at_{};  // The latest time with an unknown outcome that was trimmed.
   ResponsibleScheduler
       responsible_scheduler_;           // Outdated if it is for another schedule than `schedule_`.
   JobTime last_loaded_at_{};            // When a scheduler last started or reloaded with this job.

@@ -266,7 +266,7 @@ bool ScheduledJob::RecordReloadAndResponsibility(const JobNodes& nodes) {
     state_.SetResponsibleScheduler(self, spec_.origin, spec_.user);
   }
   const bool has_changed = becomes_responsible || state_.last_loaded_at() < loaded_at;
-  state_.NoteLoadAt(loaded_at);
+  state_.NoteLoadedAt(loaded_at);
   const auto shows_load = [&](const JobNode& node) {
     return node.state.last_loaded_at() >= loaded_at;
   };

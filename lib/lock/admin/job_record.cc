@@ -93,8 +93,8 @@ void AddSchedule(const core::JobState& state, const core::Heartbeats& heartbeats
 
 // Fills in when the job last failed, and the last scheduled time whose outcome is unknown.
 void AddLastFailureAndUnknown(const core::JobState& state, JobRecord& job) {
-  core::JobTime last_failure = state.trimmed_failure();
-  core::JobTime last_unknown = state.trimmed_unknown();
+  core::JobTime last_failure = state.last_trimmed_failure_at();
+  core::JobTime last_unknown = state.last_trimmed_unknown_at();
   for (const auto& [planned, started] : state.runs()) {
     const JobRecord::Run& run = started.run;
     last_failure = std::max(last_failure, started.failed_at());
@@ -124,7 +124,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   nodes.MergeInto(state);
   JobRecord job = {
       .name = name, .blocked_until = nodes.BlockedUntil(state), .read_at = nodes.QuorumClock()};
-  if (const core::JobTime time = nodes.ForgottenUpTo(); time != core::JobTime()) {
+  if (const core::JobTime time = nodes.VotesForgottenUpTo(); time != core::JobTime()) {
     job.forgotten_up_to = time;
   }
   AddRunsFromRunRecords(nodes, state);

@@ -13,7 +13,7 @@ class HeartbeatsTest : public ::testing::Test {
     world_.servers[0].skew = 1h;
     job_.MergeFact(JobSchedule{1, kEpoch, {}, "UTC all"}, kEpoch);
     job_.SetResponsibleScheduler(sponsor_, "file:1");
-    job_.NoteLoadAt(kEpoch);
+    job_.NoteLoadedAt(kEpoch);
     Send(&sponsor_);
   }
 

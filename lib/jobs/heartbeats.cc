@@ -45,10 +45,10 @@ Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* ow
   return query;
 }
 
-std::string SampleOfJobs(const std::vector<std::string_view>& names) {
+std::string SampleOfJobNames(const std::vector<std::string_view>& names) {
   std::set<std::uint32_t> lowest;
   for (const std::string_view name : names) {
-    lowest.insert(static_cast<std::uint32_t>(HashOfJob(name)));
+    lowest.insert(static_cast<std::uint32_t>(HashOfJobName(name)));
     if (lowest.size() > kJobNameSampleSize) lowest.erase(std::prev(lowest.end()));
   }
   std::string job_name_sample;
@@ -139,8 +139,8 @@ bool Heartbeats::StillHasJob(const ResponsibleScheduler& responsible) const {
   return IsAlive(found->second) && found->second.loaded_at <= responsible.heartbeat.loaded_at;
 }
 
-std::optional<JobRecord::Conflict> Heartbeats::ConflictOf(std::string_view job) const {
-  const std::uint64_t hash = HashOfJob(job);
+std::optional<JobRecord::Conflict> Heartbeats::NameConflictOf(std::string_view job) const {
+  const std::uint64_t hash = HashOfJobName(job);
   for (const auto& [id, heartbeat] : heartbeats_) {
     const auto conflict = heartbeat.conflicts.find(hash);
     if (conflict == heartbeat.conflicts.end() || !IsAlive(heartbeat)) continue;
@@ -175,7 +175,7 @@ JobTime Heartbeats::TimeOfReloadWithoutJob(const SchedulerHeartbeat& responsible
 }
 
 // The hash function is FNV-1a, with 64 bits.
-std::uint64_t HashOfJob(std::string_view name) {
+std::uint64_t HashOfJobName(std::string_view name) {
   constexpr std::uint64_t kOffsetBasis = 0xCBF2'9CE4'8422'2325;
   constexpr std::uint64_t kPrime = 0x0000'0100'0000'01B3;
   std::uint64_t hash = kOffsetBasis;

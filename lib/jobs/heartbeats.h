@@ -29,10 +29,10 @@ inline constexpr milliseconds kPeriodicSyncTimePerJob{21};
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own = nullptr);
 
 // Returns a hash of a job's name that is the same on all machines, and in all versions.
-std::uint64_t HashOfJob(std::string_view name);
+std::uint64_t HashOfJobName(std::string_view name);
 // Returns the lowest few hashes of `names`, for a heartbeat. If two schedulers have mostly the same
 // jobs, their samples overlap.
-std::string SampleOfJobs(const std::vector<std::string_view>& names);
+std::string SampleOfJobNames(const std::vector<std::string_view>& names);
 
 // Describes a job whose responsible scheduler has stopped, is silent, or no longer has the job.
 struct SchedulerAbsence {
@@ -66,7 +66,7 @@ class Heartbeats {
   bool StillHasJob(const ResponsibleScheduler& responsible) const;
   // If a live scheduler reports that a user's job of this name is ignored, because the name belongs
   // to somebody else, returns that user and the scheduler's host (J19).
-  std::optional<JobRecord::Conflict> ConflictOf(std::string_view job) const;
+  std::optional<JobRecord::Conflict> NameConflictOf(std::string_view job) const;
 
  private:
   // Whether the scheduler has not stopped, and its heartbeat is recent.

@@ -30,7 +30,7 @@ class JobListener {
   virtual ~JobListener() = default;
 
   // Begins to acquire the job's lock, and then to run the job. The listener later reports its
-  // progress to the SchedulerCore, with MayStart(), OnRun() and OnAttemptOver().
+  // progress to the SchedulerCore, with MayStartRun(), OnRunStartedOrEnded() and OnAttemptOver().
   virtual void StartAttempt(const JobAttempt& attempt) = 0;
 
   // Reports a run that another host or process has started.
@@ -51,7 +51,7 @@ class JobHost {
 
   virtual JobTime Now() = 0;
   // Parses a stored schedule, "<zone> <times>". Returns null if this process cannot parse it.
-  virtual NextJobTime ParseTimes(const std::string& times) = 0;
+  virtual NextJobTime ParseStoredSchedule(const std::string& times) = 0;
 
   // Returns the number of the group of nodes that stores the job's lock and records.
   virtual int GroupOf(const std::string& job) = 0;
@@ -59,7 +59,7 @@ class JobHost {
   virtual void Send(int group, Query query, QueryDone done) = 0;
   // Makes the client run admit.lua again on the nodes that have lost their data while they were
   // connected. These nodes do not vote until that check has been made.
-  virtual void Readmit() = 0;
+  virtual void ReadmitNodes() = 0;
 };
 
 }  // namespace holdfast::core

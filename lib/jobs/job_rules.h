@@ -52,7 +52,7 @@ struct JobVerdict {
   Kind kind = Kind::kWait;
   JobGap gap = {};       // With kWriteCutoff and kRecordGap: the scheduled times that are given up.
   std::string why = {};  // An explanation for the log. Empty for a wait that is routine.
-  // With kAttempt: the run must not start after this time. ScheduledJob::MayStart() enforces the
+  // With kAttempt: the run must not start after this time. ScheduledJob::MayStartRun() enforces the
   // deadline. No assertion checks it at the start itself, because the clock has moved on by then.
   JobTime start_by = JobTime::max();
   // With kAttempt: whether some node that can vote refuses the run's scheduled time.

@@ -160,9 +160,9 @@ std::string JobTimeText(JobTime time) {
                           absl::UTCTimeZone());
 }
 
-std::string_view GapWord(GapReason reason) { return InfoOfGapReason(reason).word; }
+std::string_view GapReasonWord(GapReason reason) { return InfoOfGapReason(reason).word; }
 
-std::optional<GapReason> ParseGapWord(std::string_view word) {
+std::optional<GapReason> ParseGapReasonWord(std::string_view word) {
   for (std::size_t i = 0; i < kGapReasonInfos.size(); ++i) {
     if (kGapReasonInfos[i].word == word) return static_cast<GapReason>(i);
   }
@@ -213,7 +213,8 @@ std::string ResponsibleScheduler::User() const {
   return std::string(file.substr(file.rfind('/') + 1));
 }
 
-bool ResponsibleScheduler::HasOwner(const std::string& user, std::string_view job_origin) const {
+bool ResponsibleScheduler::HasSameOwner(const std::string& user,
+                                        std::string_view job_origin) const {
   if (User() == user) return true;
   // Without a stored user, the same file implies the same owner. User() cannot derive the user from
   // a path that is a link to a crontab, or from a file that is not named after its user.
@@ -281,7 +282,7 @@ void JobState::ParseLine(std::string_view text) {
     gap.after = line.NextTime();
     gap.first = line.NextTime();
     gap.last = line.NextTime();
-    gap.reason = ParseGapWord(line.NextText()).value_or(GapReason::kForgotten);
+    gap.reason = ParseGapReasonWord(line.NextText()).value_or(GapReason::kForgotten);
     MergeFact(gap);
   }
 }
@@ -323,7 +324,7 @@ std::string JobState::Text() const {
   }
   for (const JobGap& gap : gaps_) {
     absl::StrAppend(&text, "gap:", UnixMs(gap.after), ":", UnixMs(gap.first), ":", UnixMs(gap.last),
-                    ":", ToAbsl(GapWord(gap.reason)), "\n");
+                    ":", ToAbsl(GapReasonWord(gap.reason)), "\n");
   }
   return text;
 }

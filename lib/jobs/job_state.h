@@ -44,8 +44,8 @@ enum class GapReason : std::uint8_t {
 };
 
 // Convert between a reason and the word that stands for it on the nodes, such as "late".
-std::string_view GapWord(GapReason reason);
-std::optional<GapReason> ParseGapWord(std::string_view word);
+std::string_view GapReasonWord(GapReason reason);
+std::optional<GapReason> ParseGapReasonWord(std::string_view word);
 
 // A gap in a job's history: consecutive scheduled times, from `first` to `last`, without a run.
 struct JobGap {
@@ -141,7 +141,7 @@ struct ResponsibleScheduler {
   std::string User() const;
   // Whether the job that `user` has defined at `job_origin` belongs to the same user as this
   // scheduler's job, or both belong to the system.
-  bool HasOwner(const std::string& user, std::string_view job_origin) const;
+  bool HasSameOwner(const std::string& user, std::string_view job_origin) const;
 
   // A merge keeps the copy with the higher rank.
   auto rank() const {

@@ -34,7 +34,7 @@ enum RunEntryField {
 
 std::optional<GapReason> RunEntry::gap_reason() const {
   if (is_run_record() || !result.starts_with(kGivenUpPrefix)) return std::nullopt;
-  return ParseGapWord(std::string_view(result).substr(kGivenUpPrefix.size()));
+  return ParseGapReasonWord(std::string_view(result).substr(kGivenUpPrefix.size()));
 }
 
 StartedRun RunEntry::AsRun() const {
@@ -100,7 +100,7 @@ void RunEntries::AddGapCutoff(JobTime time, GapReason reason, JobTime now) {
   if (HasCutoffAtOrAfter(time)) return;
   InsertCutoff({.scheduled_time = time,
                 .began = now,
-                .result = std::string(kGivenUpPrefix).append(GapWord(reason))});
+                .result = std::string(kGivenUpPrefix).append(GapReasonWord(reason))});
 }
 
 void RunEntries::AddSettledCutoff(JobTime time, JobTime now) {

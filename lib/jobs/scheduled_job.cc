@@ -157,7 +157,7 @@ void ScheduledJob::PreventCatchUpAfterRemoval() {
 
 bool ScheduledJob::HasOtherOwner() const {
   const ResponsibleScheduler* const responsible = state_.responsible_scheduler();
-  return responsible != nullptr && !responsible->HasOwner(spec_.user, spec_.origin);
+  return responsible != nullptr && !responsible->HasSameOwner(spec_.user, spec_.origin);
 }
 
 bool ScheduledJob::OutranksOwner() const {
@@ -293,7 +293,7 @@ bool ScheduledJob::IsStoredScheduleAbandoned(const JobNodes& nodes) {
     return schedulers_.heartbeats.AbsenceOf(state_).value_or(SchedulerAbsence()).is_unattended;
   }
   // Holdfast 0.1.0 writes no heartbeats, so only an overdue run shows that its schedulers are gone.
-  const NextJobTime stored_times = host_.ParseTimes(state_.schedule().times);
+  const NextJobTime stored_times = host_.ParseStoredSchedule(state_.schedule().times);
   if (!stored_times || nodes.RunHoldingLock(state_) || !nodes.QuorumAgrees(&JobNode::is_open))
     return false;
   const JobTime pending_time = AdvanceToPendingTime(state_, stored_times);
@@ -361,7 +361,7 @@ ScheduledJob::NextStep ScheduledJob::RegisterSchedule(const JobNodes& nodes) {
   // If the times stay the same and only the delay changes, the pending runs stay, too.
   const bool has_same_times = stored.times == spec_.times;
   JobTime settled = has_same_times ? state_.settled_up_to() : schedule_effective_from_;
-  const NextJobTime old_times = has_same_times ? nullptr : host_.ParseTimes(stored.times);
+  const NextJobTime old_times = has_same_times ? nullptr : host_.ParseStoredSchedule(stored.times);
   const JobTime old_pending_time = old_times ? AdvanceToPendingTime(state_, old_times) : kJobNever;
   if (old_pending_time <= schedule_effective_from_) {
     SetPendingTime(old_pending_time);
@@ -511,11 +511,11 @@ bool ScheduledJob::IsCurrentAttempt(std::uint64_t id) const {
 
 // While the attempt waited for the lock, the job may have been disabled, or the run may have become
 // too late (J4).
-bool ScheduledJob::MayStart(std::uint64_t id) {
+bool ScheduledJob::MayStartRun(std::uint64_t id) {
   return IsCurrentAttempt(id) && spec_.next_time_after && host_.Now() <= pending_run_.start_by;
 }
 
-void ScheduledJob::OnRun(std::uint64_t id, const StartedRun& run) {
+void ScheduledJob::OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run) {
   if (IsCurrentAttempt(id)) attempt_.reset();
   state_.MergeFact(run);
   if (run.run.ended) {

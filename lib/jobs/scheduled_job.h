@@ -76,9 +76,9 @@ class ScheduledJob {
   NextStep AwaitRoomForAttempt(bool is_at_max_running);
 
   // Whether the attempt, which has acquired the lock, may still start its run.
-  bool MayStart(std::uint64_t id);
+  bool MayStartRun(std::uint64_t id);
   // Records that the attempt's run has started or ended.
-  void OnRun(std::uint64_t id, const StartedRun& run);
+  void OnRunStartedOrEnded(std::uint64_t id, const StartedRun& run);
   // Records the end of an attempt. If its run has not started, sets the time for a retry.
   void OnAttemptOver(std::uint64_t id, const std::string& error, bool failed_start);
 

@@ -57,7 +57,7 @@ void SchedulerCore::StartHeartbeat(std::string id, SchedulerRecord self) {
   have_jobs_changed_ = true;
 }
 
-void SchedulerCore::SetIncomplete(bool is_incomplete) {
+void SchedulerCore::SetHasUnreadableJobs(bool is_incomplete) {
   const ReentryCheck check(*this);
   has_unreadable_jobs_ = is_incomplete;
 }
@@ -94,7 +94,7 @@ void SchedulerCore::Stop() {
   is_stopped_ = true;
 }
 
-void SchedulerCore::UseNodes(std::string key_prefix, milliseconds max_ttl) {
+void SchedulerCore::OnReconnected(std::string key_prefix, milliseconds max_ttl) {
   const ReentryCheck check(*this);
   Assert(!is_syncing(), "the nodes do not change during a sync");
   options_.key_prefix = std::move(key_prefix);
@@ -165,7 +165,7 @@ void SchedulerCore::DoPeriodicWork(JobTime now, milliseconds interval) {
   periodic_syncs_left_ = std::max<std::size_t>({periodic_syncs_left_, 1, jobs_per_batch});
   if (needs_readmission_) {
     needs_readmission_ = false;
-    host_.Readmit();
+    host_.ReadmitNodes();
   }
 }
 
@@ -200,7 +200,7 @@ void SchedulerCore::NoteStartOrReload() {
   }
   SchedulerHeartbeat& self = schedulers_.self;
   self.scheduler.jobs = names.size();
-  self.job_name_sample = SampleOfJobs(names);
+  self.job_name_sample = SampleOfJobNames(names);
   self.loaded_at = std::max(host_.Now(), self.loaded_at + milliseconds(1));
 }
 
@@ -267,7 +267,7 @@ std::map<std::uint64_t, std::string> SchedulerCore::JobNameConflicts() const {
   for (const auto& [name, entry] : entries_) {
     const std::string user = entry.job.ConflictingUser();
     if (entry.is_removed || user.empty()) continue;
-    conflicts[HashOfJob(name)] = Printable(user, kLongestUserName);
+    conflicts[HashOfJobName(name)] = Printable(user, kLongestUserName);
     if (conflicts.size() == kMostReportedConflicts) break;
   }
   return conflicts;
@@ -433,19 +433,19 @@ SchedulerCore::Attempt& SchedulerCore::AttemptWithId(std::uint64_t attempt_id) {
   return attempts_.at(attempt_id);
 }
 
-bool SchedulerCore::MayStart(std::uint64_t attempt_id) {
+bool SchedulerCore::MayStartRun(std::uint64_t attempt_id) {
   const ReentryCheck check(*this);
   JobEntry& entry = *AttemptWithId(attempt_id).entry;
-  return !is_stopped_ && !entry.is_removed && entry.job.MayStart(attempt_id);
+  return !is_stopped_ && !entry.is_removed && entry.job.MayStartRun(attempt_id);
 }
 
-void SchedulerCore::OnRun(std::uint64_t attempt_id, const StartedRun& run) {
+void SchedulerCore::OnRunStartedOrEnded(std::uint64_t attempt_id, const StartedRun& run) {
   const ReentryCheck check(*this);
   Attempt& attempt = AttemptWithId(attempt_id);
   if (!attempt.has_started_run) --starting_attempt_count_;
   attempt.has_started_run = true;
   JobEntry& entry = *attempt.entry;
-  entry.job.OnRun(attempt_id, run);
+  entry.job.OnRunStartedOrEnded(attempt_id, run);
   entry.has_unsynced_run = true;
   SyncSoon(entry);
 }

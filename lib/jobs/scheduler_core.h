@@ -44,7 +44,7 @@ class SchedulerCore {
   void StartHeartbeat(std::string id, SchedulerRecord self);
   // Sets whether some job definitions could not be read. While that is so, the heartbeat does not
   // announce a reload, so nobody concludes that the missing jobs were removed (J17).
-  void SetIncomplete(bool is_incomplete);
+  void SetHasUnreadableJobs(bool is_incomplete);
 
   // Adds a job, or replaces its definition. `defined_at` is when the scheduler got the definition.
   // Runs in progress continue.
@@ -64,7 +64,7 @@ class SchedulerCore {
   bool is_syncing() const { return syncs_in_progress_ > 0; }
   // Call this when the host has connected again, perhaps to other nodes. All jobs are then synced
   // with these nodes. is_syncing() must be false.
-  void UseNodes(std::string key_prefix, milliseconds max_ttl);
+  void OnReconnected(std::string key_prefix, milliseconds max_ttl);
 
   // Starts the work that is due: syncs of jobs with the nodes, and the heartbeat. Returns when to
   // call it again.
@@ -74,9 +74,9 @@ class SchedulerCore {
   // must come from JobListener::StartAttempt(), and the attempt must not be over.
   //
   // Call this once the attempt has the lock. If it returns false, withdraw without running the job.
-  bool MayStart(std::uint64_t attempt_id);
+  bool MayStartRun(std::uint64_t attempt_id);
   // Call this when the run has started, and again when it has ended.
-  void OnRun(std::uint64_t attempt_id, const StartedRun& run);
+  void OnRunStartedOrEnded(std::uint64_t attempt_id, const StartedRun& run);
   // The last call for each attempt. `error` says why the run has not started, unless another host
   // has taken it. `failed_start` means that this host cannot start the job's command.
   void OnAttemptOver(std::uint64_t attempt_id, const std::string& error, bool failed_start);
@@ -206,7 +206,7 @@ class SchedulerCore {
   // How many nodes could vote, according to the last log line about failing nodes.
   NodeHealth last_logged_failure_ = NodeHealth::kAllNodesVote;
   JobTime failure_logged_at_{};  // When that line was written.
-  // Whether some node has lost its data, and will not vote until JobHost::Readmit() is called.
+  // Whether some node has lost its data, and will not vote until JobHost::ReadmitNodes() is called.
   bool needs_readmission_ = false;
 
   bool is_stopped_ = false;

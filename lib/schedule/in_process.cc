@@ -125,7 +125,7 @@ void InProcessRun::OnAcquired(absl::StatusOr<Lock> lock) {
   }
   lock_ = *std::move(lock);
   // Since the attempt began, the job may have been replaced, or the scheduler asked to stop.
-  const bool may_start = context_.scheduler.MayStart(attempt_.id) &&
+  const bool may_start = context_.scheduler.MayStartRun(attempt_.id) &&
                          context_.setup.jobs->Find(attempt_.job) == entry_ &&
                          !context_.stop.stop_requested();
   if (!may_start) {
@@ -157,7 +157,7 @@ void InProcessRun::StartRun() {
                    .overlaps = entry_->options.overlap == Overlap::kAllow,
                    .may_repeat = lock_->may_repeat()},
                   std::string(lock_->token())};
-  context_.scheduler.OnRun(attempt_.id, started_run_);
+  context_.scheduler.OnRunStartedOrEnded(attempt_.id, started_run_);
   event_ = {.job = attempt_.job,
             .planned = std::chrono::floor<std::chrono::seconds>(attempt_.planned),
             .late = attempt_.late,
@@ -233,7 +233,7 @@ void InProcessRun::EndRun() {
 }
 
 void InProcessRun::OnReleased(const absl::Status& released) {
-  context_.scheduler.OnRun(attempt_.id, started_run_);
+  context_.scheduler.OnRunStartedOrEnded(attempt_.id, started_run_);
   if (const absl::Status lost = LossOf(attempt_.job, released);
       has_no_error_of_its_own() && !lost.ok()) {
     event_.kind = JobEvent::Kind::kLost;

@@ -19,7 +19,7 @@ using std::chrono::seconds;
 
 seconds DelayOf(std::string_view job, seconds spread) {
   if (spread.count() <= 0) return seconds(0);
-  return seconds(core::HashOfJob(job) % static_cast<std::uint64_t>(spread.count()));
+  return seconds(core::HashOfJobName(job) % static_cast<std::uint64_t>(spread.count()));
 }
 
 core::JobTime UnixNow() {
@@ -88,8 +88,8 @@ void SchedulerIo::Stop(std::function<void()> on_idle) {
   Wake();
 }
 
-void SchedulerIo::OnRun(std::uint64_t attempt, const core::StartedRun& run) {
-  scheduler_.OnRun(attempt, run);
+void SchedulerIo::OnRunStartedOrEnded(std::uint64_t attempt, const core::StartedRun& run) {
+  scheduler_.OnRunStartedOrEnded(attempt, run);
   Wake();
 }
 
@@ -117,7 +117,7 @@ void SchedulerIo::Advance() {
     if (scheduler_.is_syncing()) return;
     state_ = &AdminCalls::StateOf(*next_client_);
     client_ = std::exchange(next_client_, std::nullopt);
-    scheduler_.UseNodes(state().options().key_prefix, state().options().max_ttl);
+    scheduler_.OnReconnected(state().options().key_prefix, state().options().max_ttl);
   }
   if (!client_) return;
   const core::JobTime advance_at = scheduler_.Advance();
@@ -127,7 +127,7 @@ void SchedulerIo::Advance() {
   });
 }
 
-core::NextJobTime SchedulerIo::ParseTimes(const std::string& times) {
+core::NextJobTime SchedulerIo::ParseStoredSchedule(const std::string& times) {
   return admin::ParseStoredTimes(times);
 }
 
@@ -155,7 +155,7 @@ void SchedulerIo::Send(int group, core::Query query, core::QueryDone done) {
 
 // The probe asks each node for a lock. A node that has lost its data refuses, and that makes the
 // client check and admit it again.
-void SchedulerIo::Readmit() {
+void SchedulerIo::ReadmitNodes() {
   if (state().CheckWritable().ok()) state().Probe([](auto&&) {});
 }
 

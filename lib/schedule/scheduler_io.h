@@ -50,7 +50,7 @@ class SchedulerIo final : private core::JobHost {
   // SchedulerCore describes the functions that have the same names there. `file` is where the jobs
   // are defined.
   void StartHeartbeat(const std::string& file);
-  void SetIncomplete(bool is_incomplete) { scheduler_.SetIncomplete(is_incomplete); }
+  void SetHasUnreadableJobs(bool is_incomplete) { scheduler_.SetHasUnreadableJobs(is_incomplete); }
   void Put(core::JobSpec spec, core::JobTime defined_at, std::vector<core::JobSpec> rivals = {});
   void Remove(const std::string& name);
   // `on_idle` is called once, when idle() has become true. It may destroy the scheduler.
@@ -62,8 +62,8 @@ class SchedulerIo final : private core::JobHost {
     return connecting_clients_ == 0 && !is_advance_posted_ && scheduler_.is_idle();
   }
 
-  bool MayStart(std::uint64_t attempt) { return scheduler_.MayStart(attempt); }
-  void OnRun(std::uint64_t attempt, const core::StartedRun& run);
+  bool MayStartRun(std::uint64_t attempt) { return scheduler_.MayStartRun(attempt); }
+  void OnRunStartedOrEnded(std::uint64_t attempt, const core::StartedRun& run);
   void OnAttemptOver(std::uint64_t attempt, const std::string& error, bool failed_start);
 
   // Posts a call of SchedulerCore::Advance(), which does what is due, unless one is posted already.
@@ -71,10 +71,10 @@ class SchedulerIo final : private core::JobHost {
 
  private:
   core::JobTime Now() override { return UnixNow(); }
-  core::NextJobTime ParseTimes(const std::string& times) override;
+  core::NextJobTime ParseStoredSchedule(const std::string& times) override;
   int GroupOf(const std::string& job) override;
   void Send(int group, core::Query query, core::QueryDone done) override;
-  void Readmit() override;
+  void ReadmitNodes() override;
 
   void Advance();
   ClientState& state() const { return *state_; }

@@ -86,7 +86,7 @@ void JobAttempts::OnMessage(JobProcess& process, const JobMessage& message) {
   using Kind = JobMessage::Kind;
   const int channel = process.channel.native_handle();
   if (message.kind == Kind::kAsk) {
-    process.allowed = !process.withdrawn && scheduler_.MayStart(process.attempt.id) &&
+    process.allowed = !process.withdrawn && scheduler_.MayStartRun(process.attempt.id) &&
                       SendJobMessage(channel, {Kind::kYes});
     if (!process.allowed) shutdown(channel, SHUT_WR);
   } else if (message.kind != Kind::kRun) {
@@ -94,7 +94,7 @@ void JobAttempts::OnMessage(JobProcess& process, const JobMessage& message) {
     End(process, process.withdrawn ? "" : message.text, message.kind == Kind::kFailedStart);
   } else if (const auto run = message.run()) {
     process.ended = run->run.ended.has_value();
-    scheduler_.OnRun(process.attempt.id, *run);
+    scheduler_.OnRunStartedOrEnded(process.attempt.id, *run);
   }
 }
 

@@ -166,7 +166,7 @@ void SchedulerDaemon::Run(JobsFile file, core::JobTime start) {
   const std::vector<int> early_signals = Connect();
   stamps_ = file.stamps;
   if (IsFolder(options_.file)) WatchFolder(stamps_);
-  scheduler_.SetIncomplete(!file.errors.empty());
+  scheduler_.SetHasUnreadableJobs(!file.errors.empty());
   Load(std::move(file.jobs), start);
   scheduler_.StartHeartbeat(net::AbsolutePath(options_.file));
   attempts_.Reap();
@@ -256,7 +256,7 @@ void SchedulerDaemon::Reload() {
   stamps_ = file->stamps;
   attempts_.Withdraw();  // They have the old commands. The scheduler starts them again.
   Announce("reloaded", "reloaded; ", *file);
-  scheduler_.SetIncomplete(!file->errors.empty());
+  scheduler_.SetHasUnreadableJobs(!file->errors.empty());
   Load(std::move(file->jobs), start);
 }
 

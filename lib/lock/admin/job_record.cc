@@ -141,7 +141,7 @@ JobRecord ToJobRecord(const std::string& name, core::QueryResult result,
   }
   if (state.last_success() != core::JobTime()) job.last_success = state.last_success();
   AddLastFailureAndUnknown(state, job);
-  job.conflict = heartbeats.ConflictOf(name);
+  job.conflict = heartbeats.NameConflictOf(name);
   if (!state.schedule().times.empty()) {
     AddSchedule(state, heartbeats, job);
   } else if (state.schedule().number > 0) {

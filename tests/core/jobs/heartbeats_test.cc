@@ -19,7 +19,7 @@ class HeartbeatsTest : public ::testing::Test {
 
   SchedulerHeartbeat Loaded(const std::string& host,
                             const std::vector<std::string_view>& jobs) const {
-    return {host, {.host = host, .file = "file"}, world_.now(), SampleOfJobs(jobs)};
+    return {host, {.host = host, .file = "file"}, world_.now(), SampleOfJobNames(jobs)};
   }
   QueryResult Send(const SchedulerHeartbeat* beat) {
     QueryResult answers;

@@ -175,8 +175,8 @@ TEST(JobOwnerTest, TheOwnerSurvivesAReleaseThatRemovesItsLine) {
   const std::string text = state.Text();
   EXPECT_EQ(JobState::Parse(text).responsible_scheduler()->User(), "alice");
   JobState stripped = JobState::Parse(text.substr(0, text.find("owner:")));
-  EXPECT_TRUE(stripped.responsible_scheduler()->HasOwner("alice", "/etc/link-to-a-crontab:4"));
-  EXPECT_FALSE(stripped.responsible_scheduler()->HasOwner("bob", "/var/spool/cron/bob:1"));
+  EXPECT_TRUE(stripped.responsible_scheduler()->HasSameOwner("alice", "/etc/link-to-a-crontab:4"));
+  EXPECT_FALSE(stripped.responsible_scheduler()->HasSameOwner("bob", "/var/spool/cron/bob:1"));
   stripped.Merge(state);
   EXPECT_EQ(stripped.Text(), text);
 }

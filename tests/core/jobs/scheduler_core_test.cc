@@ -48,7 +48,7 @@ class SchedulerCoreTest : public ::testing::Test {
     std::string text;
     for (const JobGap& gap : record.gaps()) {
       absl::StrAppend(&text, text.empty() ? "" : " ", (gap.first - kEpoch) / 1s, "-",
-                      (gap.last - kEpoch) / 1s, " ", std::string(GapWord(gap.reason)));
+                      (gap.last - kEpoch) / 1s, " ", std::string(GapReasonWord(gap.reason)));
     }
     return text;
   }
@@ -241,7 +241,7 @@ TEST_F(SchedulerCoreTest, StalledAttemptDoesNotHoldUpTheJob) {
   Until(T(7) + 3s);
   EXPECT_EQ(Gaps(), "10-60 superseded");
   EXPECT_TRUE(stage_.job().HasRun(T(7)));
-  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStart(1)); });
+  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStartRun(1)); });
   host.EndAttempt(1);
 }
 
@@ -250,12 +250,13 @@ TEST_F(SchedulerCoreTest, StalledAttemptDoesNotDisturbItsSuccessor) {
   stage_.mishaps.hangs = true;
   Host& host = stage_.StartHost();
   Until(T(7) + 3s);
-  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStart(1)); });
+  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStartRun(1)); });
   host.EndAttempt(1);
-  host.Tell([](SchedulerCore& board) { EXPECT_TRUE(board.MayStart(2)); });
+  host.Tell([](SchedulerCore& board) { EXPECT_TRUE(board.MayStartRun(2)); });
   stage_.Deploy("");
   host.Load();
-  host.Tell([](SchedulerCore& board) { EXPECT_FALSE(board.MayStart(2)) << "the job is disabled"; });
+  host.Tell(
+      [](SchedulerCore& board) { EXPECT_FALSE(board.MayStartRun(2)) << "the job is disabled"; });
 }
 
 TEST_F(SchedulerCoreTest, OpenTimesOfAPausedJobAreSkippedWhenItsScheduleChanges) {
@@ -278,9 +279,9 @@ TEST_F(SchedulerCoreTest, RemovedOrStoppedJobsStartNothing) {
   Until(T(1) + 1s);
   EXPECT_THAT(host.notices, Contains(HasSubstr("its maximum number of jobs")));
   host.Tell([](SchedulerCore& board) {
-    EXPECT_TRUE(board.MayStart(1));
+    EXPECT_TRUE(board.MayStartRun(1));
     for (const char* name : {"job0", "job1", "job2", "unknown"}) board.Remove(name);
-    EXPECT_FALSE(board.MayStart(1));
+    EXPECT_FALSE(board.MayStartRun(1));
   });
   host.EndAttempt(1);
   Until(T(1) + 2s);
@@ -288,7 +289,7 @@ TEST_F(SchedulerCoreTest, RemovedOrStoppedJobsStartNothing) {
   Until(T(1) + 3s);
   host.Tell([](SchedulerCore& board) {
     board.Stop();
-    EXPECT_FALSE(board.MayStart(2));
+    EXPECT_FALSE(board.MayStartRun(2));
     EXPECT_FALSE(board.is_idle());
   });
   host.EndAttempt(2);
@@ -302,7 +303,7 @@ TEST_F(SchedulerCoreTest, JobsGoOnAfterTheHostHasConnectedAgain) {
   Until(T(1) + 4s);
   host.Tell([this](SchedulerCore& board) {
     ASSERT_FALSE(board.is_syncing());
-    board.UseNodes("", world_.max_ttl);
+    board.OnReconnected("", world_.max_ttl);
   });
   Until(T(2) + 4s);
   EXPECT_EQ(stage_.job().runs(), 2U);
@@ -339,7 +340,7 @@ TEST_F(SchedulerCoreTest, JobInAnUnreadableFileIsNotDropped) {
   AddJob().Owe(Owed::kRun, world_.now());
   Register();
   Host& host = stage_.hosts.emplace_back(stage_, stage_.NewProcess("host"));
-  host.Tell([](SchedulerCore& board) { board.SetIncomplete(true); });
+  host.Tell([](SchedulerCore& board) { board.SetHasUnreadableJobs(true); });
   Until(T(1) + 4s);
   stage_.StartHost();
   Until(T(1) + 6s);
@@ -349,7 +350,7 @@ TEST_F(SchedulerCoreTest, JobInAnUnreadableFileIsNotDropped) {
 TEST_F(SchedulerCoreTest, ReloadThatRestoresAJobTriggersNoRun) {
   AddJob();
   Host& host = stage_.StartHost();
-  host.Tell([](SchedulerCore& board) { board.SetIncomplete(true); });
+  host.Tell([](SchedulerCore& board) { board.SetHasUnreadableJobs(true); });
   Until(T(0) + 4s);
   for (const int time : {1, 2}) {
     host.Tell([](SchedulerCore& board) { board.Remove("job0"); });
@@ -524,7 +525,7 @@ TEST_F(SchedulerCoreTest, NoRunIsLostWhenAnEarlierReleaseDisablesTheJobForAUser)
 class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobListener {
  protected:
   JobTime Now() override { return kEpoch; }
-  NextJobTime ParseTimes(const std::string&) override { return nullptr; }
+  NextJobTime ParseStoredSchedule(const std::string&) override { return nullptr; }
   int GroupOf(const std::string&) override { return 0; }
   void Send(int, Query, QueryDone done) override {
     if (answers_at_once_) {
@@ -533,7 +534,7 @@ class SchedulerMisuseTest : public ::testing::Test, public JobHost, public JobLi
       unanswered_.push_back(std::move(done));
     }
   }
-  void Readmit() override {}
+  void ReadmitNodes() override {}
 
   void StartAttempt(const JobAttempt&) override {}
   void OnRunElsewhere(const std::string&, const JobRecord::Run&) override {}
@@ -559,12 +560,12 @@ TEST_F(SchedulerMisuseTest, NodesMustNotChangeDuringASync) {
   scheduler_.Put({.name = "job"}, kEpoch);
   scheduler_.Advance();
   ASSERT_TRUE(scheduler_.is_syncing());
-  ExpectBrokenInvariant([this] { scheduler_.UseNodes("", 30s); });
+  ExpectBrokenInvariant([this] { scheduler_.OnReconnected("", 30s); });
 }
 
 TEST_F(SchedulerMisuseTest, OnlyAnAttemptInProgressMayBeReportedOn) {
-  ExpectBrokenInvariant([this] { scheduler_.MayStart(1); });
-  ExpectBrokenInvariant([this] { scheduler_.OnRun(1, {}); });
+  ExpectBrokenInvariant([this] { scheduler_.MayStartRun(1); });
+  ExpectBrokenInvariant([this] { scheduler_.OnRunStartedOrEnded(1, {}); });
   ExpectBrokenInvariant([this] { scheduler_.OnAttemptOver(1, "", false); });
 }
 

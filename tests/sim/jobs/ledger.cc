@@ -59,7 +59,7 @@ void Ledger::OnRunElsewhere(const Process& host, JobTime planned) {
 
 void Ledger::OnGap(const Process& host, const JobGap& gap) {
   world_.Say(host.name, spec.name, " has a gap from ", Show(gap.first), " to ", Show(gap.last),
-             ": ", std::string(GapWord(gap.reason)));
+             ": ", std::string(GapReasonWord(gap.reason)));
   CheckGap(gap);
   for (const JobTime time : TimesIn(gap)) known_.emplace(&host, time);
 }

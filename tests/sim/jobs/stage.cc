@@ -54,7 +54,9 @@ void Host::WakeIn(milliseconds delay) {
 
 JobTime Host::Now() { return world_.now() + process.skew; }
 
-NextJobTime Host::ParseTimes(const std::string& times) { return TimesOf(times, stage_.period); }
+NextJobTime Host::ParseStoredSchedule(const std::string& times) {
+  return TimesOf(times, stage_.period);
+}
 
 void Host::Send(int, Query query, QueryDone done) {
   if (query.arguments.empty()) {
@@ -82,7 +84,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
   const std::uint64_t id = attempt.id;
   AttemptPlan plan = {attempt.planned, attempt.wait};
   plan.may_start = [this, id, &job, due = attempt.planned + job.spec.delay] {
-    if (!scheduler_.MayStart(id)) return false;
+    if (!scheduler_.MayStartRun(id)) return false;
     if (job.spec.missed == Missed::kNone && job.spec.overlap != Overlap::kQueue &&
         Now() > due + 60s) {
       world_.Fail("a job with `missed: none` starts more than a minute late");
@@ -90,7 +92,7 @@ void Host::StartAttempt(const JobAttempt& attempt) {
     return true;
   };
   plan.on_run = [this, id](const StartedRun& run) {
-    Tell([&](SchedulerCore& board) { board.OnRun(id, run); });
+    Tell([&](SchedulerCore& board) { board.OnRunStartedOrEnded(id, run); });
   };
   plan.on_over = [this, id](bool failed_start) { EndAttempt(id, failed_start); };
   job_sim::StartAttempt(world_, process, job, stage_.mishaps, std::move(plan));
@@ -180,7 +182,7 @@ std::string Stage::ConflictingUser() {
   world.Send(NewProcess("check"), HeartbeatQuery(""),
              [heartbeats](const QueryResult& result) { *heartbeats = Heartbeats(result); });
   world.RunUntil(world.now() + 500ms);
-  return heartbeats->ConflictOf(job().spec.name).value_or(JobRecord::Conflict()).user;
+  return heartbeats->NameConflictOf(job().spec.name).value_or(JobRecord::Conflict()).user;
 }
 
 Process& Stage::StartReleasedHost() {

@@ -34,10 +34,10 @@ class Host : JobHost, JobListener {
 
  private:
   JobTime Now() override;
-  NextJobTime ParseTimes(const std::string& times) override;
+  NextJobTime ParseStoredSchedule(const std::string& times) override;
   int GroupOf(const std::string& job) override { return job.back() % 2; }
   void Send(int group, Query query, QueryDone done) override;
-  void Readmit() override { process.sessions.clear(); }
+  void ReadmitNodes() override { process.sessions.clear(); }
 
   void StartAttempt(const JobAttempt& attempt) override;
   void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) override;

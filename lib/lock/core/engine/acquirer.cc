@@ -483,7 +483,7 @@ void Acquirer::FinishCall(Acquisition& call, absl::StatusOr<LeaseId> result) {
   throttle_.StopCounting(call);
   if (call.call_id != 0) cancellable_.erase(call.call_id);
   pool_.GiveBack(call.number);
-  ++context_.callbacks;
+  ++context_.completed_operations;
   done(engine_, std::move(result));
 }
 

@@ -191,7 +191,7 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
       nodes_.OnStartupGateTimer(now);
       rounds_.StartAwaitingRounds(now);
       break;
-    case Timer::kReconnect:
+    case Timer::kReconnectTimeout:
       nodes_.OnReconnectTimer(static_cast<int>(number), now);
       rounds_.StartAwaitingRounds(now);
       break;
@@ -201,21 +201,21 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
     case Timer::kRound:
       if (Round* const round = rounds_.OnTimer(number, now)) Decide(*round, now);
       break;
-    case Timer::kLoss:
+    case Timer::kLeaseLoss:
       leases_.Expire(leases_.at(LeaseNumber{number}));
       extensions_.Cancel(leases_.at(LeaseNumber{number}), now);
       break;
     case Timer::kAutoExtend:
       extensions_.OnAutoExtendTimer(leases_.at(LeaseNumber{number}), now);
       break;
-    case Timer::kPresence:
+    case Timer::kQueuePresence:
       if (queue_.ForgetStaleEntries(now)) acquirer_.WakeWaiters(now);
       queue_.OnPresenceTimer(now);
       break;
     case Timer::kAcquisition:
       acquirer_.OnTimer(AcquisitionNumber{number}, now);
       break;
-    case Timer::kRetry:
+    case Timer::kResendToNode:
       rounds_.OnRetryTimer(static_cast<int>(number), now);
       break;
   }

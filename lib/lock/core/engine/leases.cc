@@ -90,7 +90,7 @@ void Leases::End(Lease& lease) {
   if (lease.is_held()) --context_.counters.held;
   lease.state_.phase = Lease::Phase::kEnded;
   lease.state_.observer = nullptr;
-  context_.ClearTimer(Timer::kLoss, lease.number);
+  context_.ClearTimer(Timer::kLeaseLoss, lease.number);
   context_.ClearTimer(Timer::kAutoExtend, lease.number);
 }
 
@@ -209,7 +209,8 @@ void Leases::Observe(LeaseId id, LeaseObserver* observer) {
 }
 
 void Leases::OnValidityChanged(Lease& lease) {
-  context_.SetTimer(Timer::kLoss, lease.number, lease.valid_until() - lease.state_.loss_margin);
+  context_.SetTimer(Timer::kLeaseLoss, lease.number,
+                    lease.valid_until() - lease.state_.loss_margin);
   if (lease.state_.observer != nullptr) NotifyHolder(lease);
 }
 

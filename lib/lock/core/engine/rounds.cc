@@ -287,7 +287,7 @@ void Rounds::End(Round& round) {
 void Rounds::Complete(Round& round, absl::Status status) {
   End(round);
   if (!round.done) return;
-  ++context_.callbacks;
+  ++context_.completed_operations;
   round.done(std::move(status));
 }
 
@@ -408,7 +408,7 @@ void Rounds::OnRetryTimer(int node, TimePoint now) {
     nodes_with_retry_timer_.reset(node);
     return;
   }
-  context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
+  context_.SetTimer(Timer::kResendToNode, node, now + kRepeatInterval);
   if (oldest->confirmations_.in_flight.test(node)) return;
   AddRequest(*oldest, NodeSet().set(node), /*with_text=*/false, now);
 }
@@ -420,7 +420,7 @@ void Rounds::OnConfirmationRefused(Round& round, int node, TimePoint now) {
   confirmations.refused_at = now;
   if (nodes_with_retry_timer_.test(node)) return;
   nodes_with_retry_timer_.set(node);
-  context_.SetTimer(Timer::kRetry, node, now + kRepeatInterval);
+  context_.SetTimer(Timer::kResendToNode, node, now + kRepeatInterval);
 }
 
 bool Rounds::MaySplitJoinedCall(int node, TimePoint now) {

@@ -109,7 +109,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   context_.SetTimer(Timer::kAcquisition, call.number, std::max(call.deadline, now));
   if (presence_refreshed_at_ != kLongAgo) return;
   presence_refreshed_at_ = now;
-  context_.SetTimer(Timer::kPresence, 0, now + kPresenceInterval);
+  context_.SetTimer(Timer::kQueuePresence, 0, now + kPresenceInterval);
 }
 
 bool WaitQueue::IsPolling(const Acquisition& call, TimePoint now) const {
@@ -410,14 +410,14 @@ bool WaitQueue::ForgetStaleEntries(TimePoint now) {
 void WaitQueue::OnPresenceTimer(TimePoint now) {
   const TimePoint due = presence_refreshed_at_ + kPresenceInterval;
   if (now < due) {
-    context_.SetTimer(Timer::kPresence, 0, due);
+    context_.SetTimer(Timer::kQueuePresence, 0, due);
     return;
   }
   presence_refreshed_at_ = kLongAgo;
   Lease* const waiting = leases_.FindWaiting();
   if (waiting == nullptr) return;
   presence_refreshed_at_ = now;
-  context_.SetTimer(Timer::kPresence, 0, now + kPresenceInterval);
+  context_.SetTimer(Timer::kQueuePresence, 0, now + kPresenceInterval);
   Round& round = rounds_.New(RequestKind::kRefreshPresence, *waiting, context_.Deadline(now));
   rounds_.StartInBackground(round, nodes_.listening(), now);
 }

@@ -38,15 +38,15 @@ struct EngineOptions {
 
 // The kinds of timers. Engine::OnTimer() passes each kind to the part of the engine that sets it.
 enum class Timer {
-  kStartupGate,  // A new client stops waiting for its first connections.
-  kAdmission,    // A node is due for a check of its right to vote.
-  kRound,        // A request to several nodes times out, or is due to be repeated.
-  kLoss,         // A lease that was not extended in time counts as lost.
-  kAutoExtend,   // A lease is due for its automatic extension.
-  kPresence,     // The client confirms to the nodes that it still waits in their queues.
-  kAcquisition,  // An acquire call makes its next attempt, or reaches its deadline.
-  kRetry,        // A request that a node has answered with an error is sent again.
-  kReconnect     // Calls stop waiting for a node to reconnect.
+  kStartupGate,      // A new client stops waiting for its first connections.
+  kAdmission,        // A node is due for a check of its right to vote.
+  kRound,            // A request to several nodes times out, or is due to be repeated.
+  kLeaseLoss,        // A lease that was not extended in time counts as lost.
+  kAutoExtend,       // A lease is due for its automatic extension.
+  kQueuePresence,    // The client confirms to the nodes that it still waits in their queues.
+  kAcquisition,      // An acquire call makes its next attempt, or reaches its deadline.
+  kResendToNode,     // A request that a node has answered with an error is sent again.
+  kReconnectTimeout  // Calls stop waiting for a node to reconnect.
 };
 inline constexpr std::uint32_t kTimerKinds = 9;
 
@@ -87,8 +87,9 @@ struct Context {
   Randomness& randomness;
   const int node_count_ = static_cast<int>(options.admission.nodes.size());
   TimerHeap timers = {};
-  Stats counters = {};          // The statistics, except for latencies and those about nodes.
-  std::uint64_t callbacks = 0;  // How many acquisitions, extensions and releases have ended.
+  Stats counters = {};  // The statistics, except for latencies and those about nodes.
+  std::uint64_t completed_operations =
+      0;  // How many acquisitions, extensions and releases have ended.
 };
 
 }  // namespace holdfast::core

@@ -103,7 +103,7 @@ void NodeTable::OnDown(int node, NodeProblem problem, TimePoint now) {
   StopAwaitingReconnect(node);
   if (problem.reconnects && startup_gate_.is_open() && admission_.voters().test(node)) {
     reconnecting_.set(node);
-    context_.SetTimer(Timer::kReconnect, node, now + MaxConnectWait(context_.options));
+    context_.SetTimer(Timer::kReconnectTimeout, node, now + MaxConnectWait(context_.options));
   }
   connected_.reset(node);
   // An address at which something other than Redis answers is refused, unless it has led to a Redis
@@ -124,7 +124,7 @@ void NodeTable::StopAwaitingReconnect(int node) {
   if (reconnecting_.any()) should_recheck_waiting_ = true;
   if (!reconnecting_.test(node)) return;
   reconnecting_.reset(node);
-  context_.ClearTimer(Timer::kReconnect, node);
+  context_.ClearTimer(Timer::kReconnectTimeout, node);
 }
 
 void NodeTable::OnReconnectTimer(int node, TimePoint now) {

@@ -108,8 +108,9 @@ absl::Status CheckVoters(const ClientOptions& options) {
   const int forgetful = options.tolerate_forgetful;
   if (forgetful < 0 || forgetful >= static_cast<int>(count)) {
     constexpr SettingName kName = {"tolerate_forgetful", "tolerateForgetful", "tolerateForgetful"};
-    return InvalidArgument(kName.In(options.setting_style) + " of " + std::to_string(forgetful) +
-                           " is not possible with " + VoterCountText(options, count));
+    return InvalidArgument(kName.ForStyle(options.setting_style) + " of " +
+                           std::to_string(forgetful) + " is not possible with " +
+                           VoterCountText(options, count));
   }
   return absl::OkStatus();
 }
@@ -168,9 +169,9 @@ absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl, SettingStyle style
   if (status.ok() || ttl < kMinTtl) return status;
   return InvalidArgument(std::string(status.message()) + ": set a shorter " +
                          (style == SettingStyle::kFlags ? "--ttl" : "ttl") +
-                         ", even for a long job, since " + kAutoExtendName.In(style) +
+                         ", even for a long job, since " + kAutoExtendSetting.ForStyle(style) +
                          " keeps the lock until it is released; else give all clients a larger " +
-                         kMaxTtlName.In(style));
+                         kMaxTtlSetting.ForStyle(style));
 }
 
 absl::Status CheckPermits(int max_holders) {

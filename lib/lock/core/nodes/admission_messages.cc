@@ -98,7 +98,7 @@ std::string DataLossText(DataLoss loss) {
 
 // Returns the name of the setting that declares the servers new, and where to put it.
 std::string NewInstallationAdvice(SettingStyle style) {
-  std::string name = kNewInstallationName.In(style);
+  std::string name = kNewInstallationSetting.ForStyle(style);
   if (style != SettingStyle::kKeys) return name;
   return name + " (beside `nodes` or `url` in the client's configuration)";
 }
@@ -127,12 +127,12 @@ std::string Admission::HandshakeRefusal(int index) const {
   if (node.handshake.info.replica) return "it is a replica, and only masters can hold locks";
   const SettingStyle style = options_.setting_style;
   if (IsSeat(index) && !node.handshake.info.cluster) {
-    return "it is not part of a Redis Cluster: name it in " + kNodesName.In(style) + ", not in " +
-           kClusterName.In(style);
+    return "it is not part of a Redis Cluster: name it in " + kNodesSetting.ForStyle(style) +
+           ", not in " + kClusterSetting.ForStyle(style);
   }
   if (!IsSeat(index) && node.handshake.info.cluster) {
-    return "it is part of a Redis Cluster: name its cluster in " + kClusterName.In(style) +
-           ", not in " + kNodesName.In(style);
+    return "it is part of a Redis Cluster: name its cluster in " + kClusterSetting.ForStyle(style) +
+           ", not in " + kNodesSetting.ForStyle(style);
   }
   // Each voting slot of a single cluster has its own vote, even if several are on one server.
   if (options_.is_single_cluster) return "";
@@ -253,7 +253,7 @@ std::string Admission::QuarantineAdvice(int index) const {
   const bool is_known_not_new = node.quarantine_cause == QuarantineCause::kForced ||
                                 FindDataLoss(node.quarantine_cause, node.handshake.info).any();
   if (!options_.new_installation || !is_known_not_new) return "";
-  return "; " + kNewInstallationName.In(style) + " has no effect on such a server";
+  return "; " + kNewInstallationSetting.ForStyle(style) + " has no effect on such a server";
 }
 
 std::string Admission::WhyQuarantined(int index, TimePoint now) const {

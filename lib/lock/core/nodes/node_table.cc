@@ -41,12 +41,13 @@ std::string CertificateAdvice(NodeCause cause, SettingStyle style) {
   switch (cause) {
     case NodeCause::kUnknownAuthority:
       return ": to name its CA, add ?ssl_ca_certs=FILE to the URL, or set " +
-             kCaFileName.In(style) + ". If there is no CA file, as on Heroku, " +
-             kSkipVerificationName.In(style) + " accepts any server";
+             kCaFileSetting.ForStyle(style) + ". If there is no CA file, as on Heroku, " +
+             kSkipVerificationSetting.ForStyle(style) + " accepts any server";
     case NodeCause::kWrongCertificateName:
-      return ": use a host name from the certificate in the URL, or as " + kTlsServerName.In(style);
+      return ": use a host name from the certificate in the URL, or as " +
+             kTlsServerNameSetting.ForStyle(style);
     case NodeCause::kNeedsClientCertificate:
-      return ": set " + kClientCertificateName.In(style);
+      return ": set " + kClientCertificateSetting.ForStyle(style);
     case NodeCause::kInvalidCertificate:
       return ": replace that certificate, or check this host's clock";
     default:

@@ -12,7 +12,7 @@ namespace holdfast::core {
 // How messages spell one setting, in each of the ways to configure a client.
 struct SettingName {
   // Returns the setting's name as a user of this `style` knows it.
-  std::string In(SettingStyle style) const {
+  std::string ForStyle(SettingStyle style) const {
     if (style == SettingStyle::kFlags) return flag;
     if (style == SettingStyle::kKeys) return key;
     return member;
@@ -23,23 +23,23 @@ struct SettingName {
   const char* flag;    // The name on the command line.
 };
 
-inline constexpr SettingName kNodesName = {"`nodes`", "`nodes` or HOLDFAST_NODES",
-                                           "--nodes or HOLDFAST_NODES"};
-inline constexpr SettingName kClusterName = {"`clusters`", "`cluster` or HOLDFAST_CLUSTER",
-                                             "--cluster or HOLDFAST_CLUSTER"};
-inline constexpr SettingName kMaxTtlName = {"`max_ttl`", "`maxTtl`", "--max-ttl"};
-inline constexpr SettingName kAutoExtendName = {"`auto_extend`", "automatic extension",
-                                                "`holdfast run`"};
-inline constexpr SettingName kNewInstallationName = {
+inline constexpr SettingName kNodesSetting = {"`nodes`", "`nodes` or HOLDFAST_NODES",
+                                              "--nodes or HOLDFAST_NODES"};
+inline constexpr SettingName kClusterSetting = {"`clusters`", "`cluster` or HOLDFAST_CLUSTER",
+                                                "--cluster or HOLDFAST_CLUSTER"};
+inline constexpr SettingName kMaxTtlSetting = {"`max_ttl`", "`maxTtl`", "--max-ttl"};
+inline constexpr SettingName kAutoExtendSetting = {"`auto_extend`", "automatic extension",
+                                                   "`holdfast run`"};
+inline constexpr SettingName kNewInstallationSetting = {
     "`new_installation`", "`newInstallation: true`", "--new-installation"};
-inline constexpr SettingName kCaFileName = {"`tls.ca_file`", "`tls.caFile`",
-                                            "tls.caFile in the file of --config"};
-inline constexpr SettingName kTlsServerName = {"`tls.server_name`", "`tls.serverName`",
-                                               "tls.serverName in the file of --config"};
-inline constexpr SettingName kClientCertificateName = {
+inline constexpr SettingName kCaFileSetting = {"`tls.ca_file`", "`tls.caFile`",
+                                               "tls.caFile in the file of --config"};
+inline constexpr SettingName kTlsServerNameSetting = {"`tls.server_name`", "`tls.serverName`",
+                                                      "tls.serverName in the file of --config"};
+inline constexpr SettingName kClientCertificateSetting = {
     "`tls.certificate_file` and `tls.key_file`", "`tls.certFile` and `tls.keyFile`",
     "tls.certFile and tls.keyFile in the file of --config"};
-inline constexpr SettingName kSkipVerificationName = {
+inline constexpr SettingName kSkipVerificationSetting = {
     "`tls.unsafe_skip_verification`",
     "`tls.unsafeSkipVerification` (without a configuration: "
     "HOLDFAST_UNSAFE_SKIP_TLS_VERIFICATION=true)",

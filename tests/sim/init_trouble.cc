@@ -21,10 +21,10 @@ void Trouble::LoseLocksBeforeInit() {
 
   const auto init = [this, loss] {
     if (loss == LossBeforeInit::kMoveWithoutInit) return;
-    ModelInit::Run(stage_, UnusedProof::Purpose::kUse, add_client_);
+    ModelInit::Run(stage_, NeverLockedProof::Purpose::kShortenQuarantine, add_client_);
   };
   const auto health_check = [this, init] {
-    ModelInit::Run(stage_, UnusedProof::Purpose::kRecord, [this, init] {
+    ModelInit::Run(stage_, NeverLockedProof::Purpose::kStoreOnly, [this, init] {
       add_client_();
       world_.After(UpTo(60ms), init);
     });

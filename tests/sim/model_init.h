@@ -10,11 +10,11 @@ namespace holdfast::core {
 class ModelInit : public std::enable_shared_from_this<ModelInit> {
  public:
   // Calls `done` when the proof has ended, with or without success.
-  static void Run(Stage& stage, UnusedProof::Purpose purpose, std::function<void()> done) {
+  static void Run(Stage& stage, NeverLockedProof::Purpose purpose, std::function<void()> done) {
     std::make_shared<ModelInit>(stage, purpose, std::move(done))->SendDueCommands();
   }
 
-  ModelInit(Stage& stage, UnusedProof::Purpose purpose, std::function<void()> done)
+  ModelInit(Stage& stage, NeverLockedProof::Purpose purpose, std::function<void()> done)
       : stage_(stage), proof_(NamesOfNodes(stage), purpose), done_(std::move(done)) {}
 
  private:
@@ -35,7 +35,7 @@ class ModelInit : public std::enable_shared_from_this<ModelInit> {
     }
   }
 
-  void Execute(int index, const UnusedProof::CommandWords& words) {
+  void Execute(int index, const NeverLockedProof::CommandWords& words) {
     if (!done_) return;
     ModelNode& node = *stage_.nodes[index];
     if (node.up()) {
@@ -45,13 +45,13 @@ class ModelInit : public std::enable_shared_from_this<ModelInit> {
     } else {
       proof_.OnUnavailable(index, "cannot connect");
     }
-    if (proof_.state() == UnusedProof::State::kUnderWay) return SendDueCommands();
-    if (proof_.state() == UnusedProof::State::kProven) ++stage_.happenings.proofs;
+    if (proof_.state() == NeverLockedProof::State::kUnderWay) return SendDueCommands();
+    if (proof_.state() == NeverLockedProof::State::kProven) ++stage_.happenings.proofs;
     std::exchange(done_, nullptr)();
   }
 
   Stage& stage_;
-  UnusedProof proof_;
+  NeverLockedProof proof_;
   std::function<void()> done_;  // Empty after the end.
 };
 

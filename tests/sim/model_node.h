@@ -72,7 +72,7 @@ class ModelNode {
 
   // The answers of server `life` to a handshake that began at `sent`.
   HandshakeResult Greet(TimePoint sent, unsigned life);
-  // Executes a command of UnusedProof.
+  // Executes a command of NeverLockedProof.
   Reply ExecuteProof(const std::vector<std::string>& words);
   // Both empty the script cache: by SCRIPT FLUSH, or by Valkey's CONFIG SET.
   void ForgetScripts();

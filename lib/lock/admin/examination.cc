@@ -26,7 +26,7 @@ bool MayBeStarting(const absl::Status& error) {
 
 }  // namespace
 
-Examination::Examination(std::vector<Endpoint> servers, core::UnusedProof::Purpose purpose)
+Examination::Examination(std::vector<Endpoint> servers, core::NeverLockedProof::Purpose purpose)
     : servers_(std::move(servers)), proof_(NamesOfServers(servers_), purpose) {}
 
 absl::Status Examination::Start(const asio::any_io_executor& strand, const ClientOptions& settings,
@@ -71,7 +71,7 @@ void Examination::OnReply(int server, const absl::StatusOr<Reply>& reply) {
   } else {
     OnError(server, reply.status());
   }
-  if (proof_.state() == core::UnusedProof::State::kUnderWay) {
+  if (proof_.state() == core::NeverLockedProof::State::kUnderWay) {
     SendDueCommands();
     return;
   }

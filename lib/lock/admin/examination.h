@@ -2,8 +2,8 @@
 //
 // A server without Holdfast's metadata may have lost locks, so it normally grants none for
 // `max_ttl` after a client first sees it. If it is proven unused, this quarantine counts from the
-// server's start instead (rule 14). core::UnusedProof chooses the commands and decides; this class
-// only carries the commands to the servers.
+// server's start instead (rule 14). core::NeverLockedProof chooses the commands and decides; this
+// class only carries the commands to the servers.
 #ifndef HOLDFAST_LOCK_ADMIN_EXAMINATION_H_
 #define HOLDFAST_LOCK_ADMIN_EXAMINATION_H_
 
@@ -29,13 +29,13 @@ namespace holdfast::admin {
 class Examination : public std::enable_shared_from_this<Examination> {
  public:
   struct Result {
-    core::UnusedProof::State state;
+    core::NeverLockedProof::State state;
     std::string obstacle;               // Why the proof has failed. Empty if it has succeeded.
     std::vector<NodeVote> unavailable;  // The servers that are unreachable or still loading.
   };
   using Done = std::function<void(const Result&)>;
 
-  Examination(std::vector<Endpoint> servers, core::UnusedProof::Purpose purpose);
+  Examination(std::vector<Endpoint> servers, core::NeverLockedProof::Purpose purpose);
 
   // Calls `done` on `strand`, unless this function returns an error or Cancel() is called first.
   // `settings` supplies the timeouts, the TLS options and the credentials.
@@ -48,7 +48,7 @@ class Examination : public std::enable_shared_from_this<Examination> {
   void OnError(int server, const absl::Status& error);
 
   const std::vector<Endpoint> servers_;
-  core::UnusedProof proof_;
+  core::NeverLockedProof proof_;
   std::vector<Redis> connections_;  // One for each server.
   std::vector<NodeVote> unavailable_;
   Done done_;  // Empty once the examination has ended or was cancelled.

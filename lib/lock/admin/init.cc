@@ -89,7 +89,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
  private:
   using Statuses = std::vector<NodeStatus>;
-  using Proof = core::UnusedProof;
+  using Proof = core::NeverLockedProof;
 
   AcquireOptions TestLockOptions(milliseconds wait) const {
     return {.ttl = std::min(AcquireOptions().ttl, settings_.max_ttl), .wait = wait, .fair = false};
@@ -144,13 +144,14 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
 
   void Examine() {
     if (servers_.empty()) {
-      OnExamined({.state = Proof::State::kMayHaveBeenUsed,
+      OnExamined({.state = Proof::State::kMayHaveHadLocks,
                   .obstacle = "only servers outside clusters and Sentinel groups can prove "
                               "to be unused",
                   .unavailable = {}});
       return;
     }
-    const auto purpose = options_.only_examines ? Proof::Purpose::kRecord : Proof::Purpose::kUse;
+    const auto purpose =
+        options_.only_examines ? Proof::Purpose::kStoreOnly : Proof::Purpose::kShortenQuarantine;
     examination_began_at_ = net::Now();
     examination_ = std::make_shared<Examination>(servers_, purpose);
     const absl::Status started = examination_->Start(
@@ -254,8 +255,9 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   void ExplainFirstWait(std::vector<NodeVote>& votes) const {
     for (NodeVote& vote : votes) {
       if (vote.cause != NodeCause::kFirstWait) continue;
-      vote.reason = core::FirstWaitText(nodes_.size(), progress_.ready_in.value_or(milliseconds(0)),
-                                        core::InitAdvice::kNone, settings_.setting_style);
+      vote.reason =
+          core::FirstQuarantineText(nodes_.size(), progress_.ready_in.value_or(milliseconds(0)),
+                                    core::InitAdvice::kNone, settings_.setting_style);
     }
   }
 

@@ -6,8 +6,8 @@
 namespace holdfast::core::unused_proof_test {
 namespace {
 
-using Purpose = UnusedProof::Purpose;
-using State = UnusedProof::State;
+using Purpose = NeverLockedProof::Purpose;
+using State = NeverLockedProof::State;
 
 constexpr std::string_view kStamped = "*2\r\n+STAMPED\r\n+s1\r\n";
 constexpr std::string_view kProven = "*1\r\n+PROVEN\r\n";
@@ -15,21 +15,21 @@ constexpr std::string_view kNoMarker = "*4\r\n:0\r\n:0\r\n:0\r\n:0\r\n";
 constexpr std::string_view kMarker = "*4\r\n:1\r\n:0\r\n:0\r\n:0\r\n";
 
 // Returns the action and stamp of the server's next command, "markers", or "nothing".
-std::string Next(UnusedProof& proof, int server) {
+std::string Next(NeverLockedProof& proof, int server) {
   const auto words = proof.TakeCommand(server);
   if (!words) return "nothing";
   if (words->front() == "SCRIPT") return "markers";
   return words->end()[-2] + " " + words->back();
 }
 
-void Answer(UnusedProof& proof, int server, std::string_view bytes) {
+void Answer(NeverLockedProof& proof, int server, std::string_view bytes) {
   ReplyReader reader(ReplyLimits{});
   reader.Feed(bytes);
   ASSERT_EQ(reader.Next(), ReplyReader::Result::kReply);
   proof.OnReply(server, detail::ReplyAccess::Copy(reader.reply().root()));
 }
 
-void PassFirstTwoSteps(UnusedProof& proof, int server) {
+void PassFirstTwoSteps(NeverLockedProof& proof, int server) {
   EXPECT_EQ(Next(proof, server), "stamp ");
   EXPECT_EQ(Next(proof, server), "nothing");
   Answer(proof, server, kStamped);
@@ -38,7 +38,7 @@ void PassFirstTwoSteps(UnusedProof& proof, int server) {
 }
 
 TEST(UnusedProofTest, NothingIsWrittenBeforeAllServersHavePassed) {
-  UnusedProof proof({"a", "b"}, Purpose::kUse);
+  NeverLockedProof proof({"a", "b"}, Purpose::kShortenQuarantine);
   PassFirstTwoSteps(proof, 0);
   EXPECT_EQ(Next(proof, 0), "nothing");
   PassFirstTwoSteps(proof, 1);
@@ -53,7 +53,7 @@ TEST(UnusedProofTest, NothingIsWrittenBeforeAllServersHavePassed) {
 
 TEST(UnusedProofTest, AMarkerIsADoubtUnlessAProofWasRecordedMeanwhile) {
   for (const std::string_view second_look : {kStamped, kProven}) {
-    UnusedProof proof({"a"}, Purpose::kUse);
+    NeverLockedProof proof({"a"}, Purpose::kShortenQuarantine);
     Next(proof, 0);
     Answer(proof, 0, kStamped);
     Next(proof, 0);
@@ -67,35 +67,35 @@ TEST(UnusedProofTest, AMarkerIsADoubtUnlessAProofWasRecordedMeanwhile) {
 }
 
 TEST(UnusedProofTest, OnlyARecordGoesOnWithoutAnUnavailableServer) {
-  for (const Purpose purpose : {Purpose::kUse, Purpose::kRecord}) {
-    UnusedProof proof({"a", "b"}, purpose);
+  for (const Purpose purpose : {Purpose::kShortenQuarantine, Purpose::kStoreOnly}) {
+    NeverLockedProof proof({"a", "b"}, purpose);
     Next(proof, 1);
     proof.OnUnavailable(1, "down");
     EXPECT_EQ(proof.state(), State::kUnderWay) << "the other server may have a doubt";
     PassFirstTwoSteps(proof, 0);
-    EXPECT_EQ(Next(proof, 0), purpose == Purpose::kUse ? "nothing" : "record s1");
-    if (purpose == Purpose::kRecord) Answer(proof, 0, kProven);
+    EXPECT_EQ(Next(proof, 0), purpose == Purpose::kShortenQuarantine ? "nothing" : "record s1");
+    if (purpose == Purpose::kStoreOnly) Answer(proof, 0, kProven);
     EXPECT_EQ(proof.state(), State::kInterrupted);
     EXPECT_EQ(proof.obstacle(), "b: it could not be examined: down");
   }
 }
 
 TEST(UnusedProofTest, TheFirstDoubtEndsTheProof) {
-  UnusedProof proof({"a", "b", "c", "d"}, Purpose::kUse);
+  NeverLockedProof proof({"a", "b", "c", "d"}, Purpose::kShortenQuarantine);
   for (const int server : {0, 1, 2}) Next(proof, server);
   proof.OnUnavailable(0, "down");
   Answer(proof, 1, "*2\r\n+DOUBT\r\n+it is old\r\n");
   proof.OnRefused(2, "NOPERM");
-  EXPECT_EQ(proof.state(), State::kMayHaveBeenUsed);
+  EXPECT_EQ(proof.state(), State::kMayHaveHadLocks);
   EXPECT_EQ(proof.obstacle(), "b: it is old");
   EXPECT_EQ(Next(proof, 3), "nothing");
 }
 
 TEST(UnusedProofTest, AnUnknownAnswerProvesNothing) {
-  UnusedProof proof({"a"}, Purpose::kUse);
+  NeverLockedProof proof({"a"}, Purpose::kShortenQuarantine);
   Next(proof, 0);
   Answer(proof, 0, "+OK\r\n");
-  EXPECT_EQ(proof.state(), State::kMayHaveBeenUsed);
+  EXPECT_EQ(proof.state(), State::kMayHaveHadLocks);
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ LeaseId Leases::Open(Lease& lease) {
 }
 
 LeaseId Leases::Attach(std::span<const std::string> names, std::string_view token, TimePoint now) {
-  nodes_.OnEvidenceOfUse();  // The token shows that the nodes have granted a lock before.
+  nodes_.OnEvidenceOfEarlierLocks();  // The token shows that the nodes have granted a lock before.
   Lease& lease = NewFromToken(names, token, now);
   lease.state_.is_attached_by_token = true;
   lease.releaser_id_ = context_.Random();

@@ -573,7 +573,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
   if (node.quarantine_cause == QuarantineCause::kDeclaredNew) node.had_guard = false;
   if (has_pass) node.server_change.clear();
-  if (has_pass || node.largest_counter > 0) OnEvidenceOfUse();
+  if (has_pass || node.largest_counter > 0) OnEvidenceOfEarlierLocks();
 }
 
 void Admission::OnNoAnswer(int index, NodeProblem problem, TimePoint now) {

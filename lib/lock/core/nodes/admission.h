@@ -46,8 +46,8 @@ enum class InitAdvice {
 
 // Returns the message for the user that all `nodes` servers look new, so that locks are granted
 // only after a quarantine, of which `wait` is left.
-std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
-                          SettingStyle style);
+std::string FirstQuarantineText(std::size_t nodes, milliseconds wait, InitAdvice advice,
+                                SettingStyle style);
 
 // Tracks whether each node may vote, and chooses the next script call that checks or changes the
 // node's guard hash. The caller sends these requests, one at a time for each node, and reports
@@ -110,7 +110,7 @@ class Admission {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
   // Records that the nodes have granted locks before, so that messages do not call them new.
-  void OnEvidenceOfUse() { have_nodes_had_locks_ = true; }
+  void OnEvidenceOfEarlierLocks() { have_nodes_had_locks_ = true; }
   // Returns the earliest time at which TakeNextRequest() may have another request.
   TimePoint next_timer() const;
 

@@ -107,8 +107,8 @@ std::string NewInstallationAdvice(SettingStyle style) {
 
 // Servers that have all restarted without their data look new as well. So the message says that the
 // wait may be skipped only if no lock was ever taken.
-std::string FirstWaitText(std::size_t nodes, milliseconds wait, InitAdvice advice,
-                          SettingStyle style) {
+std::string FirstQuarantineText(std::size_t nodes, milliseconds wait, InitAdvice advice,
+                                SettingStyle style) {
   std::string text = nodes == 1 ? "the server looks new, and grants locks in "
                                 : "the servers look new, and a quorum votes in ";
   text += FormatDuration(wait) + ". On new servers this is a one-time safety wait";
@@ -240,7 +240,7 @@ std::string Admission::NewServersText(TimePoint now) const {
     return node.handshake.info.cluster || node.handshake.group;
   };
   if (std::ranges::any_of(nodes_, is_proof_impossible)) advice = InitAdvice::kNone;
-  return FirstWaitText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
+  return FirstQuarantineText(nodes_.size(), wait_for_quorum, advice, options_.setting_style);
 }
 
 std::string Admission::QuarantineAdvice(int index) const {

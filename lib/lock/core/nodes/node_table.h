@@ -167,7 +167,7 @@ class NodeTable {
   // The node has granted, refused or extended a lock, for a request sent at `sent_at`.
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
   // The nodes have granted locks before, so messages must not call them new.
-  void OnEvidenceOfUse() { admission_.OnEvidenceOfUse(); }
+  void OnEvidenceOfEarlierLocks() { admission_.OnEvidenceOfEarlierLocks(); }
   // Handles a reply of admit.lua or open.lua, which check and change the node's guard hash.
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   // Lets the client's first operations start, and ends the startup, if their times have come.

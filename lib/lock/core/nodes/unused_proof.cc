@@ -19,8 +19,8 @@ constexpr std::string_view kMarkerHashes[] = {
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
 
 // Returns the command that asks whether any of those scripts is in the server's cache.
-UnusedProof::CommandWords FindMarkersCommand() {
-  UnusedProof::CommandWords words = {"SCRIPT", "EXISTS"};
+NeverLockedProof::CommandWords FindMarkersCommand() {
+  NeverLockedProof::CommandWords words = {"SCRIPT", "EXISTS"};
   words.insert(words.end(), std::begin(kMarkerHashes), std::end(kMarkerHashes));
   return words;
 }
@@ -36,12 +36,12 @@ bool ShowsNoMarker(const holdfast::Reply& reply) {
 
 }  // namespace
 
-UnusedProof::UnusedProof(const std::vector<std::string>& names, Purpose purpose)
+NeverLockedProof::NeverLockedProof(const std::vector<std::string>& names, Purpose purpose)
     : purpose_(purpose) {
   for (const std::string& name : names) servers_.push_back({.name = name});
 }
 
-std::optional<UnusedProof::CommandWords> UnusedProof::TakeCommand(int index) {
+std::optional<NeverLockedProof::CommandWords> NeverLockedProof::TakeCommand(int index) {
   Server& server = servers_[index];
   const bool has_ended = server.step == Step::kDone || server.step == Step::kUnavailable;
   if (has_failed_ || has_ended || server.awaits_reply) return std::nullopt;
@@ -50,11 +50,11 @@ std::optional<UnusedProof::CommandWords> UnusedProof::TakeCommand(int index) {
   server.awaits_reply = true;
   if (server.step == Step::kFindMarker) return FindMarkersCommand();
   if (server.step != Step::kStoreProof) return ExamineCommand("stamp", server);
-  return ExamineCommand(purpose_ == Purpose::kUse ? "use" : "record", server);
+  return ExamineCommand(purpose_ == Purpose::kShortenQuarantine ? "use" : "record", server);
 }
 
-UnusedProof::CommandWords UnusedProof::ExamineCommand(std::string_view action,
-                                                      const Server& server) {
+NeverLockedProof::CommandWords NeverLockedProof::ExamineCommand(std::string_view action,
+                                                                const Server& server) {
   CommandWords words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnesses),
                         std::string(kGuardKey)};
   for (const std::string_view tag : kWitnessTags) words.push_back("holdfast:" + std::string(tag));
@@ -62,7 +62,7 @@ UnusedProof::CommandWords UnusedProof::ExamineCommand(std::string_view action,
   return words;
 }
 
-void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
+void NeverLockedProof::OnReply(int index, const holdfast::Reply& reply) {
   Server& server = servers_[index];
   server.awaits_reply = false;
   if (server.step != Step::kFindMarker) {
@@ -74,7 +74,7 @@ void UnusedProof::OnReply(int index, const holdfast::Reply& reply) {
   server.step = ShowsNoMarker(reply) ? Step::kStoreProof : Step::kFindStoredProof;
 }
 
-void UnusedProof::ReadExamination(Server& server, const holdfast::Reply& reply) {
+void NeverLockedProof::ReadExamination(Server& server, const holdfast::Reply& reply) {
   const holdfast::Reply result = reply[0];
   const holdfast::Reply detail = reply[1];
   if (result.text() == "PROVEN") {
@@ -91,45 +91,45 @@ void UnusedProof::ReadExamination(Server& server, const holdfast::Reply& reply) 
   }
 }
 
-void UnusedProof::OnUnavailable(int index, const std::string& why) {
+void NeverLockedProof::OnUnavailable(int index, const std::string& why) {
   Server& server = servers_[index];
   server.awaits_reply = false;
   server.step = Step::kUnavailable;
   if (obstacle_.empty()) obstacle_ = server.name + ": it could not be examined: " + why;
 }
 
-void UnusedProof::OnRefused(int index, const std::string& why) {
+void NeverLockedProof::OnRefused(int index, const std::string& why) {
   FailProof(servers_[index], "it could not be examined: " + why);
 }
 
-void UnusedProof::FailProof(const Server& server, const std::string& why) {
+void NeverLockedProof::FailProof(const Server& server, const std::string& why) {
   if (has_failed_) return;
   has_failed_ = true;
   obstacle_ = server.name + ": " + why;
 }
 
-UnusedProof::State UnusedProof::state() const {
-  if (has_failed_) return State::kMayHaveBeenUsed;
+NeverLockedProof::State NeverLockedProof::state() const {
+  if (has_failed_) return State::kMayHaveHadLocks;
   const bool awaits_reply = std::ranges::any_of(servers_, &Server::awaits_reply);
   const bool has_to_write = IsAnyServerAt(Step::kStoreProof) && MayStoreProof();
   if (awaits_reply || IsExamining() || has_to_write) return State::kUnderWay;
   return IsAnyServerAt(Step::kUnavailable) ? State::kInterrupted : State::kProven;
 }
 
-bool UnusedProof::IsAnyServerAt(Step step) const {
+bool NeverLockedProof::IsAnyServerAt(Step step) const {
   return std::ranges::count(servers_, step, &Server::step) > 0;
 }
 
-bool UnusedProof::IsExamining() const {
+bool NeverLockedProof::IsExamining() const {
   return std::ranges::any_of(servers_,
                              [](const Server& server) { return server.step < Step::kStoreProof; });
 }
 
 // All servers must have been examined first, because a server that has had no lock may have
 // replaced one on which locks are held. Only the other servers would show that.
-bool UnusedProof::MayStoreProof() const {
+bool NeverLockedProof::MayStoreProof() const {
   if (IsExamining()) return false;
-  return purpose_ == Purpose::kRecord || !IsAnyServerAt(Step::kUnavailable);
+  return purpose_ == Purpose::kStoreOnly || !IsAnyServerAt(Step::kUnavailable);
 }
 
 }  // namespace holdfast::core

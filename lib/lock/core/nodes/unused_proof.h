@@ -23,23 +23,24 @@ namespace holdfast::core {
 //
 // A server on which a health check has recorded the proof skips step 2. No server takes step 3
 // before all have passed step 2.
-class UnusedProof {
+class NeverLockedProof {
  public:
   // What is done with the proof that the servers have had no lock.
   enum class Purpose {
-    kUse,     // Makes the first quarantine count from the servers' start. Needs all servers.
-    kRecord,  // Only stores the proof, for later. Leaves out the servers that are unavailable.
+    kShortenQuarantine,  // Makes the first quarantine count from the servers' start. Needs all
+                         // servers.
+    kStoreOnly,  // Only stores the proof, for later. Leaves out the servers that are unavailable.
   };
   enum class State {
     kUnderWay,
     kProven,           // No server has had a lock since its start.
-    kMayHaveBeenUsed,  // The proof has failed: a server may have had a lock.
+    kMayHaveHadLocks,  // The proof has failed: a server may have had a lock.
     kInterrupted,      // A server was unavailable, so another attempt may succeed.
   };
   using CommandWords = std::vector<std::string>;  // A Redis command and its arguments.
 
   // `names` has the name of each server, for messages.
-  UnusedProof(const std::vector<std::string>& names, Purpose purpose);
+  NeverLockedProof(const std::vector<std::string>& names, Purpose purpose);
 
   // Returns the next command for `server`, if one is due. A reply from one server may make commands
   // for the others due. The caller reports the outcome of each command by exactly one call of
@@ -52,7 +53,7 @@ class UnusedProof {
   void OnRefused(int server, const std::string& why);
 
   State state() const;
-  // Why the state is kMayHaveBeenUsed or kInterrupted, with the name of the server.
+  // Why the state is kMayHaveHadLocks or kInterrupted, with the name of the server.
   const std::string& obstacle() const { return obstacle_; }
 
  private:

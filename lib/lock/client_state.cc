@@ -349,7 +349,7 @@ absl::StatusOr<int> ClientState::GroupOf(std::span<const std::string> names) con
   return group;
 }
 
-void ClientState::AfterStartup(StatusesDone done) {
+void ClientState::AfterStartup(NodeStatusesCallback done) {
   if (group_count() == 1) {
     Run(0, [done = std::move(done)](core::Engine& engine, core::TimePoint now) mutable {
       engine.AfterStartup(std::move(done), now);
@@ -366,7 +366,7 @@ void ClientState::AfterStartup(StatusesDone done) {
 
 // Reconfigures the group with the cluster's witnesses first, because the other groups send nothing
 // until the witnesses have confirmed the configuration.
-void ClientState::Reconfigure(StatusesDone done) {
+void ClientState::Reconfigure(NodeStatusesCallback done) {
   const auto collected = std::make_shared<GroupAnswers<NodeStatus>>(group_count(), std::move(done));
   auto reconfigure_others = [self = shared_from_this(), collected] {
     for (int group = 0; group < self->group_count(); ++group) {

@@ -110,9 +110,9 @@ class ClientState final : public std::enable_shared_from_this<ClientState>,
 
   // Thread-safe. These call the engine's function of the same name in every group, and pass the
   // combined results to `done`.
-  using StatusesDone = core::StatusesDone;
-  void AfterStartup(StatusesDone done);
-  void Reconfigure(StatusesDone done);
+  using NodeStatusesCallback = core::NodeStatusesCallback;
+  void AfterStartup(NodeStatusesCallback done);
+  void Reconfigure(NodeStatusesCallback done);
   void Probe(core::VotesDone done);
   void GetStats(absl::AnyInvocable<void(Stats)> done);
 

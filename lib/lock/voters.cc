@@ -242,7 +242,7 @@ NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters) {
   }
   // With three seats per group, the first group consists of exactly the witnesses. If it is the
   // only group, its own check of the configuration is enough.
-  const bool is_first_group_witnesses = options.seats == core::kWitnesses;
+  const bool is_first_group_witnesses = options.seats == core::kWitnessCount;
   if (is_first_group_witnesses && options.groups == 1) return node_groups;
   for (core::AdmissionOptions& group : node_groups.groups) {
     group.witnesses = core::WitnessRole::kReliesOnOtherEngine;
@@ -252,7 +252,7 @@ NodeGroups NodeGroupsOf(const ClientOptions& options, const Voters& voters) {
     return node_groups;
   }
   node_groups.witnesses =
-      AdmissionOfSeats(options, voters, core::SeatTags(core::kWitnesses, /*groups=*/1).front());
+      AdmissionOfSeats(options, voters, core::SeatTags(core::kWitnessCount, /*groups=*/1).front());
   node_groups.witnesses->witnesses = core::WitnessRole::kOnlyReadsWitnesses;
   return node_groups;
 }

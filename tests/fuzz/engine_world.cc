@@ -24,7 +24,7 @@ EngineOptions OptionsFor(int nodes, int forgetful, World::Kind kind) {
   const int quorum = core::QuorumSize(nodes, forgetful);
   options.admission.quorum = quorum <= nodes ? quorum : core::QuorumSize(nodes, 0);
   options.admission.is_single_cluster = seats;
-  if (kind == World::Kind::kWitnesses)
+  if (kind == World::Kind::kWitnessCount)
     options.admission.witnesses = core::WitnessRole::kLocksOnWitnesses;
   if (kind == World::Kind::kWitnessed)
     options.admission.witnesses = core::WitnessRole::kReliesOnOtherEngine;

@@ -247,8 +247,8 @@ std::vector<AddressFinding> CompareAddresses(const ClientOptions& options) {
   std::vector<AddressFinding> findings;
   for (const NamedHost& host : hosts) {
     std::string& warning = findings.emplace_back(CompareServers(host.servers)).warning;
-    warning = core::NamedWarning(core::WarningKind::kSeveralMasters, warning,
-                                 options.acknowledged_warnings);
+    warning = core::WarningUnlessAcknowledged(core::WarningKind::kSeveralMasters, warning,
+                                              options.acknowledged_warnings);
   }
   return findings;
 }

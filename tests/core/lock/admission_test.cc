@@ -175,7 +175,7 @@ TEST(AdmissionTest, ShutNodeIsQuarantinedAndTellsForHowLong) {
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kQuarantined);
   h.now += 2s;
-  EXPECT_EQ(h.admission.VotesIn(0, h.now), 27s);
+  EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 27s);
   const NodeProblem problem = h.admission.Problem(0, h.now);
   EXPECT_EQ(problem.vote, Vote::kQuarantined);
   EXPECT_EQ(problem.reason, "started 3 s ago without durable locks, votes in 27 s");
@@ -193,7 +193,7 @@ TEST(AdmissionTest, NodeAskedForNothingButTimeSaysWhatItWaitsFor) {
   AdmissionHarness h(3, 2);
   h.guards[0].open = false;
   h.Admit(0);
-  EXPECT_EQ(h.admission.VotesIn(0, h.now), std::nullopt);
+  EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), std::nullopt);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("it is about to be opened"));
   h.RunUntil(h.now + 10ms);
   EXPECT_THAT(h.admission.Problem(0, h.now).reason, HasSubstr("waits for the other nodes"));
@@ -317,12 +317,12 @@ TEST(AdmissionTest, QuestionAskedAgainDoesNotBeginTheWaitAnew) {
   h.Connect(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   answer();
-  EXPECT_EQ(h.admission.VotesIn(0, h.now), 30s);
+  EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 30s);
   h.now += 29s;
   h.Connect(0);
   EXPECT_EQ(h.Next(0), Admission::Request::kAdmit);
   answer();
-  EXPECT_EQ(h.admission.VotesIn(0, h.now), 1s);
+  EXPECT_EQ(h.admission.QuarantineTimeLeft(0, h.now), 1s);
 }
 
 // A server that becomes a replica and then a master again keeps its run_id but not its data.

@@ -49,7 +49,7 @@ TEST(WarningsTest, UnnamedSentinelsAndIoThreadsAreWarnedOf) {
 TEST(WarningsTest, OnlyKnownWarningsCanBeAcknowledged) {
   std::vector<std::string> names = {"hidden-fail-over"};
   EXPECT_TRUE(CheckWarningNames(names).ok());
-  EXPECT_EQ(NamedWarning(WarningKind::kHiddenFailOver, "risky", names), "");
+  EXPECT_EQ(WarningUnlessAcknowledged(WarningKind::kHiddenFailOver, "risky", names), "");
   names.emplace_back("typo");
   EXPECT_THAT(CheckWarningNames(names).ToString(), HasSubstr("\"typo\" is no warning"));
 }

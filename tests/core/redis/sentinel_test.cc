@@ -115,9 +115,9 @@ TEST(GroupRulesTest, AWritingMasterNeedsAMajorityOfTheServers) {
   };
   for (const auto& [servers, connected, needs_replicas, min_replicas, refusal] : cases) {
     const std::string found =
-        GroupRefusal({.info = {.replicas = connected, .needs_replicas = needs_replicas},
-                      .min_replicas = min_replicas,
-                      .group = GroupView{.servers = servers}});
+        SentinelGroupRefusal({.info = {.replicas = connected, .needs_replicas = needs_replicas},
+                              .min_replicas = min_replicas,
+                              .group = GroupView{.servers = servers}});
     EXPECT_TRUE(refusal.empty() ? found.empty() : found.find(refusal) != std::string::npos)
         << servers << " servers: " << found;
   }

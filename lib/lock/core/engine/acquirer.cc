@@ -146,7 +146,7 @@ void Acquirer::CountBusy(Round& round, int node, const answer::LockBusy& busy, T
   if (is_asking && rounds_.HasOvertaken(*round.acquisition, node)) {
     round.lease().on_nodes.has_overtaken_release = true;
   }
-  nodes_.ObserveCounter(busy.counter);
+  nodes_.ObserveFencingCounter(busy.counter);
   nodes_.OnVoted(node, round.sent_at());
   Permits::CountHolders(round, node, busy);
   queue_.RecordQueuePosition(round, node, busy, now);
@@ -410,7 +410,7 @@ void Acquirer::ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const {
   // nodes refuse the run anyway.
   if (options.firing->unknown == Unknown::kSkip && now > call.started_at + options.wait) return;
   for (const int node : context_.all_nodes()) {
-    if (const auto left = nodes_.admission().VotesIn(node, now)) {
+    if (const auto left = nodes_.admission().QuarantineTimeLeft(node, now)) {
       call.deadline = std::max(call.deadline, now + *left + options.wait);
     }
   }
@@ -420,12 +420,12 @@ bool Acquirer::IsRetryHopeless(const Acquisition& call, TimePoint now) const {
   if (call.votes.HasLimitMismatch()) return true;
   if (call.failure_kind == Failure::Kind::kOther) return true;  // Permission denied.
   const AcquireOptions& options = *call.options;
-  const NodeTable::Patience patience = {
-      .for_fail_over = now < call.started_at + kLongestFailover,
-      .for_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
+  const NodeTable::TolerableProblems tolerable = {
+      .replica_role = now < call.started_at + kLongestFailover,
+      .bad_certificate = options.wait < kWaitForever && !options.ends_at_refused_certificate};
   const bool lacks_nodes = call.failure_kind == Failure::Kind::kMisconfigured ||
                            call.failure_kind == Failure::Kind::kNoQuorum;
-  return lacks_nodes && call.votes.PreventsQuorum(nodes_.CountRefusing(patience));
+  return lacks_nodes && call.votes.PreventsQuorum(nodes_.CountRefusingNodes(tolerable));
 }
 
 bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {

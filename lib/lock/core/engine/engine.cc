@@ -181,7 +181,7 @@ void Engine::OnTimer(TimePoint now) {
     context_.timers.Settle(now + kTimerCleanupLeadTime);
     if (context_.timers.none_before() > now) return;
     const std::uint32_t id = context_.timers.Pop();
-    DispatchTimer(static_cast<Timer>(id % kTimerKinds), id / kTimerKinds, now);
+    DispatchTimer(static_cast<Timer>(id % kTimerKindCount), id / kTimerKindCount, now);
   }
 }
 

@@ -147,12 +147,16 @@ class Engine {
 
   // Calls back when each node's first connection has succeeded, failed or taken too long (see
   // Gate).
-  void AfterStartup(StatusesDone done, TimePoint now) { nodes_.AfterStartup(std::move(done), now); }
+  void AfterStartup(NodeStatusesCallback done, TimePoint now) {
+    nodes_.AfterStartup(std::move(done), now);
+  }
   // Makes all connected nodes take this client's configuration, and calls back when they have done
   // so or failed. With several engines, call it first on the one whose witnesses() the others wait
   // for. A stored configuration with another value of the options `seats` or `groups` is not
   // replaced.
-  void Reconfigure(StatusesDone done, TimePoint now) { nodes_.Reconfigure(std::move(done), now); }
+  void Reconfigure(NodeStatusesCallback done, TimePoint now) {
+    nodes_.Reconfigure(std::move(done), now);
+  }
 
   // Returns this engine's statistics. `now` matters only for NodeStats::votes_in and
   // LabelStats::near_max_hold.

@@ -151,7 +151,7 @@ void Rounds::StopAwaitingConnections(Round& round) {
 }
 
 void Rounds::StartAwaitingRounds(TimePoint now) {
-  if (!nodes_.TakeGateEvent()) return;
+  if (!nodes_.TakeShouldRecheckWaiting()) return;
   // Start() may put a round back into `awaiting_connections_`.
   const std::vector<Round*> waiting = std::exchange(awaiting_connections_, {});
   for (Round* const round : waiting) {
@@ -488,7 +488,7 @@ void Rounds::OnNotOpen(Round& round, int node, TimePoint now) {
 
 void Rounds::OnLate(Round& round, int node, std::int64_t node_ms, TimePoint now) {
   // If the request was in time by this host's clock, the node's clock was set forward.
-  if (now <= round.deadline) nodes_.ResetClock(node, node_ms, round.sent_at());
+  if (now <= round.deadline) nodes_.ResetClockOffset(node, node_ms, round.sent_at());
   round.votes.Cast(node, Vote::kLate, "it got the request after its deadline");
 }
 

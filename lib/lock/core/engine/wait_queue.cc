@@ -170,7 +170,7 @@ void WaitQueue::WakeAt(const Acquisition& call, TimePoint time) {
 
 void WaitQueue::RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy,
                                     TimePoint now) {
-  if (busy.node_us > 0) nodes_.RefineClock(node, busy.node_us, round.sent_at(), now);
+  if (busy.node_us > 0) nodes_.RefineClockOffset(node, busy.node_us, round.sent_at(), now);
   if (busy.position == 0) return;
   Votes& votes = round.votes;
   // The notification of the grant may have overtaken this answer.

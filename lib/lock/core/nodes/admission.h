@@ -154,7 +154,7 @@ class Admission {
   // Returns why a connected node does not vote.
   NodeProblem Problem(int node, TimePoint now) const;
   // Returns the rest of the node's quarantine, or nullopt if it is not waiting for one to end.
-  std::optional<milliseconds> VotesIn(int node, TimePoint now) const;
+  std::optional<milliseconds> QuarantineTimeLeft(int node, TimePoint now) const;
   // Returns the problems that do not keep the node from voting, or an empty text.
   std::string Warning(int node) const;
   // Returns the key prefixes that other clients use on the node.

@@ -187,7 +187,7 @@ NodeProblem Admission::Problem(int index, TimePoint now) const {
     return {Vote::kRefused, "other clients may use some of the nodes with another configuration"};
   }
   if (!node.is_guard_info_current) return {Vote::kQuarantined, "connected, but not admitted yet"};
-  const std::optional<milliseconds> time_left = VotesIn(index, now);
+  const std::optional<milliseconds> time_left = QuarantineTimeLeft(index, now);
   if (!time_left) {
     if (is_leaving_quarantine(index))
       return {Vote::kQuarantined, "it is about to be opened: try again"};
@@ -230,7 +230,8 @@ bool Admission::DoAllNodesLookNew() const {
 
 std::string Admission::NewServersText(TimePoint now) const {
   std::vector<milliseconds> waits;
-  for (int i = 0; i < node_count(); ++i) waits.push_back(VotesIn(i, now).value_or(milliseconds(0)));
+  for (int i = 0; i < node_count(); ++i)
+    waits.push_back(QuarantineTimeLeft(i, now).value_or(milliseconds(0)));
   std::ranges::sort(waits);
   const milliseconds wait_for_quorum = waits[options_.quorum - 1];
 
@@ -292,7 +293,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
          " ago without durable locks";
 }
 
-std::optional<milliseconds> Admission::VotesIn(int index, TimePoint now) const {
+std::optional<milliseconds> Admission::QuarantineTimeLeft(int index, TimePoint now) const {
   const Node& node = nodes_[index];
   if (!node.is_quarantined() || node.quarantine_ends_at <= now) return std::nullopt;
   return std::chrono::ceil<milliseconds>(node.quarantine_ends_at - now);
@@ -308,7 +309,8 @@ std::string Admission::Warning(int index) const {
   const HandshakeResult& handshake = nodes_[index].handshake;
   std::string warnings;
   const auto add = [&](WarningKind kind, const std::string& text) {
-    const std::string warning = NamedWarning(kind, text, options_.acknowledged_warnings);
+    const std::string warning =
+        WarningUnlessAcknowledged(kind, text, options_.acknowledged_warnings);
     if (warning.empty()) return;
     if (!warnings.empty()) warnings += "; ";
     warnings += warning;
@@ -328,10 +330,11 @@ std::string Admission::PrefixWarning(int index) const {
   const std::vector<std::string>& others = nodes_[index].other_prefixes;
   const std::optional<std::string>& own = options_.key_prefix;
   if (others.empty() || !own || own != options_.prefix_check.implied) return "";
-  return NamedWarning(WarningKind::kKeyPrefix,
-                      PrefixConflictText(*own, others) + ": to choose this client's prefix, set " +
-                          options_.prefix_check.setting,
-                      options_.acknowledged_warnings);
+  return WarningUnlessAcknowledged(WarningKind::kKeyPrefix,
+                                   PrefixConflictText(*own, others) +
+                                       ": to choose this client's prefix, set " +
+                                       options_.prefix_check.setting,
+                                   options_.acknowledged_warnings);
 }
 
 std::string Admission::SharedMasterWarning(int index) const {

@@ -48,7 +48,7 @@ enum class Timer {
   kResendToNode,     // A request that a node has answered with an error is sent again.
   kReconnectTimeout  // Calls stop waiting for a node to reconnect.
 };
-inline constexpr std::uint32_t kTimerKinds = 9;
+inline constexpr std::uint32_t kTimerKindCount = 9;
 
 // What all parts of one engine share.
 struct Context {
@@ -56,7 +56,7 @@ struct Context {
   // that the timer is for.
   template <class Number>
   static std::uint32_t TimerId(Timer kind, Number number) {
-    return static_cast<std::uint32_t>(number) * kTimerKinds + static_cast<std::uint32_t>(kind);
+    return static_cast<std::uint32_t>(number) * kTimerKindCount + static_cast<std::uint32_t>(kind);
   }
   template <class Number>
   void SetTimer(Timer kind, Number number, TimePoint when) {

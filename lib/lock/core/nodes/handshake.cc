@@ -89,8 +89,8 @@ bool IsCrossSlot(std::string_view error_reply) {
 // The three keys are in slots that are a third of the slot range apart, because some services only
 // check whether the keys are on different servers.
 void PushCrossSlotTest(Pipeline& pipeline, Tag tag, TimePoint deadline) {
-  std::string keys[kWitnesses];
-  for (int i = 0; i < kWitnesses; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
+  std::string keys[kWitnessCount];
+  for (int i = 0; i < kWitnessCount; ++i) keys[i] = "holdfast:" + std::string(kWitnessTags[i]);
   PushCommand(pipeline, tag, deadline, {"EVAL", "return 0", "3", keys[0], keys[1], keys[2]});
 }
 

@@ -94,7 +94,7 @@ milliseconds Heartbeat::CapCommandTimeout(milliseconds command_timeout) const {
   return std::min(command_timeout, std::max(longest, kMinCommandTimeout));
 }
 
-std::string GroupRefusal(const HandshakeResult& master) {
+std::string SentinelGroupRefusal(const HandshakeResult& master) {
   Assert(master.group.has_value(), "the master belongs to a Sentinel group");
   const ServerInfo& info = master.info;
   const int servers = std::max(master.group->servers, 1 + info.replicas);
@@ -248,7 +248,7 @@ void NodeConnection::ConfirmMaster(const HandshakeResult& handshake) {
       return;
     }
     // Each attempt reads the settings again, so a running client recovers when they are corrected.
-    std::string refusal = GroupRefusal(handshake);
+    std::string refusal = SentinelGroupRefusal(handshake);
     if (!refusal.empty()) {
       link->Fail({Vote::kRefused, std::move(refusal)});
       return;

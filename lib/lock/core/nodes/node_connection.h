@@ -68,7 +68,7 @@ class Heartbeat {
 
 // Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused
 // if its settings would let it go on writing after a fail-over (F8). `master.group` must be set.
-std::string GroupRefusal(const HandshakeResult& master);
+std::string SentinelGroupRefusal(const HandshakeResult& master);
 
 // The settings of a NodeConnection.
 struct ConnectionPolicy {

@@ -238,7 +238,8 @@ void NodeTable::ReportStateChange(int node, TimePoint now) {
   } else if (voting_state == VotingState::kRefused) {
     observer->OnNodeRefused(name, why);
   } else {
-    observer->OnNodeQuarantined(name, why, admission_.VotesIn(node, now).value_or(milliseconds(0)));
+    observer->OnNodeQuarantined(name, why,
+                                admission_.QuarantineTimeLeft(node, now).value_or(milliseconds(0)));
   }
 }
 
@@ -286,12 +287,12 @@ void NodeTable::EndStartup(TimePoint now) {
 }
 
 // Empties the list before it calls the callbacks, because they may add new ones.
-void NodeTable::CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now) {
-  std::vector<StatusesDone> callbacks = std::exchange(waiters, {});
-  for (StatusesDone& done : callbacks) done(Statuses(now));
+void NodeTable::CompleteWaiters(std::vector<NodeStatusesCallback>& waiters, TimePoint now) {
+  std::vector<NodeStatusesCallback> callbacks = std::exchange(waiters, {});
+  for (NodeStatusesCallback& done : callbacks) done(Statuses(now));
 }
 
-void NodeTable::AfterStartup(StatusesDone done, TimePoint now) {
+void NodeTable::AfterStartup(NodeStatusesCallback done, TimePoint now) {
   if (startup_gate_.is_startup_over()) {
     done(Statuses(now));
   } else {
@@ -299,7 +300,7 @@ void NodeTable::AfterStartup(StatusesDone done, TimePoint now) {
   }
 }
 
-void NodeTable::Reconfigure(StatusesDone done, TimePoint now) {
+void NodeTable::Reconfigure(NodeStatusesCallback done, TimePoint now) {
   reconfigure_waiters_.push_back(std::move(done));
   if (startup_gate_.is_startup_over()) StartReconfiguration(now);
 }
@@ -324,9 +325,9 @@ void NodeTable::CancelAll(TimePoint now) {
 }
 
 void NodeTable::Abandon() {
-  for (std::vector<StatusesDone>* waiters : {&startup_waiters_, &reconfigure_waiters_}) {
-    std::vector<StatusesDone> callbacks = std::exchange(*waiters, {});
-    for (StatusesDone& done : callbacks) done({});
+  for (std::vector<NodeStatusesCallback>* waiters : {&startup_waiters_, &reconfigure_waiters_}) {
+    std::vector<NodeStatusesCallback> callbacks = std::exchange(*waiters, {});
+    for (NodeStatusesCallback& done : callbacks) done({});
   }
 }
 
@@ -352,7 +353,7 @@ std::vector<NodeStatus> NodeTable::Statuses(TimePoint now) const {
       status.cause = problem.cause;
       status.reason = std::move(problem.reason);
     }
-    status.votes_in = admission_.VotesIn(node, now);
+    status.votes_in = admission_.QuarantineTimeLeft(node, now);
     status.warning = admission_.Warning(node);
     status.other_key_prefixes = admission_.other_prefixes(node);
   }
@@ -369,31 +370,31 @@ void NodeTable::FillNodeStats(Stats& stats, TimePoint now) const {
     node_stats.connected = connected_.test(node);
     node_stats.voting = admission_.voters().test(node);
     node_stats.warning = !admission_.Warning(node).empty();
-    node_stats.votes_in = admission_.VotesIn(node, now).value_or(milliseconds(0));
+    node_stats.votes_in = admission_.QuarantineTimeLeft(node, now).value_or(milliseconds(0));
     stats.node_ups += node_stats.ups;
     stats.node_downs += node_stats.downs;
     stats.node_quarantines += node_stats.quarantines;
   }
 }
 
-int NodeTable::CountRefusing(Patience patience) const {
+int NodeTable::CountRefusingNodes(TolerableProblems tolerable) const {
   int refusing = 0;
   for (int node = 0; node < context_.node_count(); ++node) {
-    if (IsRefusing(node, patience)) ++refusing;
+    if (IsRefusing(node, tolerable)) ++refusing;
   }
   return refusing;
 }
 
-bool NodeTable::IsRefusing(int node, Patience patience) const {
+bool NodeTable::IsRefusing(int node, TolerableProblems tolerable) const {
   if (connected_.test(node)) {
     return admission_.voting_state(node) == VotingState::kRefused ||
            nodes_lacking_command_.test(node);
   }
   const NodeProblem& problem = nodes_[node].problem;
   // If a connection has worked before, the certificates are probably just being rotated.
-  const bool awaits_certificate = patience.for_certificate || expected_back_.test(node);
+  const bool awaits_certificate = tolerable.bad_certificate || expected_back_.test(node);
   if (!awaits_certificate && detail::IsAboutCertificate(problem.cause)) return true;
-  const bool awaits_fail_over = patience.for_fail_over && problem.cause == NodeCause::kReplica;
+  const bool awaits_fail_over = tolerable.replica_role && problem.cause == NodeCause::kReplica;
   if (problem.vote == Vote::kRefused) return !awaits_fail_over;
   return problem.vote == Vote::kDenied;
 }
@@ -454,13 +455,14 @@ std::int64_t NodeTable::ToNodeMicros(TimePoint time) const {
   return MicrosOf(time) + *middle;
 }
 
-void NodeTable::ResetClock(int node, std::int64_t node_ms, TimePoint sent_at) {
+void NodeTable::ResetClockOffset(int node, std::int64_t node_ms, TimePoint sent_at) {
   nodes_[node].clock_offset_ms = node_ms + 1 - FloorMs(sent_at);
 }
 
 // The handshake measures a clock only to some milliseconds. Queues are sorted by the nodes' time,
 // and need more precision, or one client could overtake the others at each turn.
-void NodeTable::RefineClock(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now) {
+void NodeTable::RefineClockOffset(int node, std::int64_t node_us, TimePoint sent_at,
+                                  TimePoint now) {
   std::optional<std::int64_t>& offset_us = nodes_[node].precise_clock_offset_us;
   const std::int64_t estimate_us = offset_us.value_or(nodes_[node].clock_offset_ms * 1'000);
   // The node read its clock between the request and the reply, which bounds the true offset.
@@ -484,7 +486,7 @@ std::int64_t NodeTable::ProposeFence(TimePoint now) {
 // Fencing counters are Unix times in microseconds, and one that is over a day ahead is ignored.
 // Nodes ignore proposals that are so far ahead, so a single wrong counter would otherwise spoil all
 // later proposals.
-void NodeTable::ObserveCounter(std::int64_t counter) {
+void NodeTable::ObserveFencingCounter(std::int64_t counter) {
   constexpr std::int64_t kDayUs = 86'400'000'000;
   if (counter <= largest_counter_) return;
   // Usually the counter is this client's own proposal. Then the clock need not be read again.
@@ -494,7 +496,7 @@ void NodeTable::ObserveCounter(std::int64_t counter) {
 }
 
 void NodeTable::OnCounterWritten(int node, std::int64_t counter) {
-  ObserveCounter(counter);
+  ObserveFencingCounter(counter);
   admission_.OnCounterWritten(node, counter);
 }
 

@@ -120,7 +120,7 @@ class StartupGate {
 };
 
 // A callback that receives the status of each node.
-using StatusesDone = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
+using NodeStatusesCallback = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 
 // The calls of admit.lua and open.lua, which work on a node's guard hash, have this tag or a larger
 // one. All other requests have smaller tags.
@@ -152,7 +152,7 @@ class NodeTable {
   NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
 
   // The event handlers. Each one that takes `now` may end the wait for connections, which
-  // TakeGateEvent() reports.
+  // TakeShouldRecheckWaiting() reports.
   void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Sends the due requests that check whether nodes may vote, and reports changes to the observer.
@@ -179,16 +179,16 @@ class NodeTable {
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
   // the last call, the first operations were allowed to start, the startup has ended, or a node has
   // connected or failed while some node was reconnecting.
-  bool TakeGateEvent() { return std::exchange(should_recheck_waiting_, false); }
+  bool TakeShouldRecheckWaiting() { return std::exchange(should_recheck_waiting_, false); }
 
   // Takes over what another engine has read from the cluster's three witness slots: whether they
   // store our configuration.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
   // Calls `done` once each node has been connected and checked for the first time, or that has
   // failed or timed out.
-  void AfterStartup(StatusesDone done, TimePoint now);
+  void AfterStartup(NodeStatusesCallback done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.
-  void Reconfigure(StatusesDone done, TimePoint now);
+  void Reconfigure(NodeStatusesCallback done, TimePoint now);
   // Stops waiting for connections, and calls all waiting callbacks with the present statuses.
   void CancelAll(TimePoint now);
   // Stops expecting disconnected nodes to come back, so that no release waits for one.
@@ -220,13 +220,13 @@ class NodeTable {
   // Sets the members of `stats` that are about nodes.
   void FillNodeStats(Stats& stats, TimePoint now) const;
   // The problems of a node that a caller is willing to wait out, instead of failing at once.
-  struct Patience {
-    bool for_fail_over = false;    // The server is a replica, which may become a master.
-    bool for_certificate = false;  // TLS fails on a certificate, and has never succeeded.
+  struct TolerableProblems {
+    bool replica_role = false;     // The server is a replica, which may become a master.
+    bool bad_certificate = false;  // TLS fails on a certificate, and has never succeeded.
   };
   // Counts the nodes that refuse this client or its login, except for those with a problem that the
   // caller will wait out.
-  int CountRefusing(Patience patience) const;
+  int CountRefusingNodes(TolerableProblems tolerable) const;
 
   // Returns the arguments for a request to `node`. If the request joins a queue, also records the
   // node's present pass, a value that changes with each quarantine. Only notifications with that
@@ -260,9 +260,9 @@ class NodeTable {
   // agree. Returns 0 before the first connection.
   std::int64_t ToNodeMicros(TimePoint time) const;
   // Replaces the estimate of the node's clock, which showed `node_ms` at `sent_at` or later.
-  void ResetClock(int node, std::int64_t node_ms, TimePoint sent_at);
+  void ResetClockOffset(int node, std::int64_t node_ms, TimePoint sent_at);
   // Improves the estimate of the node's clock, which showed `node_us` between `sent_at` and `now`.
-  void RefineClock(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
+  void RefineClockOffset(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
 
   // Returns the fence, or fencing token, that a request proposes to the nodes, or 0 without
   // fencing. The proposal helps all nodes to arrive at the same token.
@@ -274,7 +274,7 @@ class NodeTable {
     return last_proposed_fence_;
   }
   // Records a fencing counter that a node has reported, so that later proposals exceed it.
-  void ObserveCounter(std::int64_t counter);
+  void ObserveFencingCounter(std::int64_t counter);
   // Also records that `node` has stored the counter, so that a later loss of data is noticed.
   void OnCounterWritten(int node, std::int64_t counter);
 
@@ -283,7 +283,8 @@ class NodeTable {
     std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's boot clock.
     // This machine's wall clock minus its boot clock, at the node's last handshake.
     std::int64_t wall_offset_ms = 0;
-    // A more precise `clock_offset_ms`, once RefineClock() has been called on this connection.
+    // A more precise `clock_offset_ms`, once RefineClockOffset() has been called on this
+    // connection.
     std::optional<std::int64_t> precise_clock_offset_us;
     std::string queue_pass;  // The pass, which each quarantine changes, when we last queued there.
     std::uint64_t subscriber = 0;  // This client's ID in the node's queues; 0 before Subscribe().
@@ -302,7 +303,7 @@ class NodeTable {
   // Sends admit.lua or open.lua: by EVAL if `with_text` is set, and otherwise by EVALSHA.
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
   // Whether the node refuses this client or its login, for a reason that is not waited out.
-  bool IsRefusing(int node, Patience patience) const;
+  bool IsRefusing(int node, TolerableProblems tolerable) const;
   // Warns the observer, once, if other clients use other key prefixes on the node.
   void WarnAboutPrefixes(int node);
   // If the node's voting state has changed, counts that and notifies the observer.
@@ -318,7 +319,7 @@ class NodeTable {
   // Stops waiting for `node` to reconnect.
   void StopAwaitingReconnect(int node);
   // Calls each of `waiters` with the statuses of the nodes, and removes it.
-  void CompleteWaiters(std::vector<StatusesDone>& waiters, TimePoint now);
+  void CompleteWaiters(std::vector<NodeStatusesCallback>& waiters, TimePoint now);
   // Starts to store this client's configuration on all connected nodes.
   void StartReconfiguration(TimePoint now);
   // Calls the callbacks of Reconfigure() if no node's answer is outstanding.
@@ -343,9 +344,9 @@ class NodeTable {
   NodeSet
       nodes_lacking_command_;  // The nodes whose present server lacks a command that locks need.
   TimePoint subscribed_at_ = kLongAgo;
-  std::vector<StatusesDone> startup_waiters_;      // The callbacks of AfterStartup().
-  std::vector<StatusesDone> reconfigure_waiters_;  // The callbacks of Reconfigure().
-  std::int64_t largest_counter_ = 0;               // The largest fencing counter seen on any node.
+  std::vector<NodeStatusesCallback> startup_waiters_;      // The callbacks of AfterStartup().
+  std::vector<NodeStatusesCallback> reconfigure_waiters_;  // The callbacks of Reconfigure().
+  std::int64_t largest_counter_ = 0;        // The largest fencing counter seen on any node.
   std::int64_t last_proposed_fence_ = 0;    // The fencing token that the latest attempt proposed.
   TimePoint fence_proposed_at_ = kLongAgo;  // When a fencing token was last proposed.
 };

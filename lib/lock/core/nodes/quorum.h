@@ -17,7 +17,7 @@ namespace holdfast::core {
 
 inline constexpr int kMaxNodes = 15;
 // The number of values of the enum Vote.
-inline constexpr std::size_t kVoteKinds = static_cast<std::size_t>(Vote::kRefused) + 1;
+inline constexpr std::size_t kVoteKindCount = static_cast<std::size_t>(Vote::kRefused) + 1;
 
 // Returns how many of `nodes` a holder needs. This is a majority, or more if `forgetful` nodes may
 // lose their data within one TTL: any two quorums must share a node that has not lost its data.
@@ -152,7 +152,7 @@ class Tally {
   std::uint8_t quorum_ = 0;
   std::uint8_t nodes_ = 0;
   std::array<Vote, kMaxNodes> votes_ = {};
-  std::array<std::uint8_t, kVoteKinds> counts_ = {};  // How many nodes have each kind of vote.
+  std::array<std::uint8_t, kVoteKindCount> counts_ = {};  // How many nodes have each kind of vote.
 };
 
 }  // namespace holdfast::core

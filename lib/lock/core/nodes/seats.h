@@ -16,8 +16,8 @@ inline constexpr int kMaxSeatGroups = 16;
 
 // The *witnesses* are three fixed hash slots that store a cluster's configuration. All clients
 // check them, so that clients that vote on different slots notice each other.
-inline constexpr int kWitnesses = 3;
-inline constexpr std::string_view kWitnessTags[kWitnesses] = {"{54h}", "{fjl}", "{1x3}"};
+inline constexpr int kWitnessCount = 3;
+inline constexpr std::string_view kWitnessTags[kWitnessCount] = {"{54h}", "{fjl}", "{1x3}"};
 
 // Returns, for each group, the hash tags of its seats, the cluster slots that vote. The tags
 // include their braces. Each seat is a different slot, and the seats of a group are spread evenly

@@ -142,8 +142,8 @@ bool ParseInfo(std::string_view text, ServerInfo& into) {
   return is_info;
 }
 
-std::string NamedWarning(WarningKind kind, const std::string& text,
-                         std::span<const std::string> acknowledged) {
+std::string WarningUnlessAcknowledged(WarningKind kind, const std::string& text,
+                                      std::span<const std::string> acknowledged) {
   const char* const name = kWarningNames[static_cast<int>(kind)];
   if (text.empty() || std::ranges::count(acknowledged, name) > 0) return "";
   return absl::StrCat(text, " [to accept this, add ", name,

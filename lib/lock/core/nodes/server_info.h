@@ -58,8 +58,8 @@ enum class WarningKind {
 
 // Returns the warning `text`, followed by how to acknowledge this kind of warning. Returns "" if
 // `text` is empty, or if the name of the kind is among the `acknowledged` ones.
-std::string NamedWarning(WarningKind kind, const std::string& text,
-                         std::span<const std::string> acknowledged);
+std::string WarningUnlessAcknowledged(WarningKind kind, const std::string& text,
+                                      std::span<const std::string> acknowledged);
 
 // Returns an error if one of `names` is not the name of a WarningKind.
 absl::Status CheckWarningNames(std::span<const std::string> names);

@@ -55,7 +55,7 @@ std::optional<NeverLockedProof::CommandWords> NeverLockedProof::TakeCommand(int 
 
 NeverLockedProof::CommandWords NeverLockedProof::ExamineCommand(std::string_view action,
                                                                 const Server& server) {
-  CommandWords words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnesses),
+  CommandWords words = {"EVAL", std::string(kExamineScript.text), std::to_string(1 + kWitnessCount),
                         std::string(kGuardKey)};
   for (const std::string_view tag : kWitnessTags) words.push_back("holdfast:" + std::string(tag));
   words.insert(words.end(), {std::string(action), server.stamp});

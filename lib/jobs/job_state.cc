@@ -46,7 +46,7 @@ const GapReasonInfo& InfoOfGapReason(GapReason reason) {
 // Parses a stored number. An invalid or huge one counts as zero, so that sums cannot overflow.
 std::int64_t ParseStoredNumber(std::string_view text) {
   const std::int64_t number = ParseNumber<std::int64_t>(text).value_or(0);
-  return IsCounter(number) ? number : 0;
+  return IsValidFenceCounter(number) ? number : 0;
 }
 
 std::int64_t UnixMs(JobTime time) { return time.time_since_epoch().count(); }

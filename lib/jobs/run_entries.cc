@@ -16,7 +16,7 @@ constexpr std::size_t kMostRunEntries = 20;  // fire.lua keeps the same number o
 constexpr std::string_view kGivenUpPrefix = "closed ";
 // The scheduled time of the line that pauses a job. It is so far in the future that the node
 // refuses all real times.
-constexpr JobTime kPauseLineTime{milliseconds(kCounterBound - 1)};
+constexpr JobTime kPauseLineTime{milliseconds(kFenceCounterBound - 1)};
 
 // The fields of a line, which colons separate. The last field may contain colons.
 enum RunEntryField {

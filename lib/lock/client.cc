@@ -46,7 +46,7 @@ absl::StatusOr<std::shared_ptr<detail::RedisHandle>> MakeRedis(
 }  // namespace
 
 absl::StatusOr<Client> Client::Create(asio::any_io_executor executor, ClientOptions options) {
-  RETURN_IF_ERROR(core::TakeUrlSettings(options));
+  RETURN_IF_ERROR(core::ApplyUrlQuerySettings(options));
   ASSIGN_OR_RETURN(const auto voters, detail::ReadVoters(options));
   ASSIGN_OR_RETURN(auto tls, net::TlsContext::CreateIfNeeded(voters.uses_tls(), options.tls));
   ASSIGN_OR_RETURN(auto redis, MakeRedis(executor, options, voters));

@@ -33,7 +33,7 @@ std::vector<std::int64_t> CountersOf(ReplyView reply, std::size_t names, bool fe
     counters.push_back(reply.at(i).integer());
   }
   const bool good = std::all_of(counters.begin(), counters.end(), [&](std::int64_t counter) {
-    return fencing ? counter > 0 && counter < core::kCounterBound : counter == 0;
+    return fencing ? counter > 0 && counter < core::kFenceCounterBound : counter == 0;
   });
   if (!good || counters.size() != names) return {};
   return counters;
@@ -110,8 +110,8 @@ void World::NoteExtension(int node, const Command& command, ReplyView reply) {
 // NOSCRIPT says nothing about the guard, and the engine repeats the question at once.
 void World::NoteState(int node, const Command& command, ReplyView reply) {
   if (reply.is_error() && reply.text().starts_with("NOSCRIPT") && !command.with_text) return;
-  const bool state =
-      reply.at(0).text() == "STATE" && reply.size() >= 9 && core::IsCounter(reply.at(3).integer());
+  const bool state = reply.at(0).text() == "STATE" && reply.size() >= 9 &&
+                     core::IsValidFenceCounter(reply.at(3).integer());
   nodes_[static_cast<std::size_t>(node)].pass = state ? reply.at(1).text() : std::string_view();
 }
 

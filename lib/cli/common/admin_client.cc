@@ -18,7 +18,7 @@ namespace holdfast::cli {
 namespace {
 
 RedisOptions SideOptionsOf(ClientOptions options) {
-  core::TakeUrlSettings(options).IgnoreError();  // The lock client reports conflicts.
+  core::ApplyUrlQuerySettings(options).IgnoreError();  // The lock client reports conflicts.
   return {.tls = options.tls,
           .client_name = options.client_name,
           .connect_timeout = std::min(options.connect_timeout, options.command_timeout),

@@ -50,7 +50,7 @@ bool LooksNew(const Inspection& inspection) {
 // Lists the answers of the nodes that did not grant the lock.
 std::string WaitingText(const Failure& refusal, const std::string& way_out) {
   std::string text = Printable(refusal.summary);
-  if (!core::FirstWaitReason(refusal.votes).empty()) return text;
+  if (!core::FirstQuarantineReason(refusal.votes).empty()) return text;
   text += way_out;
   for (const NodeVote& vote : refusal.votes) {
     if (vote.vote == Vote::kGranted || vote.vote == Vote::kPending) continue;
@@ -74,7 +74,7 @@ std::string WaitingText(const Inspection& inspection, const absl::Status& attemp
                         const std::string& way_out) {
   if (!QuorumVotes(inspection)) return MissingText(inspection, way_out);
   if (inspection.verdict.state != LockVerdict::State::kFree) {
-    return SummaryOf(inspection) + core::QueueText(GetFailure(attempt).value_or(Failure()));
+    return SummaryOf(inspection) + core::QueuePositionText(GetFailure(attempt).value_or(Failure()));
   }
   if (attempt.ok()) return "it is free, but not granted yet";
   return IsRefused(attempt) ? WaitingText(*GetFailure(attempt), way_out) : "it was held until now";

@@ -110,7 +110,7 @@ std::string WithHints(Rows rows, const std::vector<NodeCause>& causes, const std
 
 // Leaves out the nodes whose first wait the summary explains.
 std::string VotesAsText(const Failure& failure) {
-  const bool is_explained = core::FirstWaitReason(failure.votes) == failure.summary;
+  const bool is_explained = core::FirstQuarantineReason(failure.votes) == failure.summary;
   Rows rows;
   std::vector<NodeCause> causes;
   for (const NodeVote& vote : failure.votes) {
@@ -254,7 +254,7 @@ std::string NodeTable(Rows rows, const std::vector<NodeCause>& causes) {
 
 std::vector<std::string> MissingLines(const std::vector<NodeVote>& missing, bool tells_silent) {
   std::vector<std::string> lines;
-  const std::string wait = core::FirstWaitReason(missing);
+  const std::string wait = core::FirstQuarantineReason(missing);
   if (!wait.empty()) lines.push_back(Printable(wait));
   for (const NodeVote& node : missing) {
     if (node.cause == NodeCause::kFirstWait) continue;
@@ -273,7 +273,7 @@ std::string Brief(const absl::Status& status) {
   if (failure->remaining) {
     absl::StrAppend(&summary, ", ", core::FormatDuration(*failure->remaining), " left");
   }
-  return summary + core::QueueText(*failure);
+  return summary + core::QueuePositionText(*failure);
 }
 
 absl::Status About(const std::string& name, const absl::Status& status) {

@@ -95,7 +95,7 @@ void detail::AdminCalls::Purge(const BlockingClient& client, const std::string& 
   for (const std::string& name : names) {
     const int group = state.GroupOf(name);
     for (const std::string_view kind :
-         {core::kCounterPrefix, core::kLimitPrefix, core::kQueuePrefix}) {
+         {core::kCounterPrefix, core::kPermitLimitPrefix, core::kQueuePrefix}) {
       keys_by_group[group].push_back(std::string(kind).append(key_prefix).append(name));
     }
     if (keys_by_group[group].size() >= kMaxKeysPerQuery) delete_keys(group);

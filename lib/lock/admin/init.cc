@@ -128,7 +128,7 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
   absl::Status ReadSettings() {
     ClientOptions& settings = examination_settings_;
     settings = settings_;
-    RETURN_IF_ERROR(core::TakeUrlSettings(settings));
+    RETURN_IF_ERROR(core::ApplyUrlQuerySettings(settings));
     ASSIGN_OR_RETURN(auto voters, detail::ReadVoters(settings));
     RETURN_IF_ERROR(core::CheckAcquire(TestLockOptions(options_.wait), settings.max_ttl));
     if (settings.read_only) {
@@ -334,9 +334,9 @@ class InitRun : public std::enable_shared_from_this<InitRun> {
       return;
     }
     // If the summary is a copy of the reason that ExplainFirstWait() rewrites, it is rewritten too.
-    const bool is_first_wait = failure->summary == core::FirstWaitReason(failure->votes);
+    const bool is_first_wait = failure->summary == core::FirstQuarantineReason(failure->votes);
     ExplainFirstWait(failure->votes);
-    if (is_first_wait) failure->summary = core::FirstWaitReason(failure->votes);
+    if (is_first_wait) failure->summary = core::FirstQuarantineReason(failure->votes);
     done_(core::MakeFailure("init", *failure));
   }
 

@@ -59,7 +59,7 @@ NodeView ViewOf(const core::QueryAnswer& answer, const LockKey& key) {
   if (answer.connected) view.admission = answer.status.reason;
   view.cause = view.admission.empty() ? answer.cause : answer.status.cause;
   if (key.kind == LockKey::Kind::kSilent) {
-    view.reason = answer.vote == Vote::kGranted ? core::kUnknownAnswer : answer.reason;
+    view.reason = answer.vote == Vote::kGranted ? core::kUnparsableReplyReason : answer.reason;
     return view;
   }
   view.state = NodeView::State::kFree;
@@ -129,7 +129,7 @@ void AdminCalls::Inspect(ClientState& client, const std::string& name, Done<Insp
   const auto key_with = [&key](std::string_view prefix) { return std::string(prefix) + key; };
   core::Query query = {&core::kInspectScript,
                        {key, key_with(core::kCounterPrefix), key_with(core::kQueuePrefix),
-                        key_with(core::kLimitPrefix)},
+                        key_with(core::kPermitLimitPrefix)},
                        {admin::kMaxListedWaiters}};
   auto on_result = [name, done = std::move(done)](const core::QueryResult& result) mutable {
     done(admin::InspectionOf(name, result));

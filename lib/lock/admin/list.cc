@@ -20,12 +20,12 @@ namespace {
 // Whether `key` is one of Holdfast's auxiliary keys, such as a fencing counter or a queue. With an
 // empty key prefix, a scan for locks finds these keys too.
 bool IsProtocolKey(std::string_view key) {
-  return key == core::kGuardKey || key == core::kWaitsKey ||
+  return key == core::kGuardKey || key == core::kRecentWaitersKey ||
          key.starts_with(core::kRevokedPrefix) || key.starts_with(core::kCounterPrefix) ||
          key.starts_with(core::kRunRecordsPrefix) || key.starts_with(core::kJobPrefix) ||
          key.starts_with(core::kQueuePrefix) || key.starts_with(core::kClientKeyPrefix) ||
-         key.starts_with(core::kPausePrefix) || key.starts_with(core::kLimitPrefix) ||
-         key.starts_with(core::kWantedPrefix);
+         key.starts_with(core::kPausePrefix) || key.starts_with(core::kPermitLimitPrefix) ||
+         key.starts_with(core::kReaderBlockPrefix);
 }
 
 // The reply of list.lua has a pair of elements (KeyReply) for each lock that fitted into it, and

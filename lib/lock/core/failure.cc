@@ -151,7 +151,7 @@ absl::StatusCode CodeOf(Failure::Kind kind) {
 // Returns " (<node> <vote>: <reason>; …)", or "" if there is no vote to show.
 std::string VotesText(const Failure& failure) {
   // The reason that all new servers share is shown once, and not at all if it is the summary.
-  const std::string first_wait = core::FirstWaitReason(failure.votes);
+  const std::string first_wait = core::FirstQuarantineReason(failure.votes);
   std::string text;
   if (!first_wait.empty() && first_wait != failure.summary) text = " (" + first_wait;
   for (const NodeVote& vote : failure.votes) {
@@ -241,12 +241,12 @@ absl::Status MakeError(std::string_view name, const Failure& failure) {
 
 namespace core {
 
-std::string FirstWaitReason(const std::vector<NodeVote>& votes) {
+std::string FirstQuarantineReason(const std::vector<NodeVote>& votes) {
   const auto vote = std::ranges::find(votes, NodeCause::kFirstWait, &NodeVote::cause);
   return vote == votes.end() ? "" : vote->reason;
 }
 
-std::string QueueText(const Failure& failure) {
+std::string QueuePositionText(const Failure& failure) {
   if (failure.queue_position == 0) return "";
   return ", number " + std::to_string(failure.queue_position) + " of " +
          std::to_string(failure.queue_length) + " in the queue";
@@ -254,7 +254,7 @@ std::string QueueText(const Failure& failure) {
 
 absl::Status MakeFailure(std::string_view name, const Failure& failure) {
   const std::string message =
-      Printable(name) + ": " + failure.summary + QueueText(failure) + VotesText(failure);
+      Printable(name) + ": " + failure.summary + QueuePositionText(failure) + VotesText(failure);
   absl::Status status(CodeOf(failure.kind), message);
   status.SetPayload(kPayloadUrl, absl::Cord(Encode(failure)));
   return status;

@@ -14,7 +14,7 @@ namespace holdfast::core {
 
 // Returns the caller's position in the queue, to be appended to the summary: ", number 3 of 5 in
 // the queue". Empty if the caller was not queued.
-std::string QueueText(const Failure& failure);
+std::string QueuePositionText(const Failure& failure);
 
 // Returns an error whose code follows from the kind of `failure`; for kOther it is
 // kPermissionDenied. The message is "<name>: <summary><position> (<node> <vote>: <reason>; ...)".
@@ -23,7 +23,7 @@ absl::Status MakeFailure(std::string_view name, const Failure& failure);
 
 // Servers that Holdfast has never used begin in quarantine, and all give the same reason, which
 // messages show only once. Returns that reason if one of `votes` has it, or else "".
-std::string FirstWaitReason(const std::vector<NodeVote>& votes);
+std::string FirstQuarantineReason(const std::vector<NodeVote>& votes);
 
 }  // namespace holdfast::core
 

@@ -31,7 +31,8 @@ inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
 inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";  // A client is alive.
 // Exists while a queue is paused, so that clients that poll can get the lock.
 inline constexpr std::string_view kPausePrefix = "holdfast:way:";
-inline constexpr std::string_view kWaitsKey = "holdfast:guard:waits";  // Somebody queued recently.
+inline constexpr std::string_view kRecentWaitersKey =
+    "holdfast:guard:waits";  // Somebody queued recently.
 
 // A release by token leaves a key with this prefix, the tombstone, so that the original holder
 // cannot restore the lock's keys (R9).
@@ -39,8 +40,8 @@ inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";
 
 // The keys that the scripts create for a semaphore's number of permits, and for a waiting writer's
 // block on new readers (docs/internals/locks.md, Several holders).
-inline constexpr std::string_view kLimitPrefix = "holdfast:limit:";
-inline constexpr std::string_view kWantedPrefix = "holdfast:wanted:";
+inline constexpr std::string_view kPermitLimitPrefix = "holdfast:limit:";
+inline constexpr std::string_view kReaderBlockPrefix = "holdfast:wanted:";
 
 // These derive the key of a job's run records, and that of a lock's queue, from `counter`, the key
 // of the lock's fencing counter.

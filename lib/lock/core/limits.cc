@@ -205,7 +205,7 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, S
   return CheckMaxHold(options);
 }
 
-absl::Status TakeUrlSettings(ClientOptions& options) {
+absl::Status ApplyUrlQuerySettings(ClientOptions& options) {
   std::vector<std::string> urls = options.nodes;
   for (const auto& roots : options.clusters) urls.insert(urls.end(), roots.begin(), roots.end());
   return ApplyUrlSettings(urls, options.sentinel_groups, UrlOptions(options));

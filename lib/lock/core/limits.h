@@ -47,7 +47,7 @@ std::size_t CountListedVoters(const ClientOptions& options);
 bool IsOneCluster(const ClientOptions& options);
 
 // Overwrites options with the settings in the query strings of their URLs (redis/core/limits.h).
-absl::Status TakeUrlSettings(ClientOptions& options);
+absl::Status ApplyUrlQuerySettings(ClientOptions& options);
 
 }  // namespace holdfast::core
 

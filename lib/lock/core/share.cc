@@ -21,7 +21,7 @@ constexpr std::size_t kMostListedSlots = 16;
 std::optional<Grant> ParseGrant(std::string_view text, int limit) {
   const std::size_t comma = text.find(',');
   const auto counter = ParseNumber<std::int64_t>(text.substr(0, comma));
-  if (!counter || !IsCounter(*counter)) return std::nullopt;
+  if (!counter || !IsValidFenceCounter(*counter)) return std::nullopt;
   Grant grant = {.counter = *counter, .slots = {}};
   if (limit == 0) return grant;
   if (comma == text.npos) return std::nullopt;
@@ -33,7 +33,7 @@ std::optional<Grant> ParseGrant(std::string_view text, int limit) {
   return grant;
 }
 
-int AgreedSlot(std::span<const Slots> grants, int quorum) {
+int AgreedPermitSlot(std::span<const Slots> grants, int quorum) {
   for (const Slots& grant : grants) {
     if (grant.empty()) continue;
     const int slot = grant.front();
@@ -45,7 +45,7 @@ int AgreedSlot(std::span<const Slots> grants, int quorum) {
   return 0;
 }
 
-int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice) {
+int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice) {
   Slots best;
   std::ptrdiff_t most_nodes = 0;
   for (const Slots& grant : grants) {

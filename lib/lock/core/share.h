@@ -18,16 +18,16 @@ namespace holdfast::core {
 // The state that only a read lock or a semaphore's permit needs. Each permit has a slot number,
 // from 1 to `limit`. An exclusive lock keeps the defaults.
 struct Share {
-  bool is_shared = false;       // The lease is a reader or a permit.
-  bool was_downgraded = false;  // The lease was acquired as an exclusive lock.
-  bool is_pinned = false;       // The attempt accepts no slot but `preferred_slot`.
+  bool is_shared = false;             // The lease is a reader or a permit.
+  bool was_downgraded = false;        // The lease was acquired as an exclusive lock.
+  bool needs_preferred_slot = false;  // The attempt accepts no slot but `preferred_slot`.
   int limit = 0;  // The number of permits. 0 for a reader, and if only the release token is known.
   int preferred_slot = 0;  // The slot at which nodes begin to search for a free one.
   int slot = 0;            // The slot that a quorum has granted; 0 before, and for a reader.
   TimePoint requested_at = kLongAgo;  // When the request that this quorum granted was sent.
 
   // The preferred slot as the scripts expect it: negative if no other slot is acceptable.
-  int slot_argument() const { return is_pinned ? -preferred_slot : preferred_slot; }
+  int slot_argument() const { return needs_preferred_slot ? -preferred_slot : preferred_slot; }
 };
 
 // The slot number of the permit that a node has granted, followed by other numbers that were free
@@ -46,11 +46,11 @@ std::optional<Grant> ParseGrant(std::string_view text, int limit);
 
 // Returns the permit's slot number that `quorum` nodes have granted, or 0. `grants` has an entry
 // for each node, which is empty if the node has granted nothing.
-int AgreedSlot(std::span<const Slots> grants, int quorum);
+int AgreedPermitSlot(std::span<const Slots> grants, int quorum);
 
 // Returns a permit's slot number that the most nodes have granted or had free, or 0 if there is
 // none. `choice` selects among equally good numbers; 0 selects the first one of the first node.
-int LikeliestSlot(std::span<const Slots> grants, std::uint64_t choice);
+int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice);
 
 // Returns what follows the nonce in the release token of a reader or a permit. A reader has slot 0.
 std::string TokenSuffix(int slot);

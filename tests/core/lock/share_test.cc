@@ -28,17 +28,17 @@ TEST(ShareTest, MalformedGrantsAreNone) {
 }
 
 TEST(ShareTest, OnlyGrantedSlotsAgree) {
-  EXPECT_EQ(AgreedSlot(Grants{{}, {1}, {2, 1}, {2}, {2}}, 3), 2);
-  EXPECT_EQ(AgreedSlot(Grants{{1, 2}, {2, 1}, {}}, 2), 0) << "a free slot is no grant";
+  EXPECT_EQ(AgreedPermitSlot(Grants{{}, {1}, {2, 1}, {2}, {2}}, 3), 2);
+  EXPECT_EQ(AgreedPermitSlot(Grants{{1, 2}, {2, 1}, {}}, 2), 0) << "a free slot is no grant";
 }
 
 TEST(ShareTest, TheLikeliestSlotIsFreeOnMostNodes) {
   for (unsigned choice = 0; choice < 6; ++choice) {
-    EXPECT_EQ(LikeliestSlot(Grants{{1, 3}, {2, 3}, {3, 1}}, choice), 3);
+    EXPECT_EQ(MostOfferedPermitSlot(Grants{{1, 3}, {2, 3}, {3, 1}}, choice), 3);
   }
-  EXPECT_EQ(LikeliestSlot(Grants{{}, {2}, {1}}, 0), 2);
-  EXPECT_EQ(LikeliestSlot(Grants{{}, {2}, {1}}, 1), 1);
-  EXPECT_EQ(LikeliestSlot(Grants(3), 0), 0);
+  EXPECT_EQ(MostOfferedPermitSlot(Grants{{}, {2}, {1}}, 0), 2);
+  EXPECT_EQ(MostOfferedPermitSlot(Grants{{}, {2}, {1}}, 1), 1);
+  EXPECT_EQ(MostOfferedPermitSlot(Grants(3), 0), 0);
 }
 
 TEST(ShareTest, ATokenTellsTheKindAndTheSlot) {

@@ -86,12 +86,12 @@ TEST(UrlSettingsTest, AllUrlsOfALockClientCount) {
       .clusters = {{"redis://b", "redis://c?client_name=n"}},
       .sentinel_groups = {{.sentinels = {"rediss://d?ssl_ca_certs=own&read_timeout=7"},
                            .sentinel_tls = TlsOptions()}}};
-  EXPECT_TRUE(TakeUrlSettings(options).ok());
+  EXPECT_TRUE(ApplyUrlQuerySettings(options).ok());
   EXPECT_EQ(options.tls.ca_file + options.client_name, "can");
   EXPECT_EQ(options.sentinel_groups[0].sentinel_tls.value_or(TlsOptions()).ca_file, "own");
   EXPECT_EQ(options.command_timeout.count(), 7'000);
   options.nodes.emplace_back("redis://e?read_timeout=8");
-  EXPECT_THAT(TakeUrlSettings(options).ToString(),
+  EXPECT_THAT(ApplyUrlQuerySettings(options).ToString(),
               HasSubstr("e:6379 and d:6379 set `command_timeout` differently"));
 }
 

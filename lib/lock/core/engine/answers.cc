@@ -10,7 +10,7 @@
 namespace holdfast::core {
 namespace {
 
-constexpr answer::PlainVote kUnparsableReply = {Vote::kError, kUnknownAnswer};
+constexpr answer::PlainVote kUnparsableReply = {Vote::kError, kUnparsableReplyReason};
 
 // Caps the ttl that a node reports: a key of another program may have one that overflows in
 // nanoseconds.
@@ -76,7 +76,7 @@ Answer ParseCounters(std::size_t name_count, bool has_fencing, ReplyView reply) 
   for (std::size_t i = 0; i < name_count; ++i) {
     if (!is_integer) ++field;
     const std::int64_t counter = is_integer ? reply.integer() : (*field).integer();
-    if (!IsCounter(counter) || (counter > 0) != has_fencing) return kUnparsableReply;
+    if (!IsValidFenceCounter(counter) || (counter > 0) != has_fencing) return kUnparsableReply;
     granted.counters.push_back(counter);
   }
   return granted;

@@ -154,7 +154,7 @@ Failure FailureOf(const Votes& votes, std::span<const std::string> nodes) {
     return failure;
   }
   if (failure.kind != Failure::Kind::kHeld) {
-    failure.summary = FirstWaitReason(failure.votes);
+    failure.summary = FirstQuarantineReason(failure.votes);
     if (failure.summary.empty()) failure.summary = SummaryOf(failure.kind, votes);
     return failure;
   }

@@ -46,11 +46,11 @@ void Permits::PrepareAttempt(Acquisition& call) {
   share.preferred_slot = next_permit_slot > 0
                              ? next_permit_slot
                              : 1 + static_cast<int>(context_.Random() % share.limit);
-  share.is_pinned = next_permit_slot > 0 && call.stage == Acquisition::Stage::kQueued;
+  share.needs_preferred_slot = next_permit_slot > 0 && call.stage == Acquisition::Stage::kQueued;
 }
 
 bool Permits::HasAgreedPermitSlot(const Round& round) {
-  return round.lease().share.limit == 0 || AgreedSlot(round.slots, round.votes.quorum()) != 0;
+  return round.lease().share.limit == 0 || AgreedPermitSlot(round.slots, round.votes.quorum()) != 0;
 }
 
 // When the nodes first grant different slot numbers, all callers follow the first node, which has
@@ -58,7 +58,7 @@ bool Permits::HasAgreedPermitSlot(const Round& round) {
 // that most nodes offer.
 void Permits::ChooseNextPermitSlot(Acquisition& call) {
   const std::uint64_t choice = call.slot.slot_mismatch_count == 0 ? 0 : context_.Random();
-  call.slot.next_permit_slot = LikeliestSlot(call.round->slots, choice);
+  call.slot.next_permit_slot = MostOfferedPermitSlot(call.round->slots, choice);
 }
 
 NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
@@ -82,7 +82,7 @@ NextAction Permits::DecideSlotMismatch(Acquisition& call, TimePoint now) {
 void Permits::KeepAgreedPermitSlot(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   if (lease.share.limit == 0) return;
-  lease.share.slot = AgreedSlot(round.slots, context_.quorum());
+  lease.share.slot = AgreedPermitSlot(round.slots, context_.quorum());
   lease.share.requested_at = round.sent_at();
   Assert(lease.share.slot != 0, "a quorum has granted the same slot");
   NodeSet wrong_slot;

@@ -115,8 +115,8 @@ void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {
 }
 
 // Declares the key that shows whether anybody has queued on the node recently.
-void DeclareWaitsKey(const Recipient& to, ScriptCall& call) {
-  call.Key(to.guard_key, kWaitsKey.substr(kGuardKey.size()));
+void DeclareRecentWaitersKey(const Recipient& to, ScriptCall& call) {
+  call.Key(to.guard_key, kRecentWaitersKey.substr(kGuardKey.size()));
 }
 
 // Writes the fencing token of each name. A lock that was attached by its release token has none,
@@ -210,7 +210,7 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
       WriteFences(lease, call);
     }
   }
-  DeclareWaitsKey(to, call);
+  DeclareRecentWaitersKey(to, call);
   if (std::ranges::none_of(rounds, UsesTombstone)) return;
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
@@ -229,7 +229,7 @@ void WriteLeaveQueue(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteCommonArguments(rounds, to, call);
-  DeclareWaitsKey(to, call);
+  DeclareRecentWaitersKey(to, call);
   DeclareQueues(lease, to, call);
   call.Argument(HandoverPassOf(lease, to));
   call.Argument(round.proposed_fence);

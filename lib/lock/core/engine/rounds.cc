@@ -624,7 +624,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
   return round.votes.PreventsQuorum(silent);
 }
 
-TimePoint Rounds::last_release_at() const {
+TimePoint Rounds::last_release_repeat_at() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
     if (!NeedsLastRelease(round) && !IsAcquireUnderWay(round)) return;

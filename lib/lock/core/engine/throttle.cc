@@ -14,7 +14,7 @@ constexpr milliseconds kUnthrottledTime{1'000};
 bool Throttle::TryStartRequest(Acquisition& call, TimePoint now) {
   if (call.throttle_state == ThrottleState::kCounted) return true;
   const TimePoint urgent_at = call.deadline - std::min(call.options->wait / 2, kUnthrottledTime);
-  if (unanswered_count_ >= kMostUnanswered && now < urgent_at) {
+  if (unanswered_count_ >= kMaxUnansweredRequests && now < urgent_at) {
     call.throttle_state = ThrottleState::kDeferred;
     deferred_[{call.started_at, call.number}] = &call;
     context_.SetTimer(Timer::kAcquisition, call.number, urgent_at);
@@ -31,7 +31,7 @@ void Throttle::StopCounting(Acquisition& call) {
   if (old_state == ThrottleState::kDeferred) deferred_.erase({call.started_at, call.number});
   if (old_state != ThrottleState::kCounted) return;
   --unanswered_count_;
-  if (unanswered_count_ >= kMostUnanswered || deferred_.empty()) return;
+  if (unanswered_count_ >= kMaxUnansweredRequests || deferred_.empty()) return;
   Acquisition& next = *deferred_.extract(deferred_.begin()).mapped();
   next.throttle_state = ThrottleState::kCounted;
   ++unanswered_count_;

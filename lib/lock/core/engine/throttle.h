@@ -1,8 +1,8 @@
 // Throttle: limits how many requests for queue entries are unanswered at a time. Each needs its own
 // script call, so thousands at once could miss their deadlines, and be repeated for ever.
 // Owns: each acquisition's ThrottleState, and the timer of a call while the call is deferred.
-// Calls: no other part of the engine. Invariant: calls are deferred only while kMostUnanswered
-// others count towards the limit.
+// Calls: no other part of the engine. Invariant: calls are deferred only while
+// kMaxUnansweredRequests others count towards the limit.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 
@@ -17,7 +17,7 @@ namespace holdfast::core {
 class Throttle {
  public:
   // The limit on requests for queue entries that a quorum has yet to answer.
-  static constexpr int kMostUnanswered = 512;
+  static constexpr int kMaxUnansweredRequests = 512;
 
   explicit Throttle(Context& context) : context_(context) {}
 

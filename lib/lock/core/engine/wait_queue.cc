@@ -118,7 +118,7 @@ bool WaitQueue::IsPolling(const Acquisition& call, TimePoint now) const {
 
 std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
   if (IsPolling(call, now)) return 0;
-  return call.waiting.ticket != 0 ? call.waiting.ticket : kCounterBound;
+  return call.waiting.ticket != 0 ? call.waiting.ticket : kFenceCounterBound;
 }
 
 // If one of several names is held, the caller waits in the queue of that name, and holds nothing
@@ -202,7 +202,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     call.waiting.polls_until = now + kPollTimeAfterDenial;
     return {NextAction::Step::kRequeue};
   }
-  if (round.lease().share.is_pinned) {
+  if (round.lease().share.needs_preferred_slot) {
     // An attempt that accepts only one particular permit holds up the queue until that permit is
     // free, so it is replaced soon.
     if (call.waiting.has_split_vote) return {};

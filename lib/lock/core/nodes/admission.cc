@@ -64,7 +64,7 @@ milliseconds ParseGuardDuration(ReplyView field_ms) {
 // counter.
 bool IsValidStateAnswer(ReplyView answer) {
   return answer.size() > GuardReply::kQuarantineCause &&
-         IsCounter(answer.at(GuardReply::kLargestCounter).integer());
+         IsValidFenceCounter(answer.at(GuardReply::kLargestCounter).integer());
 }
 
 // The arguments of admit.lua that follow the server's identity and the fingerprint, in their order.
@@ -499,7 +499,7 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
     OnNoAnswer(index, NotSetUpProblem(index, cause), now);
     return;
   } else {
-    OnNoAnswer(index, {Vote::kError, kUnknownAnswer}, now);
+    OnNoAnswer(index, {Vote::kError, kUnparsableReplyReason}, now);
     return;
   }
   UpdateWitnessState();

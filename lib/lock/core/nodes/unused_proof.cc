@@ -87,7 +87,7 @@ void NeverLockedProof::ReadExamination(Server& server, const holdfast::Reply& re
   } else if (result.text() == "DOUBT") {
     FailProof(server, Printable(detail.text()));
   } else {
-    FailProof(server, kUnknownAnswer);
+    FailProof(server, kUnparsableReplyReason);
   }
 }
 

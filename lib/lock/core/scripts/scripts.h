@@ -57,11 +57,13 @@ inline constexpr std::string_view kGuardKey = "holdfast:guard";
 inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
 
 // Fencing counters stay below this bound, because Lua's numbers are exact only up to it.
-inline constexpr std::int64_t kCounterBound = std::int64_t{1} << 53;
-inline bool IsCounter(std::int64_t value) { return value >= 0 && value < kCounterBound; }
+inline constexpr std::int64_t kFenceCounterBound = std::int64_t{1} << 53;
+inline bool IsValidFenceCounter(std::int64_t value) {
+  return value >= 0 && value < kFenceCounterBound;
+}
 
 // The reason in a node's kError vote if its reply cannot be parsed.
-inline constexpr char kUnknownAnswer[] = "an answer of unknown form";
+inline constexpr char kUnparsableReplyReason[] = "an answer of unknown form";
 
 }  // namespace holdfast::core
 

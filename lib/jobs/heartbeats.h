@@ -20,12 +20,12 @@ inline constexpr milliseconds kHeartbeatInterval{5'000};
 // If the scheduler that is responsible for a job is gone, another one takes over within this time,
 // plus kPeriodicSyncTimePerJob for each job of the one that is gone (J15).
 inline constexpr milliseconds kTakeoverTime{40'000};
-// A scheduler periodically syncs all its jobs with the nodes, at a rate of one job in this time.
-// That limits the requests of an idle scheduler with very many jobs.
+// A scheduler periodically merges each job's record with the copies on the nodes, at a rate of one
+// job in this time. That limits the requests of an idle scheduler with very many jobs.
 inline constexpr milliseconds kPeriodicSyncTimePerJob{21};
 
 // Returns the query that writes the heartbeat `own`, unless it is null, and reads all heartbeats.
-// If there are several groups of nodes, send it to the first group.
+// If the locks are spread over several groups of nodes, send the query to the first group.
 Query HeartbeatQuery(const std::string& key_prefix, const SchedulerHeartbeat* own = nullptr);
 
 // Returns a hash of a job's name that is the same on all machines, and in all versions.
@@ -37,10 +37,10 @@ std::string SampleOfJobNames(const std::vector<std::string_view>& names);
 // Describes a job whose responsible scheduler has stopped, is silent, or no longer has the job.
 struct SchedulerAbsence {
   JobTime since{};  // When that scheduler was last known to have the job.
-  // Whether the absence has lasted so long that any other scheduler with the job's schedule would
-  // have taken over. So there is none (J15).
+  // Whether no scheduler is left to run the job: any other scheduler with the job's schedule would
+  // have taken over by now (J15).
   bool is_unattended = false;
-  // Whether schedulers have loaded the job's file again, and the job was no longer in it (J17).
+  // Whether a scheduler has loaded the jobs file again, and the job was missing from it (J17).
   bool is_dropped = false;
   // Whether the job is missing from the file on the responsible scheduler's own host. Another host
   // might only have an outdated copy of the file.
@@ -57,7 +57,7 @@ class Heartbeats {
   bool has_quorum() const { return read_at_ != JobTime(); }
   // Returns the schedulers that were seen in the last hour and have not stopped, sorted by host.
   std::vector<SchedulerRecord> Schedulers() const;
-  // Returns how the scheduler that is responsible for the job has left it. Returns nullopt if that
+  // Returns since when and why the job's responsible scheduler is absent. Returns nullopt if that
   // scheduler is alive and has the job, or if no scheduler is responsible. `state` must have been
   // read after these heartbeats. No assertion checks that, because a JobState does not know when it
   // was read.

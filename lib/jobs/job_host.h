@@ -35,8 +35,8 @@ class JobListener {
 
   // Reports a run that another host or process has started.
   virtual void OnRunElsewhere(const std::string& job, const JobRecord::Run& run) = 0;
-  // Reports scheduled times that have no run. `detail` is what this scheduler was waiting for at
-  // one of these times, and may be empty.
+  // Reports a gap in the job's history: a range of scheduled times without a run. `detail` says why
+  // this scheduler could not start one of these runs, and may be empty.
   virtual void OnGap(const std::string& job, const JobGap& gap, const std::string& detail) = 0;
 
   // A line for the log, such as why a run has to wait. `job` is empty if it concerns all jobs.
@@ -50,15 +50,17 @@ class JobHost {
   virtual ~JobHost() = default;
 
   virtual JobTime Now() = 0;
-  // Parses a stored schedule, "<zone> <times>". Returns null if this process cannot parse it.
+  // Parses a schedule as the nodes store it: a time zone, a blank, and an expression such as "0 3 *
+  // * *". Returns null if this process cannot parse it.
   virtual NextJobTime ParseStoredSchedule(const std::string& times) = 0;
 
-  // Returns the number of the group of nodes that stores the job's lock and records.
+  // Locks may be spread over several groups of nodes. Returns the number of the group that stores
+  // the job's lock and records.
   virtual int GroupOf(const std::string& job) = 0;
   // Runs a script on the nodes of a group, and later passes their answers to `done`.
   virtual void Send(int group, Query query, QueryDone done) = 0;
-  // Makes the client run admit.lua again on the nodes that have lost their data while they were
-  // connected. These nodes do not vote until that check has been made.
+  // Makes the client repeat its check for lost data (admit.lua) on the nodes that were wiped while
+  // they were connected. Such a node does not vote until it has been checked.
   virtual void ReadmitNodes() = 0;
 };
 

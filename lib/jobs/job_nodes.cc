@@ -28,7 +28,7 @@ enum JobReplyField {
   kJobReplyEntries,        // The votes for runs, and the refused times, as lines of text.
   kJobReplyRecord,         // The job's schedule, pause state and history.
   kJobReplyClock,          // The node's Unix time, in ms.
-  kJobReplyPass,           // The token that lets clients use the node. Empty in quarantine.
+  kJobReplyPass,           // A token that the node has only while it is out of quarantine.
   kJobReplyQuarantineEnd,  // When the quarantine after a loss of data ends.
   kJobReplyLostUpTo,       // The latest scheduled time whose vote the node may have lost.
   kJobReplySize,           // The number of elements.

@@ -34,12 +34,12 @@ struct JobNode {
   // keep their values.
   void Update(const QueryAnswer& answer);
 
-  // Whether this node's vote `run_record` is so new that the host that got it may be about to
-  // report the start of its run.
+  // Whether this node gave the vote for a run so recently that the host that got the vote may still
+  // be about to report that the run has started.
   bool IsAwaitingStartReport(const RunEntry& run_record) const;
-  // Returns the scheduled time up to which the node will never vote for a run, unless a stalled
-  // host withdraws an earlier vote. Times whose votes the node may have lost count as refused,
-  // except with Unknown::kRun.
+  // Returns the latest scheduled time for which the node refuses to vote. It refuses all earlier
+  // times too, and for good, unless a stalled host withdraws a run. Times whose votes the node may
+  // have lost count as refused, unless the job's setting `unknown` is kRun.
   JobTime RefusesTimesUpTo(Unknown unknown) const;
   // Returns the scheduled time after which the node certainly still has all its votes for runs.
   JobTime RemembersVotesAfter() const;
@@ -52,23 +52,22 @@ struct JobNode {
   JobTime now{};  // The node's clock.
   // A text that changes when the node restarts, loses its data, or leaves its quarantine.
   std::string incarnation = {};
-  // Whether the node has its guard hash, the key whose absence shows that the node has lost its
-  // data.
+  // Whether the node has the guard hash, a marker key that is missing after a loss of data.
   bool has_guard = false;
-  bool is_open = false;  // Whether the node is out of quarantine, and so votes.
-  // Whether the node will not vote again by itself, however long one waits. A client must first
-  // check it with admit.lua.
+  bool is_open = false;  // Whether the node is out of the quarantine that follows a loss of data.
+  // Whether the node stays out of the vote until a client checks it for lost data (admit.lua).
   bool awaits_admission = false;
   // The node may have lost its votes for scheduled times up to this one (J3).
   JobTime votes_lost_up_to{};
-  // Whether the client has failed to check the node for a loss of data, so that one may be
+  // Whether the client's check for lost data has failed on this node. A loss may then be
   // undetected.
   bool has_failed_admission = false;
   bool is_locked = false;  // Whether the job's lock is held on this node.
   // The random ID of the attempt that holds the lock. Empty if no Holdfast client holds it.
   std::string lock_nonce = {};
   std::string lock_owner = {};  // The holder's description of itself, for messages.
-  // The stored texts of `entries` and `state`. A write succeeds only if the node still has them.
+  // The next two texts are `entries` and `state` as the node stores them. A later write succeeds
+  // only if the stored texts are unchanged.
   std::string entries_text = {};
   std::string state_text = {};
   RunEntries entries = {};  // The node's votes for runs, and the scheduled times that it refuses.
@@ -107,11 +106,11 @@ class JobNodes {
   // Returns the scheduled time up to which so many nodes have already voted or refuse to vote that
   // no quorum is left for a new attempt. Votes count even if they may still be withdrawn.
   JobTime VotedOrRefusedUpTo() const;
-  // Returns the time after which a quorum of voting nodes accepts all scheduled times. The result
-  // is at most 2 s ahead of QuorumClock().
+  // Returns the time after which a quorum would vote for a run at any scheduled time. The result is
+  // at most 2 s ahead of QuorumClock(). `unknown` is the job's setting for times with lost votes.
   JobTime QuorumAcceptsTimesAfter(Unknown unknown) const;
-  // Returns the scheduled time up to which each possible quorum includes a node that may have lost
-  // its votes for runs, or zero.
+  // Returns the scheduled time up to which no quorum is sure to have all its votes for runs,
+  // because nodes have lost data. Returns zero if there is no such time.
   JobTime VotesForgottenUpTo() const;
   // Returns the scheduled time after which a quorum certainly still has all its votes for runs.
   JobTime VotesRememberedAfter() const;
@@ -126,8 +125,8 @@ class JobNodes {
   // wait while it lasts, or else "".
   std::string FirstUseWaitText() const;
 
-  // Merges into `state` the nodes' job records, the runs whose end a node has stored (J2), and the
-  // pauses and resumes that older Holdfast versions have stored outside the job record (J9).
+  // Merges into `state` all that the nodes know: their job records, their votes for runs that have
+  // ended (J2), and any pause or resume that an older Holdfast version has stored elsewhere (J9).
   void MergeInto(JobState& state) const;
 
  private:
@@ -136,8 +135,8 @@ class JobNodes {
 
   // Returns the `n`-th latest of the nodes' times, counted from 1. Zero if fewer have answered.
   JobTime NthLatest(int n, const TimeOfNode& time_of) const;
-  // Sorts the nodes' times, earliest first, and returns the one at which a quorum is complete.
-  // Returns zero if no quorum has answered.
+  // Returns the earliest time T such that `time_of(node) <= T` holds for a quorum of nodes. Returns
+  // zero if no quorum has answered.
   JobTime EarliestBoundOfQuorum(const TimeOfNode& time_of) const;
   // The smallest number of refusing nodes that leaves no quorum.
   int nodes_to_block_quorum() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }

@@ -14,7 +14,7 @@ using VerdictKind = JobVerdict::Kind;
 
 // The resolution of JobTime. Subtracting it gives the moment just before a time.
 constexpr milliseconds kSmallestTimeStep{1};
-// With `missed: none`, a run that is later than this is given up.
+// If a job is set not to catch up on missed runs, a run that is later than this is given up.
 constexpr milliseconds kTooLateAfter{60'000};
 // A run is given up in favor of a later one only if it is at least this late. A job that is due
 // every second must not lose a run to each short delay.
@@ -22,7 +22,7 @@ constexpr milliseconds kSupersededAfter{3'000};
 // After one run was given up in favor of a later one, the next run may be this late. Otherwise,
 // with slow nodes, giving up one run could take so long that the next one is given up, too.
 constexpr milliseconds kSupersededAgainAfter{10'000};
-// With `missed: all`, at most this many runs are caught up.
+// The limit for a job that is set to catch up on all missed runs.
 constexpr std::size_t kMostRunsToCatchUp = 100;
 // Runs that are older than this are not caught up. That leaves an attempt one minute before the
 // nodes refuse its scheduled time as too old.
@@ -39,7 +39,7 @@ std::string StillRunningText(const JobRecord::Run& run) {
                       JobTimeText(run.began));
 }
 
-// Returns the time by which a run must start. Only `missed: none` sets such a limit.
+// Returns the time by which a run must start. Only a job that never catches up has such a limit.
 JobTime StartDeadline(const JobSpec& spec, const JobState& state, JobTime due_at,
                       bool is_previous_running) {
   if (spec.missed != Missed::kNone) return JobTime::max();

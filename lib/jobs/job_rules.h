@@ -25,7 +25,7 @@ inline constexpr JobTime kJobNever{milliseconds(std::int64_t{1} << 60)};
 // The definition of a job, as one scheduler has it.
 struct JobSpec {
   std::string name = {};
-  std::string times = {};  // The schedule as it is stored: "<zone> <times>". Empty if disabled.
+  std::string times = {};            // The time zone, a blank, and the schedule. Empty if disabled.
   NextJobTime next_time_after = {};  // Computes the scheduled times. Null if the job is disabled.
   milliseconds delay{0};             // A run is due this long after its scheduled time.
   Overlap overlap = Overlap::kSkip;  // What to do if the previous run is still in progress.
@@ -35,8 +35,8 @@ struct JobSpec {
   std::string user = {};  // The user whose crontab has the job. Empty for a system file (J19).
 };
 
-// Returns the first scheduled time that is recorded neither as run nor as given up. Notes in
-// `state` that all earlier times are.
+// Returns the first scheduled time that has neither been run nor given up. Also advances
+// `state.settled_up_to()` past all earlier scheduled times.
 JobTime AdvanceToPendingTime(JobState& state, const NextJobTime& next_time_after);
 
 // What a scheduler does about the oldest scheduled run of a job that has no outcome yet.
@@ -45,12 +45,14 @@ struct JobVerdict {
     kAttempt,  // Try to run the job.
     // Read the nodes again soon.
     kWait,
-    kWriteCutoff,  // Begin to give up the runs of `gap`: make the nodes refuse their times.
-    // Finish giving up the runs of `gap`: add it to the job's history.
+    // The first step of giving runs up: make the nodes refuse to vote for their scheduled times.
+    kWriteCutoff,
+    // The second step of giving runs up: note in the job's history that no run is known for their
+    // times.
     kRecordGap,
   };
   Kind kind = Kind::kWait;
-  JobGap gap = {};       // With kWriteCutoff and kRecordGap: the scheduled times that are given up.
+  JobGap gap = {};       // The range of scheduled times to give up, if `kind` gives up runs.
   std::string why = {};  // An explanation for the log. Empty for a wait that is routine.
   // With kAttempt: the run must not start after this time. ScheduledJob::MayStartRun() enforces the
   // deadline. No assertion checks it at the start itself, because the clock has moved on by then.
@@ -74,8 +76,7 @@ class JobRules {
     // When the job fell behind its schedule: some run has been due ever since. Runs that were due
     // before then count as missed.
     JobTime behind_schedule_since = kJobNever;
-    // The total duration of the failed attempts for `time`. An attempt counts only if some node was
-    // refusing `time`.
+    // How long attempts to run the job for `time` have failed while some node was refusing `time`.
     milliseconds failed_attempts_duration{0};
   };
   explicit JobRules(const Situation& situation) : situation_(situation) {}
@@ -105,13 +106,13 @@ class JobRules {
   // scheduled `time`. The job record does not show such a run until it has ended (J18).
   bool HasVoteForTimerRun(JobTime time) const;
   // Decides whether the given-up times in `gap` certainly have no run, or have an unknown outcome.
-  // Returns kWriteCutoff if more nodes must refuse these times first.
+  // If more nodes must first be made to refuse these times, the verdict asks for that instead.
   JobVerdict DetermineGapOutcome(JobGap gap) const;
   // Returns the `n`-th latest scheduled time between Situation::time and `end`, or zero if there
   // are fewer than `n`.
   JobTime LatestScheduledTime(JobTime end, std::size_t n = 1) const;
 
-  Situation situation_;  // The facts on which the decision rests.
+  Situation situation_;
 };
 
 }  // namespace holdfast::core

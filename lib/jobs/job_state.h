@@ -49,14 +49,14 @@ std::optional<GapReason> ParseGapReasonWord(std::string_view word);
 
 // A gap in a job's history: consecutive scheduled times, from `first` to `last`, without a run.
 struct JobGap {
-  // A time before `first`, with no scheduled time between the two. It shows whether this gap
-  // directly follows another one.
+  // A time before `first`, with no scheduled time in between. It lets a merge see that two ranges
+  // are adjacent, without knowing the schedule.
   JobTime after{};
   JobTime first{};
   JobTime last{};
   GapReason reason = GapReason::kForgotten;
 
-  // Converts the gap to the type that the public API returns.
+  // Converts this range of times without a run to the type that the public API returns.
   JobRecord::Gap AsPublicGap() const;
 };
 
@@ -112,8 +112,8 @@ struct SchedulerHeartbeat {
 
   std::string id = {};             // Identifies the scheduler that has written the heartbeat.
   SchedulerRecord scheduler = {};  // Its host, PID, jobs file and time of last contact.
-  // When the scheduler last started or reloaded its jobs. A written heartbeat has this time only
-  // once the records of all these jobs have it. Zero until the first such time.
+  // When the scheduler last started or reloaded its jobs, or zero. The scheduler publishes a new
+  // time here only after it has stored that time in the record of each of its jobs.
   JobTime loaded_at{};
   std::string job_name_sample = {};  // Hashes of some of its jobs' names, separated by blanks.
   bool stopped = false;              // Whether the scheduler has shut down cleanly.
@@ -129,7 +129,7 @@ inline constexpr std::string_view kSpoolFolder = "/spool/cron/";
 // shows that the job still has a scheduler. If it goes away, another one takes over (J15).
 struct ResponsibleScheduler {
   std::int64_t number = 0;  // Grows with each takeover. 0 if there has been no such scheduler.
-  // When its schedule took effect, which identifies that schedule.
+  // Identifies the schedule that this scheduler is responsible for, by its JobSchedule::since.
   JobTime since{};
   std::string origin = {};  // Where its definition of the job is, such as a file and a line.
   SchedulerHeartbeat heartbeat = {};  // Its heartbeat at the time when it became responsible.
@@ -139,8 +139,8 @@ struct ResponsibleScheduler {
 
   // Returns the user who owns the job, or "" for a system file.
   std::string User() const;
-  // Whether the job that `user` has defined at `job_origin` belongs to the same user as this
-  // scheduler's job, or both belong to the system.
+  // Whether another job, which `user` has defined at `job_origin`, has the same owner as this
+  // scheduler's job. An owner is a user with a crontab, or the system.
   bool HasSameOwner(const std::string& user, std::string_view job_origin) const;
 
   // A merge keeps the copy with the higher rank.
@@ -164,7 +164,7 @@ bool CountsAsRunFor(JobTime planned, JobTime time);
 // One copy of a job record, which holds the job's schedule, pause state and history.
 class JobState {
  public:
-  // The history keeps this many runs, and as many gaps without a run. Older ones are trimmed.
+  // The history keeps at most this many runs, and as many ranges of times without a run.
   static constexpr std::size_t kMostRunsOrGaps = 20;
 
   // Parses a stored job record. Ignores lines that it does not understand.
@@ -194,8 +194,8 @@ class JobState {
   const JobSchedule& schedule() const { return schedule_; }
   // Each scheduled time up to this one has a recorded run, or a recorded reason for having none.
   JobTime settled_up_to() const { return settled_up_to_; }
-  const JobPause& pause() const { return pause_; }
-  const JobReset& reset() const { return reset_; }
+  const JobPause& pause() const { return pause_; }  // The last pause or resume.
+  const JobReset& reset() const { return reset_; }  // The last reset by an operator.
   // When the last successful run ended, or zero.
   JobTime last_success() const { return last_success_; }
   // The end of the latest failed run that was trimmed from the history, or zero.
@@ -211,7 +211,8 @@ class JobState {
   // When a scheduler last started or reloaded with this job among its jobs (J17).
   JobTime last_loaded_at() const { return last_loaded_at_; }
   const std::map<JobTime, StartedRun>& runs() const { return runs_; }  // By scheduled time.
-  const std::vector<JobGap>& gaps() const { return gaps_; }            // Sorted by `last`.
+  // The latest ranges of scheduled times without a run, sorted by their end.
+  const std::vector<JobGap>& gaps() const { return gaps_; }
 
   // If the scheduled `time` has a run, returns `time`. If it lies in a recorded gap, a range of
   // times without a run, returns the end of that range. Otherwise returns zero.
@@ -227,12 +228,12 @@ class JobState {
   void ParseLine(std::string_view text);
   // Removes the oldest run, but remembers its time if it has failed or has an unknown outcome.
   void TrimOldestRun();
-  // Joins adjacent entries of `gaps_`, removes those that a run or another entry replaces, and
-  // trims the oldest.
+  // Tidies the ranges of times without a run: joins adjacent ones, removes those that a run or
+  // another range replaces, and drops the oldest if there are too many.
   void JoinAndTrimGaps();
-  // Whether two gaps have the same reason, and overlap or have nothing between them.
+  // Whether two ranges of times without a run have the same reason, and overlap or are adjacent.
   bool CanJoinGaps(const JobGap& earlier, const JobGap& later) const;
-  // Whether the gap has only one scheduled time, and a run for that time is recorded after all.
+  // Whether `gap` claims that a single scheduled time had no run, but a run is recorded for it.
   bool IsGapFilledByRun(const JobGap& gap) const;
 
   JobSchedule schedule_;
@@ -240,11 +241,10 @@ class JobState {
   JobPause pause_;                     // The last pause or resume.
   JobReset reset_;                     // The last reset by an operator.
   JobTime last_success_{};             // When the last successful run ended.
-  JobTime last_trimmed_failure_at_{};  // The end of the latest failed run that was trimmed from
-                                       // `runs_`.
+  JobTime last_trimmed_failure_at_{};  // When the latest failed run dropped from `runs_` ended.
   JobTime last_trimmed_unknown_at_{};  // The latest time with an unknown outcome that was trimmed.
-  ResponsibleScheduler
-      responsible_scheduler_;           // Outdated if it is for another schedule than `schedule_`.
+  // Outdated if it was named for a schedule other than `schedule_`.
+  ResponsibleScheduler responsible_scheduler_;
   JobTime last_loaded_at_{};            // When a scheduler last started or reloaded with this job.
   std::map<JobTime, StartedRun> runs_;  // The latest runs, by scheduled time.
   std::vector<JobGap> gaps_;  // The latest ranges of scheduled times without a run, oldest first.

@@ -10,8 +10,8 @@
 namespace holdfast::core {
 namespace {
 
-// A write fails if another client has changed the node since it was read. So a sync repeats its
-// writes, up to this number of rounds.
+// A write fails if another client has changed the node since it was read. So SyncJob() tries to
+// write to each node up to this many times.
 constexpr int kMostWriteRounds = 5;
 
 // Returns the text that the node's list of votes and refused times should have, so that it agrees
@@ -50,7 +50,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
         gap_to_give_up_(gap_to_give_up),
         done_(std::move(done)) {}
 
-  // Starts the sync by reading the job from all nodes.
+  // The first step: reads the job from all nodes.
   void Read() {
     send_(read_query_, [self = shared_from_this()](const QueryResult& result) {
       self->nodes_ = JobNodes(result);
@@ -117,7 +117,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
   const std::optional<JobGap> gap_to_give_up_;  // The scheduled times that the nodes are to refuse.
   JobSyncDone done_;                            // Gets the result of the sync.
   JobNodes nodes_;                              // The latest answer of each node.
-  int write_rounds_ = 0;  // How often the sync has written to the nodes that differ.
+  int write_rounds_ = 0;  // How often writes were sent to the nodes that are out of date.
   int unanswered_writes_ = 0;
 };
 

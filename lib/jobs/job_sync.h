@@ -22,7 +22,7 @@ using SendJobQuery = std::function<void(Query, QueryDone)>;
 
 // The result of SyncJob(), which merges a job's record with the copies on the nodes.
 struct JobSyncResult {
-  JobNodes nodes = {};  // What the nodes store after the sync.
+  JobNodes nodes = {};  // What each node stores after the merge.
   // Whether a quorum has answered, and all nodes that answered are up to date.
   bool is_complete = false;
 };

@@ -11,8 +11,9 @@
 namespace holdfast::core {
 namespace {
 
-constexpr std::size_t kMostRunEntries = 20;  // fire.lua keeps the same number of lines.
-// When runs are given up, the `result` of the line that refuses them is this text and the reason.
+// How many lines a node keeps in a job's list of votes. fire.lua has the same limit.
+constexpr std::size_t kMostRunEntries = 20;
+// A line that gives up runs has this prefix in its `result` field, followed by the reason.
 constexpr std::string_view kGivenUpPrefix = "closed ";
 // The scheduled time of the line that pauses a job. It is so far in the future that the node
 // refuses all real times.
@@ -20,13 +21,13 @@ constexpr JobTime kPauseLineTime{milliseconds(kFenceCounterBound - 1)};
 
 // The fields of a line, which colons separate. The last field may contain colons.
 enum RunEntryField {
-  kEntryScheduledTime,  // The scheduled time.
-  kEntryNonce,          // The attempt's random ID. Empty in a line without a run.
-  kEntryFence,          // The run's fencing token.
-  kEntryBegan,          // When the run began.
-  kEntryEnded,          // When the run ended. Empty until then.
-  kEntryResult,         // How the run ended, or why a line without a run was written.
-  kEntryOwner,          // Who has started the run, or has paused or resumed the job.
+  kEntryScheduledTime,
+  kEntryNonce,   // The attempt's random ID. Empty in a line without a run.
+  kEntryFence,   // The run's fencing token.
+  kEntryBegan,   // When the run began.
+  kEntryEnded,   // When the run ended. Empty until then.
+  kEntryResult,  // How the run ended, or why a line without a run was written.
+  kEntryOwner,   // Who has started the run, or has paused or resumed the job.
   kEntryFieldCount,
 };
 

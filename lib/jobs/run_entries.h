@@ -17,13 +17,13 @@
 
 namespace holdfast::core {
 
-// One line of a node's votes on a job. A line with a nonce is a vote for a run. A line without one
-// makes the node refuse scheduled times.
+// One line of the list that a node keeps for a job. A line with a nonce is the node's vote for a
+// run. Any other line makes the node refuse to vote for some scheduled times.
 struct RunEntry {
   JobTime scheduled_time{};
   std::string nonce = {};  // The random ID of the attempt that the node has voted for.
-  // The run's fencing token. A pause or resume line has the version of that change here instead, or
-  // nothing if an older Holdfast version wrote the line.
+  // The run's fencing token. In a line that pauses or resumes the job, this is JobPause::version
+  // instead, or empty if an older Holdfast version wrote the line.
   std::string fence = {};
   JobTime began{};          // When the run began, or when a line without a run was written.
   std::string ended = {};   // In Unix milliseconds. Empty until the run has ended.
@@ -49,7 +49,7 @@ class RunEntries {
   std::string Text() const;
 
   const std::vector<RunEntry>& lines() const { return lines_; }  // The latest line comes first.
-  // Whether a cutoff line at `time` or later makes sure that the node will never vote for `time`.
+  // Whether some line makes the node refuse all scheduled times up to `time`, for good.
   bool HasCutoffAtOrAfter(JobTime time) const;
   // Whether the node has voted for a run at some scheduled time from `first` to `last`.
   bool HasRunRecordIn(JobTime first, JobTime last) const;
@@ -61,11 +61,12 @@ class RunEntries {
   // Each of the next three functions adds a cutoff, a line that makes the node refuse all scheduled
   // times up to `time`. It adds none that is needless, or older than all other lines.
   //
-  // Adds a cutoff because the runs up to `time` are given up for `reason`.
+  // Makes the node refuse all times up to `time`, because their runs are given up for `reason`.
   void AddGapCutoff(JobTime time, GapReason reason, JobTime now);
-  // Adds a cutoff because the job record already has an outcome for the runs up to `time`.
+  // Makes the node refuse all times up to `time`, because the job record has their outcomes.
   void AddSettledCutoff(JobTime time, JobTime now);
-  // Adds a cutoff because the job was resumed at `time`, and must not catch up on the pause.
+  // Makes the node refuse all times up to `time`, when the job was resumed, so that the runs that
+  // fell into the pause are not caught up.
   void AddResumeCutoff(JobTime time, const JobPause& pause);
 
   // Adds or removes the line that pauses the job, as `pause` says. Resume lines from older Holdfast
@@ -75,7 +76,8 @@ class RunEntries {
   void DropAfter(JobTime time);
 
  private:
-  // Inserts the line in the order of scheduled times, unless it would become the oldest of several.
+  // Inserts a line that refuses all times up to its own, keeping the lines sorted by time. Does
+  // nothing if the line would be older than all existing ones.
   void InsertCutoff(RunEntry cutoff);
 
   std::vector<RunEntry> lines_;

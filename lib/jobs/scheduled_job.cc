@@ -13,10 +13,10 @@ using std::chrono::seconds;
 
 // The job is to be synced with the nodes again without delay.
 constexpr ScheduledJob::NextStep kSyncAtOnce = {.sync_at = JobTime()};
-// The job needs no sync of its own, apart from the scheduler's periodic sync of all jobs.
+// The job has nothing to wait for. The scheduler still reads it from the nodes periodically.
 constexpr ScheduledJob::NextStep kNothingToDo = {.sync_at = kJobNever};
 
-// The bounds of the time between two syncs while a due run has to wait.
+// The bounds of the time between two polls of the nodes while a due run has to wait.
 constexpr milliseconds kShortestPollInterval{20};
 constexpr milliseconds kLongestPollInterval{2'000};
 // The bounds of the time for which an attempt waits for the job's lock.

@@ -22,8 +22,8 @@ namespace holdfast::core {
 
 // What a scheduler knows about itself and the other schedulers.
 struct KnownSchedulers {
-  // This scheduler's description of itself. Its `loaded_at` is always that of the last start or
-  // reload, while the heartbeat that is sent may still have an earlier one.
+  // This scheduler's own details. Here, `loaded_at` changes as soon as the jobs are reloaded. The
+  // heartbeats that are sent to the nodes show the new time only later.
   SchedulerHeartbeat self = {};
   Heartbeats heartbeats = {};  // The latest heartbeats of all schedulers, as read from the nodes.
   // Since when all heartbeats of this scheduler have reached a quorum. kJobNever if the last one
@@ -36,7 +36,8 @@ class ScheduledJob {
  public:
   // What the scheduler does next for this job.
   struct NextStep {
-    JobTime sync_at = kJobNever;  // When to sync the job again. Zero means at once.
+    // When to read and update the job's record on the nodes again. Zero means at once.
+    JobTime sync_at = kJobNever;
     // Whether the scheduler should try to run the job now.
     bool wants_attempt = false;
   };
@@ -62,12 +63,13 @@ class ScheduledJob {
   // Whether a quorum's job records have the time of this scheduler's last start or reload.
   bool is_last_reload_recorded() const { return recorded_loaded_at_ == schedulers_.self.loaded_at; }
 
-  // This scheduler's copy of the job record, which a sync updates.
+  // This scheduler's copy of the job record. SyncJob() merges the nodes' copies into it.
   JobState& state() { return state_; }
-  // The scheduled times that are being given up. The next sync makes the nodes refuse them.
+  // The range of scheduled times whose runs are being given up. The next SyncJob() makes the nodes
+  // refuse to vote for them.
   const std::optional<JobGap>& gap_to_give_up() const { return gap_to_give_up_; }
 
-  // Decides what to do next, from the nodes' answers to the sync that has just ended.
+  // Decides what to do next, after the job's record has been merged with the copies on `nodes`.
   NextStep Decide(const JobNodes& nodes);
   // Asks the listener to acquire the lock and start the due run, after Decide() has asked for that.
   // The job must be enabled, and must have no current attempt.
@@ -93,8 +95,7 @@ class ScheduledJob {
     bool failed_start = false;  // Whether the last attempt could not start the job's command.
     // Whether some node refused the run's time when the last attempt was decided on.
     bool is_refused_by_some_node = false;
-    // The total duration of the failed attempts. An attempt counts only if some node was refusing
-    // the run's time.
+    // How long attempts have failed while some node was refusing to vote for this scheduled time.
     milliseconds failed_attempts_duration{0};
     std::string wait_reason = {};  // The last reason why the run had to wait, for the log.
   };
@@ -120,8 +121,8 @@ class ScheduledJob {
   // Whether the stored schedule is known to belong to another owner than this scheduler's job does.
   // An owner is a user with a crontab, or the system.
   bool HasOtherOwner() const;
-  // Whether this job takes its name away from the stored owner. A system file does so from any
-  // crontab, and root's crontab from that of another user (J19).
+  // Whether this job may take over its name from the user whose job has it. A job from a system
+  // file wins against any crontab, and one from root's crontab wins against other users (J19).
   bool OutranksOwner() const;
   // If this scheduler has jobs of this name from several unprivileged users, switches to the job of
   // the user who owns the stored schedule. So that user keeps the name, also after a restart (J19).
@@ -129,15 +130,16 @@ class ScheduledJob {
   // Whether this job comes from a user's crontab, and must be ignored because a system file or
   // another user may still have a job of its name (J19).
   bool MustYieldName(const JobNodes& nodes);
-  // Whether the scheduler of the name's previous owner is alive, and may not have seen yet that its
-  // job was retired. If this job took the name now, that scheduler would take it back.
+  // Whether the job that had this name was retired so recently that its scheduler, which is alive,
+  // may not have noticed. If this job took the name now, that scheduler would take it back.
   bool OwnerMayMissRetirement(const JobNodes& nodes) const;
   // Ignores this job, because its name belongs to another user or a system file. Logs the conflict.
   NextStep YieldNameToOwner();
   // Neither runs the job nor changes its record, which belongs to another user or a system file.
   NextStep StandByForOtherOwner();
-  // Begins to take the job's name from a user whose crontab ranks below this job's file (J19). The
-  // job record changes later, in RegisterSchedule() and RecordReloadAndResponsibility().
+  // Begins to take over the job's name from another user's job, because system files and root's
+  // crontab have priority (J19). The job record changes later, in RegisterSchedule() and
+  // RecordReloadAndResponsibility().
   void DisplaceOwner();
   // Begins to take the name for a user's job, if the name's previous owner has stopped using it
   // (J19).
@@ -158,11 +160,11 @@ class ScheduledJob {
   // Registers the schedule, or else handles the oldest scheduled time without an outcome. A quorum
   // must have answered. `now` is the host's time, capped at the latest time that the nodes accept.
   NextStep DecideWithQuorum(const JobNodes& nodes, JobTime now);
-  // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Asks for
-  // a sync when the log line is to be repeated, or when the block ends.
+  // Logs that a wrong clock has recorded a run in the future, which blocks the job (J11). Then
+  // waits until the log line is to be repeated, or the block ends.
   NextStep WaitWhileBlocked(const JobNodes& nodes, JobTime blocked_until);
   // Replaces the stored schedule with this scheduler's, unless the stored one is newer. The due
-  // runs of the old schedule are given up first, which may take several syncs (J6).
+  // runs of the old schedule are given up first, which may take several calls (J6).
   NextStep RegisterSchedule(const JobNodes& nodes);
   // Leaves the job to the schedulers that have the stored schedule, which is newer than this
   // scheduler's (J7).
@@ -173,8 +175,8 @@ class ScheduledJob {
   GapReason GapReasonForScheduleChange() const;
   // Carries out what JobRules has decided about the due run: to attempt it, wait, or give it up.
   NextStep ApplyVerdict(JobVerdict verdict);
-  // Waits for enough nodes to be available. The job polls only while a run is due, because the
-  // scheduler syncs all jobs when the nodes return.
+  // Waits until a quorum of nodes can vote. The job polls only while a run is due, because the
+  // scheduler reads all jobs again anyway when the nodes return.
   NextStep AwaitServers(const JobNodes& nodes);
   // Puts off a due run, and logs `why` unless it is empty. For the log, waits of one `category`
   // count as the same wait, although the details in `why` keep changing.
@@ -206,14 +208,14 @@ class ScheduledJob {
   // A schedule that this scheduler registers applies from this time on.
   JobTime schedule_effective_from_{};
   bool was_added_by_reload_ = false;  // Whether the job was added after the scheduler's start.
-  // Whether the scheduler has checked, since the job was added, if it had been removed earlier.
+  // Whether the scheduler has checked if this job is returning after a removal from its file.
   bool has_checked_for_removal_ = false;
-  JobTime first_synced_at_ = kJobNever;  // When a quorum first answered a sync of the job.
+  JobTime first_synced_at_ = kJobNever;  // When the job was first read from a quorum.
   // Runs that were due before this time are not caught up, because the job was missing from its
   // file at the time (J17).
   JobTime no_catch_up_before_{};
-  // The time of this scheduler's latest start or reload that a quorum has stored in the job record,
-  // or that does not need to be stored there.
+  // Each start or reload of the scheduler is noted in the job record. This is the time of the
+  // latest one that a quorum has stored, or that needs no storing.
   JobTime recorded_loaded_at_{};
   // Whether this scheduler does not run the job, because a newer schedule or another owner has it.
   bool is_standing_by_ = false;
@@ -224,16 +226,16 @@ class ScheduledJob {
   // The jobs of the same name that this scheduler has from other users' crontabs. Of all jobs with
   // one name, only one runs (J19).
   std::vector<JobSpec> same_name_jobs_;
-  // The scheduler that has lost the name to this job, if it runs an older Holdfast version.
-  // Such a version does not report the name conflict, so this scheduler does.
+  // The scheduler of the user's job whose name this job has taken over. Set only if it runs an
+  // older Holdfast version, which does not report the name conflict, so that this scheduler must.
   std::optional<ResponsibleScheduler> displaced_scheduler_;
   // Whether this job is ignored, because its name belongs to another user or a system file.
   bool is_name_taken_ = false;
-  // While `is_name_taken_` is set: the last known scheduler of that other owner.
+  // While this job is ignored because another job has its name: that job's last known scheduler.
   std::optional<ResponsibleScheduler> name_owners_scheduler_;
 
   JobState state_;  // This scheduler's copy of the job record.
-  // The scheduled times that the next sync makes the nodes refuse.
+  // The range of scheduled times whose runs are being given up. The nodes are to refuse them.
   std::optional<JobGap> gap_to_give_up_;
   PendingRun pending_run_;  // The oldest run without an outcome, once it is due.
   // When the job fell behind its schedule: some run has been due ever since. kJobNever while no run

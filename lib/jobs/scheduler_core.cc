@@ -8,28 +8,29 @@
 namespace holdfast::core {
 namespace {
 
+// Limits how many jobs are merging their records with the nodes' copies at a time.
 constexpr std::size_t kMostSyncsInProgress = 64;
 // Limits the attempts that have not started their run yet. Each occupies a process or a thread, and
 // most are in vain, because only one host gets each run.
 constexpr std::size_t kMostStartingAttempts = 32;
 
-// The longest time between two rounds of periodic work. It also limits how long the scheduler
+// The longest time between two calls of DoPeriodicWork(). It also limits how long the scheduler
 // sleeps, because the clock may be set, or the host suspended.
 constexpr milliseconds kLongestPeriodicWorkInterval{10'000};
-// While nodes fail, the periodic sync and the heartbeat are repeated at this shorter interval.
+// While nodes fail, DoPeriodicWork() and the heartbeat are repeated at this shorter interval.
 constexpr milliseconds kIntervalWhileNodesFail{1'000};
 // All schedulers' heartbeats share one key, so the next three constants limit the size of each.
 constexpr std::size_t kLongestFileName = 300;
 // Further conflicts about job names are reported once the first ones are resolved.
 constexpr std::size_t kMostReportedConflicts = 20;
 constexpr std::size_t kLongestUserName = 32;
-// A sync that could not update all nodes that answered is repeated after this time.
+// If a job's record could not be written to all nodes that answered, that is retried this soon.
 constexpr milliseconds kIncompleteSyncRetryDelay{200};
 // The least time between two log lines about an outage. On a lossy network, the quorum comes and
 // goes with each sync.
 constexpr milliseconds kOutageLogInterval{10'000};
 
-// The heartbeats are stored on the first group of nodes.
+// Locks may be spread over several groups of nodes. The heartbeats are stored on the first group.
 constexpr int kHeartbeatGroup = 0;
 
 }  // namespace

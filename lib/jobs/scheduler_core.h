@@ -60,7 +60,7 @@ class SchedulerCore {
   // After Stop() and Advance(): whether nothing is in progress or left to record.
   bool is_idle() const { return attempts_.empty() && syncs_in_progress_ == 0; }
 
-  // Whether a sync or a heartbeat waits for the nodes' answers.
+  // Whether a job's SyncJob() or a heartbeat is waiting for the nodes' answers.
   bool is_syncing() const { return syncs_in_progress_ > 0; }
   // Call this when the host has connected again, perhaps to other nodes. All jobs are then synced
   // with these nodes. is_syncing() must be false.
@@ -87,12 +87,13 @@ class SchedulerCore {
     ScheduledJob job;
     JobTime sync_at = kJobNever;  // When the job is next synced with the nodes.
     int attempt_count = 0;        // How many of the job's attempts are not over yet.
-    bool is_syncing = false;
+    bool is_syncing =
+        false;  // Whether SyncJob() is merging the job's record with the nodes' copies.
     bool needs_another_sync = false;  // Whether another sync became due during the one in progress.
     // Whether the job was redefined, or one of its attempts has made progress, since the current
     // sync began.
     bool has_changed_during_sync = false;
-    // Whether a run's start or end was reported after the last sync began.
+    // Whether a run has started or ended, and no write of that to the nodes has begun yet.
     bool has_unsynced_run = false;
     bool is_removed = false;  // A removed job stays until its runs have ended and were synced.
     // Whether the job's due run is queued until fewer attempts are in progress.
@@ -107,26 +108,29 @@ class SchedulerCore {
   };
   class ReentryCheck;  // Asserts that no callback calls back into the scheduler.
 
-  // Sets the time of the job's next sync. kJobNever cancels that sync.
+  // Sets when the job's record is next merged with the nodes' copies. kJobNever cancels that.
   void SetSyncTime(JobEntry& entry, JobTime time);
-  // Schedules a sync of the job for now. A sync in progress counts as outdated, and is repeated.
+  // Makes a merge of the job's record with the nodes' copies due at once. One that is in progress
+  // counts as outdated, and is repeated.
   void SyncSoon(JobEntry& entry);
   void SyncAllSoon();
-  // Lets the periodic sync take its next batch of jobs, and has the client check the nodes that
-  // have lost their data. `interval` is the time between two calls.
+  // Picks the next batch of jobs whose records are routinely merged with the nodes' copies, and has
+  // the client check the nodes that have lost their data. `interval` is the time between two calls.
   void DoPeriodicWork(JobTime now, milliseconds interval);
-  // Syncs as many of the jobs with a queued run as there is room for attempts. Each sync may lead
-  // to an attempt.
+  // Reads from the nodes again the jobs whose due run was waiting for a free slot, one job for each
+  // slot that is free. Each of these jobs may then attempt its run.
   void SyncJobsWithQueuedRun();
-  // Starts the syncs whose time has come, up to the limit on syncs in progress.
+  // Calls StartSync() for each job whose `sync_at` has come, as far as the limit on concurrent
+  // calls of SyncJob() allows.
   void SyncDueJobs();
-  // Syncs the next jobs of the periodic sync, which cycles through all jobs by name (J1).
+  // All jobs take turns, by name, to have their records merged with the nodes' copies (J1). Starts
+  // that for the next jobs of the current batch.
   void ContinuePeriodicSync();
   // Starts to merge the job's record with the nodes' copies. With `reserves_attempt`, room for one
   // attempt stays reserved until the sync has ended.
   void StartSync(JobEntry& entry, bool reserves_attempt);
-  // Lets the job decide what to do after its sync, starts or queues its attempt, and schedules its
-  // next sync.
+  // Called when the job's record has been merged with the nodes' copies. Lets the job decide what
+  // to do, starts or queues its attempt to run, and schedules the next merge.
   void OnSynced(JobEntry& entry, const JobSyncResult& result);
   // Erases a removed job that has nothing in progress or left to record. Returns whether it did.
   bool EraseIfRemovedAndIdle(JobEntry& entry);
@@ -143,7 +147,7 @@ class SchedulerCore {
   // the name to the user whose job is ignored.
   std::map<std::uint64_t, std::string> JobNameConflicts() const;
 
-  // Notes what a sync has shown about the nodes of a group: which have restarted, and which vote.
+  // Notes from the answers of a group of nodes which of them have restarted, and which can vote.
   void TrackNodeRestartsAndHealth(int group, const JobNodes& nodes);
   // Logs a change in how many nodes can vote, in the group that is worst off. `nodes` are the
   // answers of `group` to the sync that has just ended.
@@ -175,13 +179,15 @@ class SchedulerCore {
   std::map<std::uint64_t, Attempt> attempts_;  // The attempts that are not over, by ID.
   std::uint64_t last_attempt_id_ = 0;
   std::size_t starting_attempt_count_ = 0;  // How many attempts have not started their run yet.
-  std::size_t syncs_in_progress_ = 0;  // How many syncs are in progress. A heartbeat counts as one.
-  // How many attempts have room reserved, for queued jobs whose sync is in progress.
+  // How many calls of SyncJob() are waiting for the nodes. A heartbeat in progress counts as one.
+  std::size_t syncs_in_progress_ = 0;
+  // How many slots for attempts are reserved for queued jobs that are being read from the nodes.
   std::size_t reserved_attempt_count_ = 0;
 
   // This scheduler, and the heartbeats by which all schedulers show that they are alive (J14).
   KnownSchedulers schedulers_;
-  // The time of the start or reload that this scheduler's heartbeat announces.
+  // The time of the last start or reload, as the heartbeat publishes it. It changes only once the
+  // records of all jobs have the new time.
   JobTime announced_loaded_at_{};
   // When the last heartbeat was sent. Zero makes the next one due at once.
   JobTime last_heartbeat_at_{};
@@ -192,10 +198,10 @@ class SchedulerCore {
   bool has_unreadable_jobs_ = false;
   bool is_sending_heartbeat_ = false;
 
-  // The periodic sync takes all jobs in turn, in batches (J1). This is the name of the last job
-  // that it took.
+  // All jobs take turns, in batches, to have their records merged with the nodes' copies (J1). This
+  // is the name of the job whose turn came last.
   std::string last_periodically_synced_job_;
-  // How many jobs are left in the periodic sync's current batch.
+  // How many jobs of the current batch are still waiting for their turn.
   std::size_t periodic_syncs_left_ = 0;
   JobTime last_periodic_work_at_{};  // When DoPeriodicWork() last ran.
 

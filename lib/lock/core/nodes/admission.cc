@@ -30,7 +30,7 @@ constexpr milliseconds kDurableRecheckInterval{60'000};
 // How often a node is checked again, so that it keeps listing this client's key prefix.
 constexpr std::chrono::hours kPrefixRefreshInterval{1};
 
-// Durations in a node's answer are cut to these 11 days, because longer ones could cause overflows.
+// Durations in a node's answer are capped at this value, about 11 days, to avoid overflows.
 constexpr std::int64_t kMaxAnswerDurationMs = 1'000'000'000;
 
 // The words by which admit.lua names the cause of a quarantine.
@@ -73,23 +73,24 @@ struct AdmitArguments {
   std::int64_t uptime_s = 0;   // The server's uptime, or 0 if it must not shorten a quarantine.
   bool trusts_persistence = false;   // A restart alone needs no quarantine.
   bool is_new_installation = false;  // The user declares that the servers have never had a lock.
-  // If the node's guard hash is missing, the node has lost data, and is not new.
+  // The node is known to have had data, so missing metadata means a loss, not a new server.
   bool was_wiped = false;
   bool reconfigures = false;  // Our configuration replaces the stored one.
   // The server persists each write. With nullopt, the stored value stays.
   std::optional<bool> is_durable;
   std::int64_t largest_counter_seen = 0;  // The largest fencing counter seen on this node.
   std::int64_t client_unix_ms = 0;
-  // The end of the quarantine as the node stores it, if the client's own clock shows that it has
-  // passed. Otherwise empty.
+  // The stored end time of the node's quarantine, if that time is over by the client's own clock.
+  // Otherwise empty.
   std::string_view elapsed_quarantine_end;
-  // When reconfiguring: the longest lease under the old configuration, which may be on other nodes.
+  // When reconfiguring: the old configuration's max_ttl, as other nodes may still hold such locks.
   milliseconds replaced_max_ttl{0};
   milliseconds overlap{0};        // How long the server accepts writes after losing its replicas.
   bool is_overlap_exact = false;  // `overlap` was just read from the server's configuration.
   std::optional<bool> has_io_threads;  // Set only for Redis 8 or later.
   bool is_read_only = false;  // The script must not write to a node that no client has set up.
-  // The stored end of the latest quarantine, from the node's last answer if it granted locks then.
+  // If the node was granting locks at its last check, the time that it stored then as the end of
+  // its previous quarantine. Otherwise empty.
   std::string_view quarantine_end_when_open;
   // When another server last served at this address, by the present server's clock.
   std::optional<std::int64_t> previous_server_unix_ms;

@@ -27,8 +27,8 @@ namespace holdfast::core {
 // Whether a Redis Cluster accepts this client's configuration. The *witnesses* are three fixed hash
 // slots that each store a configuration, and their majority decides.
 struct WitnessState {
-  // Two witness slots agree with our configuration or differ from it, or the first attempt to read
-  // each of the three has ended.
+  // Two of the three slots store our configuration, or two store another, or the client has tried
+  // once to read each of them.
   bool is_check_complete = false;
   bool has_agreed = false;              // The majority stores this client's configuration.
   std::string refusal = {};             // If the majority stores another one, how that differs.
@@ -41,7 +41,7 @@ struct WitnessState {
 enum class InitAdvice {
   kRunInitNow,       // Running init would shorten the present wait.
   kRunInitNextTime,  // It is too late for that: next time, init should run before the first lock.
-  kNone,  // The message does not mention init, which cannot help, or is itself printing it.
+  kNone,             // Nothing: init cannot help, or the message comes from init itself.
 };
 
 // Returns the message for the user that all `nodes` servers look new, so that locks are granted
@@ -49,9 +49,9 @@ enum class InitAdvice {
 std::string FirstQuarantineText(std::size_t nodes, milliseconds wait, InitAdvice advice,
                                 SettingStyle style);
 
-// Tracks whether each node may vote, and chooses the next script call that checks or changes the
-// node's guard hash. The caller sends these requests, one at a time for each node, and reports
-// their answers.
+// Tracks whether each node may vote. That is recorded in a Redis hash on the node, its *guard*.
+// This class chooses the script calls that check or change the hash. The caller sends them, one at
+// a time for each node, and reports their answers.
 class Admission {
  public:
   // Whether a node may take part in granting locks.
@@ -70,13 +70,14 @@ class Admission {
 
   void OnConnected(int node, const HandshakeResult& handshake, TimePoint now);
   void OnDisconnected(int node);
-  // Checks the node's guard hash again, because the node has answered a lock request with SHUT,
-  // which means "not open for locks". Its data is gone, or another client has changed the hash.
+  // The node has answered a lock request with SHUT, which means "not open for locks". Checks again
+  // whether it may vote, because it has lost its data, or another client has changed its state.
   void OnNotOpen(int node);
   // Records that the first attempt to find out whether `node` may vote has succeeded or failed.
   void OnFirstCheckEnded(int node);
-  // Whether the cluster's three witness slots store our configuration. This is computed here if our
-  // nodes are those slots. Otherwise another engine reads them, and calls the setter.
+  // Whether a cluster stores our configuration in its *witnesses*, the three hash slots that all
+  // clients check. If our nodes are not those slots, another engine reads them and calls the
+  // setter.
   const WitnessState& witnesses() const { return witnesses_; }
   void SetWitnesses(const WitnessState& witnesses);
   // Starts to replace the configuration that is stored on each connected node with this client's.
@@ -104,8 +105,8 @@ class Admission {
   void OnVoted(int node, TimePoint sent_at) {
     nodes_[node].last_served_at = std::max(nodes_[node].last_served_at, sent_at);
   }
-  // Moves the time of the node's last vote back by `missed`, the time for which the client's clock
-  // has stood still since then. That happens to a process restored from a VM snapshot.
+  // The client's clock has stood still for `missed`, as in a process restored from a VM snapshot.
+  // Moves the recorded time of the node's last vote back by that much.
   void OnClientClockPaused(int node, milliseconds missed) {
     if (nodes_[node].last_served_at != kLongAgo) nodes_[node].last_served_at -= missed;
   }
@@ -143,8 +144,8 @@ class Admission {
   // Returns host:port of the node's server. Without a connection, it returns the node's name, or an
   // empty text if the node is a hash slot of a cluster.
   std::string server(int node) const;
-  // Returns the value that acquire requests must carry. The node refuses an outdated one, so a
-  // client that has missed a quarantine gets no lock.
+  // Returns the node's *pass*, a value that changes with each quarantine. Acquire requests must
+  // carry the present one, so a client that has missed a quarantine gets no lock.
   std::string_view pass(int node) const { return nodes_[node].pass; }
   // Returns the ID of the node's stored configuration, which requests to extend a lock must carry.
   std::string_view config(int node) const { return nodes_[node].config; }
@@ -166,7 +167,7 @@ class Admission {
   std::string PrefixWarning(int node) const;
 
  private:
-  using Node = GuardState;
+  using Node = GuardState;  // What the client knows about one node.
 
   int node_count() const { return static_cast<int>(nodes_.size()); }
 
@@ -176,14 +177,17 @@ class Admission {
   bool ShouldRecordKeyPrefix() const {
     return options_.key_prefix && options_.prefix_check.records;
   }
-  // Whether our nodes are the three witness slots, which store a cluster's configuration.
+  // Whether our nodes are the *witnesses*: the three hash slots that store a cluster's
+  // configuration.
   bool AreOwnNodesWitnesses() const { return AreNodesWitnesses(options_.witnesses); }
-  // Whether another engine has yet to confirm that the cluster stores our configuration.
+  // Whether we still wait to learn that the cluster's *witnesses*, the three hash slots that store
+  // its configuration, have ours. Another engine reads them.
   bool WaitsForWitnesses() const {
     return options_.witnesses == WitnessRole::kReliesOnOtherEngine && !witnesses_.has_agreed;
   }
 
-  // For a node that is a cluster slot: notes for messages if its server was restarted or replaced.
+  // For a node that is a cluster slot: records whether its server was restarted or replaced, so
+  // that messages can say so.
   static void RecordSeatServerChange(Node& node, const HandshakeResult& handshake);
   // If the node's address leads to another run_id than before, records when the previous server
   // last served.
@@ -194,13 +198,14 @@ class Admission {
 
   // Whether admit.lua or open.lua may be sent to the node at present.
   bool MaySendRequestTo(int node) const;
-  // Returns the script call that is due on such a node, or kNone.
+  // Returns the script call that is due on the node, or kNone. MaySendRequestTo() must be true.
   Request ChooseRequest(int node, TimePoint now) const;
-  // Returns when the node's guard hash is read again although no change is known, or kNever.
+  // Returns when the node's right to vote is next checked as a matter of routine, or kNever.
   TimePoint NextPeriodicReadAt(int node) const;
   milliseconds QuarantineLength(int node) const;
-  // These two append the arguments that only open.lua, or only admit.lua, takes.
+  // Appends the arguments for open.lua, which ends a quarantine.
   void WriteOpenArguments(int node, ScriptCall& call) const;
+  // Appends the arguments for admit.lua, which checks whether the node may vote.
   void WriteAdmitArguments(int node, bool reconfigures, std::int64_t unix_ms, TimePoint now,
                            ScriptCall& call) const;
   // Handles STATE, the answer that says whether the node is in quarantine.
@@ -213,8 +218,7 @@ class Admission {
   // Recomputes for each node the reason, if any, why it must not vote.
   void UpdateRefusals();
   void UpdateVoters();
-  // Whether so many nodes store the same other configuration that they are a quorum for its
-  // clients.
+  // Whether clients with another configuration could get locks, because enough nodes store theirs.
   bool HasConflictingQuorum() const;
   // Whether the node is in quarantine, but still counts towards the quorum for extending a lock.
   bool MayExtendInQuarantine(int node, TimePoint now) const;
@@ -229,10 +233,10 @@ class Admission {
   NodeCause RefusalCause(int node) const;
   // Returns the message about how the `stored` configuration differs from ours.
   std::string MismatchText(int node, std::string_view stored) const;
-  // Explains to a read-only client why a node that no client has set up does not vote.
+  // Returns why an empty node does not vote for a read-only client, which cannot set it up.
   NodeProblem NotSetUpProblem(int node, QuarantineCause cause) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
-  // Whether the node may never have had a lock, which only the user can confirm.
+  // Whether the node could be a new server that has never had a lock. Only the user can know.
   bool MayBeNew(int node) const;
   // Whether all nodes are in quarantine, and may never have had a lock.
   bool DoAllNodesLookNew() const;
@@ -248,8 +252,10 @@ class Admission {
   // Our configuration as a text, which admit.lua compares with the stored one. It is that of the
   // options, but a lone server may be stored under another address, which is then used (rule 15).
   std::string fingerprint_ = options_.fingerprint;
-  WitnessState witnesses_;               // Whether the cluster stores our configuration.
-  std::vector<std::string> guard_keys_;  // The Redis key of each node's guard hash.
+  // Whether the three hash slots that store a cluster's configuration (its *witnesses*) have ours.
+  WitnessState witnesses_;
+  // For each node, the key of the Redis hash that records whether it may grant locks.
+  std::vector<std::string> guard_keys_;
   std::vector<Node> nodes_;
   NodeSet voters_;  // The nodes that may grant locks. Cached, because every request needs them.
   // Clients with another configuration have a quorum of their own among the nodes. Then no node may

@@ -38,8 +38,8 @@ class Backlog {
 
   // A node with fewer unanswered requests than this never counts as stalled.
   static constexpr std::size_t kMinStalledRequests = 1024;
-  // Nor does a node that has been silent for less than this. A busy node answers every few
-  // milliseconds, but the first answers of a distant node take a round trip.
+  // A node that has been silent for less than this never counts as stalled. A busy node answers
+  // every few milliseconds, but the first answers of a distant node take a round trip.
   static constexpr milliseconds kMinStalledSilence{50};
 
  private:

@@ -20,11 +20,12 @@ namespace holdfast::core {
 
 class LabelTable;
 
+// The settings of an Engine, which runs the lock protocol on one set of nodes.
 struct EngineOptions {
   AdmissionOptions admission;  // Also has the nodes' names and the quorum.
   std::string key_prefix;
   std::string owner;           // The text that others see as the holder of this client's locks.
-  double drift_factor = 0.01;  // The share of a TTL that is set aside for clock drift.
+  double drift_factor = 0.01;  // The fraction of a TTL that is set aside for clock drift.
   milliseconds connect_timeout{5'000};
   milliseconds command_timeout{2'000};
   bool fencing = true;  // Whether locks get fencing tokens.
@@ -41,8 +42,8 @@ enum class Timer {
   kStartupGate,      // A new client stops waiting for its first connections.
   kAdmission,        // A node is due for a check of its right to vote.
   kRound,            // A request to several nodes times out, or is due to be repeated.
-  kLeaseLoss,        // A lease that was not extended in time counts as lost.
-  kAutoExtend,       // A lease is due for its automatic extension.
+  kLeaseLoss,        // A held lock that was not extended in time counts as lost.
+  kAutoExtend,       // A held lock is due for its automatic extension.
   kQueuePresence,    // The client confirms to the nodes that it still waits in their queues.
   kAcquisition,      // An acquire call makes its next attempt, or reaches its deadline.
   kResendToNode,     // A request that a node has answered with an error is sent again.
@@ -52,8 +53,8 @@ inline constexpr std::uint32_t kTimerKindCount = 9;
 
 // What all parts of one engine share.
 struct Context {
-  // Returns a timer's ID in `timers`. `number` identifies the request, lease, acquire call or node
-  // that the timer is for.
+  // Returns a timer's ID in `timers`. `number` identifies the request, held lock, acquire call or
+  // node that the timer is for.
   template <class Number>
   static std::uint32_t TimerId(Timer kind, Number number) {
     return static_cast<std::uint32_t>(number) * kTimerKindCount + static_cast<std::uint32_t>(kind);
@@ -88,8 +89,8 @@ struct Context {
   const int node_count_ = static_cast<int>(options.admission.nodes.size());
   TimerHeap timers = {};
   Stats counters = {};  // The statistics, except for latencies and those about nodes.
-  std::uint64_t completed_operations =
-      0;  // How many acquisitions, extensions and releases have ended.
+  // How many acquisitions, extensions and releases have ended.
+  std::uint64_t completed_operations = 0;
 };
 
 }  // namespace holdfast::core

@@ -83,7 +83,7 @@ std::string DescribeDifferingFields(const FieldValues& theirs, const FieldValues
   return difference;
 }
 
-// Describes how a fingerprint uses a cluster: for several voting slots, or as one of several nodes.
+// Describes whether a configuration uses a cluster for several votes, or as one of several nodes.
 std::string DescribeClusterUse(std::string_view text) {
   if (const FieldValues seats = ParseFieldValues(text, kClusterFields); !seats.empty()) {
     return "for " + Printable(seats[kSeatCountIndex], kMaxShownBytes) + " seats of one cluster";

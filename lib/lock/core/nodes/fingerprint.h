@@ -13,8 +13,8 @@
 
 namespace holdfast::core {
 
-// Returns the text that identifies a set of nodes, unless the user has named the set: the sorted
-// list of their names.
+// Returns the sorted list of the nodes' names, as one text. It identifies the set of nodes in the
+// stored configuration, unless the user has given the set a name.
 std::string MembershipOf(std::vector<std::string> names);
 
 // Returns `schema=1 nodes=5 quorum=3 max_ttl=30000 membership=a:6379,b:6379`, for example. The
@@ -28,12 +28,11 @@ std::string MakeFingerprint(int nodes, int quorum, milliseconds max_ttl,
 std::string MakeClusterFingerprint(int seats, int groups, int quorum, milliseconds max_ttl,
                                    std::string_view membership);
 
-// If both configuration texts name a single server by its address, returns `ours` with the address
-// from `stored`, because one server is the same under any address. Otherwise returns `ours` (rule
-// 15).
+// Returns the configuration text `ours`. If both texts name just one server, its address is taken
+// from `stored`, because clients may reach the same server under different addresses (rule 15).
 std::string WithStoredAddress(std::string_view stored, std::string_view ours);
 
-// Returns the quorum of a fingerprint, or 1 if the text is not understood.
+// Returns the quorum in a stored configuration text, or 1 if the text is not understood.
 int QuorumInFingerprint(std::string_view fingerprint);
 
 // Whether the fingerprints have different numbers of seats (cluster slots that vote) or of groups
@@ -46,8 +45,8 @@ bool HaveDifferentSeats(std::string_view stored, std::string_view ours);
 // `stored` may be any text.
 std::string FingerprintDifference(std::string_view stored, std::string_view ours);
 
-// Returns the kind of difference between two fingerprints. Different voting slots of a cluster
-// count as kOther, because no reconfiguration can change them.
+// Returns the kind of difference between two configuration texts. If they vote on different hash
+// slots of a cluster, the result is kOther, because no reconfiguration can change that.
 NodeCause MismatchCause(std::string_view stored, std::string_view ours);
 
 }  // namespace holdfast::core

@@ -18,31 +18,34 @@
 
 namespace holdfast::core {
 
-// How often a node's guard hash is read while its quarantine cannot be ended yet, or while the node
-// fails to answer.
+// How often a node's right to vote is checked while its quarantine cannot be ended yet, or while
+// the node fails to answer.
 inline constexpr milliseconds kGuardPollInterval{500};
 
 // The *witnesses* are three fixed hash slots of a Redis Cluster. A configuration is valid only if
 // two of them store it, so that clients that vote on different slots still notice each other
 // (docs/internals/failover.md, Witnesses). This enum says how an engine relates to them.
 enum class WitnessRole {
-  // The client needs no witness slots besides the nodes on which it locks.
+  // The configuration is checked only on the nodes on which the client takes locks.
   kNone,
-  // This engine locks on the witness slots, and also reads the configuration in them for the
-  // client's other engines.
+  // This engine's nodes are the three slots that store the configuration. It takes locks on them,
+  // and also checks the configuration for the client's other engines.
   kLocksOnWitnesses,
-  // This engine takes no locks. It reads the witness slots for the client's other engines.
+  // This engine takes no locks. It only checks the three slots that store the configuration, for
+  // the client's other engines.
   kOnlyReadsWitnesses,
-  // Another engine reads the witness slots. This one sends nothing until they are known to store
-  // our configuration.
+  // Another engine checks the three slots that store the configuration. This one sends nothing
+  // until they are known to store ours.
   kReliesOnOtherEngine,
 };
 
-// Whether the nodes of an engine with this role are the cluster's witness slots.
+// Whether an engine with this role has as its nodes the *witnesses*: the three hash slots that
+// store a cluster's configuration.
 constexpr bool AreNodesWitnesses(WitnessRole role) {
   return role == WitnessRole::kLocksOnWitnesses || role == WitnessRole::kOnlyReadsWitnesses;
 }
 
+// The settings that determine which nodes may vote.
 struct AdmissionOptions {
   std::vector<std::string> nodes;  // The name of each node, for messages.
   // For each node, the hash tag at the start of its keys if it is a *seat*: a fixed hash slot of a
@@ -60,8 +63,9 @@ struct AdmissionOptions {
   std::string fingerprint;       // The configuration that all clients must share, as a text.
   // A server that persists each write may restart without quarantine.
   bool trust_persistence = true;
-  bool new_installation = false;      // The user declares that the servers have never had a lock.
-  bool writes_missing_guards = true;  // False for a read-only client, which sets up no empty node.
+  bool new_installation = false;  // The user declares that the servers have never had a lock.
+  // Whether the client writes its metadata to a node that has none. False for a read-only client.
+  bool writes_missing_guards = true;
   // The names of the warnings that the user has turned off.
   std::vector<std::string> acknowledged_warnings = {};
   // The client's key prefix, to compare with the other clients' prefixes that the nodes list. It is
@@ -72,56 +76,61 @@ struct AdmissionOptions {
   SettingStyle setting_style = SettingStyle::kMembers;  // How messages spell the settings.
 };
 
-// The positions of the fields in the replies of admit.lua and open.lua.
+// The positions of the fields in the replies of admit.lua, which checks whether a node may vote,
+// and open.lua, which ends its quarantine.
 struct GuardReply {
   static constexpr std::size_t kKind = 0;  // STATE, MISMATCH, EMPTY or SHUT.
 
   // The fields of the answer STATE, which says whether the node is in quarantine.
   static constexpr std::size_t kPass = 1;  // The value that acquire requests must carry.
   static constexpr std::size_t kQuarantineLeftMs = 2;
-  static constexpr std::size_t kLargestCounter = 3;   // The node's largest fencing counter.
-  static constexpr std::size_t kMayLackCounters = 4;  // "1" if lost counters may still be missing.
+  static constexpr std::size_t kLargestCounter = 3;  // The node's largest fencing counter.
+  // "1" if the node has lost fencing counters, and may not have caught up with the other nodes.
+  static constexpr std::size_t kMayLackCounters = 4;
   static constexpr std::size_t kNodeUnixMs = 5;
   static constexpr std::size_t kConfigId = 6;  // Identifies the stored configuration.
+  // When the latest quarantine ends, by the node's clock.
   static constexpr std::size_t kQuarantineEnd = 7;
   static constexpr std::size_t kQuarantineCause = 8;
   // The remaining fields of STATE are optional, and open.lua omits them.
   static constexpr std::size_t kRunIdSeenByScripts = 9;  // From INFO, called inside the script.
   static constexpr std::size_t kKeyPrefixes = 10;        // The key prefixes that clients use.
-  static constexpr std::size_t kIsProvenNeverLocked =
-      11;  // "1" if it has had no lock since its start.
+  // "1" if the server is proven to have had no lock since its start.
+  static constexpr std::size_t kIsProvenNeverLocked = 11;
 
   // The fields of MISMATCH, which says that the node stores another configuration.
   static constexpr std::size_t kStoredFingerprint = 1;
   static constexpr std::size_t kStoredMaxTtlMs = 2;
 
-  // The optional field of the answer EMPTY, which a read-only client gets from a node that is not
-  // set up. It has the cause of a quarantine that an operator has ordered.
+  // A read-only client gets the answer EMPTY from a node that is not set up. If an operator has
+  // ordered a quarantine, this field of the answer says so.
   static constexpr std::size_t kEmptyCause = 1;
 };
 
 // Why admit.lua last put a node into quarantine.
 enum class QuarantineCause {
   kUnknown,                 // The script named no cause, or one that this version does not know.
-  kEmpty,                   // The node's guard hash was missing: it is new or has lost its data.
-  kLostData,                // The hash was missing, and a client knew that data had been lost.
-  kFlushed,                 // The hash was missing, and the server had been flushed.
-  kEvicted,                 // The hash was missing, and the server had evicted keys.
-  kFlushedOrEvicted,        // The hash was missing, after both a flush and evictions.
+  kEmpty,                   // The node's metadata was missing: it is new or has lost its data.
+  kLostData,                // The metadata was missing, and a client knew of a loss of data.
+  kFlushed,                 // The metadata was missing, and the server had been flushed.
+  kEvicted,                 // The metadata was missing, and the server had evicted keys.
+  kFlushedOrEvicted,        // The metadata was missing, after both a flush and evictions.
   kNoLockSinceStart,        // No lock since the server's start, so the wait counts from then.
   kForced,                  // An operator has ordered the quarantine.
   kReconfigured,            // A client has stored another configuration.
   kCopiedData,              // The data may come from a replica or a backup.
   kAddressMovedOrRollback,  // The address has led to another server, or the data was rolled back.
   kRestarted,               // The server was restarted.
-  // The node is not in quarantine: it is declared new, and no client has set it up yet. Only a
-  // read-only client gets this value. It lets the node vote, and polls it until it is set up.
+  // The node is not in quarantine: the user has declared it new, and no client has set it up yet.
+  // Only a read-only client gets this value. That client lets the node vote, and polls the node
+  // until it is set up.
   kDeclaredNew,
 };
 
-// What a client knows about one node and its guard hash. Only Admission writes it.
+// What a client knows about one node and its *guard*, the Redis hash that records whether the node
+// may grant locks. Only Admission writes this struct.
 struct GuardState {
-  // The script calls that read or change a node's guard hash.
+  // The script calls that check or change whether a node may grant locks.
   enum class Request {
     kNone,
     kAdmit,        // admit.lua checks for lost data, and starts a quarantine if needed.
@@ -133,7 +142,7 @@ struct GuardState {
   bool has_request_failed() const { return !request_problem.reason.empty(); }
   // Whether the node must not vote, for example because it has another configuration.
   bool is_refused() const { return !refusal.empty(); }
-  // Whether the members from the node's last answer can be relied on.
+  // Whether the node's last answer about its right to vote can be relied on.
   bool has_usable_guard_info() const { return is_guard_info_current && !is_refused(); }
   // Whether the node is known to be out of quarantine, and so grants locks.
   bool is_open() const { return has_usable_guard_info() && !pass.empty(); }
@@ -146,26 +155,27 @@ struct GuardState {
   std::string server;             // That server's host:port.
   // For messages: how the server of a cluster slot has changed. Cleared when the slot votes again.
   std::string server_change;
-  bool had_guard = false;  // The node's guard hash has existed, so its absence means lost data.
+  // The node has had Holdfast's metadata before, so if that is missing, the node has lost data.
+  bool had_guard = false;
 
   // The largest fencing counter that the node is known to have written. admit.lua compares this
   // member and the next with the stored values, to detect data that was rolled back.
   std::int64_t largest_counter_seen = 0;
-  // The stored end of the latest quarantine, from the node's last answer if it granted locks then.
-  // Otherwise empty.
+  // If the node was granting locks at its last check, the time that it stored then as the end of
+  // its previous quarantine. Otherwise empty.
   std::string quarantine_end_when_open;
 
-  // The latest time at which a master is known to have served at the node's address.
+  // The latest time at which a master is known to have answered at the node's address.
   TimePoint last_served_at = kLongAgo;
-  // If the address has led to another server before, the latest time at which that one served.
+  // If the address has led to another server before, the latest time at which that one answered.
   // Reset to kLongAgo once admit.lua on the present server has taken this into account.
   TimePoint previous_server_served_at = kLongAgo;
 
-  // The first check of its right to vote has succeeded or failed.
+  // The first check of the node's right to vote has succeeded or failed.
   bool has_first_check_ended = false;
   bool had_our_fingerprint = false;  // The node stored our configuration when it was last read.
   // If the node stored another configuration when it was last read, the next three members have the
-  // difference as a message, that configuration's fingerprint, and its longest lease.
+  // difference as a message, that configuration's fingerprint, and its longest TTL.
   std::string last_mismatch;
   std::string other_fingerprint;
   milliseconds other_max_ttl{0};
@@ -191,17 +201,20 @@ struct GuardState {
   TimePoint retry_at = kLongAgo;  // No request is sent before this time, except to reconfigure.
   bool needs_reconfiguration = false;  // The next request stores our configuration on the node.
 
-  bool was_guard_read = false;         // The node's guard hash has been read on this connection.
-  bool is_guard_info_current = false;  // It has been read, and is not known to have changed since.
-  NodeProblem request_problem;         // Why the last request failed.
-  std::string config_mismatch;         // How the stored configuration differs from ours, or empty.
-  std::string refusal;                 // Why the node must not vote, or empty.
+  bool was_guard_read = false;  // The node's right to vote has been read on this connection.
+  // The node's right to vote has been read, and is not known to have changed since.
+  bool is_guard_info_current = false;
+  NodeProblem request_problem;  // Why the last request failed.
+  std::string config_mismatch;  // How the stored configuration differs from ours, or empty.
+  std::string refusal;          // Why the node must not vote, or empty.
   // The refusal follows from the handshake alone, for example because the server is a replica.
   bool is_refused_by_handshake = false;
 
   // --- The node's last answer on the present connection ---
 
-  std::string pass;    // The value that acquire requests must carry. Empty in quarantine.
+  // A value that changes with each quarantine, and that acquire requests must carry. Empty while
+  // the node is in quarantine.
+  std::string pass;
   std::string config;  // The ID of the stored configuration, which extensions must carry.
   QuarantineCause quarantine_cause = QuarantineCause::kUnknown;
   bool was_quarantine_over = false;  // No quarantine time was left when the node answered.

@@ -16,7 +16,7 @@ namespace {
 // A server time after this one, in the year 5138, is rejected, because it could cause overflows.
 constexpr std::int64_t kMaxUnixSeconds = 100'000'000'000;
 
-// Timeouts in a server's settings are cut to these 11 days, to avoid overflows.
+// Durations in a server's settings are capped at this value, about 11 days, to avoid overflows.
 constexpr std::int64_t kLongestNodeTimeoutMs = 1'000'000'000;
 
 // The default min-replicas-max-lag of Redis, for servers that do not report theirs.

@@ -24,7 +24,7 @@ namespace holdfast::core {
 // hash tag (docs/internals/failover.md, One slot).
 inline constexpr std::string_view kOneSlotTag = "{holdfast}";
 
-// Whether an error reply says that the keys of a script are in too many slots.
+// Whether an error reply says that the keys of a script must all be in one hash slot.
 bool IsCrossSlot(std::string_view error_reply);
 
 // Tests whether the server requires one hash slot, by sending an empty script with keys in three
@@ -64,13 +64,13 @@ struct HandshakeResult {
   std::int64_t unix_ms = 0;  // The node's time during the handshake.
 };
 
-// Returns the problem to report for an error reply for which LacksCommand() is true.
+// Returns the problem to report if `error_reply` says that the server lacks a Redis command.
 NodeProblem MissingCommandProblem(std::string_view error_reply);
 
 // Sends AUTH, CLIENT SETNAME, SELECT, TIME, INFO and CONFIG GET in one round trip, and loads
 // kHandshakeScripts in a second one if the server lacks them. Servers execute commands in order,
-// and refuse all commands after a failed AUTH, so the first error is reported as the problem. Its
-// vote is kRefused if the server can never hold locks.
+// and refuse all commands after a failed AUTH, so the first error is reported as the problem. The
+// problem's `vote` is kRefused if the server can never hold locks.
 class Handshake {
  public:
   enum class State { kUnderWay, kDone, kFailed };
@@ -96,7 +96,7 @@ class Handshake {
   const HandshakeResult& result() const { return result_; }
 
  private:
-  // Passes the reply to the function for its command. Those store their findings in `result_`.
+  // Passes the reply to one of the functions below, which store their findings in `result_`.
   void ReadReply(Tag tag, ReplyView reply);
   void ReadTime(ReplyView reply);
   void ReadInfo(ReplyView reply);
@@ -104,13 +104,16 @@ class Handshake {
   void ReadMinReplicas(ReplyView reply);
   void ReadIoThreads(ReplyView reply);
   void ReadNodeTimeout(ReplyView reply);
-  // After INFO: fails the handshake if the server is a Sentinel, or else with `first_error_`.
+  // Called after INFO. Fails the handshake if the server is a Sentinel, or if an earlier command
+  // has failed.
   void FailOnSentinelOrDeferredError();
   // Returns the problem to report if the command with this tag is answered with `error`.
   NodeProblem ProblemOfStep(Tag tag, std::string_view error) const;
   void Fail(NodeProblem problem);
 
-  bool loads_marker_ = true;  // Loads the script that shows that the server may have had locks.
+  // Whether to load the *marker*, a script whose presence in the cache shows that the server may
+  // have had locks.
+  bool loads_marker_ = true;
   State state_ = State::kUnderWay;
   TimePoint started_at_;
   TimePoint deadline_;

@@ -43,13 +43,13 @@ class Heartbeat {
   // Returns when the next heartbeat is due, unless another command is sent before then.
   TimePoint next_due_at() const { return last_sent_at_ + interval_; }
 
-  // Whether the server has been silent for so long that its answers no longer count. OnSent() does
-  // not assert the opposite, because urgent commands, such as releases, are still sent to it.
+  // Whether the server has been silent for so long that its answers do not count. Urgent commands,
+  // such as releases, may still be sent to it, so OnSent() does not assert !IsStale().
   bool IsStale(TimePoint now) const { return SilenceAt(now) > max_silence_; }
   // Returns the time since the server was last known to be alive.
   nanoseconds SilenceAt(TimePoint now) const { return now - alive_at_; }
 
-  // Returns `command_timeout`, shortened to about the silence after which the server is stale.
+  // Returns `command_timeout`, but at most about as long as the server may stay silent.
   milliseconds CapCommandTimeout(milliseconds command_timeout) const;
 
  private:
@@ -57,11 +57,11 @@ class Heartbeat {
   nanoseconds max_silence_;  // After a longer silence, the server's answers do not count.
   TimePoint last_sent_at_;
   TimePoint alive_at_;  // The server is known to have been alive at this time or later.
-  // One command at a time is *watched*: its first answer proves that the server was alive at this
-  // time, when it was sent.
+  // One command at a time is *watched*. This is when it was sent, so its first answer will prove
+  // that the server was alive then.
   TimePoint watched_sent_at_;
-  // How many answers are due up to and including the watched command's first, or 0 if no command is
-  // watched.
+  // How many more answers must arrive to prove that the server was alive at `watched_sent_at_`, or
+  // 0 if no such proof is awaited.
   std::uint64_t answers_until_watched_ = 0;
   std::uint64_t unanswered_ = 0;  // How many answers are due in all.
 };
@@ -134,8 +134,9 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
     std::shared_ptr<Locator> locator;  // Finds the address of the node's present server.
     milliseconds locate_timeout;
     std::unique_ptr<Alarm> alarm;  // For the next attempt, heartbeat or identity check.
-    // Makes a link, that is, one socket. If the host name has several IP addresses, the link must
-    // try the given ones last. That is not asserted, because a link does not reveal its order.
+    // Makes a link, that is, one socket. The vector lists IP addresses that have failed. If the
+    // host name has others, the link must try those first. That is not asserted, because a link
+    // does not reveal its order.
     std::function<std::shared_ptr<LinkBase>(LinkBase::Owner&, std::vector<std::string>)> make_link;
   };
 
@@ -227,7 +228,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   void OnIdentityReply(ReplyView reply);
   // Handles the reply that shows whether an older version of Holdfast uses the server.
   void OnOldClientsReply(ReplyView reply);
-  // Makes the backoff grow if each new socket leads to a server that is soon replaced or demoted.
+  // Records that the server was replaced or demoted. If that keeps happening soon after connecting,
+  // the backoff grows.
   void RecordServerChange();
 
   // Closes the socket after the current handler has returned.
@@ -259,7 +261,8 @@ class NodeConnection final : public std::enable_shared_from_this<NodeConnection>
   // How many sockets in a row have ended because their server was soon replaced or demoted.
   int quick_server_changes_ = 0;
   bool had_master_ = false;  // The latest socket that became ready led to a master.
-  // The next failure has no backoff, if it is the first in a row.
+  // After the next failure, the client reconnects without a pause, unless it has just failed
+  // before.
   bool should_retry_at_once_ = false;
   TimePoint short_backoff_until_ = kLongAgo;  // Until then, pauses between attempts stay short.
   // The host name's IP addresses at which no master answered.

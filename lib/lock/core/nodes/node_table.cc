@@ -14,8 +14,8 @@ namespace {
 
 using VotingState = Admission::VotingState;
 
-// The tag of a call of admit.lua or open.lua is kGuardTag plus its Admission::Request. This bit is
-// added if the request is an EVAL with the script's text.
+// Set in the tag of a call of admit.lua or open.lua that is sent by EVAL rather than EVALSHA. The
+// rest of the tag is kGuardTag plus the Admission::Request.
 constexpr Tag kWithScriptTextBit = 16;
 
 // The start of the name of the Pub/Sub channel on which a node notifies one client.

@@ -1,9 +1,14 @@
-// NodeTable is the part of the engine that knows the nodes, but no locks.
-// Owns: each node's connection state, subscription, clock offset and backlog; the Admission, which
-//   decides who may vote, and whose requests to the nodes' guards the table sends; the gate that
-//   delays a new client's first operations; the values that requests propose as fencing tokens.
-// Calls: Transport.
-// Invariants: voters are connected. Once the gate is open, it never closes again.
+// NodeTable keeps track of the Redis nodes for the rest of the engine, and knows nothing of locks.
+// All requests to the nodes go through it, and from there to a Transport.
+//
+// For each node, it records whether the node is connected, how its clock differs from ours, how
+// many requests it has yet to answer, and whether our Pub/Sub subscription on it works. It also:
+//   - sends the scripts that check whether a node may vote, when Admission asks for them;
+//   - delays a new client's first operations until the nodes have had time to connect;
+//   - chooses the fencing tokens that requests propose to the nodes.
+//
+// Invariants: only connected nodes may vote. The delay of the first operations, once over, never
+// begins again.
 #ifndef HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 #define HOLDFAST_LOCK_CORE_NODES_NODE_TABLE_H_
 
@@ -56,8 +61,8 @@ class Transport {
 // "down" at once, so these operations would otherwise always fail.
 //
 // A node's *first check* has ended when the first attempt to connect to it has failed, or when it
-// is known whether the node may vote. If its quarantine was over, that includes opening it. The
-// gate opens for good as soon as one of these conditions is met:
+// is known whether the node may vote. If its quarantine was over, that includes ending the
+// quarantine. The gate opens for good as soon as one of these conditions is met:
 //   - The first check of all nodes has ended.
 //   - A quorum may vote, and the other nodes have had as much time again, from 20 to 200 ms.
 //   - `max_wait` has passed.
@@ -122,8 +127,8 @@ class StartupGate {
 // A callback that receives the status of each node.
 using NodeStatusesCallback = absl::AnyInvocable<void(std::vector<NodeStatus>)>;
 
-// The calls of admit.lua and open.lua, which work on a node's guard hash, have this tag or a larger
-// one. All other requests have smaller tags.
+// The calls of admit.lua and open.lua, which check or change a node's right to vote, have this tag
+// or a larger one. All other requests have smaller tags.
 inline constexpr Tag kGuardTag = 0x8000'0000;
 
 // Formats the random ID under which a client waits in queues, as the nodes store it.
@@ -141,7 +146,9 @@ struct Recipient {
   bool needs_one_slot = false;       // The node needs all keys of a script in one hash slot.
   std::string_view owner;            // The text that others see as the holder of a lock.
   std::uint64_t subscriber = 0;      // The random ID of this client in the node's queues.
-  std::string_view queue_pass;       // The `pass` with which this client last joined a queue there.
+  // The value of `pass`, which changes with each quarantine, when this client last joined a queue
+  // on the node.
+  std::string_view queue_pass;
   TimePoint now;
   bool can_be_notified = false;  // The request joins a queue, and the node can notify this client.
 };
@@ -151,8 +158,8 @@ class NodeTable {
  public:
   NodeTable(Context& context, Transport& transport, WallClock& wall_clock, TimePoint now);
 
-  // The event handlers. Each one that takes `now` may end the wait for connections, which
-  // TakeShouldRecheckWaiting() reports.
+  // The event handlers. After one that takes `now`, requests that wait for connections may be able
+  // to go on: TakeShouldRecheckWaiting() says so.
   void OnConnecting(int node, NodeProblem missing) { nodes_[node].problem = std::move(missing); }
   void OnReady(int node, const HandshakeResult& handshake, TimePoint now);
   // Sends the due requests that check whether nodes may vote, and reports changes to the observer.
@@ -168,24 +175,25 @@ class NodeTable {
   void OnVoted(int node, TimePoint sent_at) { admission_.OnVoted(node, sent_at); }
   // The nodes have granted locks before, so messages must not call them new.
   void OnEvidenceOfEarlierLocks() { admission_.OnEvidenceOfEarlierLocks(); }
-  // Handles a reply of admit.lua or open.lua, which check and change the node's guard hash.
+  // Handles a reply of admit.lua or open.lua, which check or change the node's right to vote.
   void OnGuardReply(int node, Tag tag, ReplyView reply, TimePoint now);
   // Lets the client's first operations start, and ends the startup, if their times have come.
   void OnStartupGateTimer(TimePoint now);
   // Stops waiting for `node` to reconnect.
   void OnReconnectTimer(int node, TimePoint now);
-  // Sends the calls of admit.lua and open.lua that are due, and sets the timer for the next.
+  // Sends the due calls of admit.lua and open.lua, which check or change the nodes' right to vote,
+  // and sets the timer for the next.
   void SendGuardRequests(TimePoint now);
   // Returns whether requests that wait for connections should be reconsidered. That is so if, since
   // the last call, the first operations were allowed to start, the startup has ended, or a node has
   // connected or failed while some node was reconnecting.
   bool TakeShouldRecheckWaiting() { return std::exchange(should_recheck_waiting_, false); }
 
-  // Takes over what another engine has read from the cluster's three witness slots: whether they
-  // store our configuration.
+  // Records whether a cluster stores our configuration in its *witnesses*, the three hash slots
+  // that all clients check. Another engine has read them.
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
-  // Calls `done` once each node has been connected and checked for the first time, or that has
-  // failed or timed out.
+  // Calls `done` once the first attempt to connect to each node and check it has ended or timed
+  // out.
   void AfterStartup(NodeStatusesCallback done, TimePoint now);
   // Stores this client's configuration on all connected nodes, and then calls `done`.
   void Reconfigure(NodeStatusesCallback done, TimePoint now);
@@ -202,7 +210,8 @@ class NodeTable {
   const StartupGate& startup_gate() const { return startup_gate_; }
   // The counts of each node's unanswered requests.
   Backlogs& backlogs() { return backlogs_; }
-  // Under load, returns the node whose answers will complete the quorums. Otherwise nullopt.
+  // If many requests are unanswered, returns the node that is expected to cast their deciding
+  // votes. Otherwise returns nullopt.
   std::optional<int> DecidingNode() const;
   NodeSet connected() const { return connected_; }
   // The nodes that were ever connected. If they are down, they are expected back.
@@ -247,7 +256,8 @@ class NodeTable {
   }
   // The nodes on which the subscription works, so that they can notify this client.
   NodeSet listening() const { return listening_; }
-  // Returns the node's pass, which changes with each quarantine, as of when we last queued there.
+  // Returns the *pass* that the node had when this client last joined a queue on it. A pass is a
+  // value that changes with each quarantine.
   std::string_view queue_pass(int node) const { return nodes_[node].queue_pass; }
 
   // Records whether an older version of Holdfast, which polls for locks, uses the node.
@@ -259,7 +269,8 @@ class NodeTable {
   // Converts `time` to Unix microseconds by the median of the nodes' clocks, on which all clients
   // agree. Returns 0 before the first connection.
   std::int64_t ToNodeMicros(TimePoint time) const;
-  // Replaces the estimate of the node's clock, which showed `node_ms` at `sent_at` or later.
+  // Replaces the estimate of the node's clock. The node has reported the time `node_ms`, in answer
+  // to a request sent at `sent_at`.
   void ResetClockOffset(int node, std::int64_t node_ms, TimePoint sent_at);
   // Improves the estimate of the node's clock, which showed `node_us` between `sent_at` and `now`.
   void RefineClockOffset(int node, std::int64_t node_us, TimePoint sent_at, TimePoint now);
@@ -275,7 +286,8 @@ class NodeTable {
   }
   // Records a fencing counter that a node has reported, so that later proposals exceed it.
   void ObserveFencingCounter(std::int64_t counter);
-  // Also records that `node` has stored the counter, so that a later loss of data is noticed.
+  // Records a fencing counter that `node` has stored, so that later proposals exceed it, and a loss
+  // of the node's data is noticed.
   void OnCounterWritten(int node, std::int64_t counter);
 
  private:
@@ -286,10 +298,13 @@ class NodeTable {
     // A more precise `clock_offset_ms`, once RefineClockOffset() has been called on this
     // connection.
     std::optional<std::int64_t> precise_clock_offset_us;
-    std::string queue_pass;  // The pass, which each quarantine changes, when we last queued there.
+    // The node's *pass*, a value that changes with each quarantine, from when this client last
+    // joined a queue on it.
+    std::string queue_pass;
     std::uint64_t subscriber = 0;  // This client's ID in the node's queues; 0 before Subscribe().
     std::string channel;           // The Pub/Sub channel on which the node notifies this client.
-    TimePoint guard_request_sent_at;  // When admit.lua or open.lua was last sent.
+    // When the last script that checks or changes the node's right to vote was sent.
+    TimePoint guard_request_sent_at;
     // The state of the node that the observer was last notified of.
     Admission::VotingState reported_state = Admission::VotingState::kUnknown;
     NodeStats event_counts;  // Only `ups`, `downs` and `quarantines` are set.
@@ -300,7 +315,8 @@ class NodeTable {
 
   // Sets this client's ID in the node's queues, and the Pub/Sub channel that follows from it.
   static void SetSubscriberId(Node& node, std::uint64_t subscriber);
-  // Sends admit.lua or open.lua: by EVAL if `with_text` is set, and otherwise by EVALSHA.
+  // Sends a script that checks or changes the node's right to vote: by EVAL if `with_text` is set,
+  // and otherwise by EVALSHA.
   void SendGuardRequest(int node, Admission::Request request, bool with_text, TimePoint now);
   // Whether the node refuses this client or its login, for a reason that is not waited out.
   bool IsRefusing(int node, TolerableProblems tolerable) const;
@@ -330,21 +346,20 @@ class NodeTable {
   WallClock& wall_clock_;
   Admission admission_;       // Decides which nodes may vote.
   StartupGate startup_gate_;  // Delays the first operations while the client connects.
-  bool should_recheck_waiting_ =
-      false;  // Requests that wait for connections should be reconsidered.
+  // Requests that wait for connections may be able to go on.
+  bool should_recheck_waiting_ = false;
   std::vector<Node> nodes_;
   Backlogs backlogs_;                    // Counts each node's unanswered requests.
   bool has_warned_of_prefixes_ = false;  // The warning about other key prefixes has been given.
   NodeSet connected_;
-  NodeSet expected_back_;           // The nodes that were ever connected.
-  NodeSet reconnecting_;            // The voters that are making their first attempt to reconnect.
+  NodeSet expected_back_;  // The nodes that were ever connected, and so should return if down.
+  NodeSet reconnecting_;   // The voters that are making their first attempt to reconnect.
   NodeSet nodes_needing_one_slot_;  // The nodes that need all keys of a script in one hash slot.
   NodeSet listening_;               // The nodes on which our Pub/Sub subscription works.
   NodeSet nodes_with_old_clients_;  // The nodes that an older version of Holdfast uses.
-  NodeSet
-      nodes_lacking_command_;  // The nodes whose present server lacks a command that locks need.
-  TimePoint subscribed_at_ = kLongAgo;
-  std::vector<NodeStatusesCallback> startup_waiters_;      // The callbacks of AfterStartup().
+  NodeSet nodes_lacking_command_;   // The nodes that lack a Redis command that locks need.
+  TimePoint subscribed_at_ = kLongAgo;                 // When Subscribe() last tried to subscribe.
+  std::vector<NodeStatusesCallback> startup_waiters_;  // The callbacks of AfterStartup().
   std::vector<NodeStatusesCallback> reconfigure_waiters_;  // The callbacks of Reconfigure().
   std::int64_t largest_counter_ = 0;        // The largest fencing counter seen on any node.
   std::int64_t last_proposed_fence_ = 0;    // The fencing token that the latest attempt proposed.

@@ -1,9 +1,11 @@
-// Decides when a node may be opened after its quarantine, and with which *floor*: the number that
-// all its new fencing counters must exceed (docs/internals/locks.md, Ending a quarantine).
+// A node that may have lost data is in *quarantine*: it grants no locks until those that it may
+// have forgotten have expired. This file decides when the client may end the quarantine
+// (docs/internals/locks.md, Ending a quarantine).
 //
-// The node may have lost counters, so its floor is the largest counter on any node. Only counters
-// that were read after the end of the quarantine make a safe floor. So a *reread* comes first, in
-// which Admission reads the guards of all nodes again.
+// Waiting is not enough, because the node may also have forgotten its fencing counters, and could
+// then issue a token that is too small. So once the time is over, the client reads the largest
+// counter of every node again (the *reread*), as earlier readings may be out of date. The largest
+// result is the *floor*: all new counters of the node must exceed it.
 #ifndef HOLDFAST_LOCK_CORE_NODES_OPENING_POLICY_H_
 #define HOLDFAST_LOCK_CORE_NODES_OPENING_POLICY_H_
 
@@ -37,8 +39,8 @@ class OpeningPolicy {
   bool ShouldEndQuarantine(int node) const;
   // Whether the node's quarantine time is over, and nothing is known that would delay open.lua.
   bool IsLeavingQuarantine(int node) const;
-  // Whether so many other nodes have lost no data that CounterFloor() is at least as large as every
-  // fencing token issued so far.
+  // Whether CounterFloor() is sure to be at least as large as every fencing token issued so far. It
+  // is if enough other nodes have kept all their data.
   bool IsCounterFloorCertain(int node) const;
   // Returns the largest fencing counter that any node has reported. The new counters of a node that
   // leaves its quarantine must exceed it.
@@ -50,7 +52,7 @@ class OpeningPolicy {
   // these nodes may not, because it cannot compute a safe lower bound for their fencing counters.
   bool MayEndQuarantines() const { return options_.witnesses != WitnessRole::kOnlyReadsWitnesses; }
   bool IsAnyRequestPending() const;
-  // Whether each node that can answer has answered a request sent since `reread_started_at_`.
+  // Whether each node that can answer has reported its fencing counter since `reread_started_at_`.
   bool IsRereadComplete() const;
   // Whether enough nodes have reported their fencing counters to end the quarantine of `node`.
   bool HaveEnoughNodesAnswered(int node) const;

@@ -19,8 +19,9 @@ inline constexpr int kMaxNodes = 15;
 // The number of values of the enum Vote.
 inline constexpr std::size_t kVoteKindCount = static_cast<std::size_t>(Vote::kRefused) + 1;
 
-// Returns how many of `nodes` a holder needs. This is a majority, or more if `forgetful` nodes may
-// lose their data within one TTL: any two quorums must share a node that has not lost its data.
+// Returns how many of `nodes` must grant a lock. `forgetful` is how many may lose their data within
+// one TTL. The result is a majority or more, so that any two quorums share a node that has kept its
+// data.
 constexpr int QuorumSize(int nodes, int forgetful) {
   return (nodes + forgetful + 2) / 2;  // ceil((nodes + forgetful + 1) / 2)
 }

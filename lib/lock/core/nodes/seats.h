@@ -10,13 +10,15 @@
 
 namespace holdfast::core {
 
-// The most voting slots in one group, and the most such groups in a cluster.
+// A *seat* is a hash slot of a cluster that votes as one node. These are the limits for the seats
+// that vote on one lock, and for the number of such groups of seats.
 inline constexpr int kMaxSeats = 7;
 inline constexpr int kMaxSeatGroups = 16;
 
 // The *witnesses* are three fixed hash slots that store a cluster's configuration. All clients
 // check them, so that clients that vote on different slots notice each other.
 inline constexpr int kWitnessCount = 3;
+// The hash tags that lead to the three slots that store the configuration.
 inline constexpr std::string_view kWitnessTags[kWitnessCount] = {"{54h}", "{fjl}", "{1x3}"};
 
 // Returns, for each group, the hash tags of its seats, the cluster slots that vote. The tags

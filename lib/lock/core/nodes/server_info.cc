@@ -16,7 +16,7 @@ constexpr std::size_t kRunIdDigits = 40;
 constexpr std::size_t kMaxOffsetBytes = 24;
 constexpr std::size_t kMaxPolicyBytes = 40;
 constexpr std::size_t kMaxShownWarningNameBytes = 40;
-// An uptime above these 3000 years counts as invalid, because it could cause overflows.
+// A longer uptime than this, about 3000 years, counts as invalid, because it could cause overflows.
 constexpr std::int64_t kMaxUptimeSeconds = 100'000'000'000;
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }

@@ -18,14 +18,14 @@ constexpr std::string_view kMarkerHashes[] = {
     kMarkerScript.sha1, "4814067ab0a5434a357c0a7d49db1f041a215fcc",
     "80054cf877fd94d0cc80a1aab226a77312b400b9", "e0d1d2c8beb4cbb3ea19094b681e7e73b0d80cd8"};
 
-// Returns the command that asks whether any of those scripts is in the server's cache.
+// Returns the SCRIPT EXISTS that looks for the scripts that show that a lock client has connected.
 NeverLockedProof::CommandWords FindMarkersCommand() {
   NeverLockedProof::CommandWords words = {"SCRIPT", "EXISTS"};
   words.insert(words.end(), std::begin(kMarkerHashes), std::end(kMarkerHashes));
   return words;
 }
 
-// Whether the reply to SCRIPT EXISTS says that none of the marker scripts is cached.
+// Whether the reply to SCRIPT EXISTS has none of the scripts that lock clients load on connecting.
 bool ShowsNoMarker(const holdfast::Reply& reply) {
   std::size_t absent = 0;
   for (const holdfast::Reply& cached : reply) {

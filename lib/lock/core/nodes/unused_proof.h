@@ -17,7 +17,7 @@ namespace holdfast::core {
 // locks loads a marker script in its handshake, so the caller must use connections without a
 // handshake. Each server goes through three steps:
 //
-//   1. examine.lua checks the server, and writes a stamp into its still empty guard hash.
+//   1. examine.lua checks the server, and writes a stamp into its still empty metadata hash.
 //   2. SCRIPT EXISTS shows that no client has loaded the marker.
 //   3. examine.lua checks again, and writes the result if the stamp is still there.
 //
@@ -27,9 +27,10 @@ class NeverLockedProof {
  public:
   // What is done with the proof that the servers have had no lock.
   enum class Purpose {
-    kShortenQuarantine,  // Makes the first quarantine count from the servers' start. Needs all
-                         // servers.
-    kStoreOnly,  // Only stores the proof, for later. Leaves out the servers that are unavailable.
+    // Counts the first quarantine from the servers' start. All servers must be available.
+    kShortenQuarantine,
+    // Only stores the proof, for later. Leaves out the servers that are unavailable.
+    kStoreOnly,
   };
   enum class State {
     kUnderWay,
@@ -60,8 +61,8 @@ class NeverLockedProof {
   // A server's progress in the proof that it has had no lock, in the order of the steps.
   enum class Step {
     kWriteStamp,       // examine.lua checks the server, and writes a stamp to recognise later.
-    kFindMarker,       // SCRIPT EXISTS looks for the marker script, which locking clients load.
-    kFindStoredProof,  // The marker was found, so only a proof stored earlier can still help.
+    kFindMarker,       // SCRIPT EXISTS looks for the script that all lock clients load.
+    kFindStoredProof,  // A lock client has connected, so only an earlier proof can help.
     kStoreProof,       // examine.lua stores the proof if the stamp is still there.
     kDone,             // The result is written.
     kUnavailable,      // The server could not be examined.
@@ -70,11 +71,14 @@ class NeverLockedProof {
     std::string name;
     Step step = Step::kWriteStamp;
     bool awaits_reply = false;
-    // What the first examine.lua wrote. The last one must find it unchanged.
+    // The value that examine.lua wrote to the server in the first step. The last step must find it
+    // unchanged.
     std::string stamp = {};
   };
 
-  // Returns the EVAL of examine.lua. `action` is "stamp", "use" or "record".
+  // Returns the EVAL of examine.lua, which checks that a server has had no lock. `action` is
+  // "stamp" in the first step. In the last, it is "use" to shorten the quarantine, or "record" to
+  // store the proof.
   static CommandWords ExamineCommand(std::string_view action, const Server& server);
   bool IsAnyServerAt(Step step) const;
   // Whether some server has yet to pass the checks that precede storing the proof.

@@ -1,11 +1,14 @@
 // Acquirer: makes attempts at a lock until one succeeds or the time is over
 // (docs/internals/locks.md, rules 1 to 5). An attempt passes through the stages of
 // AcquireProgress::Stage. Each stage decides on the nodes' votes and returns a NextAction for
-// CarryOutStep(). Owns: the pool of acquisitions, the Progress of each, and the fencing tokens of
-// leases. Calls: all other parts of the engine except Queries and Repairs. Invariants: - A call has
-// an active round unless its stage is kBetweenAttempts. Only SetStage() changes the stage and the
-// round. - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5). - A
-// call's `done` is called once, as the last step.
+// CarryOutStep().
+// Owns: the pool of acquisitions, the AcquireProgress of each, and the fencing tokens of leases.
+// Calls: all other parts of the engine except Queries and Repairs.
+// Invariants:
+//   - A call has an active round unless its stage is kBetweenAttempts. Only SetStage() changes the
+//     stage and the round.
+//   - Each attempt has a new nonce, and a failed attempt is released (rules 4 and 5).
+//   - A call's `done` is called once, as the last step.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_ACQUIRER_H_
 
@@ -20,6 +23,7 @@
 
 namespace holdfast::core {
 
+// Carries out the Acquire calls of one engine.
 class Acquirer {
  public:
   // `engine` is only passed on to each AcquireDone.
@@ -31,7 +35,8 @@ class Acquirer {
   void Acquire(std::uint64_t call_id, std::span<const std::string> names,
                const AcquireOptions& options, AcquireDone done, TimePoint now);
   void Cancel(std::uint64_t call_id, TimePoint now);
-  void CancelAll(TimePoint now);
+  void CancelAll(TimePoint now);  // Also cancels the calls that are made later.
+  // Fails all calls with `status`, after an exception has left the engine unusable.
   void Abandon(const absl::Status& status);
 
   // Records that a node has refused an attempt because the lock is held.
@@ -42,8 +47,8 @@ class Acquirer {
   void OnTimer(AcquisitionNumber number, TimePoint now);
   // Replaces the attempt of a queued call by a new one that keeps its position in the queue.
   void Requeue(Acquisition& call, TimePoint now);
-  // Makes each waiting call that may queue start an attempt now. A call that polled then joins the
-  // queue, and a queued call requests its entries again.
+  // Starts a new attempt for each waiting call that may use the queue. A call that was polling
+  // thereby joins the queue, and a queued call requests its entries again.
   void WakeWaiters(TimePoint now);
   // Sets the members of `stats` that describe waiting calls.
   void CountWaiting(Stats& stats) const;
@@ -66,7 +71,7 @@ class Acquirer {
   Round& NewFenceRound(const Round& grants);
   // Returns the deadline of the round that follows `last` in the same attempt.
   TimePoint NextRoundDeadline(const Round& last) const;
-  // Ends the call's current round, and starts `round` as that of `stage`.
+  // Moves the call on to `stage`: ends its current request to the nodes, and starts `round`.
   void StartStage(Acquisition& call, Stage stage, Round& round, TimePoint now);
   // Gives the lock to the caller, or fails the attempt if its validity has run out.
   void CompleteWithLock(Acquisition& call, TimePoint now);
@@ -83,8 +88,8 @@ class Acquirer {
   // Returns the error of the call's latest failed attempt. `has_forgotten_runs`: the attempt failed
   // because nodes may have lost the job's run records.
   absl::Status LastFailureOf(const Acquisition& call, bool has_forgotten_runs = false) const;
-  // Postpones the deadline of a call for a job, so that its wait begins when the nodes' quarantine
-  // ends. The call itself may have started that quarantine, which is longer than most waits (J13).
+  // Postpones the deadline of a call for a job, so that its wait begins only when the nodes may
+  // vote again. The call itself may have started their quarantine, which outlasts most waits (J13).
   void ExtendWaitForQuarantine(Acquisition& call, TimePoint now) const;
   // Whether further attempts must fail too, until somebody changes a setting.
   bool IsRetryHopeless(const Acquisition& call, TimePoint now) const;
@@ -108,10 +113,10 @@ class Acquirer {
   RunRecords& run_records_;
   Permits& permits_;
   WaitQueue& queue_;
-  Throttle throttle_{context_};
+  Throttle throttle_{context_};  // Limits the unanswered requests for queue entries.
   Pool<Acquisition, AcquisitionNumber> pool_;
   absl::flat_hash_map<std::uint64_t, Acquisition*> cancellable_;  // By call id.
-  bool is_closed_ = false;
+  bool is_closed_ = false;                                        // Whether new calls fail at once.
 };
 
 }  // namespace holdfast::core

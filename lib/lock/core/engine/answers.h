@@ -17,7 +17,7 @@ namespace answer {
 // An answer that needs no handling except to count its vote.
 struct PlainVote {
   Vote vote;
-  const char* reason = nullptr;
+  const char* reason = nullptr;  // Explains the vote in error messages. May be null.
 };
 // The node refuses to vote: it is in quarantine, or was flushed or reconfigured since this client
 // last checked it.
@@ -26,7 +26,8 @@ struct MayNotVote {};
 struct Late {
   std::int64_t node_ms;  // The node's Unix time.
 };
-// The grant of an exclusive lock or of a reader. The grant of a permit is a Grant (share.h).
+// The node has granted an exclusive lock or a read lock. For the permit of a semaphore, the answer
+// is a Grant (share.h) instead.
 struct Granted {
   absl::InlinedVector<std::int64_t, 1> counters;  // The fencing counter of each lock name.
 };
@@ -47,16 +48,16 @@ struct LockBusy {
   int limit;                   // The semaphore's number of permits; 0 for readers.
   std::int64_t node_us;        // The node's Unix time; 0 if unknown.
 };
-// The answer to an extension or a repair.
+// The answer to an extension, or to a repair, which restores a held lock's missing keys.
 struct Extended {
-  bool has_lock;  // Whether the node has the lease's keys.
+  bool has_lock;  // Whether the node has the lock for this holder.
   // Somebody has released the lock by its token, as `holdfast break` does.
   bool is_revoked = false;
 };
 // The node has executed a request that is repeated until each node confirms it. The members
 // describe a release, and are all false or empty for other requests.
 struct Confirmation {
-  bool had_lock;  // Whether the node had the lease's keys when the release arrived.
+  bool had_lock;  // Whether the node had the lock for this holder when the release arrived.
   // The node has kept the lock because others wait, and needs a release that can hand it over.
   bool others_wait = false;
   // If the node has handed the lock to a waiter of this client: the notification of that grant.
@@ -69,13 +70,13 @@ struct EarlierRun {
     kDone,       // The scheduled time has a run or another outcome; `refusal` says which.
     kRunning,    // The previous run is still in progress.
     kForgotten,  // The node may have lost the record of this run, and refuses it.
-    kUnsure,     // The node may have lost that record, but accepts the run under Unknown::kRun.
+    kUnsure,     // Like kForgotten, but the node accepts the run, as the caller has asked.
   };
 
   State state;
   std::string_view owner = {};  // Who has started the run, or has paused or resumed the job.
   std::string detail = {};      // For messages: how the run ended, or since when it is running.
-  RunRefusal refusal = RunRefusal::kAlreadyRun;
+  RunRefusal refusal = RunRefusal::kAlreadyRun;  // For kDone.
   Firing::Time refused_up_to = {};  // For kForgotten: the latest scheduled time that is refused.
 };
 
@@ -86,10 +87,12 @@ using Answer = std::variant<answer::PlainVote, answer::MayNotVote, answer::Late,
                             Grant, answer::LimitMismatch, answer::LockBusy, answer::Extended,
                             answer::Confirmation, answer::EarlierRun, ReplyView>;
 
-// The parsers that kRequestTraits (requests.cc) assigns to the kinds of requests. `reply` is not an
-// error.
+// The parsers of the scripts' replies, which must not be errors. kRequestTraits (requests.cc)
+// assigns one to each kind of request.
 Answer ParseAcquire(const Round& round, ReplyView reply);
+// For a request that raises the node's fencing counters to the holder's fencing token.
 Answer ParseFinalise(const Round& round, ReplyView reply);
+// For a request that checks or records whether a job's scheduled run has been started.
 Answer ParseRun(const Round& round, ReplyView reply);
 Answer ParseResize(const Round& round, ReplyView reply);
 Answer ParseExtend(const Round& round, ReplyView reply);
@@ -103,7 +106,8 @@ inline Answer IgnoreReply(const Round&, ReplyView) { return answer::PlainVote{Vo
 // For a query, whose caller parses the reply.
 inline Answer KeepReply(const Round&, ReplyView reply) { return reply; }
 
-// A node's message to an attempt that waits in its queue: <nonce>:<event>:<pass>:<lock key>.
+// A node's Pub/Sub message to an attempt that waits in its queue. Its format is
+// <nonce>:<event>:<pass>:<lock key>.
 struct Notification {
   enum class Event {
     kGrant,             // The node has handed the lock to the attempt.
@@ -113,11 +117,10 @@ struct Notification {
     kNotServed,         // The node will not serve this attempt, so the caller must queue again.
   };
 
-  std::string_view nonce;
+  std::string_view nonce;  // The random ID of the attempt.
   Event event;
-  std::string_view grant;  // The text of the event. For kGrant, ParseGrant() parses it.
-  // The token that the server had given this client when it queued the attempt. It identifies that
-  // server.
+  std::string_view grant;  // The unparsed <event>. For kGrant, ParseGrant() parses it.
+  // Identifies the server that has queued the attempt: the token that it had issued to this client.
   std::string_view pass;
   std::string_view key;     // The Redis key of the lock.
   milliseconds expires_in;  // For kExpiry.

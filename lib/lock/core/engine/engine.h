@@ -52,10 +52,10 @@ class Engine {
   void OnNodeNoReply(int node, Tag tag, TimePoint now);
 
   // Reports whether the node is used by an older version of Holdfast, which polls for locks without
-  // setting the polling flag (Q3).
+  // announcing that to the clients in the queue (Q3).
   void OnOldClientsChecked(int node, bool found) { nodes_.SetHasOldClients(node, found); }
 
-  // An optimization: loads the rounds of two upcoming replies into the CPU cache.
+  // An optimization: loads the state of two requests into the CPU cache, ahead of their replies.
   void PrefetchRounds(Tag soon, Tag later) const;
 
   // Reports that this client's Pub/Sub subscription (Transport::Listen()) has begun or ended on a
@@ -65,7 +65,7 @@ class Engine {
   // false if a durable server may have sent it before writing the grant to its disk.
   void OnNotification(int node, std::string_view text, TimePoint now, bool persisted = true);
 
-  // Whether `tag` is that of an extension or a repair.
+  // Whether the request with `tag` extends a held lock, or restores its missing keys.
   bool IsExtension(Tag tag) const {
     return tag < kGuardTag && TraitsOf(rounds_.at(tag)).keys == RequestTraits::kExtends;
   }
@@ -98,12 +98,12 @@ class Engine {
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now) {
     extensions_.Extend(id, ttl, std::move(done), now);
   }
-  // Turns an exclusive lock into a read lock. It must not be the lock of a job, and an attached
-  // lock must have been extended before.
+  // Turns an exclusive lock into a read lock. It must not be the lock of a job. A lock that was
+  // taken over by Attach() must have been extended before.
   void Downgrade(LeaseId id, StatusDone done, TimePoint now) {
     permits_.Downgrade(id, std::move(done), now);
   }
-  // Sets the number of permits that the nodes remember for `name`.
+  // Sets the number of permits of the semaphore `name`, which the nodes store.
   void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now) {
     queries_.Resize(name, max_holders, std::move(done), now);
   }
@@ -118,8 +118,9 @@ class Engine {
   // Invalidates `id` without releasing the lock, whose keys are left to expire.
   void Forget(LeaseId id, TimePoint now) { releases_.Forget(id, now); }
 
-  // The release token of an exclusive lock. That of a reader or a permit also needs TokenSuffix().
+  // The release token of an exclusive lock. For a read lock or a permit, append TokenSuffix().
   std::string_view token(LeaseId id) const { return leases_.at(id.slot).nonce(); }
+  // Whether the lock is a read lock or a semaphore's permit, and which permit.
   const Share& share(LeaseId id) const { return leases_.at(id.slot).share; }
   // The fencing tokens, one for each name.
   std::span<const std::int64_t> fences(LeaseId id) const { return leases_.at(id.slot).fences; }
@@ -137,23 +138,22 @@ class Engine {
   // Tests the nodes: each must take, extend and release a lock that nobody else uses, whatever the
   // others answer. Returns a vote for each node: kGranted, or the node's first failure.
   void Probe(VotesDone done, TimePoint now) { queries_.Probe(std::move(done), now); }
-  // A client of a cluster has several engines, and the others send nothing until the nodes of one,
-  // the witnesses, accept the client's configuration. Returns the state of these nodes, which
-  // changes only inside calls of this class.
+  // In a Redis Cluster, a client has several engines. The nodes of one engine, called witnesses,
+  // must accept the client's configuration before the other engines send anything. Returns the
+  // state of those nodes, which changes only inside calls of this class.
   const WitnessState& witnesses() const { return nodes_.admission().witnesses(); }
-  // Gives this engine the result of witnesses() from the engine that has those nodes. Must be
-  // called after each change.
+  // Reports whether the nodes that check the client's configuration, which belong to another
+  // engine, have accepted it. Must be called after each change of that engine's witnesses().
   void SetWitnesses(const WitnessState& witnesses, TimePoint now);
 
-  // Calls back when each node's first connection has succeeded, failed or taken too long (see
-  // Gate).
+  // Calls back when each node's first connection has succeeded, failed or taken too long.
   void AfterStartup(NodeStatusesCallback done, TimePoint now) {
     nodes_.AfterStartup(std::move(done), now);
   }
-  // Makes all connected nodes take this client's configuration, and calls back when they have done
-  // so or failed. With several engines, call it first on the one whose witnesses() the others wait
-  // for. A stored configuration with another value of the options `seats` or `groups` is not
-  // replaced.
+  // Stores this client's configuration on all connected nodes, and calls back when each has taken
+  // it or failed. With several engines, call it first on the one that checks the configuration for
+  // the others. A stored configuration is not replaced if it differs in the options `seats` or
+  // `groups`.
   void Reconfigure(NodeStatusesCallback done, TimePoint now) {
     nodes_.Reconfigure(std::move(done), now);
   }
@@ -187,17 +187,18 @@ class Engine {
   TimePoint last_release_repeat_at() const { return rounds_.last_release_repeat_at(); }
 
   int node_count() const { return context_.node_count(); }
-  // The numbers of leases and rounds that exist. Both are 0 if no operation is under way.
+  // The number of attempts and held locks in memory, and that of requests to the nodes. Both are 0
+  // if no operation is under way.
   std::size_t leases_in_use() const { return leases_.in_use(); }
   std::size_t rounds_in_use() const { return rounds_.in_use(); }
 
  private:
   // Must be called whenever the set of nodes that may vote can have changed.
   void OnVotersChanged(TimePoint now);
-  // Passes an answer to the part that turns it into a vote.
+  // Turns a node's answer into its vote, by calling the class that handles such answers.
   void CountAnswer(Round& round, int node, const Answer& answer, TimePoint now);
-  // Passes an active round to the part that acts on its votes. Then drops the caller's counted
-  // reference to the round, which may free it.
+  // If the outcome of `round` is still awaited, calls the class that acts on its votes. Then drops
+  // the caller's counted reference to the round, which may free it.
   void Decide(Round& round, TimePoint now);
   // Calls Decide() for each round that Rounds::DecideLater() has listed.
   void DecidePendingRounds(TimePoint now);
@@ -208,8 +209,8 @@ class Engine {
   Context context_;
   EventReporter event_reporter_{context_};
   NodeTable nodes_;
-  Rounds rounds_{context_, nodes_};
-  Leases leases_{context_, event_reporter_, nodes_};
+  Rounds rounds_{context_, nodes_};                   // Sends requests, and collects the votes.
+  Leases leases_{context_, event_reporter_, nodes_};  // Tracks attempts and held locks.
   Extensions extensions_{context_, event_reporter_, nodes_, rounds_, leases_};
   Repairs repairs_{context_, event_reporter_, nodes_, rounds_, leases_, extensions_};
   Releases releases_{context_, event_reporter_, nodes_, rounds_, leases_, extensions_};

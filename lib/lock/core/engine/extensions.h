@@ -13,6 +13,7 @@
 
 namespace holdfast::core {
 
+// Extends held locks, at a caller's request or automatically.
 class Extensions {
  public:
   Extensions(Context& context, EventReporter& report, const NodeTable& nodes, Rounds& rounds,
@@ -25,10 +26,10 @@ class Extensions {
 
   // Extends the lock to `ttl` from now, at a caller's request.
   void Extend(LeaseId id, milliseconds ttl, StatusDone done, TimePoint now);
-  // Extends a new lease automatically, for at most `max_hold` unless that is 0.
+  // Starts to extend a newly acquired lock automatically, for at most `max_hold` unless that is 0.
   void StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint now);
-  // Brings the next automatic extension of a held lease forward to `when`, if the lease has
-  // automatic extension. An early extension is skipped if all voting nodes have the keys by then.
+  // If the held lock is extended automatically, brings its next extension forward to `when`. That
+  // early extension is skipped if all voting nodes have the keys by then.
   void ExtendNoLaterThan(Lease& lease, TimePoint when);
   // Calls ExtendNoLaterThan() with a short delay from `now`: ttl/20, from 5 to 500 ms.
   void ExtendAfterDelay(Lease& lease, TimePoint now);

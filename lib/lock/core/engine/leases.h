@@ -1,6 +1,5 @@
 // Leases: tracks whether each lock is held, and until when (docs/internals/locks.md, rules 1 and
-// 6). A lease is one attempt at a lock, identified by a random nonce, and then the held lock. It is
-// open while a caller has its LeaseId.
+// 6). A lease is one attempt at a lock, identified by a random nonce, and then the held lock.
 // Owns: the pool of leases; the phase, validity and loss timer of each; the index of queued leases
 //   by nonce.
 // Calls: NodeTable. It sends no request.
@@ -49,19 +48,20 @@ class RecentNonces {
   absl::flat_hash_set<std::string> all_;
 };
 
+// Keeps all leases. A lease is one attempt at a lock and, if that succeeds, the held lock.
 class Leases {
  public:
   Leases(Context& context, EventReporter& report, NodeTable& nodes)
       : context_(context), event_reporter_(report), nodes_(nodes) {}
 
-  // Returns a lease with a new nonce. The caller must start a round for it.
+  // Returns the record of a new attempt, with a new nonce. The caller must send a request for it.
   Lease& New(std::span<const std::string> names, milliseconds ttl);
   // Returns a lease for a lock of which only the release token is known. Any node may have its
   // keys.
   Lease& NewFromToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.
   LeaseId Open(Lease& lease);
-  // Returns the ID of a new lease for a lock that was acquired elsewhere.
+  // Takes over a lock that was acquired elsewhere, given its release token, and returns its ID.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Notes that the job keeps running without its lock. The lease stays valid until `until`.
   void MarkRunningWithoutLock(Lease& lease, TimePoint until);
@@ -69,8 +69,8 @@ class Leases {
   void End(Lease& lease);
   // Invalidates the LeaseId of a lease that has ended. This may free the lease.
   void Close(Lease& lease);
-  // Frees the lease if nothing else refers to it. `is_released`: the freed round was a release that
-  // all nodes have confirmed.
+  // Called when a request for the lease has been freed. Frees the lease if nothing else refers to
+  // it. `is_released`: the request was a release that all nodes have confirmed.
   void OnRoundFreed(Lease& lease, bool is_released);
 
   // Returns the lease, or null if its caller has released or forgotten it.
@@ -88,7 +88,8 @@ class Leases {
   void CountGrant(Round& round, int node, std::span<const std::int64_t> counters);
   // Records the validity of a grant that a node's queue reports after the lease has got its quorum.
   void CountLateGrant(Lease& lease, int node);
-  // Casts a node's vote on an extension or a repair, and updates the validity. May lose the lease.
+  // Records a node's answer to an extension or a repair as its vote, and updates the validity. The
+  // lock may turn out to be lost.
   void CountExtension(Round& round, int node, bool has_lock, TimePoint now);
   // Stops counting the node towards the validity of the lease.
   static void RemoveConfirmation(Lease& lease, int node) {
@@ -107,8 +108,8 @@ class Leases {
   // Notifies all holders that their locks are lost, for Engine::Abandon().
   void Abandon();
 
-  // Notes that nodes may have the lease in a queue from now on, and send notifications for its
-  // nonce.
+  // Notes that the attempt may be in the nodes' queues from now on, so they may send notifications
+  // with its nonce.
   void SetUsesQueue(Lease& lease);
   // Returns the lease with this nonce if it uses a queue, or else null.
   Lease* FindQueued(std::string_view nonce) const;
@@ -140,7 +141,7 @@ class Leases {
   void UpdateValidity(Lease& lease, TimePoint now);
   // Moves the timer that reports the loss, and notifies the holder.
   void OnValidityChanged(Lease& lease);
-  // Passes the validity to the observer. Loses the lock if the holder already considers it lost.
+  // Passes the validity to the observer. Marks the lock as lost if the holder already thinks it is.
   void NotifyHolder(Lease& lease);
   void MarkLost(Lease& lease, TimePoint lost_at, const char* why);
   void FreeIfUnused(Lease& lease);

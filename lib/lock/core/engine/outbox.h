@@ -14,17 +14,17 @@
 
 namespace holdfast::core {
 
+// Collects requests until they are sent, and joins similar ones into one script call.
 class Outbox {
  public:
-  // `has_seats`: the nodes are seats, which are cluster slots that vote, so each has different
-  // keys.
+  // `has_seats`: each node is a hash slot of one Redis Cluster, with keys of its own.
   explicit Outbox(bool has_seats) : has_seats_(has_seats) {}
 
   // Queues the round's request for `nodes`. `with_text` sends the whole script with EVAL, instead
   // of its hash with EVALSHA.
   void Add(Round& round, NodeSet nodes, bool with_text);
-  // For a node that may lack the round's script: returns whether the request must carry the
-  // script's text, which it need not if another request already does. If so, the caller must call
+  // Returns whether the request to `node`, which may lack the script, must carry the script's text.
+  // It need not if an unanswered request already does. After a result of true, the caller must call
   // OnScriptTextDone() when the request is answered or has failed.
   bool NeedsScriptText(const Round& round, int node);
   void OnScriptTextDone(const Round& round, int node) {
@@ -37,7 +37,8 @@ class Outbox {
 
   // Moves on to the next requests that can be sent in one call. Returns false if there are none.
   bool SelectNextCall();
-  // The rounds of the current call, their tags, and the nodes that get the call.
+  // The requests in the current script call, the tags that identify their replies, and the nodes
+  // that get the call.
   std::span<Round* const> rounds() const { return rounds_; }
   std::span<const Tag> tags() const { return tags_; }
   NodeSet nodes() const { return properties_.nodes; }
@@ -45,14 +46,15 @@ class Outbox {
   const ScriptCall& CallFor(const Recipient& to);
 
  private:
-  // Requests can be joined only if all these properties are equal.
+  // Requests can share one script call only if all these properties are equal.
   struct CallProperties {
     bool is_joinable = false;
-    bool with_text = false;  // For nodes that do not know the script.
+    bool with_text = false;  // Whether to use EVAL, for nodes that do not know the script.
     NodeSet nodes;
-    // Chosen in Add(), because the lease may change afterwards.
+    // The script, and how its arguments are written. Add() chooses it, because the state of the
+    // lock may change before the request is sent.
     const ScriptWriter* writer = nullptr;
-    std::size_t names = 0;
+    std::size_t names = 0;  // The number of lock names in each request.
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;
 
@@ -73,7 +75,7 @@ class Outbox {
   // Returns how many of the next requests can be sent in one call.
   std::size_t CountJoinableRequests() const;
 
-  const bool has_seats_;  // Whether each node is a cluster slot, with keys of its own.
+  const bool has_seats_;  // Whether each node is a hash slot, with keys of its own.
   std::vector<ScriptInFlight> scripts_in_flight_;
   std::vector<Entry> entries_;
   std::size_t next_ = 0;  // The index of the next entry to send.

@@ -16,7 +16,7 @@
 
 namespace holdfast::core {
 
-// The votes of a round, with the details of the nodes' answers.
+// The nodes' votes on one request, with the details of their answers.
 struct Votes : Tally {
   // Sets all nodes to kPending.
   void Reset(int nodes, int quorum);
@@ -27,7 +27,8 @@ struct Votes : Tally {
   std::vector<NodeView> views;
   // For each node: how long its answer took; negative without an answer.
   std::array<nanoseconds, kMaxNodes> round_trips;
-  // The largest position in a queue, where 1 is next, and the largest length that a node reports.
+  // The attempt's worst position in any node's queue, where 1 is next, and the length of the
+  // longest queue.
   int queue_position = 0;
   int queue_length = 0;
   int holders = 0;         // The number of readers or permits that hold the lock.
@@ -56,7 +57,7 @@ Failure::Kind FailureKindOf(const Tally& tally);
 // Returns the votes with their reasons. `nodes` are the names of the nodes.
 std::vector<NodeVote> VotesWithReasons(const Votes& votes, std::span<const std::string> nodes);
 
-// Returns the complete failure that follows from these votes.
+// Returns the failure that follows from these votes, with its text. `nodes` are the node names.
 Failure FailureOf(const Votes& votes, std::span<const std::string> nodes);
 
 }  // namespace holdfast::core

@@ -11,7 +11,7 @@
 
 namespace holdfast::core {
 
-// Whether the call is for a reader or a permit.
+// Whether the call is for a read lock or a semaphore's permit.
 inline bool WantsSharedLock(const AcquireOptions& options) {
   return options.shared || options.max_holders > 0;
 }
@@ -23,13 +23,14 @@ inline constexpr milliseconds kMaxSplitVoteDelay{640};
 // callers or slots. It doubles with each of `earlier_splits`, and exceeds the slowest round trip.
 nanoseconds SplitVoteDelay(const Votes& votes, int earlier_splits);
 
+// Handles locks with several holders: read locks, and the permits of semaphores.
 class Permits {
  public:
   Permits(Context& context, Rounds& rounds, Leases& leases, Extensions& extensions)
       : context_(context), rounds_(rounds), leases_(leases), extensions_(extensions) {}
 
-  // Marks the call's new attempt as a reader or a permit, and picks a permit's preferred slot
-  // number.
+  // Marks the call's new attempt as one at a read lock or at a semaphore's permit. Permits are
+  // numbered slots, so for a permit it also picks the slot to ask for.
   void PrepareAttempt(Acquisition& call);
   // Whether a quorum has granted a permit the same slot number. Always true for other locks.
   static bool HasAgreedPermitSlot(const Round& round);
@@ -46,7 +47,7 @@ class Permits {
   // If `grant` is for another slot number than a quorum has given the permit, asks the node to move
   // the permit, and returns true. Such a grant must not be counted.
   bool MovePermitIfWrongSlot(Lease& lease, int node, const Grant& grant, TimePoint now);
-  // Counts the grant of a single name as the node's vote, even if the node has refused before.
+  // Counts the grant of one lock name as the node's vote, even if the node has refused before.
   void CountGrant(Round& round, int node, const Grant& grant);
   // Records that the node refuses because the semaphore has another number of permits.
   static void CountLimitMismatch(Round& round, int node, answer::LimitMismatch other);
@@ -56,7 +57,7 @@ class Permits {
   // After a writer's attempt has failed, asks the nodes to block new readers and permits, which
   // would otherwise starve it. `will_queue`: the writer's next attempt waits in a queue (S3).
   void BlockReaders(Acquisition& call, bool will_queue, TimePoint next_attempt, TimePoint now);
-  // Lifts that block, if the call has set one.
+  // Undoes BlockReaders(), if the call has blocked any.
   void UnblockReaders(Acquisition& call, TimePoint now);
   // Turns an exclusive lock into a read lock, for Engine::Downgrade().
   void Downgrade(LeaseId id, StatusDone done, TimePoint now);

@@ -15,14 +15,15 @@ namespace holdfast::core {
 // waiters. If false, one holder has a quorum, and the nodes that granted merely lack its key.
 bool IsSplitVote(const Round& round);
 
-// Returns when an attempt with a split vote is repeated, and counts the split.
+// Returns when to repeat an attempt that only a minority of nodes has granted, and counts that
+// split vote in `call`.
 TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names, TimePoint now);
 
 // Returns when a refused attempt is repeated, and records the call's position in the queue.
 TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& context, TimePoint now);
 
-// Adapts the time of the next poll to a notification that the lock will soon be free without a
-// handover. Returns whether it has set `waiting.poll_at`.
+// Moves the next poll after a notification that the lock will soon be free, but will not be handed
+// to a waiter. Returns whether it has set `waiting.poll_at`.
 bool ReschedulePoll(WaitProgress& waiting, const Notification& notification, TimePoint now);
 
 }  // namespace holdfast::core

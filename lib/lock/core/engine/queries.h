@@ -15,6 +15,7 @@
 
 namespace holdfast::core {
 
+// Carries out the operations that take no lock for a caller, and that wait for all nodes.
 class Queries {
  public:
   Queries(Context& context, NodeTable& nodes, Rounds& rounds, Leases& leases)
@@ -24,6 +25,7 @@ class Queries {
   void Run(Query query, QueryDone done, TimePoint now);
   void Resize(const std::string& name, int max_holders, StatusDone done, TimePoint now);
   void Probe(VotesDone done, TimePoint now);
+  // Ends each Run() and Probe() with an empty result, after an exception in the engine.
   void Abandon();
 
   // Stores a node's reply to the script of Run().
@@ -32,6 +34,7 @@ class Queries {
   void Decide(Round& round, TimePoint now);
 
  private:
+  // A test in progress of whether each node can take, extend and release a lock.
   struct RunningProbe {
     std::vector<NodeVote> votes;  // For each node: its first failure, or kGranted.
     VotesDone done;
@@ -44,8 +47,8 @@ class Queries {
   void FinishQuery(Round& round, TimePoint now);
   void StartProbeRound(RunningProbe probe, RequestKind kind, Lease& lease, NodeSet skipped,
                        TimePoint now);
-  // Starts the probe's step after `last`, or calls back. A probe acquires a test lock, extends it
-  // on the nodes that granted it, and releases it.
+  // Starts the step after `last`, or calls back if that was the final one. The steps are: acquire a
+  // test lock, extend it on the nodes that granted it, and release it.
   void ContinueProbe(Round& last, TimePoint now);
 
   Context& context_;

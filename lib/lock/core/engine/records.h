@@ -71,8 +71,8 @@ using AcquireDone = absl::AnyInvocable<void(Engine&, absl::StatusOr<LeaseId>)>;
 using StatusDone = detail::Completion<absl::Status>;
 using VotesDone = absl::AnyInvocable<void(std::vector<NodeVote>)>;
 
-// Which nodes may have keys of a lease, and for how long. This determines where its release is
-// sent, and how long the release is repeated. Rounds updates it with each request.
+// Which nodes may have the keys of an attempt or a held lock, and for how long. This determines
+// where its release is sent, and how long that is repeated. Updated by Rounds with each request.
 struct LeaseOnNodes {
   // Nodes that were sent a request that creates or extends the keys, whatever they answered.
   NodeSet may_have_keys;
@@ -88,7 +88,8 @@ struct LeaseOnNodes {
   bool has_overtaken_release = false;
   // Whether a caller has waited for the release until its deadline, without a result.
   bool is_release_overdue = false;
-  // The number of rounds that refer to the lease. It cannot be freed until this is 0.
+  // The number of requests (Round objects) that refer to the lease. It is not freed before this is
+  // 0.
   int round_count = 0;
   // After this time, no node executes any of the requests sent so far that can create the keys.
   TimePoint may_create_keys_until = kLongAgo;
@@ -101,8 +102,8 @@ struct ExtensionState {
   int pending_count = 0;          // The number of extensions under way.
   SlotPtr<Round> latest_round;    // The newest extension, or null once that has ended.
   TimePoint hold_until = kNever;  // The end of max_hold, when automatic extension stops.
-  // When the next automatic extension starts; kNever if none is scheduled. A lease without
-  // automatic extension has kLongAgo, so that nothing can bring this time forward.
+  // When the next automatic extension starts; kNever if none is scheduled. Without automatic
+  // extension it is kLongAgo, so that nothing can bring it forward.
   TimePoint next_at = kLongAgo;
   // When the next extension is needed to keep the lock. An extension before this time only serves
   // to find and repair nodes that lack the keys.
@@ -113,8 +114,8 @@ struct ExtensionState {
 
 // The times of a held lock, for statistics and the observer. Written by EventReporter.
 struct HoldTimes {
-  LabelStats* stats = nullptr;  // Null for a lock that was attached by its release token.
-  TimePoint held_since = {};    // When the lock was acquired or attached.
+  LabelStats* stats = nullptr;  // Those of the lock's label; null if it was taken over by token.
+  TimePoint held_since = {};    // When the lock was acquired or taken over.
   // When the lock will have used up 80 % of its max_hold, and is counted in
   // LabelStats::near_max_hold. kNever if it has no max_hold, or has been counted already.
   TimePoint near_max_hold_at = kNever;
@@ -130,16 +131,18 @@ struct RepairState {
   bool was_removal_reported = false;  // Whether the observer was notified of that deletion.
 };
 
-// For each node, the client ID under which an attempt has requested a queue entry there, or 0 if it
-// has not. Empty if the attempt did not queue. The ID changes with each connection.
+// For each node, the ID of the Pub/Sub subscriber that the attempt's queue entry there names, or 0
+// if it has requested no entry. Empty if the attempt did not queue. The ID changes with each
+// connection.
 using SubscriberIds = std::vector<std::uint64_t>;
 
 // Identifies the queue entry of an attempt, so that the call's next attempt can replace it.
 struct QueueEntryId {
   std::array<char, kNonceDigits> nonce;
-  // The slot number that a permit asks for, as Share::slot_argument() encodes it.
+  // Which of a semaphore's numbered permits the attempt asks for, as Share::slot_argument() encodes
+  // it.
   int preferred_slot;
-  SubscriberIds subscribers = {};
+  SubscriberIds subscribers = {};  // For each node: whom it notifies of a grant.
 };
 
 // After a quorum has granted a queued attempt, the other nodes may still grant it by a
@@ -147,8 +150,8 @@ struct QueueEntryId {
 struct LateGrants {
   // Nodes whose grant would still count. A node is removed when it answers an extension.
   NodeSet awaited;
-  // How many server processes the client had seen when it sent the attempt, and when that was. Both
-  // are copied from the attempt's round, which may be freed.
+  // How many Redis server processes the client had seen when it sent the attempt, and when it sent
+  // it. Both are copied from the attempt's Round, which may be freed before the grants arrive.
   std::uint32_t incarnations_seen = 0;
   TimePoint sent_at;
   NodeSet notified = {};  // Nodes whose late grant has arrived.
@@ -160,8 +163,8 @@ struct LeaseInQueue {
   // Whether the release may pause the queue, so that clients that poll get a chance at the lock
   // (AcquireOptions::gives_way).
   bool may_pause_queue = false;
-  // Whether the attempt was refused, and its caller polls instead of queuing. The release then sets
-  // the polling flag on the nodes, which makes the queue pause for pollers (Q1).
+  // Whether the attempt was refused, and its caller polls instead of queuing. The release of the
+  // attempt then sets a flag on the nodes, which makes the queue pause for polling clients (Q1).
   bool is_caller_polling = false;
   // Whether the caller releases this lock only to request it again at once, together with the other
   // locks that it wants. The nodes must then not hand it to the next waiter.
@@ -170,11 +173,12 @@ struct LeaseInQueue {
   NodeSet queued_on;
   // Orders the queue: when the caller began to wait, in µs by the nodes' clocks.
   std::int64_t ticket = 0;
-  // When the holder called Acquire; kNever if it attached the lock by its release token.
+  // When the holder called Acquire; kNever if it took the lock over by its release token.
   TimePoint wanted_since = kNever;
-  SubscriberIds subscribers;  // Written by Rounds, when it sends the request.
-  std::optional<QueueEntryId>
-      previous_entry;  // The queue entry of the attempt that this one replaces.
+  // For each node: whom it notifies of a grant. Written by Rounds, when it sends the request.
+  SubscriberIds subscribers;
+  // The queue entry of the attempt that this one replaces.
+  std::optional<QueueEntryId> previous_entry;
   LateGrants late_grants;
   SlotPtr<Round> waiting_round;  // The attempt's round while it waits in the queue; otherwise null.
 
@@ -183,8 +187,8 @@ struct LeaseInQueue {
   }
 };
 
-// The scheduled run of a job for which a lease was requested. A run record is a node's vote that
-// this attempt, and no other, starts the run. Written by RunRecords.
+// The scheduled run of a job for which a lock was requested. To start the run, the attempt writes a
+// run record on the nodes, which keeps all other attempts from starting it. Written by RunRecords.
 struct LeaseJob {
   Firing scheduled_run;
   // The nonces of the call's failed attempts. The nodes ignore run records that these have left.
@@ -213,12 +217,13 @@ class Lease {
   // Whether only the release token is known, and no quorum has confirmed an extension yet. The
   // validity of such a lease is unknown.
   bool is_unconfirmed() const { return state_.is_unconfirmed; }
-  // Whether this client has attached the lock by its release token, instead of acquiring it.
+  // Whether this client has taken the lock over by its release token, instead of acquiring it.
   bool is_attached_by_token() const { return state_.is_attached_by_token; }
-  // A random ID that a release by token writes into its tombstone on the nodes. With it, a repeated
-  // release can distinguish its own deletion from somebody else's (rule 17).
+  // A random ID that a release by token leaves on the nodes. If that release is repeated, the ID
+  // shows whether the keys were deleted by itself or by somebody else (rule 17).
   std::uint64_t releaser_id() const { return releaser_id_; }
-  // Whether the job runs on without its lock, which Overlap::kAllow releases at the start of a run.
+  // Whether the job keeps running without its lock. With Overlap::kAllow, the lock is released as
+  // soon as the run starts.
   bool runs_without_lock() const { return state_.runs_without_lock; }
   // Whether the lease uses the lock's queue: it has requested an entry, or its release has found
   // waiters. Its release then removes the entry and hands the lock over.
@@ -236,12 +241,12 @@ class Lease {
   KeySet keys;
   // The fencing token of each name, or 0 if there is none. Written by Acquirer.
   absl::InlinedVector<std::int64_t, 1> fences;
-  LeaseOnNodes on_nodes;
+  LeaseOnNodes on_nodes;  // Which nodes may have the keys, and until when.
   ExtensionState extension;
   HoldTimes times;
-  RepairState repair;
+  RepairState repair;  // Whether missing keys may still be restored.
   LeaseInQueue queue;
-  Share share;                    // For a reader or a permit. Written by Permits.
+  Share share;                    // Only for a read lock or a permit. Written by Permits.
   std::unique_ptr<LeaseJob> job;  // Null unless the lock is for a scheduled run.
 
  private:
@@ -270,14 +275,14 @@ class Lease {
   Validity validity_;
 };
 
-// The parameters of a round. The part that creates the round sets them before it starts the round.
+// The parameters of one request to the nodes. Its creator sets them before Rounds::Start().
 struct RoundRequest {
   // Whether this is an extension that a timer has started, not a caller.
   bool is_automatic = false;
-  bool is_probe = false;  // Whether the round is a step of Engine::Probe().
+  bool is_probe = false;  // Whether the request is a step of the node test, Engine::Probe().
   NodeSet skipped;        // Nodes that get no request.
-  NodeSet
-      needs_own_call_on;  // Nodes on which the request must not share a script call with others.
+  // Nodes on which the request must not share a script call with others.
+  NodeSet needs_own_call_on;
   // For an extension: the nodes that had already notified this client of a grant from their queue
   // when the extension was sent (LateGrants).
   NodeSet notified_before;
@@ -285,11 +290,12 @@ struct RoundRequest {
   // The lowest fencing token that the nodes may grant, so that they usually all grant the same. 0
   // without fencing.
   std::int64_t proposed_fence = 0;
-  // For a release that may pause the queue for polling clients: when the current period began, in
-  // µs by the nodes' clocks. Periods last kPausePeriodUs. 0 for other requests.
+  // Once in each period of kPausePeriodUs, the queue may pause for polling clients. For a release
+  // that may cause this, the start of the current period, in µs by the nodes' clocks; otherwise 0.
   std::int64_t pause_period_us = 0;
-  // Whether this client assumes that others poll for the lock without setting the polling flag on
-  // the nodes. An attempt then sets the flag for them, and a release acts as if it were set (Q3).
+  // Whether this client assumes that others poll for the lock without setting the nodes' flag that
+  // announces pollers. An attempt then sets the flag for them, and a release acts as if it were set
+  // (Q3).
   bool expects_pollers = false;
   TimePoint deadline;
   SlotPtr<Acquisition> acquisition;  // The Acquire call that waits for the round, if any.
@@ -309,10 +315,10 @@ struct QueueVotes {
   bool was_notified = false;
 };
 
-// Why a node refuses a scheduled run as done. The node has a run record of that time or a later
-// one, or else a cutoff: an entry that blocks all scheduled times up to its own.
+// Why a node refuses a scheduled run as done. Either it has recorded a run for that time or a later
+// one, or it has an entry that blocks all scheduled times up to a limit.
 enum class RunRefusal : std::uint8_t {
-  kAlreadyRun,  // The node has a run record.
+  kAlreadyRun,  // The node has recorded a run.
   kPaused,      // The job is paused.
   kResumed,     // The job was paused at the scheduled time, and has been resumed since.
   kNewJob,      // The job has never run, so it has no missed runs to catch up.
@@ -339,7 +345,7 @@ class Round : public RoundRequest {
  public:
   RequestKind kind() const { return state_.kind; }
   Lease& lease() const { return *state_.lease; }
-  // Whether a part of the engine still waits for the round's decision.
+  // Whether somebody still waits for the outcome of the vote.
   bool is_active() const { return state_.is_active; }
   // A time before the first byte of the request was sent. Validity counts from it (rule 1).
   TimePoint sent_at() const { return state_.sent_at; }
@@ -359,8 +365,8 @@ class Round : public RoundRequest {
   bool used = false;  // Set by Pool while the record is taken.
   Tag tag = 0;        // The round's index in its pool. The transport returns it with each reply.
   Votes votes;
-  QueueVotes queue;
-  JobVotes job;
+  QueueVotes queue;  // For an attempt that queues.
+  JobVotes job;      // For a request about a scheduled run.
   // The fencing counters that the nodes have granted, at the index `node * names + name`.
   absl::InlinedVector<std::int64_t, 5> counters;
   // For a permit: the slot numbers that each node has granted or reported free, if any.
@@ -393,19 +399,20 @@ class Round : public RoundRequest {
     // Nodes that have confirmed at least once. Such a node remains outstanding while a request from
     // a broken connection can still create the keys there.
     NodeSet confirmed;
-    // Nodes that have answered a release that they had the lock.
+    // Nodes that still had the lock when the release arrived.
     NodeSet had_lock;
-    // Nodes that lacked a key before any answer was lost, so this release cannot have deleted it.
+    // Nodes that reported a missing key while none of their answers had been lost, so this release
+    // cannot be what deleted the key.
     NodeSet lacked_key;
     // Nodes whose connection broke before they answered, so they may have executed the request.
     NodeSet lost_answer;
     // Nodes whose answer to the latest request is expected.
     NodeSet in_flight;
-    // Nodes that were sent the release so late that no older request could create the keys after
-    // it.
+    // Nodes that need no further release: they were sent one after the deadline of all older
+    // requests that could create the keys.
     NodeSet got_final_request;
-    // Nodes that were sent the release before they had given this client a pass, the token that
-    // allows grants. They could not hand the lock to a waiter, so they get the release again.
+    // Nodes that got the release before they had issued this client a pass: a token without which
+    // they grant nothing. They could not hand the lock to a waiter, so they get the release again.
     NodeSet sent_without_pass;
     // Nodes in `outstanding` that have answered with an error. Rounds::OnRetryTimer() retries them.
     NodeSet refused;
@@ -471,14 +478,15 @@ struct SharedLockProgress {
   int slot_mismatch_count = 0;  // How often the nodes have granted different slots.
 };
 
-// What an Acquire call for a scheduled run keeps besides its attempt. Written by RunRecords.
+// How an Acquire call for a scheduled run finds out whether the run was already started. Written by
+// RunRecords.
 struct RunCheck {
   SlotPtr<Round> round;  // The round that checks whether the job has run; null if none is active.
   // The nonces of the call's attempts that may have left run records on the nodes.
   std::vector<std::string> recorded_nonces;
 };
 
-// Whether a call may request a queue entry. Throttle limits the unanswered requests of this kind.
+// Where a call stands with Throttle, which limits the unanswered requests for queue entries.
 enum class ThrottleState : std::uint8_t {
   kIdle,      // The call has no such request to send or to wait for.
   kDeferred,  // The call must wait, because too many requests of other calls are unanswered.
@@ -508,10 +516,10 @@ struct AcquireProgress {
   const AcquireOptions* options = nullptr;  // Owned by the caller.
   // Why the latest attempt failed. The error message is only built if somebody needs it.
   Failure::Kind failure_kind = Failure::Kind::kOther;
-  const char* summary = nullptr;  // Of that failure; null if the votes give the reason.
+  const char* summary = nullptr;  // Describes that failure; null if the votes give the reason.
 };
 
-// A call of Acquire. Each of its attempts has its own lease.
+// One call of Acquire, which may make several attempts at the lock.
 struct Acquisition : AcquireProgress {
   bool used = false;  // Set by Pool while the record is taken.
   ThrottleState throttle_state = ThrottleState::kIdle;
@@ -519,8 +527,8 @@ struct Acquisition : AcquireProgress {
   AcquireDone done;
   WaitProgress waiting;
   SharedLockProgress slot;
-  RunCheck job;
-  Votes votes;  // The votes of the latest attempt that failed.
+  RunCheck job;  // Only for the lock of a scheduled run.
+  Votes votes;   // The votes of the latest attempt that failed.
 };
 
 // What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so

@@ -10,6 +10,7 @@
 
 namespace holdfast::core {
 
+// Deletes the keys of held locks and of failed attempts, and records the outcomes of jobs.
 class Releases {
  public:
   Releases(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
@@ -21,11 +22,12 @@ class Releases {
         leases_(leases),
         extensions_(extensions) {}
 
-  // These implement the functions of the same names in engine.h.
+  // Invalidates `id` and releases the lock, in the background if `done` is null.
   void Release(LeaseId id, StatusDone done, TimePoint now);
+  // Gives up the lock without releasing it, so its keys are left to expire.
   void Forget(LeaseId id, TimePoint now);
 
-  // Ends the round and the lease of a failed attempt, and releases its keys.
+  // Ends the failed attempt that `round` belongs to, and releases its keys.
   void UndoAttempt(Round& round, TimePoint now);
   // Deletes the keys of a lease, in the background if `done` is null.
   void Start(Lease& lease, StatusDone done, TimePoint now);
@@ -37,8 +39,8 @@ class Releases {
  private:
   // Writes the outcome of a job's run into its run records, in the background if `done` is null.
   void RecordOutcome(Lease& lease, StatusDone done, TimePoint now);
-  // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending. The
-  // call always succeeds, because no lock stays taken, and the request is repeated in the
+  // Calls back once a quorum has stored the outcome of a job's run, or no answer is pending. It
+  // always reports success, because no lock stays taken, and the request is repeated in the
   // background.
   void DecideOutcome(Round& round);
   // Sets the arguments with which a release hands the lock to the next waiter. All nodes get the

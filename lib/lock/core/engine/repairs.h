@@ -12,6 +12,7 @@
 
 namespace holdfast::core {
 
+// Restores the keys of held locks on voting nodes that lack them, for example after a restart.
 class Repairs {
  public:
   Repairs(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds, Leases& leases,
@@ -31,7 +32,7 @@ class Repairs {
   std::uint64_t CountLocksWithoutSpareNode() const;
 
  private:
-  // Puts the keys on the voting nodes among `lacking`, which `extension` has found without them.
+  // Restores the keys on the voting nodes in `lacking`, where `extension` has found them missing.
   void Start(const Round& extension, NodeSet lacking, TimePoint now);
 
   Context& context_;

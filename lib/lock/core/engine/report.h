@@ -65,7 +65,8 @@ class EventReporter {
   void OnExtended(const Round& round, const absl::Status& status, TimePoint now);
   void OnReleased(const Lease& lease, const absl::Status& status);
   void RecordReleaseTime(nanoseconds took) { release_times_.Record(took); }
-  // Reports that the lock is no longer repaired, because its key was deleted on `node`.
+  // Reports that the lock's missing keys will not be restored any more, because somebody has
+  // deleted its key on `node`.
   void OnRepairEnded(const Lease& lease, std::string_view node);
   void OnLost(const Lease& lease, const char* why);
 

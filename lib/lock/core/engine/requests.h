@@ -15,39 +15,39 @@
 
 namespace holdfast::core {
 
-// In the order of the rows of kRequestTraits.
+// What a request asks the nodes to do. The rows of kRequestTraits have the same order.
 enum class RequestKind : std::uint8_t {
   kAcquire,
   kWait,             // As kAcquire, but nodes that refuse put the attempt into the lock's queue.
   kFinalise,         // Raises the nodes' fencing counters to the holder's fencing token.
-  kCheckRun,         // Checks whether a scheduled run of a job has a run record.
-  kRecordRun,        // Writes that run record, so that nobody else starts the run.
-  kEndRun,           // Adds the outcome to the run record.
+  kCheckRun,         // Checks whether somebody has started a job's scheduled run.
+  kRecordRun,        // Records the start of a run, so that nobody else starts it.
+  kEndRun,           // Adds the outcome of a run to its record.
   kMovePermit,       // Moves a permit to the slot number that its quorum has granted.
   kBlockReaders,     // Blocks new readers and permits, for a writer that has no queue entry.
   kRefreshPresence,  // Shows the nodes that a waiting client is still alive.
   kExtend,
   kRepair,  // Puts the keys of a held lock on nodes that lack them.
   kRelease,
-  kDequeue,  // Removes the queue entries of a lock that the caller has detached, but not its keys.
+  kDequeue,  // Removes the queue entries of a lock that the caller gives up without a release.
   kResize,   // Sets the number of permits of a semaphore.
   kQuery,    // Runs any script, for Engine::Run().
 };
 
-// Clients that poll would never find a lock with a queue free. So in each period of kPausePeriodUs,
-// a release may pause the queue, and leave the lock free for kPollerPause.
+// While a lock has a queue, clients that poll would never find it free. So once in each period of
+// kPausePeriodUs, a release may pause the queue, and leave the lock free for kPollerPause.
 inline constexpr milliseconds kPollerPause{300};
 inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 
-// The rounds whose requests go out in one script call. There are several only if they are joined.
+// The requests that are sent together in one script call.
 using CallRounds = std::span<const Round* const>;
 
 // How a request is sent: its script, and the function that writes its keys and arguments.
 struct ScriptWriter {
   const Script* script;  // Null for a query, which brings its own script.
   void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
-  // Whether the call can be written once for all nodes, because they differ only in the arguments
-  // of WriteNodeArguments().
+  // Whether the call can be written once for all nodes, apart from the arguments that
+  // WriteNodeArguments() sets for each.
   bool is_same_for_all_nodes = false;
 };
 
@@ -56,24 +56,24 @@ struct RequestTraits {
   // The nodes that may get the request.
   enum Recipients : std::uint8_t {
     kVoters,     // The nodes that may grant locks.
-    kExtenders,  // The voters, and the nodes in quarantine whose extensions count.
+    kExtenders,  // The voters, and the nodes that may extend locks but not yet grant any.
     kConnected,
   };
-  // What the request does to the keys of its lease.
+  // What the request does to the keys of its lock.
   enum Keys : std::uint8_t { kUntouched, kCreates, kExtends, kDeletes };
-  // How long a request is sent again if a node did not execute it, as after NOSCRIPT.
+  // For how long a request is resent to a node that did not execute it, as after NOSCRIPT.
   enum Resend : std::uint8_t {
-    kWhileActive,     // Until the round is decided.
+    kWhileActive,     // Until the outcome of the vote is known.
     kWhileHeld,       // Also while the lock is held, so that all nodes get it, not only a quorum.
     kUntilConfirmed,  // Until the node confirms it, even after errors and broken connections.
-    kAlways,          // Even after the round has ended.
+    kAlways,          // Even when nobody waits for the outcome any more.
   };
-  // The class whose Decide() acts on the round's votes. A round for kNobody runs in the background.
+  // The class whose Decide() acts on the nodes' votes; kNobody for a request in the background.
   enum Decider : std::uint8_t { kNobody, kAcquirer, kExtensions, kReleases, kQueries };
 
   RequestKind kind;
-  const ScriptWriter& writer;         // For exclusive locks.
-  const ScriptWriter& shared_writer;  // For readers and permits.
+  const ScriptWriter& writer;         // The script for exclusive locks.
+  const ScriptWriter& shared_writer;  // The script for read locks and permits.
   Answer (*parse)(const Round& round, ReplyView reply);
   Decider decider;
   Recipients recipients;
@@ -96,8 +96,9 @@ const ScriptWriter& ScriptWriterOf(const Round& round);
 bool MayBeJoined(const Round& round);
 
 // For a request with a ttl, writes the two arguments that differ between nodes. One is the deadline
-// by the node's clock. The other lets the node verify this client: the pass that the node has
-// issued to it, or its configuration. Replaces what an earlier call of this function has written.
+// by the node's clock. The other lets the node verify this client: a token that the node has
+// issued, or the client's configuration. Replaces what an earlier call of this function has
+// written.
 void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& call);
 
 }  // namespace holdfast::core

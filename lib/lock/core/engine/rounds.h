@@ -25,19 +25,20 @@
 
 namespace holdfast::core {
 
-// What the releases that are still unconfirmed may have left on nodes that were ever connected. A
-// release past its deadline does not count. A job's unrecorded outcome counts like a release.
+// What unconfirmed releases may have left behind on the nodes that were ever connected. A release
+// past its deadline does not count. The unrecorded outcome of a job counts like a release.
 enum class Leftover {
   kNothing,
   kKeys,   // Keys on so few nodes that other clients can take the lock.
   kLocks,  // Keys on so many nodes that other clients may be unable to take the lock.
 };
 
+// Keeps all rounds. A round is one request to the nodes, with their votes.
 class Rounds {
  public:
   Rounds(Context& context, NodeTable& nodes);
 
-  // Returns an active round. The caller sets its RoundRequest, and starts it.
+  // Returns a new round whose outcome is awaited. The caller sets its RoundRequest, and starts it.
   Round& New(RequestKind kind, Lease& lease, TimePoint deadline);
   // Sends the round's request. It first waits until a new client has made its first connections,
   // and for any reconnect that the quorum needs.
@@ -46,9 +47,9 @@ class Rounds {
   bool NeedsReconnect(const Round& round, TimePoint now) const;
   // Like Start(), but waits until the first connection to every node has succeeded or failed.
   void StartAfterFirstConnects(Round& round, TimePoint now);
-  // Sends the request to `nodes` at once, as an inactive round: no part waits for its decision.
+  // Sends the request to `nodes` at once. Nobody waits for its outcome.
   void StartInBackground(Round& round, NodeSet nodes, TimePoint now);
-  // Retries Start() for the rounds that wait for connections, if the state of those has changed.
+  // Retries Start() for the requests that wait for connections, if any connection has changed.
   void StartAwaitingRounds(TimePoint now);
   // Stops waiting for answers at `time`, if that is before the round's deadline.
   void StopWaitingAt(Round& round, TimePoint time);
@@ -57,11 +58,11 @@ class Rounds {
   // Ends the round, and calls its `done`, if it has one.
   void Complete(Round& round, absl::Status status);
 
-  // These four return a round with a counted reference, a pin. The caller must act on the round's
-  // votes, and then call Unpin().
+  // These four return the affected round with its reference count raised. The caller must act on
+  // its votes, and then call Unpin().
   Round& OnReply(int node, Tag tag, TimePoint now);
   Round& OnNoReply(int node, Tag tag, TimePoint now);
-  Round* OnTimer(Tag tag, TimePoint now);  // Null if the timer has only started a gated round.
+  Round* OnTimer(Tag tag, TimePoint now);  // Null if the timer only sent a delayed request.
   Round* NextToDecide();                   // Null if no round is listed by DecideLater().
   // Keeps the round from being freed until Unpin().
   static void Pin(Round& round) { ++round.state_.pin_count; }
@@ -79,7 +80,7 @@ class Rounds {
     to_decide_.push_back(&round);
   }
 
-  // Sends the node all releases and outcomes of jobs that it has not confirmed.
+  // Resends to the node each release and each job outcome that it has not confirmed.
   void ResendUnconfirmedTo(int node, TimePoint now);
   // Repeats one of the requests that the node has answered with an error instead of a confirmation.
   void OnRetryTimer(int node, TimePoint now);
@@ -134,10 +135,11 @@ class Rounds {
   // Repeats the request on the connected nodes that must still confirm it, except those that have
   // it in flight or have refused it (rule 4).
   void ResendUnconfirmed(Round& round, TimePoint now);
-  // Handles an error in reply to a request that needs confirmation: OnRetryTimer() will repeat it.
+  // Handles an error in reply to a request that each node must confirm, such as a release.
+  // OnRetryTimer() will repeat the request.
   void OnConfirmationRefused(Round& round, int node, TimePoint now);
   // Whether the requests that shared a refused script call may be resent to the node one by one. A
-  // node that denies everything would get each call again in pieces. So if the other nodes are
+  // node whose ACL denies everything would get every request twice. So if the other nodes are
   // enough for a quorum, only one call in each kJoinedCallSplitInterval is split (rule 12).
   bool MaySplitJoinedCall(int node, TimePoint now);
   // Whether a request that the node did not execute may be sent again. That is safe only while its
@@ -169,7 +171,7 @@ class Rounds {
   // Nodes that seem to deny everything: they have refused a single request because of its keys, and
   // have executed no script since.
   NodeSet denying_nodes_;
-  // When the requests of a joined call were last resent one by one to a node in `denying_nodes_`.
+  // When the requests of one script call were last resent one by one to a node in `denying_nodes_`.
   TimePoint joined_call_split_at_ = kLongAgo;
   // The rounds that wait for connections. An entry is null if its round has started or ended.
   std::vector<Round*> awaiting_connections_;

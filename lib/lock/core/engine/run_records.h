@@ -14,6 +14,7 @@
 
 namespace holdfast::core {
 
+// Records on the nodes who starts each scheduled run of a job, so that only one host does.
 class RunRecords {
  public:
   RunRecords(Context& context, Rounds& rounds, Leases& leases, Releases& releases)
@@ -32,14 +33,16 @@ class RunRecords {
   static NextAction DecideRunRecord(const Round& round);
   // Returns why the job must not run, after NextAction::Step::kRefuseJob.
   Failure RefusalOf(const Round& round) const;
-  // Keeps the run records, because the job starts. If runs may overlap, it releases the lock.
+  // Called when the job starts, so the records of its run must stay. Releases the lock at once if
+  // runs may overlap.
   void OnAcquired(Lease& lease, milliseconds max_hold, TimePoint now);
 
   // Casts the vote of a node that knows of an earlier run, or cannot rule one out.
   static void CountEarlierRun(Round& round, int node, const answer::EarlierRun& run);
 
-  // These implement the functions of the same names in engine.h.
+  // Notes that the job did not start, so the release must remove the records of its run.
   void WithdrawRun(LeaseId id);
+  // Notes the outcome of the job's run, which the nodes record at the release.
   void SetHowEnded(LeaseId id, std::string how);
 
  private:

@@ -1,8 +1,8 @@
 // Throttle: limits how many requests for queue entries are unanswered at a time. Each needs its own
 // script call, so thousands at once could miss their deadlines, and be repeated for ever.
 // Owns: each acquisition's ThrottleState, and the timer of a call while the call is deferred.
-// Calls: no other part of the engine. Invariant: calls are deferred only while
-// kMaxUnansweredRequests others count towards the limit.
+// Calls: no other part of the engine.
+// Invariant: calls are deferred only while kMaxUnansweredRequests others count towards the limit.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_THROTTLE_H_
 
@@ -14,6 +14,7 @@
 
 namespace holdfast::core {
 
+// Limits how many requests for queue entries are unanswered at a time.
 class Throttle {
  public:
   // The limit on requests for queue entries that a quorum has yet to answer.

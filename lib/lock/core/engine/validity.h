@@ -49,17 +49,20 @@ class Validity {
   NodeSet ConfirmedBeyond(TimePoint time) const;
 
  private:
-  // One node's confirmation. An incarnation is a server process, and a moment is given as the
-  // number of incarnations that the client had seen by then. The server was running at least from
-  // the moment `incarnation` to the moment `incarnations_seen`.
+  // One node's confirmation that it has the key. Server processes (incarnations) are numbered in
+  // the order in which the client first saw them, and these numbers also serve as moments in time.
+  // The server was running at least from the moment `incarnation` to the moment
+  // `incarnations_seen`.
   struct Confirmed {
     TimePoint until = kLongAgo;
-    std::uint32_t incarnation = 0;
-    std::uint32_t incarnations_seen = 0;
+    std::uint32_t incarnation = 0;        // The number of the server process that has confirmed.
+    std::uint32_t incarnations_seen = 0;  // How many processes the client had seen when it asked.
   };
 
   std::size_t nodes() const { return confirmed_.size() / 2; }
+  // Each node's latest confirmation.
   std::span<const Confirmed> Current() const { return {confirmed_.data(), nodes()}; }
+  // The latest confirmations, followed by those of the nodes' previous server processes, if any.
   std::span<const Confirmed> All() const {
     return {confirmed_.data(), has_previous_ ? confirmed_.size() : nodes()};
   }

@@ -20,6 +20,7 @@
 
 namespace holdfast::core {
 
+// Lets Acquire calls wait in the queue that each node keeps for a held lock.
 class WaitQueue {
  public:
   WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, Rounds& rounds,
@@ -50,7 +51,8 @@ class WaitQueue {
 
   // Records the queue position, and the node's time, that a refusal reports.
   void RecordQueuePosition(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
-  // Decide() and OnTimer() are only for calls in the stage kQueued.
+  // These return what a call in the stage kQueued must do next, after a vote or when its timer
+  // fires.
   NextAction Decide(Acquisition& call, TimePoint now);
   NextAction OnTimer(Acquisition& call, TimePoint now);
 
@@ -70,7 +72,7 @@ class WaitQueue {
   // A node drops the queue entries of a client that has not refreshed its presence key, which shows
   // that it is alive. If that may have happened, forgets all entries and returns true.
   bool ForgetStaleEntries(TimePoint now);
-  // Refreshes this client's presence key on the nodes, as long as any of its calls waits.
+  // Refreshes the key that shows the nodes that this client is alive, while any of its calls waits.
   void OnPresenceTimer(TimePoint now);
 
  private:
@@ -87,8 +89,8 @@ class WaitQueue {
   void AwaitOtherNodes(Acquisition& call, TimePoint now);
   // Sets the timer at which the call repeats its attempt if no grant comes.
   void SchedulePoll(Acquisition& call, TimePoint now);
-  // Releases a grant that nobody waits for: the node has missed the release of an attempt, and has
-  // handed the lock to its queue entry.
+  // Releases a lock that the node has granted to an attempt that has ended. This happens if the
+  // node has missed the attempt's release, and so has kept its queue entry.
   void ReleaseStrayGrant(int node, const Notification& notification, TimePoint now);
 
   Context& context_;
@@ -99,7 +101,8 @@ class WaitQueue {
   Releases& releases_;
   Permits& permits_;
   absl::flat_hash_map<std::string, Waiters> waiters_;  // By name.
-  // When the presence key was last refreshed; kLongAgo while the presence timer is not set.
+  // When this client last showed the nodes that it is alive; kLongAgo while no timer is set for
+  // that.
   TimePoint presence_refreshed_at_ = kLongAgo;
   bool has_attempted_ = false;  // Whether this client has made any attempt.
 };

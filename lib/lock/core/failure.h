@@ -21,8 +21,9 @@ std::string QueuePositionText(const Failure& failure);
 // It omits pending votes, and has no unprintable characters.
 absl::Status MakeFailure(std::string_view name, const Failure& failure);
 
-// Servers that Holdfast has never used begin in quarantine, and all give the same reason, which
-// messages show only once. Returns that reason if one of `votes` has it, or else "".
+// A server that Holdfast has never used may not vote at first: it is in quarantine. Returns the
+// text that explains this wait if one of `votes` has it as its reason, or else "". All new servers
+// have the same text, so messages show it only once.
 std::string FirstQuarantineReason(const std::vector<NodeVote>& votes);
 
 }  // namespace holdfast::core

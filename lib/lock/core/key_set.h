@@ -22,20 +22,21 @@ inline constexpr std::string_view kCounterPrefix = "holdfast:fence:";
 inline constexpr std::string_view kRunRecordsPrefix = "holdfast:fired:";
 inline constexpr std::string_view kJobPrefix = "holdfast:job:";
 
-// How long a node keeps the run records of a job. Long before a record expires, the node refuses
-// its scheduled time as too old.
+// How long a node keeps the run records of a job. Their expiry cannot cause a second run, because
+// long before it the node refuses their scheduled times as too old.
 inline constexpr milliseconds kRunRecordRetention = std::chrono::hours(24 * 400);
 
 // The keys that the scripts create for queues (docs/internals/locks.md, Queues).
 inline constexpr std::string_view kQueuePrefix = "holdfast:wait:";
-inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";  // A client is alive.
+// Exists while a waiting client is alive.
+inline constexpr std::string_view kClientKeyPrefix = "holdfast:client:";
 // Exists while a queue is paused, so that clients that poll can get the lock.
 inline constexpr std::string_view kPausePrefix = "holdfast:way:";
-inline constexpr std::string_view kRecentWaitersKey =
-    "holdfast:guard:waits";  // Somebody queued recently.
+// Exists if any client has recently joined a queue on the node.
+inline constexpr std::string_view kRecentWaitersKey = "holdfast:guard:waits";
 
-// A release by token leaves a key with this prefix, the tombstone, so that the original holder
-// cannot restore the lock's keys (R9).
+// Another process can release a lock if it has the lock's release token. It then leaves a key with
+// this prefix, the tombstone, so that the original holder cannot restore the lock's keys (R9).
 inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";
 
 // The keys that the scripts create for a semaphore's number of permits, and for a waiting writer's
@@ -48,16 +49,18 @@ inline constexpr std::string_view kReaderBlockPrefix = "holdfast:wanted:";
 std::string RunRecordsKeyOf(std::string_view counter);
 std::string QueueKeyOf(std::string_view counter);
 
-// The keys of the lock and of the fencing counter for each name of a lease, already encoded as
-// arguments of a Redis command. A KeySet keeps its memory from one Assign() to the next.
+// The Redis keys of one or more locks that are acquired together. Each lock has its own key and
+// that of its fencing counter. They are already encoded as arguments of a Redis command. A KeySet
+// keeps its memory from one Assign() to the next.
 class KeySet {
  public:
-  // `tags` has the hash tag with which each node's keys begin, or "" for a node without one. If
-  // `tags` itself is empty, the keys are the same on all nodes.
+  // Builds the keys of the locks `names`. `tags` has the hash tag with which each node's keys
+  // begin, or "" for a node without one. If `tags` itself is empty, the keys are the same on all
+  // nodes.
   void Assign(std::span<const std::string> names, std::string_view prefix,
               std::span<const std::string> tags = {});
 
-  std::size_t size() const { return name_count_; }
+  std::size_t size() const { return name_count_; }  // The number of locks.
   // The key of a lock: <tag><prefix><name>.
   std::string_view lock(int node, std::size_t i) const { return View(PairOf(node, i).lock); }
   // The key of the lock's fencing counter.
@@ -94,12 +97,13 @@ class KeySet {
   static std::uint32_t EndOf(const Pair& pair) {
     return pair.counter.start + pair.counter.size + static_cast<std::uint32_t>(kLineEndBytes);
   }
+  // Adds the two keys of the lock `name` to `text_` and `pairs_`.
   void Append(std::string_view tag, std::string_view prefix, std::string_view name);
 
-  WrittenArguments text_;
+  WrittenArguments text_;               // All keys, in RESP encoding.
   absl::InlinedVector<Pair, 1> pairs_;  // For each name; with tags, for each node and name.
   std::size_t name_count_ = 0;
-  bool has_tags_ = false;
+  bool has_tags_ = false;  // Whether each node has its own keys, which begin with its hash tag.
   std::size_t name_start_ = 0;  // Where the name starts in the first node's keys.
 };
 

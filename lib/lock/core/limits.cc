@@ -53,7 +53,8 @@ absl::Status CheckSharing(const AcquireOptions& options) {
   return options.shared ? absl::OkStatus() : CheckPermits(options.max_holders);
 }
 
-// Checks the options `seats` and `groups`, which say how many hash slots of a single cluster vote.
+// Checks the options for a single Redis Cluster. `seats` is the number of hash slots that vote on a
+// lock, and `groups` is the number of such sets of slots.
 absl::Status CheckSeats(const ClientOptions& options) {
   RETURN_IF_ERROR(CheckNumber("seats", options.seats, 1, kMaxSeats));
   RETURN_IF_ERROR(CheckNumber("groups", options.groups, 1, kMaxSeatGroups));

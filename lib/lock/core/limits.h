@@ -17,11 +17,11 @@ namespace holdfast::core {
 
 inline constexpr std::size_t kMaxNameBytes = 1024;
 inline constexpr std::size_t kMaxNames = 16;  // How many locks one call may acquire together.
-inline constexpr std::size_t kMaxMembershipBytes = 512;  // Of ClientOptions::membership.
+inline constexpr std::size_t kMaxMembershipBytes = 512;  // Limits ClientOptions::membership.
 inline constexpr std::size_t kMaxOwnerBytes = 256;
 inline constexpr std::size_t kMaxLabelBytes = 100;
-inline constexpr std::size_t kMaxOutcomeBytes = 64;  // Of the text that says how a job ended.
-inline constexpr std::size_t kNonceDigits = 32;      // The hex digits of a lease's random ID.
+inline constexpr std::size_t kMaxOutcomeBytes = 64;  // Limits the text on how a job ended.
+inline constexpr std::size_t kNonceDigits = 32;      // The length of an attempt's random ID.
 inline constexpr milliseconds kMinTtl = detail::kShortestTtl;
 
 // Returns the outcome of a job as nodes can store it: truncated, and with spaces instead of colons
@@ -30,7 +30,7 @@ std::string StorableOutcome(std::string_view how);
 
 absl::Status CheckName(std::string_view name);
 absl::Status CheckNames(std::span<const std::string> names);
-absl::Status CheckToken(std::string_view token);
+absl::Status CheckToken(std::string_view token);  // Checks the format of a release token.
 absl::Status CheckTtl(milliseconds ttl, milliseconds max_ttl,
                       SettingStyle style = SettingStyle::kMembers);
 absl::Status CheckPermits(int max_holders);
@@ -42,8 +42,8 @@ absl::Status CheckClient(const ClientOptions& options);
 
 // Returns the number of servers, clusters and Sentinel groups that `options` lists.
 std::size_t CountListedVoters(const ClientOptions& options);
-// Whether `options` lists only one cluster. Several of its hash slots, the seats, then vote as
-// nodes.
+// Whether `options` lists one Redis Cluster and nothing else. A few fixed hash slots of that
+// cluster then act as the voting nodes.
 bool IsOneCluster(const ClientOptions& options);
 
 // Overwrites options with the settings in the query strings of their URLs (redis/core/limits.h).

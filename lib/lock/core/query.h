@@ -14,7 +14,8 @@
 
 namespace holdfast::core {
 
-// The script must keep its reply within ReplyLimits, because a longer reply ends the connection.
+// A request to run a Lua script on some nodes. The script must keep its reply within ReplyLimits,
+// because a longer reply ends the connection.
 struct Query {
   const Script* script = nullptr;
   // At least one key, including the key prefix. If the node needs a hash tag, as in a cluster, the
@@ -35,7 +36,7 @@ struct QueryAnswer {
   // The state of the node when the query ended, also if the node was not chosen.
   NodeStatus status = {};
   bool connected = false;
-  NodeCause cause = NodeCause::kOther;  // What `reason` says, for code that must act on it.
+  NodeCause cause = NodeCause::kOther;  // A machine-readable form of `reason`.
 };
 
 struct QueryResult {

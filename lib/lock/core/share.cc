@@ -61,7 +61,7 @@ int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice) {
   return best.empty() ? 0 : best[choice % best.size()];
 }
 
-// Slot 0 avoids StrCat for speed: every exclusive lock needs its suffix, in case it is downgraded.
+// Slot 0 has a fast path, because every exclusive lock needs "-0" in case it becomes a read lock.
 std::string TokenSuffix(int slot) { return slot == 0 ? "-0" : absl::StrCat("-", slot); }
 
 std::optional<Share> ShareOfToken(std::string_view token) {

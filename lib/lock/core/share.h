@@ -18,13 +18,13 @@ namespace holdfast::core {
 // The state that only a read lock or a semaphore's permit needs. Each permit has a slot number,
 // from 1 to `limit`. An exclusive lock keeps the defaults.
 struct Share {
-  bool is_shared = false;             // The lease is a reader or a permit.
-  bool was_downgraded = false;        // The lease was acquired as an exclusive lock.
+  bool is_shared = false;             // The lock is a read lock or a permit.
+  bool was_downgraded = false;        // The read lock began as an exclusive lock.
   bool needs_preferred_slot = false;  // The attempt accepts no slot but `preferred_slot`.
   int limit = 0;  // The number of permits. 0 for a reader, and if only the release token is known.
   int preferred_slot = 0;  // The slot at which nodes begin to search for a free one.
   int slot = 0;            // The slot that a quorum has granted; 0 before, and for a reader.
-  TimePoint requested_at = kLongAgo;  // When the request that this quorum granted was sent.
+  TimePoint requested_at = kLongAgo;  // When the request that won `slot` was sent.
 
   // The preferred slot as the scripts expect it: negative if no other slot is acceptable.
   int slot_argument() const { return needs_preferred_slot ? -preferred_slot : preferred_slot; }
@@ -34,8 +34,8 @@ struct Share {
 // there.
 using Slots = absl::InlinedVector<int, 4>;
 
-// A node's grant. The scripts write it as the fencing counter, followed for a reader or a permit by
-// ",<slot>" for each slot.
+// What a node returns when it grants a lock. The scripts write it as the fencing counter, followed
+// for a reader or a permit by ",<slot>" for each slot.
 struct Grant {
   std::int64_t counter = 0;
   Slots slots;
@@ -52,7 +52,8 @@ int AgreedPermitSlot(std::span<const Slots> grants, int quorum);
 // none. `choice` selects among equally good numbers; 0 selects the first one of the first node.
 int MostOfferedPermitSlot(std::span<const Slots> grants, std::uint64_t choice);
 
-// Returns what follows the nonce in the release token of a reader or a permit. A reader has slot 0.
+// Returns "-<slot>", with which the release token of a read lock or a permit ends. A read lock has
+// slot 0.
 std::string TokenSuffix(int slot);
 
 // Returns the Share that a release token describes, or nullopt if its suffix is malformed.

@@ -10,14 +10,13 @@
 namespace holdfast::core {
 namespace {
 
-// How long a call waits for a node that is a replica. It may be the old master after a failover,
-// whose address will soon lead to the new one. After this time, it counts as misconfigured.
+// How long a call waits for a node that is a replica. After a failover, the node's address may soon
+// lead to the new master. After this time, the node counts as misconfigured.
 constexpr std::chrono::seconds kLongestFailover{30};
 
-// How long before the end of a wait its last attempt starts.
+// A waiting call starts its last attempt this long before its deadline.
 constexpr milliseconds kLastAttemptLeadTime{20};
 
-// Returns the failure of a call that was cancelled.
 Failure Cancellation(const char* summary = "the client was closed") {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
@@ -43,7 +42,8 @@ bool LacksAnswers(Failure::Kind kind) {
   return kind == Failure::Kind::kNoQuorum || kind == Failure::Kind::kUndecided;
 }
 
-// Saves the failure and the votes of an attempt in its call, for the error that the caller may get.
+// Stores the failure and the votes of an attempt in `call`. If the call gives up, its error is
+// built from them.
 void SaveFailure(Acquisition& call, Round& round, const NextAction& failure) {
   call.failure_kind = failure.kind;
   call.summary = failure.summary;
@@ -111,9 +111,8 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   }
   ++call.attempts;
   ++context_.counters.attempts;
-  // The attempt may have to wait, and send its nonce on a new connection. Buffered random bytes
-  // must not outlast a connection, because all processes restored from one VM snapshot would share
-  // them (rule 11).
+  // If the attempt may be sent on a new connection, its nonce needs fresh random bytes. Processes
+  // that were restored from one VM snapshot would all have the same buffered ones (rule 11).
   if (!nodes_.startup_gate().is_open() || nodes_.reconnecting().any())
     context_.randomness.Discard();
   // A call waits in the queue of one name at a time.
@@ -217,8 +216,7 @@ void Acquirer::OnTimer(AcquisitionNumber number, TimePoint now) {
 void Acquirer::CarryOutStep(Acquisition& call, const NextAction& next, TimePoint now) {
   switch (next.step) {
     case NextAction::Step::kWait:
-    case NextAction::Step::kRefuseJob:  // Decide() handles this, because it needs the refusing
-                                        // round.
+    case NextAction::Step::kRefuseJob:  // Handled in Decide(), which has the nodes' refusals.
       break;
     case NextAction::Step::kProceed:
       ProceedAfterStage(call, now);
@@ -371,14 +369,15 @@ void Acquirer::FailAttempt(Acquisition& call, const NextAction& failure, TimePoi
   const bool can_queue_now = call.stage == Stage::kAskingWithoutQueue &&
                              call.waiting.name_index >= 0 && queue_.IsListening() &&
                              queue_.MayQueue(call);
-  // The polling flag asks the nodes to pause their queues. A call for several locks also sets it
-  // once it has reached the front of one queue, because a pause frees all its locks together (Q1).
+  // A call that polls asks the nodes to pause their queues, so that it gets a chance. So does a
+  // call for several locks that has reached the front of one queue, because a pause frees all its
+  // locks together (Q1).
   const bool needs_pause = queue_.IsPolling(call, now) || call.waiting.last_granted_name_index >= 0;
   round.lease().queue.is_caller_polling = needs_pause && failure.kind == Failure::Kind::kHeld;
   UndoAttempt(call, now);
   if (failure.kind == Failure::Kind::kNoQuorum) ExtendWaitForQuarantine(call, now);
 
-  // If the end of the wait cut this attempt short, the result of the previous attempt says more.
+  // If the end of the wait cut this attempt short, the previous attempt has the more useful error.
   const bool is_time_over = now >= call.deadline;
   const bool is_informative = !is_time_over || has_waited_in_queue || failure.is_final;
   if (is_informative || call.attempts == 1) SaveFailure(call, round, failure);

@@ -12,38 +12,39 @@ namespace {
 
 constexpr answer::PlainVote kUnparsableReply = {Vote::kError, kUnparsableReplyReason};
 
-// Caps the ttl that a node reports: a key of another program may have one that overflows in
-// nanoseconds.
+// Caps the ttl that a node reports: the ttl of another program's key could overflow when it is
+// converted to nanoseconds.
 constexpr milliseconds kMaxReportedTtl = std::chrono::hours(24 * 365 * 100);
 
-// The year 5138, in Unix milliseconds. Later times of a node are invalid.
+// The year 5138, in Unix milliseconds. If a node reports a later time, that time is invalid.
 constexpr std::int64_t kMaxUnixMs = 100'000'000'000'000;
 
-// The integer replies of release.lua. If others wait, it keeps the keys for a handover.
+// The integer replies of release.lua. If other clients are queued, the script keeps the keys, so
+// that the lock can be handed to the next waiter.
 constexpr std::int64_t kDeleted = -1;
-constexpr std::int64_t kOthersWait = -2;  // Others wait, and the lease had all of its keys.
-constexpr std::int64_t kOthersWaitKeysMissing =
-    -3;  // Others wait, and some keys were missing or foreign.
+constexpr std::int64_t kOthersWait = -2;             // The caller still owned all its keys.
+constexpr std::int64_t kOthersWaitKeysMissing = -3;  // Some keys were gone, or had another owner.
 
 // An array reply begins with a word such as BUSY. The other fields depend on that word.
 constexpr std::size_t kWordField = 0;
-constexpr std::size_t kLateNodeTimeField = 1;  // Of LATE: the node's Unix time in ms.
-constexpr std::size_t kSlotGrantField = 1;     // Of SLOT: the grant of a permit.
-constexpr std::size_t kLimitPermitsField = 1;  // Of LIMIT: the number of permits.
-constexpr std::size_t kForgotUpToField = 1;    // Of FORGOT: the latest refused time.
-constexpr std::size_t kRunOwnerField = 1;      // Of DONE and RUNS: who started the run.
-constexpr std::size_t kDoneHowField = 2;       // Of DONE: how the run ended.
-constexpr std::size_t kRunsSinceField = 2;     // Of RUNS: when the run in progress began.
+constexpr std::size_t kLateNodeTimeField = 1;  // In a LATE reply: the node's Unix time in ms.
+constexpr std::size_t kSlotGrantField = 1;     // In a SLOT reply: the permit that was granted.
+constexpr std::size_t kLimitPermitsField = 1;  // In a LIMIT reply: the number of permits.
+// In a FORGOT reply: the scheduled time up to which the node may have forgotten a job's runs.
+constexpr std::size_t kForgotUpToField = 1;
+constexpr std::size_t kRunOwnerField = 1;   // In a DONE or RUNS reply: who started the run.
+constexpr std::size_t kDoneHowField = 2;    // In a DONE reply: how the run ended.
+constexpr std::size_t kRunsSinceField = 2;  // In a RUNS reply: when the current run began.
 
 // The fields of a BUSY reply. A script may omit those after the name, which then read as 0.
 enum BusyField : std::uint8_t {
   kBusyTtlMs = 1,
   kBusyOwner,
   kBusyCounter,
-  kBusyName,  // Which of the attempt's names is held, counted from 1.
+  kBusyName,  // Which of the requested locks is held, counted from 1.
   kBusyPosition,
   kBusyQueueLength,
-  kBusyHolders,  // Negative unless readers or permits hold the lock.
+  kBusyHolders,  // The number of readers or permit holders; negative for other locks.
   kBusyLimit,
   kBusyNodeTimeUs,
 };
@@ -99,8 +100,8 @@ answer::LockBusy ParseBusy(std::size_t name_count, ReplyView reply) {
           .node_us = is_time_valid ? node_us : 0};
 }
 
-// Parses the field of a run record that says how the run ended. A record that stands for no run,
-// and only blocks scheduled times, has one of these words there.
+// Parses the field of a run record that says how the run ended. Some records stand for no run, and
+// only block scheduled times. In those, the field has one of the words below.
 RunRefusal ParseRunRefusal(std::string_view how_ended) {
   if (how_ended == "paused") return RunRefusal::kPaused;
   if (how_ended == "resumed") return RunRefusal::kResumed;
@@ -203,8 +204,9 @@ Answer ParseRelease(const Round&, ReplyView reply) {
 
 std::optional<Notification> ParseNotification(std::string_view text) {
   using Event = Notification::Event;
+  // The text is "<nonce>:<event>:<pass>:<key>". The pass is a token that identifies the server.
+  // Only the key may contain colons.
   enum Field : std::uint8_t { kNonce, kEvent, kPass, kKey, kFieldCount };
-  // The key comes last, and may contain colons.
   const std::vector<absl::string_view> fields =
       absl::StrSplit(ToAbsl(text), absl::MaxSplits(':', kFieldCount - 1));
   if (fields.size() != kFieldCount) return std::nullopt;

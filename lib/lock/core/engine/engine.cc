@@ -27,7 +27,8 @@ Engine::Engine(EngineOptions options, Transport& transport, Randomness& randomne
 
 void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint now) {
   nodes_.OnReady(node, handshake, now);
-  // Keys that the last connection may have left are released before any new request (rule 4).
+  // Any keys that the previous connection has left behind are released before any new request (rule
+  // 4).
   rounds_.ResendUnconfirmedTo(node, now);
   nodes_.AdvanceAdmission(node, now);
   OnVotersChanged(now);
@@ -142,7 +143,8 @@ void Engine::PrefetchRounds(Tag soon, Tag later) const {
 }
 
 void Engine::OnNodeNoReply(int node, Tag tag, TimePoint now) {
-  // The other tags are of checks whether the node may vote, which the next connection repeats.
+  // Higher tags belong to requests that check whether the node may vote. The next connection
+  // repeats those.
   if (tag < kGuardTag) Decide(rounds_.OnNoReply(node, tag, now), now);
 }
 
@@ -152,8 +154,8 @@ void Engine::OnListening(int node, bool listening, TimePoint now) {
     queue_.ForgetEntries(node);
     return;
   }
-  // Pending rounds are decided first. A call whose attempt failed only after WakeWaiters() would
-  // wait for its whole retry delay.
+  // Pending rounds are decided first. Otherwise a call whose attempt is about to fail would miss
+  // WakeWaiters(), and wait for its whole retry delay.
   DecidePendingRounds(now);
   acquirer_.WakeWaiters(now);
 }

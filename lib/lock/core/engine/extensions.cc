@@ -15,7 +15,8 @@ constexpr int kStepsPerTtl = 200;
 constexpr milliseconds kShortestStep{1};
 constexpr milliseconds kLongestStep{50};
 
-// ExtendAfterDelay() waits for ttl/20, within these bounds.
+// An extension that retries a failure, or looks for missing keys, is delayed by ttl/20, within the
+// two bounds below.
 constexpr int kDelaysPerTtl = 20;
 constexpr milliseconds kShortestDelay{5};
 constexpr milliseconds kLongestDelay{500};
@@ -62,7 +63,8 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
   lease.extension.next_at = kNever;
   lease.extension.regular_due_at = granted_at + lease.ttl() / kExtensionsPerTtl;
   ExtendNoLaterThan(lease, lease.extension.regular_due_at);
-  // Some node may not grant the lock. An early extension finds and repairs it (R8).
+  // Some nodes may never grant this lock. An early extension finds them, and creates the keys there
+  // (R8).
   ExtendAfterDelay(lease, now);
 }
 
@@ -109,8 +111,8 @@ void Extensions::Decide(Round& round, TimePoint now) {
   Lease& lease = round.lease();
   const Verdict verdict = round.votes.verdict();
   if (verdict == Verdict::kWon && lease.is_held() && !lease.is_unconfirmed()) {
-    // An extension that was too short to change the validity does not change the loss margin
-    // either.
+    // The margin by which a loss is reported early depends on the ttl. An extension that was too
+    // short to change the validity does not change that margin either.
     const TimePoint until = CertainUntil(round.sent_at(), round.ttl, context_.options.drift_factor);
     if (until >= lease.valid_until()) leases_.SetLossMargin(lease, round.ttl);
   }
@@ -131,9 +133,9 @@ void Extensions::Decide(Round& round, TimePoint now) {
     return;
   }
 
-  // A lock that is only known by its token may be on nodes that had not connected yet. Asking them
-  // takes a new round, because confirmations form a quorum only if the client knew all their
-  // servers when it sent the requests.
+  // If the client has only a release token, the lock may be on nodes that had not connected yet.
+  // All nodes must then be asked again, because confirmations form a quorum only if the client knew
+  // all their servers when it sent the requests.
   const bool has_missed_nodes = lease.is_unconfirmed() && round.may_have_missed_nodes(now);
   // An extension that failed because a connection broke is repeated after the reconnect (rule 13).
   const bool awaits_reconnect =

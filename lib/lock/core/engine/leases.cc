@@ -169,8 +169,8 @@ void Leases::CountExtension(Round& round, int node, bool has_lock, TimePoint now
 void Leases::UpdateValidity(Lease& lease, TimePoint now) {
   if (!lease.is_held() || lease.runs_without_lock()) return;
   const TimePoint until = lease.validity_.ValidUntil(context_.quorum());
-  // A lease that is only known by its token has no validity until a quorum has confirmed it in
-  // time.
+  // A lease that was created from a release token has no validity until a quorum has confirmed it
+  // in time.
   if (lease.is_unconfirmed() && (until == kLongAgo || now >= until - lease.state_.loss_margin)) {
     return;
   }

@@ -18,7 +18,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
 }
 
 // Thousands of requests may get NOSCRIPT at once, and a script has up to 30 KB, so only one of them
-// carries the text. Joined requests share one copy anyway.
+// carries the text. Requests that are combined into one script call share a copy anyway.
 bool Outbox::NeedsScriptText(const Round& round, int node) {
   const Script* const script = ScriptWriterOf(round).script;
   if (script == nullptr || MayBeJoined(round)) return true;

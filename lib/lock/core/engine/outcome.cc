@@ -19,7 +19,7 @@ std::string VotesNeededText(int quorum) {
   return "and " + std::to_string(quorum) + " votes are needed";
 }
 
-// Returns the number of nodes that cannot answer questions about the lock.
+// Returns the number of nodes whose votes do not show whether the lock is held.
 int CountUnavailable(const Tally& tally) {
   return tally.count(Vote::kDown) + tally.count(Vote::kNoAnswer) + tally.count(Vote::kDenied) +
          tally.count(Vote::kError) + tally.count(Vote::kQuarantined) + tally.count(Vote::kRefused);

@@ -12,7 +12,8 @@ namespace {
 constexpr int kMaxDelayDoublings = 7;  // How often SplitVoteDelay() doubles at most.
 constexpr milliseconds kMinSplitVoteDelay = kMaxSplitVoteDelay / (1 << kMaxDelayDoublings);
 
-// How often a call that does not queue tries again because the nodes granted different slots.
+// A call that is not queued retries at most this many times because the nodes granted it different
+// permits.
 constexpr int kMaxSlotMismatches = 6;
 
 // A waiting writer blocks new readers for this much longer than it expects to need, but never for
@@ -34,8 +35,8 @@ nanoseconds SplitVoteDelay(const Votes& votes, int earlier_splits) {
   return delay;
 }
 
-// Each caller has the nodes search for a free permit from a random slot number, so that the order
-// in which their requests reach a node rarely matters.
+// Permits have slot numbers, and the nodes search for a free one from a number that the caller
+// chooses at random. So the order in which several callers' requests reach a node rarely matters.
 void Permits::PrepareAttempt(Acquisition& call) {
   Lease& lease = call.round->lease();
   Share& share = lease.share;
@@ -143,7 +144,7 @@ void Permits::CountHolders(Round& round, int node, const answer::LockBusy& busy)
 }
 
 // A queue entry already keeps new readers and permits out. But a writer that polls has no entry,
-// and a writer of several names has one for only one name.
+// and a writer that wants several locks is queued for only one of them.
 void Permits::BlockReaders(Acquisition& call, bool will_queue, TimePoint next_attempt,
                            TimePoint now) {
   if (call.votes.holders == 0 || WantsSharedLock(*call.options)) return;
@@ -152,7 +153,8 @@ void Permits::BlockReaders(Acquisition& call, bool will_queue, TimePoint next_at
   // If the failed attempt had a queue entry, the client has just lost its subscriptions, and queues
   // again as soon as they are back.
   if (call.votes.queue_position > 0) return;
-  // A reader that holds one name may wait for another, so the names must not be blocked for ever.
+  // A reader that holds one of the locks may be waiting for another, so readers must not be blocked
+  // for ever.
   const bool is_end_of_cycle = call.attempts % kAttemptsPerCycle >= kBlockingAttemptsPerCycle;
   if (has_several_names && !will_queue && is_end_of_cycle) return;
   const nanoseconds expected_wait = will_queue ? now - call.started_at : next_attempt - now;

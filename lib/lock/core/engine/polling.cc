@@ -11,28 +11,28 @@ constexpr milliseconds kExpiryMargin{2};
 constexpr milliseconds kPollSpreadPerWaiter{20};
 constexpr milliseconds kMaxPollSpread{1'000};
 
-// Waiters also poll before the key expires, because a holder may release the lock without a
-// handover. They share the work: at position n, a waiter polls within kMinPollDelay + n *
-// kPollDelayPerPosition.
+// Waiters also poll before the key expires, because a holder may release the lock without handing
+// it to the next waiter. The waiters share the work: at position n, a waiter polls within
+// kMinPollDelay + n * kPollDelayPerPosition.
 constexpr milliseconds kPollDelayPerPosition{200};
 constexpr milliseconds kMinPollDelay{50};
 constexpr milliseconds kMaxFirstWaiterPollDelay{1'800};
 constexpr milliseconds kMaxPollDelay{10'000};  // The scripts rely on this bound to expire queues.
 constexpr int kLargestPosition = 1'000;        // Later positions poll like this one.
 
-// A client that waits for many names polls more rarely, or its polls would overload the nodes.
+// A client that waits for many locks polls more rarely, or its polls would overload the nodes.
 constexpr milliseconds kPollDelayPerName{1};
 
-// A client that waits for many names also waits longer for the remaining grants of a split vote,
-// because nodes fall behind each other in a burst of handovers.
+// If only some nodes have granted a lock, the client waits for the others. It waits longer for each
+// lock that it is queued for, because some nodes lag when many locks change hands at once.
 constexpr std::chrono::microseconds kGrantLagPerName{100};
 constexpr milliseconds kMaxGrantLag{1'000};
 
-// After a pause for polling clients, later waiters retry this much after the first one, in case
-// the first one is gone.
+// A queue sometimes pauses to give polling clients a chance. Its first waiter retries when the
+// pause ends. The other waiters retry this much later, in case the first is gone.
 constexpr milliseconds kDelayBehindFirst{30};
 
-// Whether another library holds the lock, which shows in a key without a fencing counter.
+// Whether a client of another lock library holds the lock. Such a lock has no fencing counter.
 bool IsHeldByOtherLibrary(const Votes& votes) {
   for (const int node : votes.nodes_with(Vote::kHeld)) {
     if (votes.views[node].counter > 0) return false;
@@ -40,7 +40,7 @@ bool IsHeldByOtherLibrary(const Votes& votes) {
   return votes.holders == 0;
 }
 
-// Whether a quorum has refused the attempt because of one and the same grant.
+// Whether a quorum of nodes reports the same holder, as identified by its fencing counter.
 bool HasOneHolderOnQuorum(const Votes& votes) {
   const NodeSet refusing = votes.nodes_with(Vote::kHeld);
   for (const int node : refusing) {
@@ -76,7 +76,7 @@ bool IsSplitVote(const Round& round) {
 }
 
 // Too few nodes have granted the lock. If the others have given it to another client, both clients
-// repeat their attempts, and the older ticket gets all nodes.
+// repeat their attempts, and the one that has waited longer gets all nodes.
 TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names, TimePoint now) {
   const Votes& votes = call.round->votes;
   nanoseconds delay = SplitVoteDelay(votes, call.waiting.split_count);
@@ -97,12 +97,12 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
   const nanoseconds delay_by_position =
       kMinPollDelay + context.RandomTime(position * kPollDelayPerPosition);
   nanoseconds longest = position == 1 ? kMaxFirstWaiterPollDelay : kMaxPollDelay;
-  // The holder may want to repair its lock on a node that has granted this attempt, and only a poll
-  // gives that grant up (R6).
+  // A node that has granted this attempt lacks the key of the real holder, who may want to restore
+  // it. This call gives that grant up only when it polls, so it polls soon (R6).
   const bool has_grant = votes.count(Vote::kGranted) > 0;
   if (has_grant) longest = kMaxSplitVoteDelay;
-  // The longer a call has waited, the more rarely it polls. But other libraries and older versions
-  // hand nothing over, so such a call would lose the lock to their clients each time.
+  // The longer a call has waited, the more rarely it polls. But clients of other libraries and of
+  // older Holdfast versions ignore the queue, and would always beat a call that polls rarely.
   const bool must_compete = IsHeldByOtherLibrary(votes) || call.waiting.was_overtaken;
   const nanoseconds delay_by_age = must_compete ? nanoseconds(0) : (now - call.started_at) / 4;
 

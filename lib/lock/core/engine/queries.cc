@@ -11,10 +11,12 @@
 namespace holdfast::core {
 namespace {
 
+// A probe tests the nodes: it acquires, extends and releases a lock that nobody else uses.
 constexpr milliseconds kMaxProbeTtl{5'000};
 
-// Copies the failures in `latest`, the votes of `round`, to `votes` for each node that has not
-// failed before. Their reasons get the prefix `failed_step`.
+// Adds the result of one step of a node test to `votes`, which keeps each node's first failure.
+// `latest` has the votes of that step, `round`. The reasons for failures get the prefix
+// `failed_step`.
 void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const char* failed_step,
                      std::vector<NodeVote>& votes) {
   for (int node = 0; node < round.votes.nodes(); ++node) {

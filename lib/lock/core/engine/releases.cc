@@ -26,7 +26,8 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
   leases_.End(lease);
   extensions_.Cancel(lease, now);
 
-  // If the caller must wait for a round, `done` moves there. Otherwise it is called at the end.
+  // If the caller must wait for the nodes, `done` is passed on with that request. Otherwise it is
+  // called at the end of this function.
   const bool has_run_job = lease.job != nullptr && !lease.job->must_withdraw_record;
   if (has_run_job) {
     // A run that holds no lock has no release to wait for, so its caller waits for the outcome.
@@ -57,8 +58,8 @@ void Releases::Forget(LeaseId id, TimePoint now) {
   Lease* const lease = leases_.FindById(id);
   if (lease == nullptr) return;
   if (lease->uses_queue()) leases_.OnDetached(*lease);
-  // The process that takes over a detached lock does not know its queue entries. If a node handed
-  // the lock to such an entry, nobody would release it there.
+  // Another process may take the lock over with its release token, but would not know the lock's
+  // queue entries. If a node handed the lock to such an entry, nobody would release it there.
   if (lease->queue.queued_on.any()) {
     Round& drop = rounds_.New(RequestKind::kDequeue, *lease, context_.Deadline(now));
     rounds_.StartInBackground(drop, lease->queue.queued_on, now);
@@ -115,8 +116,9 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   if (!entry.may_pause_queue || pause == PauseForPollers::kNever) return;
   release.expects_pollers = pause == PauseForPollers::kAlways || nodes_.any_has_old_clients();
   const std::int64_t period_start_us = nodes_.ToNodeMicros(now) / kPausePeriodUs * kPausePeriodUs;
-  // The release asks for a pause only if the holder may have requested the lock before this period
-  // began. That saves the nodes work in most releases.
+  // A queue pauses for polling clients at most once per period. The release asks for that only if
+  // the holder may have requested the lock before the current period began. That saves the nodes
+  // work in most releases.
   if (entry.wanted_since == kNever || nodes_.ToNodeMicros(entry.wanted_since) < period_start_us) {
     release.pause_period_us = period_start_us;
   }

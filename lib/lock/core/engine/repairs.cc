@@ -7,12 +7,14 @@
 namespace holdfast::core {
 namespace {
 
-// The interval between the early extensions of different leases. If very many were sent at once,
-// they would exceed command_timeout, which closes the connections to healthy nodes, too.
+// When a node begins to vote, the locks that it lacks are extended early, at this interval. If very
+// many extensions were sent at once, they would exceed command_timeout, which closes the
+// connections to healthy nodes, too.
 constexpr std::chrono::microseconds kEarlyExtensionSpacing{200};
 
-// Only the client that acquired a lock repairs it. One that attached it by its release token lacks
-// the fencing tokens, and could undo a release by the original holder (R1).
+// A repair restores the keys of a held lock on a node that lacks them. Only the client that
+// acquired the lock may do that. A client that has only the lock's release token lacks the fencing
+// tokens, and could undo a release by the original holder (R1).
 bool MayBeRepaired(const Lease& lease) {
   return lease.is_held() && !lease.is_attached_by_token() && lease.repair.removed_on_node < 0;
 }
@@ -29,8 +31,8 @@ bool HadKeyBefore(const Round& round, int node, TimePoint now) {
 
 void Repairs::CountExtension(Round& round, int node, answer::Extended answer, TimePoint now) {
   Lease& lease = round.lease();
-  // A node that has lost a confirmed key in a restart is still in quarantine. So if a voting node
-  // lacks one, somebody has deleted it, and repairs must not undo that (R4).
+  // A node that has lost its keys in a restart may not vote yet. So if a voting node lacks a key
+  // that it has confirmed, somebody has deleted the key, and repairs must not undo that (R4).
   const bool was_removed =
       !answer.has_lock && nodes_.admission().voters().test(node) && HadKeyBefore(round, node, now);
   if ((was_removed || answer.is_revoked) && MayBeRepaired(lease)) {
@@ -53,8 +55,8 @@ void Repairs::CountExtension(Round& round, int node, answer::Extended answer, Ti
   // Each node that lacks the key gets one repair, as soon as a quorum has confirmed the lease (R1).
   const Votes& votes = round.votes;
   if (votes.count(Vote::kAbsent) == 0 || votes.verdict() != Verdict::kWon) return;
-  // The observer learns that a deleted key has stopped all repairs only if the lock survives.
-  // Otherwise it learns of the loss.
+  // A deleted key stops all repairs. That is reported only if the lock is still held; otherwise the
+  // loss is reported.
   RepairState& repair = lease.repair;
   if (repair.removed_on_node >= 0 && lease.is_held() && !repair.was_removal_reported) {
     repair.was_removal_reported = true;

@@ -18,8 +18,8 @@ LockEvent EventOf(const std::string& name, const Lease& lease) {
           .held = lease.times.held};
 }
 
-// Adds `duration` to its bucket. A linear search is fastest for short locks, where its cost matters
-// most.
+// Adds `duration` to its bucket. A linear search is fastest for short durations, and those are the
+// calls in which its cost matters most.
 void RecordDuration(std::chrono::duration<double> duration, DurationHistogram& histogram) {
   const auto& bounds = DurationHistogram::kBounds;
   std::size_t bucket = 0;
@@ -28,6 +28,7 @@ void RecordDuration(std::chrono::duration<double> duration, DurationHistogram& h
   histogram.sum += duration;
 }
 
+// Returns the member of `stats` that counts failures of this kind.
 std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
   switch (kind) {
     case Failure::Kind::kCancelled:

@@ -14,27 +14,32 @@
 namespace holdfast::core {
 namespace {
 
-// How long a node keeps the fencing counter of a name that is not used. After that, the name
-// continues above the node's largest counter. This costs an extra round trip at most, and no
-// safety.
+// How long a node keeps the fencing counter of a lock that is not used. After that, the counter
+// restarts above the node's largest counter. This is safe, and costs an extra round trip at most.
 constexpr milliseconds kCounterRetention = std::chrono::hours(1);
 
-// The requests of a permit say when a quorum accepted the semaphore's number of permits, but only
-// for this long. Clocks drift apart, so an older time cannot be converted to a node's clock (S6).
+// A permit's requests include the time at which a quorum accepted the semaphore's number of
+// permits, unless that time is older than this. Clocks drift apart, so an older time cannot be
+// converted to a node's clock (S6).
 constexpr milliseconds kMaxPermitLimitAge = std::chrono::minutes(1);
 
-// Arguments with a special meaning for the scripts.
-constexpr std::string_view kNoHandover = "";        // Instead of the pass.
-constexpr std::string_view kNoPause = "0";          // Instead of PauseText().
-constexpr std::string_view kKeepLock = "keep";      // Instead of PauseText(): only dequeue.
-constexpr std::string_view kCallerPolls = "polls";  // Instead of a fence: set the polling flag.
-constexpr std::string_view kOthersPoll = "polled";  // Makes wait.lua set the polling flag.
-constexpr std::string_view kOnlyCheck = "";         // Instead of the fence in fire.lua.
-constexpr std::string_view kRunIfUnknown = "run";   // Makes fire.lua apply Unknown::kRun.
-constexpr int kSlotOfExclusiveLock = -1;            // Instead of a permit's slot number.
+// Special arguments of the scripts that release a lock.
+constexpr std::string_view kNoHandover = "";        // Do not grant the lock to the next waiter.
+constexpr std::string_view kNoPause = "0";          // Do not pause the queue for clients that poll.
+constexpr std::string_view kKeepLock = "keep";      // Remove only the queue entry, not the lock.
+constexpr std::string_view kCallerPolls = "polls";  // The caller polls, so the queue should pause.
 
-// Returns for how many ms the nodes keep the fencing counter. The name of a probe is never used
-// again, so its counter may expire at once.
+// Tells wait.lua that other clients poll for locks, so the queue should pause for them.
+constexpr std::string_view kOthersPoll = "polled";
+
+// Special arguments of fire.lua, which records the start of a job's run.
+constexpr std::string_view kOnlyCheck = "";        // Look for an earlier run, but record nothing.
+constexpr std::string_view kRunIfUnknown = "run";  // Run even if the node may have forgotten a run.
+
+constexpr int kSlotOfExclusiveLock = -1;  // Sent in place of a permit's slot number.
+
+// Returns for how many ms the nodes keep the fencing counter. A probe only tests the nodes, with a
+// lock that is never used again, so its counter may expire at once.
 std::int64_t CounterRetentionMsOf(const Round& round) {
   return round.is_probe ? 1 : kCounterRetention.count();
 }
@@ -53,8 +58,8 @@ std::string_view HandoverPassOf(const Lease& lease, const Recipient& to) {
   return lease.queue.will_be_retaken ? kNoHandover : to.pass;
 }
 
-// Returns a queue entry without its nonce: ":<client>:<ttl>:<pass>", and for a reader or a permit
-// also "/<limit>/<slot>".
+// Returns a queue entry without its leading nonce: ":<client>:<ttl>:<pass>", and for a reader or a
+// permit also "/<limit>/<slot>". The pass is the token that lets the node grant the lock.
 std::string QueueEntryText(const Lease& lease, const Recipient& to,
                            const SubscriberIds& subscribers, int preferred_slot) {
   const std::uint64_t subscriber = subscribers.empty() ? 0 : subscribers[to.node];
@@ -82,8 +87,8 @@ std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
          QueueEntryText(lease, to, previous->subscribers, previous->preferred_slot);
 }
 
-// Writes the key of the node's guard hash, and for each name the key of its lock and, if
-// `with_counters`, that of its fencing counter.
+// Writes the key of the node's metadata, and then the key of each lock. With `with_counters`, each
+// lock is followed by the key of its fencing counter.
 void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
                bool with_counters = true) {
   call.Key(to.guard_key);
@@ -101,8 +106,8 @@ void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
 }
 
 // The Declare functions list keys whose names the scripts compute themselves, because some servers
-// and proxies allow a script only declared keys. The tombstone is the key that a release by token
-// leaves behind.
+// and proxies let a script access only the keys in KEYS. The tombstone is a key that marks a lock
+// as released by another process.
 void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key,
            absl::StrCat(ToAbsl(kRevokedPrefix.substr(kGuardKey.size())), ToAbsl(lease.nonce())));
@@ -119,10 +124,11 @@ void DeclareRecentWaitersKey(const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key, kRecentWaitersKey.substr(kGuardKey.size()));
 }
 
-// Writes the fencing token of each name. A lock that was attached by its release token has none,
-// and sends "-<lifetime in ms>.<releaser ID>" instead. Its release then leaves a tombstone, which
-// keeps the original holder from repairing the lock. The tombstone must outlast the repetitions of
-// the release and the holder's last repair, which take up to max_ttl each (R9).
+// Writes the fencing token of each lock. A client that has only the lock's release token knows no
+// fencing token, and sends "-<lifetime in ms>.<releaser ID>" instead. Its release then leaves a
+// tombstone key, which keeps the original holder from restoring (repairing) the lock. The tombstone
+// must outlast the repetitions of the release and the holder's last repair, which take up to
+// max_ttl each (R9).
 void WriteFences(const Lease& lease, ScriptCall& call) {
   for (const std::int64_t fence : lease.fences) {
     if (lease.is_attached_by_token()) {
@@ -215,9 +221,10 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   for (const Round* round : rounds) DeclareTombstone(round->lease(), to, call);
 }
 
-// Returns the argument that lets leave.lua pause the queue: "<ms>:<period>:<waited>". <waited> is 1
-// if the holder is known to have wanted the lock before the period began. With ":if-polled", the
-// queue pauses only if the polling flag is set.
+// Returns the argument that lets leave.lua pause the queue once per period, so that polling clients
+// get a chance: "<ms>:<period start>:<waited>". <waited> is 1 if the holder is known to have wanted
+// the lock before the period began. With ":if-polled", the queue pauses only if the node knows of a
+// client that polls.
 std::string PauseText(const Round& release) {
   const bool has_waited = release.lease().queue.wanted_since != kNever;
   return absl::StrCat(kPollerPause.count(), ":", release.pause_period_us, has_waited ? ":1" : ":0",
@@ -314,11 +321,12 @@ void WriteRunOutcome(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 // depends on the script.
 std::int64_t TimeArgumentOf(const Round& round, const Recipient& to) {
   const Lease& lease = round.lease();
-  // An attempt sends its ticket, which orders the queue.
+  // An attempt sends its ticket: the time at which its caller began to wait, which orders the
+  // queue.
   if (TraitsOf(round).keys == RequestTraits::kCreates) return lease.queue.ticket;
-  // A node that refuses a repair pauses the lock's queue. The repair says for how many ms, or 0 for
-  // the default. Without automatic extension, the next repair comes after about a third of the ttl
-  // (R6).
+  // A node that refuses a repair pauses the lock's queue. The argument is the length of that pause
+  // in ms, or 0 for the default. Without automatic extension, the next repair comes after about a
+  // third of the ttl (R6).
   if (round.kind() == RequestKind::kRepair) {
     return lease.extension.is_automatic() ? 0 : round.ttl.count() / 2;
   }
@@ -377,13 +385,14 @@ void WriteRepair(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 
 void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   const Query& query = rounds.front()->query->query;
-  // The key of the node's guard hash begins with the node's hash tag.
+  // The key of the node's metadata begins with the node's hash tag.
   const std::string_view tag = to.guard_key.substr(0, to.guard_key.size() - kGuardKey.size());
   for (const std::string& key : query.keys) call.Key(tag, key);
   for (const std::string& argument : query.arguments) call.Argument(argument);
   call.Argument(tag);
 }
 
+// Each of these pairs a Lua script with the function that writes its keys and arguments.
 constexpr ScriptWriter kAcquireWriter = {
     .script = &kAcquireScript, .write = WriteAcquire, .is_same_for_all_nodes = true};
 constexpr ScriptWriter kAcquireAllWriter = {
@@ -413,6 +422,7 @@ constexpr ScriptWriter kQueryWriter = {.script = nullptr, .write = WriteQuery};
 
 }  // namespace
 
+// How each kind of request is sent, parsed and repeated, in the order of RequestKind.
 constexpr RequestTraits kRequestTraits[] = {
     {
         .kind = RequestKind::kAcquire,

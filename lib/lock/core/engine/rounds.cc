@@ -9,7 +9,7 @@
 namespace holdfast::core {
 namespace {
 
-// How soon a request that needs confirmation is sent again.
+// How soon a request that every node must confirm, such as a release, is sent again.
 constexpr milliseconds kRepeatInterval{500};
 
 // How long after its deadline a node may still execute a request. The deadline is by the node's
@@ -19,15 +19,15 @@ constexpr milliseconds kDeadlineTolerance{500};
 // The scripts let a queue expire at most this long after it got its last entry.
 constexpr milliseconds kQueueLifetime{610'000};
 
-// If a node refuses a script call with several requests, they are resent one by one. For a node
-// that seems to deny everything, that happens only once in this time.
+// If a node refuses a script call with several requests, they are resent one by one. If the node
+// seems to deny everything, at most one call is split up per interval.
 constexpr milliseconds kJoinedCallSplitInterval{1'000};
 
 // How long the caller of a release waits for nodes whose connections broke.
 constexpr milliseconds kReconnectWait{1'000};
 
-// The run record of a job outlives its lock. For this long, the client tries to add the outcome to
-// it, or to withdraw it.
+// The record of a job's run outlives the job's lock. For this long, the client keeps trying to add
+// the outcome to the record, or to remove the record.
 constexpr milliseconds kRunRecordRepeatTime = std::chrono::hours(1);
 
 bool IsRelease(const Round& round) { return round.kind() == RequestKind::kRelease; }
@@ -48,8 +48,9 @@ TimePoint RepeatUntil(const Round& round) {
   return lease.on_nodes.keys_expire_by;
 }
 
-// Returns when an unconfirmed request is sent again. The last release is sent as soon as no request
-// from a broken connection can create the keys any more (rule 4).
+// Returns when an unconfirmed request is sent again. A request from a broken connection may still
+// create the keys, so a release is repeated once more as soon as that has become impossible (rule
+// 4).
 TimePoint NextRepetitionAt(const LeaseOnNodes& on_nodes, TimePoint now) {
   const TimePoint regular_at = now + kRepeatInterval;
   if (on_nodes.may_create_keys_late.none() || now > on_nodes.may_create_keys_until)
@@ -67,7 +68,8 @@ bool MayHaveQueueEntry(const Lease& lease, NodeSet nodes) {
 
 // Whether the script was not executed because of one of its keys: the user may not access the key,
 // or the key is missing while its hash slot is being moved. The key may belong to another request
-// that was joined. (If the error came from inside the script, the script may have made changes.)
+// in the same script call. (If the error came from inside the script, the script may have made
+// changes.)
 bool IsRefusedForKeys(std::string_view error) {
   const bool has_started =
       error.find("@user_script") != error.npos || error.find("in script") != error.npos;
@@ -111,7 +113,8 @@ void Rounds::Start(Round& round, TimePoint now) {
 }
 
 bool Rounds::NeedsReconnect(const Round& round, TimePoint now) const {
-  // An automatic extension is retried anyway. Sent late, its ttl would exceed max_hold.
+  // An automatic extension is retried anyway. If it were sent late, it could keep the lock beyond
+  // max_hold.
   if (nodes_.reconnecting().none() || round.is_automatic) return false;
   // Releases, outcomes and queued attempts wait for a reconnect by other means. kFinalise and
   // kRecordRun continue an attempt, which is repeated as a whole.
@@ -202,8 +205,8 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
 NodeSet Rounds::RecipientsOf(const Round& round, TimePoint now) const {
   const RequestTraits::Recipients recipients = TraitsOf(round).recipients;
   if (recipients == RequestTraits::kConnected) return nodes_.connected();
-  // A lock that is only known by its token must not count nodes in quarantine, because they may
-  // have forgotten its release.
+  // If the client has only a release token, nodes that may not vote yet do not count, because they
+  // may have forgotten that the lock was released.
   if (recipients == RequestTraits::kVoters || round.lease().is_unconfirmed()) {
     return nodes_.admission().voters();
   }
@@ -220,7 +223,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
   }
   outbox_.Add(round, nodes, with_text);
   round.state_.pin_count += nodes.count();
-  // A request that is sent again may need another script, or meet another server.
+  // Records whether these nodes get the script's text. A repetition without the text clears the
+  // record, because it may use another script or reach another server, and so get NOSCRIPT again.
   round.state_.given_script_text.Assign(nodes, with_text);
   if (traits.needs_confirmation()) {
     const bool is_repetition = std::exchange(round.confirmations_.was_sent, true);
@@ -242,8 +246,8 @@ void Rounds::AddRequest(Round& round, NodeSet nodes, bool with_text, TimePoint n
 
 void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   const Lease& lease = release.lease();
-  // The release of a failed attempt is listed only if that attempt has itself overtaken a release.
-  // A failed attempt is recognised by a lease that was never valid (rule 16).
+  // A lease that was never valid belongs to a failed attempt. Its release is tracked only if the
+  // attempt itself reached a node before an earlier release of this client (rule 16).
   const bool was_never_valid = lease.valid_until() == kLongAgo;
   if (was_never_valid && !lease.on_nodes.has_overtaken_release) return;
   for (std::size_t i = 0; i < lease.keys.size(); ++i) {
@@ -279,8 +283,8 @@ void Rounds::End(Round& round) {
   round.acquisition = nullptr;
   StopAwaitingConnections(round);
   context_.ClearTimer(Timer::kRound, round.tag);
-  // Only Unpin() frees a round, so a round that nothing refers to is listed once more for Engine,
-  // which unpins it.
+  // Only Unpin() frees a round. If nothing refers to this one, DecideLater() makes Engine call
+  // Unpin() for it.
   if (round.state_.pin_count == 0) DecideLater(round);
 }
 
@@ -427,8 +431,8 @@ bool Rounds::MaySplitJoinedCall(int node, TimePoint now) {
   const NodeSet others = nodes_.admission().voters() - denying_nodes_;
   if (!denying_nodes_.test(node) || others.count() < context_.quorum()) return true;
   if (now >= joined_call_split_at_ + kJoinedCallSplitInterval) joined_call_split_at_ = now;
-  return now ==
-         joined_call_split_at_;  // The requests of one call get their errors with the same `now`.
+  // All requests of one script call get their errors with the same `now`.
+  return now == joined_call_split_at_;
 }
 
 void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint now) {
@@ -564,8 +568,8 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
                 confirmations.refused;
   const Lease& lease = round.lease();
   // The handshake does not load the scripts of jobs, shared locks and queues, so a reconnected node
-  // gets their text. After NOSCRIPT, the next attempt would overtake the release, and find the lock
-  // held (rule 13).
+  // gets their text. If the release got NOSCRIPT instead, the next attempt would overtake it, and
+  // find the lock held (rule 13).
   if (lease.job != nullptr || lease.share.is_shared || lease.uses_queue()) {
     for (const int node : (due & nodes_.reconnecting())) {
       const bool with_text = outbox_.NeedsScriptText(round, node);

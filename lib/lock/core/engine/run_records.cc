@@ -9,7 +9,8 @@
 namespace holdfast::core {
 namespace {
 
-// How long a run that holds no lock stays valid if it has no max_hold: in effect for ever.
+// A job whose runs may overlap holds no lock while it runs. Without max_hold, such a run stays
+// valid for this long: in effect for ever.
 constexpr milliseconds kUnlimitedRunValidity = std::chrono::hours(24 * 365 * 100);
 
 // Returns why a job must not run. `who` has run, paused or resumed it.
@@ -24,8 +25,7 @@ std::string RefusalText(RunRefusal refusal, const std::string& who) {
 }
 
 // Returns the node among `nodes` whose refusal is shown to the caller: one that names the same
-// owner as most others. A node that missed the run knows only that it has an outcome, and so ranks
-// last.
+// owner as most others. A node that missed the run cannot say who ran it, and so ranks last.
 int MostInformativeNode(const Round& round, NodeSet nodes) {
   const Votes& votes = round.votes;
   const auto rank = [&](int node) {
@@ -54,7 +54,8 @@ void RunRecords::StartRunCheck(Acquisition& call, TimePoint now) {
   rounds_.Start(*call.job.round, now);
 }
 
-// Only a quorum proves an earlier run, because run records on fewer nodes may still be withdrawn.
+// An earlier run counts only if a quorum has recorded it. Records on fewer nodes may belong to a
+// failed attempt, which removes them again.
 NextAction RunRecords::DecideRunCheck(Acquisition& call) {
   const Round& round = *call.job.round;
   const int running = round.job.running.count();

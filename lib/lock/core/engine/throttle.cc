@@ -5,8 +5,8 @@
 namespace holdfast::core {
 namespace {
 
-// A call ignores the limit for this long before its deadline, or for the second half of its wait if
-// that is shorter.
+// A call ignores the limit on unanswered requests for this long before its deadline, or for the
+// second half of its wait if that is shorter.
 constexpr milliseconds kUnthrottledTime{1'000};
 
 }  // namespace

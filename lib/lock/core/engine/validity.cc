@@ -10,6 +10,7 @@ namespace {
 // Covers the limited precision with which Redis expires keys.
 constexpr milliseconds kExpiryPrecision{2};
 
+// The bounds on how long before its expiry a lock is reported as lost.
 constexpr milliseconds kShortestLossMargin{5};
 constexpr milliseconds kLongestLossMargin{250};
 
@@ -54,8 +55,8 @@ void Validity::RemoveConfirmation(int node) {
   if (has_previous_) confirmed_[nodes() + node] = {};
 }
 
-// If several server processes ever ran at the same moment, they all ran when the newest of them was
-// first seen. So only those moments are checked.
+// Confirmations form a quorum only if their server processes all ran at the same moment. If they
+// did, they all ran when the newest of them was first seen, so only such moments are checked.
 TimePoint Validity::ValidUntil(int quorum) const {
   const TimePoint last = LatestExpiry();
   if (IsConfirmedBy(quorum, last)) return last;

@@ -9,28 +9,31 @@
 namespace holdfast::core {
 namespace {
 
-// For this long, a call respects the queue while its client's Pub/Sub subscriptions are being set
-// up. If they are still missing then, it polls.
+// How long a call waits for its client's Pub/Sub subscriptions, without jumping the queue. If they
+// are still missing then, the call polls.
 constexpr milliseconds kSubscribeTime{1'000};
 
-// If the nodes deny a call the queue, it polls for this long, and then tries the queue again.
+// If the nodes do not permit a call to queue, the call polls for this long, and then tries the
+// queue again.
 constexpr milliseconds kPollTimeAfterDenial{3'000};
 
-// A call for several locks normally queues for the held one without a retry delay. If only a
-// minority of the nodes reports that lock as held, the call does so at most this often in a row.
+// If a call wants several locks and one is held, the call joins its queue without a retry delay. If
+// only a minority of the nodes reports the lock as held, the delay is skipped at most this many
+// times in a row.
 constexpr int kMostMinorityRefusals = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
 constexpr milliseconds kFirstWaiterCheckInterval{1'000};
 
-// A node drops the queue entries of a client whose presence key has expired, which takes 5 s. The
-// client refreshes the key at this interval. Each request for a queue entry refreshes it, too.
+// A waiting client shows that it is alive with a presence key, which expires after 5 s. Without
+// that key, a node drops the client's queue entries. The client refreshes the key at this interval.
+// Each request for a queue entry refreshes it, too.
 constexpr milliseconds kPresenceInterval{2'000};
 // After this long without a refresh, the client assumes that the key may have expired.
 constexpr milliseconds kPresenceStaleAfter{4'500};
 
-// Returns how many nodes have refused an attempt at several names because `name` is held. For such
-// an attempt, Acquirer::CountBusy() stores the held name as the node's reason.
+// Returns how many nodes have refused an attempt at several locks because the lock `name` is held.
+// For such an attempt, Acquirer::CountBusy() stores the held name as the node's reason.
 int RefusalsOf(const Votes& votes, const std::string& name) {
   int refusals = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
@@ -61,8 +64,8 @@ bool WaitQueue::MayQueue(const Acquisition& call) const {
          !nodes_.any_needs_one_slot() && call.waiting.polls_until == kLongAgo;
 }
 
-// A client's first call respects the queue, although it cannot be notified yet. Otherwise
-// short-lived programs that take one lock and exit would starve the queued callers.
+// A client's first call does not jump the queue, although it has no subscription for notifications
+// yet. Otherwise short-lived programs that take one lock and exit would starve the queued callers.
 bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
   if (now >= call.waiting.polls_until) call.waiting.polls_until = kLongAgo;
   const bool is_first_of_client = !has_attempted_;
@@ -91,8 +94,8 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   leases_.SetUsesQueue(lease);
   lease.queue.ticket = waiting.ticket;
   lease.queue.waiting_round = call.round;
-  // The request says whether clients of an older Holdfast version poll on these nodes. The holder
-  // may not know of them, above all if it releases by token (Q3).
+  // The request says whether clients of an older Holdfast version poll on these nodes. The client
+  // that releases the lock may not know of them, especially if it has only the release token (Q3).
   call.round->expects_pollers = nodes_.any_has_old_clients();
 
   std::optional<QueueEntryId>& previous = lease.queue.previous_entry;
@@ -197,14 +200,14 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     const Failure::Kind kind = FailureKindOf(votes);
     const bool is_contended = kind == Failure::Kind::kHeld || kind == Failure::Kind::kUndecided;
     if (round.queue.denied.none() || is_contended) return NextAction::Fail(kind);
-    // Nodes deny the queue. That may concern one name or end soon, so only this call polls
-    // (rule 12).
+    // Some nodes do not permit queuing. That may concern only one lock, or end soon, so only this
+    // call polls (rule 12).
     call.waiting.polls_until = now + kPollTimeAfterDenial;
     return {NextAction::Step::kRequeue};
   }
   if (round.lease().share.needs_preferred_slot) {
     // An attempt that accepts only one particular permit holds up the queue until that permit is
-    // free, so it is replaced soon.
+    // free. So the call soon makes a new attempt instead.
     if (call.waiting.has_split_vote) return {};
     call.waiting.has_split_vote = true;
     WakeAt(call, now + SplitVoteDelay(votes, call.slot.slot_mismatch_count));
@@ -221,7 +224,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
       SchedulePoll(call, now);
     }
   } else if (pending == 0) {
-    // The request has refreshed the presence key on each node that has queued it.
+    // Each node that has queued the request has also refreshed the key that shows this client to be
+    // alive.
     const bool is_queued_everywhere = (nodes_.listening() - round.queue.queued).none();
     if (is_queued_everywhere) {
       presence_refreshed_at_ = std::max(presence_refreshed_at_, round.sent_at());
@@ -239,7 +243,7 @@ NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
   Round& round = *call.round;
   if (call.names.size() > 1) {
     // The caller releases this name, and requests all its names in the same socket write. If
-    // another name is held by now, it queues for that one with its old ticket.
+    // another name is held by now, it queues for that one, and keeps its seniority.
     RemoveWaiter(call);
     call.waiting.last_granted_name_index = std::exchange(call.waiting.name_index, -1);
     round.lease().queue.will_be_retaken = true;
@@ -318,8 +322,8 @@ WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_vi
   const std::optional<Notification> notification = ParseNotification(text);
   if (!notification) return {};
   Lease* const lease = leases_.FindQueued(notification->nonce);
-  // The attempt has ended, or only its token is known. A release by token leaves the queue entries,
-  // so nodes may still grant them afterwards.
+  // The attempt has ended, or this client has only its release token. A release with that token
+  // does not remove queue entries, so nodes may still grant the lock to them afterwards.
   if (lease == nullptr || lease->is_unconfirmed()) {
     if (notification->event == Event::kGrant) ReleaseStrayGrant(node, *notification, now);
     return {};
@@ -385,7 +389,8 @@ void WaitQueue::ReleaseStrayGrant(int node, const Notification& notification, Ti
   releases_.Start(stray, nullptr, now);
 }
 
-// A node that refuses to refresh the presence key will soon drop this client's queue entries.
+// If a node refuses to refresh the key that shows this client to be alive, it will soon drop the
+// client's queue entries.
 void WaitQueue::OnError(const Round& round, int node, std::string_view error) {
   if (round.kind() == RequestKind::kRefreshPresence && !error.starts_with("NOSCRIPT")) {
     ForgetEntries(node);

@@ -43,8 +43,8 @@ extern const Script kPurgeScript;         // Deletes the keys that outlast a loc
 // server has it, the handshake need not load scripts (docs/internals/locks.md, Loading scripts).
 extern const Script kReceiptScript;
 
-// Shows by its presence in the script cache that a server has served Holdfast's clients: every
-// client that can take locks loads it, and none runs it. Its text must never change (rule 14).
+// A script that is loaded but never run. Every client that can take locks loads it, so a server
+// that has it in its script cache has had such a client. Its text must never change (rule 14).
 inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8bbf56e6fcd54",
                                          "return 'holdfast'"};
 
@@ -53,7 +53,7 @@ inline constexpr Script kMarkerScript = {"marker", "311a81292bb0d1fa1ec3a0954ca8
 inline constexpr std::string_view kGuardKey = "holdfast:guard";
 
 // Returns the key of the guard hash on a node whose keys start with the hash tag `tag`. The tag is
-// empty unless the node is a seat: a cluster slot that votes.
+// empty unless the node is a hash slot of a Redis Cluster.
 inline std::string GuardKeyOf(std::string_view tag) { return std::string(tag).append(kGuardKey); }
 
 // Fencing counters stay below this bound, because Lua's numbers are exact only up to it.

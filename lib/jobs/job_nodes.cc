@@ -25,12 +25,12 @@ constexpr std::ptrdiff_t kRunsThatImplyResume = 10;
 enum JobReplyField {
   kJobReplyLockValue,
   kJobReplyLockTtl,
-  kJobReplyEntries,        // The votes for runs, and the refused times, as lines of text.
+  kJobReplyRunEntries,     // The votes for runs, and the refused times, as lines of text.
   kJobReplyRecord,         // The job's schedule, pause state and history.
   kJobReplyClock,          // The node's Unix time, in ms.
   kJobReplyPass,           // A token that the node has only while it is out of quarantine.
   kJobReplyQuarantineEnd,  // When the quarantine after a loss of data ends.
-  kJobReplyLostUpTo,       // The latest scheduled time whose vote the node may have lost.
+  kJobReplyVotesLostUpTo,  // The latest scheduled time whose vote the node may have lost.
   kJobReplySize,           // The number of elements.
 };
 
@@ -39,7 +39,7 @@ constexpr std::int64_t kTtlOfMissingLock = -2;
 
 // Older Holdfast versions store a pause or resume only as a line among the node's votes for runs.
 // Returns such a pause or resume, if the node's job record lacks it (J9).
-std::optional<JobPause> PauseByOlderVersion(const JobNode& node) {
+std::optional<JobPause> LegacyPauseOrResume(const JobNode& node) {
   const std::vector<RunEntry>& lines = node.entries.lines();
   const JobPause& stored = node.state.pause();
   const auto version_at = [&](JobTime time) {
@@ -81,9 +81,9 @@ void JobNode::Update(const QueryAnswer& answer) {
   answered = reply.size() == kJobReplySize && status.vote != Vote::kRefused;
   const std::string& failure = answered ? "quarantined" : answer.reason;
   failure_text = absl::StrCat(status.node, ": ", status.ready ? failure : status.reason);
-  awaits_first_use = status.cause == NodeCause::kFirstWait;
-  if (awaits_first_use) failure_text = status.reason;
-  entries_text = answered ? reply[kJobReplyEntries].text() : "";
+  is_in_first_use_wait = status.cause == NodeCause::kFirstWait;
+  if (is_in_first_use_wait) failure_text = status.reason;
+  entries_text = answered ? reply[kJobReplyRunEntries].text() : "";
   state_text = answered ? reply[kJobReplyRecord].text() : "";
   entries = RunEntries::Parse(entries_text);
   state = JobState::Parse(state_text);
@@ -104,14 +104,14 @@ void JobNode::Update(const QueryAnswer& answer) {
   // is out of quarantine.
   const holdfast::Reply pass = reply[kJobReplyPass];
   const holdfast::Reply quarantine_end = reply[kJobReplyQuarantineEnd];
-  has_failed_admission = status.vote == Vote::kError || status.vote == Vote::kDenied;
-  is_open = !pass.text().empty() && !has_failed_admission;
-  awaits_admission = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
+  has_failed_data_loss_check = status.vote == Vote::kError || status.vote == Vote::kDenied;
+  is_open = !pass.text().empty() && !has_failed_data_loss_check;
+  needs_data_loss_check = pass.text().empty() && ParseJobTime(quarantine_end.text()) <= now;
   incarnation = absl::StrCat(ToAbsl(pass.text()), ":", ToAbsl(quarantine_end.text()));
   has_guard = !quarantine_end.text().empty();
   // A node without its guard hash may have lost all data, and so its votes for any time until now.
   votes_lost_up_to =
-      has_guard ? ParseJobTime(reply[kJobReplyLostUpTo].text()) : now + kJobClockSlack;
+      has_guard ? ParseJobTime(reply[kJobReplyVotesLostUpTo].text()) : now + kJobClockSlack;
 }
 
 bool JobNode::IsAwaitingStartReport(const RunEntry& run_record) const {
@@ -134,7 +134,7 @@ JobTime JobNode::RefusesTimesUpTo(Unknown unknown) const {
 }
 
 JobTime JobNode::RemembersVotesAfter() const {
-  const JobTime oldest = has_failed_admission ? JobTime() : entries.OldestTime();
+  const JobTime oldest = has_failed_data_loss_check ? JobTime() : entries.OldestTime();
   return std::max(votes_lost_up_to, oldest == JobTime() ? now + kJobClockSlack : oldest);
 }
 
@@ -151,7 +151,7 @@ JobTime JobNodes::NthLatest(int n, const TimeOfNode& time_of) const {
   return n >= 1 && n <= std::ssize(times) ? times[n - 1] : JobTime();
 }
 
-JobTime JobNodes::EarliestBoundOfQuorum(const TimeOfNode& time_of) const {
+JobTime JobNodes::EarliestTimeCoveringQuorum(const TimeOfNode& time_of) const {
   return NthLatest(Count(&JobNode::answered) - quorum_ + 1, time_of);
 }
 
@@ -163,7 +163,7 @@ JobTime JobNodes::TimesRefusedUpTo(Unknown unknown) const {
 }
 
 JobTime JobNodes::VotesForgottenUpTo() const {
-  return EarliestBoundOfQuorum(
+  return EarliestTimeCoveringQuorum(
       [](const JobNode& node) { return node.has_guard ? node.votes_lost_up_to : JobTime(); });
 }
 
@@ -173,11 +173,11 @@ JobTime JobNodes::QuorumAcceptsTimesAfter(Unknown unknown) const {
   };
   // A voting node refuses times at most 1 s ahead of its clock, unless that clock was wrong (J3).
   // So the result is capped a little beyond that.
-  return std::min(EarliestBoundOfQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
+  return std::min(EarliestTimeCoveringQuorum(refuses_up_to), QuorumClock() + 2 * kJobClockSlack);
 }
 
 JobTime JobNodes::VotesRememberedAfter() const {
-  return EarliestBoundOfQuorum(&JobNode::RemembersVotesAfter);
+  return EarliestTimeCoveringQuorum(&JobNode::RemembersVotesAfter);
 }
 
 JobTime JobNodes::VotedOrRefusedUpTo() const {
@@ -211,7 +211,7 @@ std::optional<StartedRun> JobNodes::RunHoldingLock(const JobState& state) const 
 }
 
 std::string JobNodes::FirstUseWaitText() const {
-  const auto node = std::ranges::find_if(nodes_, &JobNode::awaits_first_use);
+  const auto node = std::ranges::find_if(nodes_, &JobNode::is_in_first_use_wait);
   return node == nodes_.end() ? "" : node->failure_text;
 }
 
@@ -244,7 +244,7 @@ void JobNodes::MergeInto(JobState& state) const {
   if (state.last_loaded_at() != JobTime() && QuorumAgrees(lacks_load_time))
     state.NoteLoadedAt(QuorumClock());
   for (const JobNode& node : nodes_) {
-    std::optional<JobPause> command = PauseByOlderVersion(node);
+    std::optional<JobPause> command = LegacyPauseOrResume(node);
     if (!command) continue;
     // If the job has kept running since the pause, it was resumed. This node has missed the resume,
     // and the other nodes have since trimmed its line (J9).

@@ -48,7 +48,7 @@ struct JobNode {
   bool answered = false;
   std::string failure_text = {};  // The node's name, and why it does not answer or vote.
   // Whether all nodes look newly installed, and so grant no locks until a one-time wait has passed.
-  bool awaits_first_use = false;
+  bool is_in_first_use_wait = false;
   JobTime now{};  // The node's clock.
   // A text that changes when the node restarts, loses its data, or leaves its quarantine.
   std::string incarnation = {};
@@ -56,12 +56,12 @@ struct JobNode {
   bool has_guard = false;
   bool is_open = false;  // Whether the node is out of the quarantine that follows a loss of data.
   // Whether the node stays out of the vote until a client checks it for lost data (admit.lua).
-  bool awaits_admission = false;
+  bool needs_data_loss_check = false;
   // The node may have lost its votes for scheduled times up to this one (J3).
   JobTime votes_lost_up_to{};
   // Whether the client's check for lost data has failed on this node. A loss may then be
   // undetected.
-  bool has_failed_admission = false;
+  bool has_failed_data_loss_check = false;
   bool is_locked = false;  // Whether the job's lock is held on this node.
   // The random ID of the attempt that holds the lock. Empty if no Holdfast client holds it.
   std::string lock_nonce = {};
@@ -137,7 +137,7 @@ class JobNodes {
   JobTime NthLatest(int n, const TimeOfNode& time_of) const;
   // Returns the earliest time T such that `time_of(node) <= T` holds for a quorum of nodes. Returns
   // zero if no quorum has answered.
-  JobTime EarliestBoundOfQuorum(const TimeOfNode& time_of) const;
+  JobTime EarliestTimeCoveringQuorum(const TimeOfNode& time_of) const;
   // The smallest number of refusing nodes that leaves no quorum.
   int nodes_to_block_quorum() const { return static_cast<int>(nodes_.size()) - quorum_ + 1; }
 

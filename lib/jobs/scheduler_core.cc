@@ -352,7 +352,7 @@ void SchedulerCore::TrackNodeRestartsAndHealth(int group, const JobNodes& nodes)
   for (std::size_t i = 0; i < nodes.all().size(); ++i) {
     const JobNode& node = nodes.all()[i];
     if (node.is_open) ++open_count;
-    if (node.awaits_admission) needs_readmission_ = true;
+    if (node.needs_data_loss_check) needs_readmission_ = true;
     const bool has_changed = incarnations[i] != node.incarnation;
     incarnations[i] = node.incarnation;
     // A node that has restarted or returned needs the records of all jobs before the next node

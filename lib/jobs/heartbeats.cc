@@ -13,7 +13,7 @@ namespace holdfast::core {
 namespace {
 
 // A scheduler counts as gone when its last heartbeat is this old.
-constexpr milliseconds kSilentAfter = 3 * kHeartbeatInterval;
+constexpr milliseconds kHeartbeatTimeout = 3 * kHeartbeatInterval;
 // How long a silent scheduler remains in the list of schedulers.
 constexpr milliseconds kSilentSchedulerListedFor = std::chrono::hours(1);
 // Reloads on different hosts count as one deployment if they are less than this time apart.
@@ -87,7 +87,7 @@ Heartbeats::Heartbeats(const QueryResult& result) {
 }
 
 bool Heartbeats::IsAlive(const SchedulerHeartbeat& heartbeat) const {
-  return !heartbeat.stopped && read_at_ < heartbeat.scheduler.seen + kSilentAfter;
+  return !heartbeat.stopped && read_at_ < heartbeat.scheduler.seen + kHeartbeatTimeout;
 }
 
 std::vector<SchedulerRecord> Heartbeats::Schedulers() const {

@@ -166,7 +166,7 @@ std::optional<JobVerdict> JobRules::GiveUpIfLate(const JobSpec& spec, JobTime no
 JobVerdict JobRules::AttemptOrWait(bool is_next_run_due, Unknown unknown) const {
   const JobNodes& nodes = situation_.nodes;
   if (!nodes.QuorumAgrees(&JobNode::is_open))
-    return {.why = nodes.WhyNodesDoNotVote(), .lacks_servers = true};
+    return {.why = nodes.WhyNodesDoNotVote(), .lacks_quorum = true};
   const auto accepts_time = [&](const JobNode& node) {
     return node.is_open && node.RefusesTimesUpTo(unknown) < situation_.time;
   };

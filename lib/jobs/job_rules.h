@@ -59,7 +59,7 @@ struct JobVerdict {
   JobTime start_by = JobTime::max();
   // With kAttempt: whether some node that can vote refuses the run's scheduled time.
   bool is_refused_by_some_node = false;
-  bool lacks_servers = false;  // With kWait: whether too few nodes can vote.
+  bool lacks_quorum = false;  // With kWait: whether too few nodes can vote.
 };
 
 // Decides whether to start, put off or give up the oldest run of a job that has no outcome yet.

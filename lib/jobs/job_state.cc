@@ -53,7 +53,7 @@ std::int64_t UnixMs(JobTime time) { return time.time_since_epoch().count(); }
 
 // Shortens a user's text, and replaces `separators` in it with blanks. The text must not add lines
 // or fields to the job record, or make it longer than job.lua reads.
-void FitIntoField(std::string& text, std::string_view separators = "\n") {
+void SanitizeField(std::string& text, std::string_view separators = "\n") {
   constexpr std::size_t kLongestField = 256;
   if (text.size() > kLongestField) text.resize(kLongestField);
   std::replace_if(
@@ -86,7 +86,7 @@ enum HeartbeatField {
 
 // Parses a heartbeat's list of the jobs that are ignored because their name is taken: "<hash of
 // name>=<user>:<hash of name>=<user>". A user's name has no colon.
-std::map<std::uint64_t, std::string> ParseConflicts(const std::string& text) {
+std::map<std::uint64_t, std::string> ParseNameConflicts(const std::string& text) {
   std::map<std::uint64_t, std::string> conflicts;
   for (const absl::string_view entry : absl::StrSplit(text, ':')) {
     const std::pair<std::string, std::string> parts =
@@ -193,7 +193,7 @@ std::optional<SchedulerHeartbeat> SchedulerHeartbeat::Parse(std::string_view lin
                             .loaded_at = ParseJobTime(fields[kHeartbeatLoadedAt]),
                             .job_name_sample = fields[kHeartbeatJobNameSample],
                             .stopped = fields[kHeartbeatStopped] == "1",
-                            .conflicts = ParseConflicts(conflicts)};
+                            .conflicts = ParseNameConflicts(conflicts)};
 }
 
 std::string SchedulerHeartbeat::Text() const {
@@ -351,16 +351,16 @@ void JobState::Merge(JobState other) {
 
 void JobState::SetResponsibleScheduler(const SchedulerHeartbeat& heartbeat, std::string_view origin,
                                        std::string user) {
-  FitIntoField(user);
+  SanitizeField(user);
   responsible_scheduler_ = {responsible_scheduler_.number + 1, schedule_.since,
                             Printable(origin, kMaxOriginLength), heartbeat, std::move(user)};
 }
 
 void JobState::MergeFact(StartedRun started) {
   JobRecord::Run& run = started.run;
-  FitIntoField(started.nonce, "\n:");
-  FitIntoField(run.outcome, "\n:");
-  FitIntoField(run.owner);
+  SanitizeField(started.nonce, "\n:");
+  SanitizeField(run.outcome, "\n:");
+  SanitizeField(run.owner);
   if (run.ended && run.outcome == "ok") last_success_ = std::max(last_success_, *run.ended);
   const auto [position, is_new] = runs_.try_emplace(run.planned, started);
   StartedRun& stored = position->second;
@@ -441,7 +441,7 @@ void JobState::JoinAndTrimGaps() {
 }
 
 void JobState::MergeFact(JobPause pause) {
-  FitIntoField(pause.by);
+  SanitizeField(pause.by);
   if (pause.rank() > pause_.rank()) pause_ = std::move(pause);
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 // A write fails if another client has changed the node since it was read. So SyncJob() tries to
 // write to each node up to this many times.
-constexpr int kMostWriteRounds = 5;
+constexpr int kMostWriteTries = 5;
 
 // Returns the text that the node's list of votes and refused times should have, so that it agrees
 // with the job record `state`.
@@ -40,10 +40,10 @@ std::string WantedRunEntriesText(const JobNode& node, const JobState& state,
 }
 
 // One call of SyncJob(). The callbacks of its queries keep it alive.
-class RunningSync : public std::enable_shared_from_this<RunningSync> {
+class JobSyncOperation : public std::enable_shared_from_this<JobSyncOperation> {
  public:
-  RunningSync(SendJobQuery send, const std::string& lock_key, JobState& state,
-              const std::optional<JobGap>& gap_to_give_up, JobSyncDone done)
+  JobSyncOperation(SendJobQuery send, const std::string& lock_key, JobState& state,
+                   const std::optional<JobGap>& gap_to_give_up, JobSyncDone done)
       : send_(std::move(send)),
         read_query_(ReadJobQuery(lock_key)),
         state_(state),
@@ -72,13 +72,13 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
       if (!node.answered) continue;
       std::string entries_text = WantedRunEntriesText(node, state_, gap_to_give_up_);
       if (entries_text == node.entries_text && state_text == node.state_text) continue;
-      if (write_rounds_ == kMostWriteRounds) {
+      if (write_tries_ == kMostWriteTries) {
         Finish(/*is_complete=*/false);
         return;
       }
       Write(i, std::move(entries_text), state_text);
     }
-    ++write_rounds_;
+    ++write_tries_;
     if (unanswered_writes_ == 0) Finish(/*is_complete=*/true);
   }
 
@@ -117,7 +117,7 @@ class RunningSync : public std::enable_shared_from_this<RunningSync> {
   const std::optional<JobGap> gap_to_give_up_;  // The scheduled times that the nodes are to refuse.
   JobSyncDone done_;                            // Gets the result of the sync.
   JobNodes nodes_;                              // The latest answer of each node.
-  int write_rounds_ = 0;  // How often writes were sent to the nodes that are out of date.
+  int write_tries_ = 0;  // How often writes were sent to the nodes that are out of date.
   int unanswered_writes_ = 0;
 };
 
@@ -161,8 +161,8 @@ bool QuorumHasChange(const JobNodes& nodes, const JobState& changed) {
 
 void SyncJob(SendJobQuery send, const std::string& lock_key, JobState& state,
              const std::optional<JobGap>& gap_to_give_up, JobSyncDone done) {
-  const auto sync = std::make_shared<RunningSync>(std::move(send), lock_key, state, gap_to_give_up,
-                                                  std::move(done));
+  const auto sync = std::make_shared<JobSyncOperation>(std::move(send), lock_key, state,
+                                                       gap_to_give_up, std::move(done));
   sync->Read();
 }
 

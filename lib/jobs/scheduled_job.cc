@@ -417,7 +417,7 @@ GapReason ScheduledJob::GapReasonForScheduleChange() const {
 
 ScheduledJob::NextStep ScheduledJob::ApplyVerdict(JobVerdict verdict) {
   if (verdict.kind == JobVerdict::Kind::kWait) {
-    return PostponeRun(verdict.why, verdict.lacks_servers ? "servers" : nullptr);
+    return PostponeRun(verdict.why, verdict.lacks_quorum ? "servers" : nullptr);
   }
   if (verdict.kind == JobVerdict::Kind::kAttempt) {
     pending_run_.start_by = verdict.start_by;

@@ -384,10 +384,10 @@ void SchedulerCore::LogHealthChange(int group, const JobNodes& nodes) {
   // the last such line only said that some nodes fail.
   const bool was_logged_recently =
       std::chrono::abs(host_.Now() - failure_logged_at_) < kOutageLogInterval;
-  const bool may_log = !was_logged_recently || health > last_logged_failure_;
+  const bool may_log = !was_logged_recently || health > health_at_logged_failure_;
   if (health == logged_health_ || !may_log || !unhealthy_groups_.contains(group)) return;
   logged_health_ = health;
-  last_logged_failure_ = health;
+  health_at_logged_failure_ = health;
   failure_logged_at_ = host_.Now();
   const std::string first_use_wait = nodes.FirstUseWaitText();
   if (!first_use_wait.empty()) {

@@ -210,7 +210,7 @@ class SchedulerCore {
   std::map<int, NodeHealth> unhealthy_groups_;  // The groups in which some node does not vote.
   NodeHealth logged_health_ = NodeHealth::kAllNodesVote;  // What the log last said about the nodes.
   // How many nodes could vote, according to the last log line about failing nodes.
-  NodeHealth last_logged_failure_ = NodeHealth::kAllNodesVote;
+  NodeHealth health_at_logged_failure_ = NodeHealth::kAllNodesVote;
   JobTime failure_logged_at_{};  // When that line was written.
   // Whether some node has lost its data, and will not vote until JobHost::ReadmitNodes() is called.
   bool needs_readmission_ = false;

@@ -28,7 +28,7 @@ TEST(AdmissionTest, AsksEachNewConnectionToAdmitIt) {
   h.AnswerState(0);
   EXPECT_EQ(h.admission.voting_state(0), VotingState::kVoting);
   EXPECT_EQ(h.admission.pass(0), "4711");
-  EXPECT_EQ(h.admission.config(0), "42");
+  EXPECT_EQ(h.admission.config_id(0), "42");
   EXPECT_EQ(h.Next(0), Admission::Request::kNone);
   EXPECT_EQ(h.admission.next_timer(), kNever);
 }

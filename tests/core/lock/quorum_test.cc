@@ -104,7 +104,7 @@ TEST(TallyTest, ResetForgetsTheRoundBefore) {
   tally.Reset(5, 3);
   for (int node = 0; node < 5; ++node) tally.Cast(node, Vote::kError, "no");
   tally.Reset(3, 2);
-  EXPECT_EQ(tally.nodes(), 3);
+  EXPECT_EQ(tally.node_count(), 3);
   EXPECT_EQ(tally.quorum(), 2);
   EXPECT_EQ(tally.count(Vote::kPending), 3);
   EXPECT_EQ(tally.reason(2), "");

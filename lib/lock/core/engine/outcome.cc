@@ -72,7 +72,7 @@ const char* SummaryOfOneServer(Failure::Kind kind, Vote vote) {
 
 // Returns the first part of the error message, for any failure except a held lock.
 std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
-  const int nodes = tally.nodes();
+  const int nodes = tally.node_count();
   if (nodes == 1) return SummaryOfOneServer(kind, tally.vote(0));
   const auto nodes_text = [&](Vote vote) { return NodeCountText(tally.count(vote), nodes); };
   switch (kind) {
@@ -96,7 +96,7 @@ std::string SummaryOf(Failure::Kind kind, const Tally& tally) {
 
 std::optional<milliseconds> TimeUntilFree(const Votes& votes) {
   std::vector<milliseconds> free_in;
-  for (int node = 0; node < votes.nodes(); ++node) {
+  for (int node = 0; node < votes.node_count(); ++node) {
     const Vote vote = votes.vote(node);
     if (vote == Vote::kGranted) free_in.emplace_back(0);
     if (vote == Vote::kHeld && votes.views[node].ttl) free_in.push_back(*votes.views[node].ttl);
@@ -130,7 +130,7 @@ Failure::Kind FailureKindOf(const Tally& tally) {
 
 std::vector<NodeVote> VotesWithReasons(const Votes& votes, std::span<const std::string> nodes) {
   std::vector<NodeVote> node_votes;
-  for (int node = 0; node < votes.nodes(); ++node) {
+  for (int node = 0; node < votes.node_count(); ++node) {
     const Vote vote = votes.vote(node);
     std::string reason = votes.reason(node);
     if (vote == Vote::kHeld) reason = HeldText(votes.views[node]);

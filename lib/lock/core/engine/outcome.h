@@ -42,7 +42,7 @@ struct Votes : Tally {
   bool HasLimitMismatch() const { return PreventsQuorum(limit_mismatch.count()); }
   // Returns the node's entry in `views`, which it creates if necessary.
   NodeView& ViewOf(int node) {
-    views.resize(nodes());
+    views.resize(node_count());
     return views[node];
   }
 };

@@ -29,7 +29,7 @@ constexpr int kBlockingAttemptsPerCycle = 24;
 
 nanoseconds SplitVoteDelay(const Votes& votes, int earlier_splits) {
   nanoseconds delay = kMinSplitVoteDelay * (1 << std::min(earlier_splits, kMaxDelayDoublings));
-  for (int node = 0; node < votes.nodes(); ++node) {
+  for (int node = 0; node < votes.node_count(); ++node) {
     delay = std::max(delay, votes.round_trips[node] * 5 / 4);  // A round trip, and a margin.
   }
   return delay;

@@ -19,7 +19,7 @@ constexpr milliseconds kMaxProbeTtl{5'000};
 // `failed_step`.
 void MergeProbeVotes(std::vector<NodeVote> latest, const Round& round, const char* failed_step,
                      std::vector<NodeVote>& votes) {
-  for (int node = 0; node < round.votes.nodes(); ++node) {
+  for (int node = 0; node < round.votes.node_count(); ++node) {
     const bool has_passed = latest[node].vote == Vote::kGranted || round.skipped.test(node);
     if (has_passed || votes[node].vote != Vote::kGranted) continue;
     std::string& reason = latest[node].reason;

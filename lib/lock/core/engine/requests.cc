@@ -351,7 +351,7 @@ void WriteSharedLockArguments(CallRounds rounds, const Recipient& to, ScriptCall
   call.Argument(first.ttl.count());
   call.Argument(DeadlineOnNode(first, to));
   call.Argument(HandoverPassOf(first.lease(), to));
-  call.Argument(to.config);
+  call.Argument(to.config_id);
   call.Argument(kCounterRetention.count());
   call.Argument(to.owner);
   call.Argument(names_per_lease);
@@ -596,7 +596,7 @@ void WriteNodeArguments(const Round& round, const Recipient& to, ScriptCall& cal
   const RequestTraits& traits = TraitsOf(round);
   if (!traits.sends_ttl()) return;
   const std::string_view pass_or_config =
-      traits.keys == RequestTraits::kCreates ? to.pass : to.config;
+      traits.keys == RequestTraits::kCreates ? to.pass : to.config_id;
   call.ArgumentsOfServer(DeadlineOnNode(round, to), pass_or_config);
 }
 

@@ -100,7 +100,7 @@ NextAction RunRecords::DecideRunRecord(const Round& round) {
   const int refused = votes.count(Vote::kHeld) + votes.count(Vote::kAbsent) +
                       votes.count(Vote::kLate) + votes.count(Vote::kQuarantined) +
                       votes.count(Vote::kDenied);
-  round.lease().job->must_withdraw_record = refused < votes.nodes();
+  round.lease().job->must_withdraw_record = refused < votes.node_count();
   NextAction next = NextAction::Fail(FailureKindOf(votes));
   if (next.kind == Failure::Kind::kHeld || next.kind == Failure::Kind::kLost) {
     next =

@@ -569,7 +569,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   }
   node.is_proven_never_locked = answer.at(GuardReply::kIsProvenNeverLocked).text() == "1";
   node.may_lack_counters = answer.at(GuardReply::kMayLackCounters).text() == "1";
-  node.config = answer.at(GuardReply::kConfigId).text();
+  node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
   if (node.quarantine_cause == QuarantineCause::kDeclaredNew) node.had_guard = false;

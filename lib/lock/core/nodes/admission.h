@@ -148,7 +148,7 @@ class Admission {
   // carry the present one, so a client that has missed a quarantine gets no lock.
   std::string_view pass(int node) const { return nodes_[node].pass; }
   // Returns the ID of the node's stored configuration, which requests to extend a lock must carry.
-  std::string_view config(int node) const { return nodes_[node].config; }
+  std::string_view config_id(int node) const { return nodes_[node].config_id; }
   // Returns the nodes that count towards the quorum for extending a lock: all voters, and each
   // quarantined node unless it has replaced a master that may still grant locks.
   NodeSet extending_nodes(TimePoint now) const;

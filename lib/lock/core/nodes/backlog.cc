@@ -29,7 +29,7 @@ std::optional<int> Backlogs::DecidingNode(NodeSet voters, int quorum) const {
   auto end = lengths.begin();
   for (int node = 0; node < static_cast<int>(per_node_.size()); ++node) {
     if (!voters.test(node)) continue;
-    *end = {per_node_[node].requests(), node};
+    *end = {per_node_[node].request_count(), node};
     ++end;
   }
   const auto deciding = lengths.begin() + quorum - 1;

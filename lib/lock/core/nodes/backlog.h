@@ -17,22 +17,22 @@ namespace holdfast::core {
 class Backlog {
  public:
   void OnSent(std::size_t requests, TimePoint now) {
-    if (requests_ == 0) progressed_at_ = now;
-    requests_ += requests;
+    if (request_count_ == 0) progressed_at_ = now;
+    request_count_ += requests;
   }
   // Removes one request, which was answered or is known to get no answer.
   void OnAnswer(TimePoint now) {
-    --requests_;
+    --request_count_;
     progressed_at_ = now;
   }
 
-  std::size_t requests() const { return requests_; }
+  std::size_t request_count() const { return request_count_; }
 
   // Whether the node has many unanswered requests, and has been silent for a while. The silence is
   // measured only up to `last_answer_at`, the latest answer of any node, because the client may not
   // have read its sockets since then.
   bool IsStalled(TimePoint last_answer_at) const {
-    return requests_ >= kMinStalledRequests &&
+    return request_count_ >= kMinStalledRequests &&
            last_answer_at - progressed_at_ >= kMinStalledSilence;
   }
 
@@ -43,7 +43,7 @@ class Backlog {
   static constexpr milliseconds kMinStalledSilence{50};
 
  private:
-  std::size_t requests_ = 0;
+  std::size_t request_count_ = 0;
   TimePoint progressed_at_ = kLongAgo;  // The time of the latest answer, or of the backlog's start.
 };
 

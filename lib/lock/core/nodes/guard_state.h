@@ -215,7 +215,7 @@ struct GuardState {
   // A value that changes with each quarantine, and that acquire requests must carry. Empty while
   // the node is in quarantine.
   std::string pass;
-  std::string config;  // The ID of the stored configuration, which extensions must carry.
+  std::string config_id;  // The ID of the stored configuration, which extensions must carry.
   QuarantineCause quarantine_cause = QuarantineCause::kUnknown;
   bool was_quarantine_over = false;  // No quarantine time was left when the node answered.
   std::int64_t largest_counter = 0;  // The largest fencing counter that the node has stored.

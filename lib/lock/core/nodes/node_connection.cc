@@ -76,14 +76,14 @@ Heartbeat::Heartbeat(milliseconds node_timeout, TimePoint first_sent_at)
 // A command to a server that is already stale proves nothing.
 void Heartbeat::OnSent(TimePoint now, std::size_t answers) {
   last_sent_at_ = now;
-  unanswered_ += answers;
+  answers_due_ += answers;
   if (answers_until_watched_ > 0 || IsStale(now)) return;
   watched_sent_at_ = now;
-  answers_until_watched_ = unanswered_ - answers + 1;
+  answers_until_watched_ = answers_due_ - answers + 1;
 }
 
 void Heartbeat::OnReply() {
-  if (unanswered_ > 0) --unanswered_;
+  if (answers_due_ > 0) --answers_due_;
   if (answers_until_watched_ == 0) return;
   --answers_until_watched_;
   if (answers_until_watched_ == 0) alive_at_ = watched_sent_at_;

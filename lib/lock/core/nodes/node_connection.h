@@ -63,7 +63,7 @@ class Heartbeat {
   // How many more answers must arrive to prove that the server was alive at `watched_sent_at_`, or
   // 0 if no such proof is awaited.
   std::uint64_t answers_until_watched_ = 0;
-  std::uint64_t unanswered_ = 0;  // How many answers are due in all.
+  std::uint64_t answers_due_ = 0;  // How many answers are due in all.
 };
 
 // Returns why the master of a Sentinel group is refused as a voter, or an empty text. It is refused

@@ -407,7 +407,7 @@ Recipient NodeTable::PrepareRequest(int node, bool joins_queue, TimePoint now) {
           // Only a request with the node's pass can grant a lock. A release needs it too, because
           // it may hand the lock to the next in the queue.
           .pass = admission_.voters().test(node) ? admission_.pass(node) : std::string_view(),
-          .config = admission_.config(node),
+          .config_id = admission_.config_id(node),
           .clock_offset_ms = nodes_[node].clock_offset_ms,
           .needs_one_slot = nodes_needing_one_slot_.test(node),
           .owner = context_.options.owner,

@@ -138,10 +138,10 @@ std::string SubscriberText(std::uint64_t subscriber);
 struct Recipient {
   int node = 0;
   std::string_view guard_key;  // The hash that records whether the node may grant locks.
-  // The node compares `pass` and `config` with the values in that hash, and so refuses a client
+  // The node compares `pass` and `config_id` with the values in that hash, and so refuses a client
   // that has missed a quarantine or a reconfiguration.
   std::string_view pass;             // Empty if the node does not vote.
-  std::string_view config;           // The ID of the node's stored configuration.
+  std::string_view config_id;        // The ID of the node's stored configuration.
   std::int64_t clock_offset_ms = 0;  // The node's Unix time minus this machine's clock.
   bool needs_one_slot = false;       // The node needs all keys of a script in one hash slot.
   std::string_view owner;            // The text that others see as the holder of a lock.

@@ -6,7 +6,7 @@ namespace holdfast::core {
 
 void Tally::Reset(int nodes, int quorum) {
   quorum_ = static_cast<std::uint8_t>(quorum);
-  nodes_ = static_cast<std::uint8_t>(nodes);
+  node_count_ = static_cast<std::uint8_t>(nodes);
   votes_.fill(Vote::kPending);
   counts_ = {};
   counts_[static_cast<std::size_t>(Vote::kPending)] = static_cast<std::uint8_t>(nodes);
@@ -16,7 +16,7 @@ void Tally::Reset(int nodes, int quorum) {
 void Tally::Cast(int node, Vote vote, std::string reason, NodeCause cause) {
   const bool is_first_vote = RecordIfFirst(node, vote);
   if (!is_first_vote) return;
-  reasons_.resize(nodes_);
+  reasons_.resize(node_count_);
   reasons_[node] = {std::move(reason), cause};
 }
 

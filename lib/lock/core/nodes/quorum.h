@@ -114,7 +114,7 @@ class Tally {
 
   Verdict verdict() const;
   int quorum() const { return quorum_; }
-  int nodes() const { return nodes_; }
+  int node_count() const { return node_count_; }
   int count(Vote vote) const { return counts_[static_cast<std::size_t>(vote)]; }
   Vote vote(int node) const { return votes_[node]; }
   // The explanation that came with the node's vote, or an empty text.
@@ -125,13 +125,13 @@ class Tally {
   }
   NodeSet nodes_with(Vote vote) const {
     NodeSet found;
-    for (int node = 0; node < nodes_; ++node) {
+    for (int node = 0; node < node_count_; ++node) {
       if (votes_[node] == vote) found.set(node);
     }
     return found;
   }
   // Whether a quorum is impossible if `count` nodes do not grant.
-  bool PreventsQuorum(int count) const { return nodes_ - count < quorum_; }
+  bool PreventsQuorum(int count) const { return node_count_ - count < quorum_; }
 
  private:
   // Why a node has voted as it has.
@@ -151,7 +151,7 @@ class Tally {
 
   std::vector<Reason> reasons_;  // One for each node, or empty if no vote has had a reason.
   std::uint8_t quorum_ = 0;
-  std::uint8_t nodes_ = 0;
+  std::uint8_t node_count_ = 0;
   std::array<Vote, kMaxNodes> votes_ = {};
   std::array<std::uint8_t, kVoteKindCount> counts_ = {};  // How many nodes have each kind of vote.
 };

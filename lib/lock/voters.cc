@@ -168,7 +168,7 @@ core::AdmissionOptions CommonAdmission(const ClientOptions& options) {
   admission.max_ttl = options.max_ttl;
   admission.trust_persistence = options.trust_persistence;
   admission.new_installation = options.new_installation;
-  admission.writes_missing_guards = !options.read_only || options.new_installation;
+  admission.sets_up_empty_nodes = !options.read_only || options.new_installation;
   return admission;
 }
 

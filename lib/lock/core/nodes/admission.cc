@@ -17,7 +17,7 @@ namespace {
 constexpr milliseconds kMismatchPollInterval{5'000};
 
 // How often a cluster's stored configuration is read, to notice a new one.
-constexpr milliseconds kWitnessPollInterval{5'000};
+constexpr milliseconds kClusterConfigPollInterval{5'000};
 
 // How often a node that is proven never to have had a lock is checked again, because `holdfast
 // init` may shorten its quarantine at any moment.
@@ -56,7 +56,7 @@ QuarantineCause ParseQuarantineCause(ReplyView field) {
 }
 
 // Reads a duration in milliseconds from an answer of admit.lua or open.lua.
-milliseconds ParseGuardDuration(ReplyView field_ms) {
+milliseconds ParseAnswerDuration(ReplyView field_ms) {
   return milliseconds(std::clamp<std::int64_t>(field_ms.integer(), 0, kMaxAnswerDurationMs));
 }
 
@@ -74,7 +74,7 @@ struct AdmitArguments {
   bool trusts_persistence = false;   // A restart alone needs no quarantine.
   bool is_new_installation = false;  // The user declares that the servers have never had a lock.
   // The node is known to have had data, so missing metadata means a loss, not a new server.
-  bool was_wiped = false;
+  bool has_had_data = false;
   bool reconfigures = false;  // Our configuration replaces the stored one.
   // The server persists each write. With nullopt, the stored value stays.
   std::optional<bool> is_durable;
@@ -112,7 +112,7 @@ void AppendAdmitArguments(const AdmitArguments& arguments, ScriptCall& call) {
   call.Argument(arguments.uptime_s);
   call.Argument(FlagArgument(arguments.trusts_persistence));
   call.Argument(FlagArgument(arguments.is_new_installation));
-  call.Argument(FlagArgument(arguments.was_wiped));
+  call.Argument(FlagArgument(arguments.has_had_data));
   call.Argument(FlagArgument(arguments.reconfigures));
   call.Argument(OptionalFlagArgument(arguments.is_durable));
   call.Argument(arguments.largest_counter_seen);
@@ -161,7 +161,7 @@ void Admission::OnConnected(int index, const HandshakeResult& handshake, TimePoi
   OnDisconnected(index);
   Node& node = nodes_[index];
   if (IsSeat(index)) {
-    RecordSeatServerChange(node, handshake);
+    RecordSlotServerChange(node, handshake);
   } else {
     guard_keys_[index] = GuardKeyOf(handshake.needs_one_slot ? kOneSlotTag : "");
     RecordAddressMove(index, handshake, now);
@@ -199,7 +199,7 @@ std::uint32_t Admission::AssignIncarnation(int index, const std::string& run_id)
   return incarnations_seen_;
 }
 
-void Admission::RecordSeatServerChange(Node& node, const HandshakeResult& handshake) {
+void Admission::RecordSlotServerChange(Node& node, const HandshakeResult& handshake) {
   if (node.run_id.empty() || node.run_id == handshake.info.run_id) return;
   if (node.server == handshake.server) {
     node.server_change = "its server was started again, and may lack locks";
@@ -237,7 +237,7 @@ void Admission::OnDisconnected(int index) {
   history.incarnation = node.incarnation;
   history.server = std::move(node.server);
   history.server_change = std::move(node.server_change);
-  history.had_guard = node.had_guard;
+  history.had_metadata = node.had_metadata;
   history.largest_counter_seen = node.largest_counter_seen;
   history.quarantine_end_when_open = std::move(node.quarantine_end_when_open);
   history.last_served_at = node.last_served_at;
@@ -257,7 +257,7 @@ void Admission::OnNotOpen(int index) {
   const absl::Cleanup update_voters = [this] { UpdateVoters(); };
   Node& node = nodes_[index];
   node.is_guard_info_current = false;
-  node.had_guard = true;
+  node.had_metadata = true;
   // The answer to a pending request may describe the node's earlier state, so it is ignored.
   node.request_sent_at = kLongAgo;
 }
@@ -266,13 +266,13 @@ void Admission::OnNotOpen(int index) {
 
 void Admission::OnFirstCheckEnded(int index) {
   nodes_[index].has_first_check_ended = true;
-  UpdateWitnessState();
+  UpdateClusterAgreement();
 }
 
 // Only one configuration can be stored on a majority of the three witness slots. A disconnected
 // slot counts with its last answer. Once the majority has agreed with our configuration, that stays
 // valid until a majority reports another one.
-void Admission::UpdateWitnessState() {
+void Admission::UpdateClusterAgreement() {
   if (!AreOwnNodesWitnesses()) return;
   const auto is_true_of_majority = [&](auto predicate) {
     return std::ranges::count_if(nodes_, predicate) > node_count() / 2;
@@ -373,7 +373,7 @@ TimePoint Admission::NextPeriodicReadAt(int index) const {
   if (node.quarantine_cause == QuarantineCause::kDeclaredNew)
     return last_read_at + kGuardPollInterval;
   if (node.is_proven_never_locked) return last_read_at + kNeverLockedPollInterval;
-  if (AreOwnNodesWitnesses()) return last_read_at + kWitnessPollInterval;
+  if (AreOwnNodesWitnesses()) return last_read_at + kClusterConfigPollInterval;
   if (node.handshake.durable && !IsSeat(index)) return last_read_at + kDurableRecheckInterval;
   if (ShouldRecordKeyPrefix()) return last_read_at + kPrefixRefreshInterval;
   return kNever;
@@ -450,7 +450,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.trusts_persistence = options_.trust_persistence && handshake.durable &&
                                  !may_have_foreign_data && !info.was_clock_set_back;
   arguments.is_new_installation = options_.new_installation;
-  arguments.was_wiped = node.had_guard || info.flushed || info.evicted;
+  arguments.has_had_data = node.had_metadata || info.flushed || info.evicted;
   arguments.reconfigures = reconfigures;
   // Only the first check on a connection reports whether the server is durable. That setting may
   // change later, and a client with a more recent handshake may have stored the new value.
@@ -462,7 +462,7 @@ void Admission::WriteAdmitArguments(int index, bool reconfigures, std::int64_t u
   arguments.overlap = handshake.overlap;
   arguments.is_overlap_exact = handshake.min_replicas.has_value() && !node.was_guard_read;
   if (info.is_redis_8_or_later()) arguments.has_io_threads = info.io_threads;
-  arguments.is_read_only = !options_.writes_missing_guards;
+  arguments.is_read_only = !options_.sets_up_empty_nodes;
   arguments.quarantine_end_when_open = node.quarantine_end_when_open;
   SetPreviousServerArguments(node, arguments);
   if (ShouldRecordKeyPrefix()) arguments.key_prefix_entry = PrefixEntry(*options_.key_prefix);
@@ -496,22 +496,22 @@ void Admission::OnAnswer(int index, ReplyView answer, TimePoint now) {
   } else if (kind == "STATE" && IsValidStateAnswer(answer)) {
     ReadStateAnswer(node, answer, now);
   } else if (kind == "EMPTY") {
-    const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kEmptyCause));
-    OnNoAnswer(index, NotSetUpProblem(index, cause), now);
+    const QuarantineCause cause = ParseQuarantineCause(answer.at(GuardReply::kCauseInEmptyAnswer));
+    OnNoAnswer(index, ProblemOfEmptyNode(index, cause), now);
     return;
   } else {
     OnNoAnswer(index, {Vote::kError, kUnparsableReplyReason}, now);
     return;
   }
-  UpdateWitnessState();
+  UpdateClusterAgreement();
   UpdateRefusals();
 }
 
 void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
   const std::string_view stored = answer.at(GuardReply::kStoredFingerprint).text();
-  const milliseconds stored_max_ttl = ParseGuardDuration(answer.at(GuardReply::kStoredMaxTtlMs));
+  const milliseconds stored_max_ttl = ParseAnswerDuration(answer.at(GuardReply::kStoredMaxTtlMs));
   Node& node = nodes_[index];
-  node.had_guard = true;
+  node.had_metadata = true;
   node.was_guard_read = true;
   node.is_guard_info_current = true;
   node.last_mismatch = MismatchText(index, stored);
@@ -523,7 +523,7 @@ void Admission::ReadMismatchAnswer(int index, ReplyView answer, TimePoint now) {
 }
 
 void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
-  node.had_guard = true;
+  node.had_metadata = true;
   node.was_guard_read = true;
   node.is_guard_info_current = true;
   node.retry_at = kLongAgo;
@@ -537,7 +537,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   const bool has_pass = !node.pass.empty();
 
   const std::string_view end_text = answer.at(GuardReply::kQuarantineEnd).text();
-  const milliseconds time_left = ParseGuardDuration(answer.at(GuardReply::kQuarantineLeftMs));
+  const milliseconds time_left = ParseAnswerDuration(answer.at(GuardReply::kQuarantineLeftMs));
   const bool is_same_quarantine = node.quarantine_end_text == end_text;
   const bool is_over = time_left == milliseconds(0);
   // A quarantine that was already over keeps its end. Otherwise it would seem to end again with
@@ -561,7 +561,8 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.previous_server_served_at = kLongAgo;
 
   if (answer.size() > GuardReply::kRunIdSeenByScripts) {
-    node.is_info_hidden = answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
+    node.is_info_hidden_from_scripts =
+        answer.at(GuardReply::kRunIdSeenByScripts).text() != node.run_id;
   }
   if (answer.size() > GuardReply::kKeyPrefixes && options_.key_prefix) {
     const std::string_view prefixes = answer.at(GuardReply::kKeyPrefixes).text();
@@ -572,7 +573,7 @@ void Admission::ReadStateAnswer(Node& node, ReplyView answer, TimePoint now) {
   node.config_id = answer.at(GuardReply::kConfigId).text();
   node.quarantine_end_text = end_text;
   node.quarantine_cause = ParseQuarantineCause(answer.at(GuardReply::kQuarantineCause));
-  if (node.quarantine_cause == QuarantineCause::kDeclaredNew) node.had_guard = false;
+  if (node.quarantine_cause == QuarantineCause::kDeclaredNew) node.had_metadata = false;
   if (has_pass) node.server_change.clear();
   if (has_pass || node.largest_counter > 0) OnEvidenceOfEarlierLocks();
 }

@@ -188,7 +188,7 @@ class Admission {
 
   // For a node that is a cluster slot: records whether its server was restarted or replaced, so
   // that messages can say so.
-  static void RecordSeatServerChange(Node& node, const HandshakeResult& handshake);
+  static void RecordSlotServerChange(Node& node, const HandshakeResult& handshake);
   // If the node's address leads to another run_id than before, records when the previous server
   // last served.
   void RecordAddressMove(int node, const HandshakeResult& handshake, TimePoint now);
@@ -214,7 +214,7 @@ class Admission {
   void ReadMismatchAnswer(int node, ReplyView answer, TimePoint now);
 
   // If our nodes store a cluster's configuration, computes whether their majority has ours.
-  void UpdateWitnessState();
+  void UpdateClusterAgreement();
   // Recomputes for each node the reason, if any, why it must not vote.
   void UpdateRefusals();
   void UpdateVoters();
@@ -234,7 +234,7 @@ class Admission {
   // Returns the message about how the `stored` configuration differs from ours.
   std::string MismatchText(int node, std::string_view stored) const;
   // Returns why an empty node does not vote for a read-only client, which cannot set it up.
-  NodeProblem NotSetUpProblem(int node, QuarantineCause cause) const;
+  NodeProblem ProblemOfEmptyNode(int node, QuarantineCause cause) const;
   std::string WhyQuarantined(int node, TimePoint now) const;
   // Whether the node could be a new server that has never had a lock. Only the user can know.
   bool MayBeNew(int node) const;

@@ -42,7 +42,7 @@ std::string FailOverWarning(const HandshakeResult& handshake) {
 }
 
 // Returns a warning if the client's options list only some of the Sentinels, or an empty text.
-std::string SentinelsWarning(const GroupView& group) {
+std::string UnlistedSentinelsWarning(const GroupView& group) {
   if (group.named_sentinels >= group.sentinels) return "";
   return "the client names " + std::to_string(group.named_sentinels) + " of its " +
          std::to_string(group.sentinels) +
@@ -60,7 +60,7 @@ constexpr char kHiddenInfoWarning[] =
     "and fail-overs, after which a lock could have two holders: allow +info, connect without the "
     "proxy, or use three independent servers";
 
-constexpr char kForcedQuarantine[] = "an operator has put it into quarantine";
+constexpr char kForcedQuarantineText[] = "an operator has put it into quarantine";
 
 // What has removed the data of a server while it was running.
 struct DataLoss {
@@ -206,11 +206,11 @@ bool Admission::MayBeNew(int index) const {
   return !options_.new_installation && !have_nodes_had_locks_;
 }
 
-NodeProblem Admission::NotSetUpProblem(int index, QuarantineCause cause) const {
+NodeProblem Admission::ProblemOfEmptyNode(int index, QuarantineCause cause) const {
   const DataLoss loss = FindDataLoss(QuarantineCause::kEmpty, nodes_[index].handshake.info);
   std::string reason;
   if (cause == QuarantineCause::kForced) {
-    reason = kForcedQuarantine;
+    reason = kForcedQuarantineText;
   } else if (loss.any()) {
     reason = DataLossText(loss);
   } else {
@@ -270,7 +270,7 @@ std::string Admission::WhyQuarantined(int index, TimePoint now) const {
   if (cause == QuarantineCause::kNoLockSinceStart) {
     return "it started recently, and may have had locks before";
   }
-  if (cause == QuarantineCause::kForced) return kForcedQuarantine;
+  if (cause == QuarantineCause::kForced) return kForcedQuarantineText;
   if (cause == QuarantineCause::kReconfigured) return "its configuration was changed";
   // A restarted master that had replicas looks the same as a promoted replica.
   if (cause == QuarantineCause::kCopiedData || !info.promotion_offset.empty()) {
@@ -317,8 +317,9 @@ std::string Admission::Warning(int index) const {
   };
   add(WarningKind::kEviction, EvictionWarning(handshake.info.maxmemory_policy));
   if (!handshake.info.cluster) add(WarningKind::kFailOver, FailOverWarning(handshake));
-  if (nodes_[index].is_info_hidden) add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
-  if (handshake.group) add(WarningKind::kFewSentinels, SentinelsWarning(*handshake.group));
+  if (nodes_[index].is_info_hidden_from_scripts)
+    add(WarningKind::kHiddenFailOver, kHiddenInfoWarning);
+  if (handshake.group) add(WarningKind::kFewSentinels, UnlistedSentinelsWarning(*handshake.group));
   if (handshake.acknowledges_before_fsync && options_.trust_persistence) {
     add(WarningKind::kIoThreads, kIoThreadsWarning);
   }

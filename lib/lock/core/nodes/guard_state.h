@@ -65,7 +65,7 @@ struct AdmissionOptions {
   bool trust_persistence = true;
   bool new_installation = false;  // The user declares that the servers have never had a lock.
   // Whether the client writes its metadata to a node that has none. False for a read-only client.
-  bool writes_missing_guards = true;
+  bool sets_up_empty_nodes = true;
   // The names of the warnings that the user has turned off.
   std::vector<std::string> acknowledged_warnings = {};
   // The client's key prefix, to compare with the other clients' prefixes that the nodes list. It is
@@ -104,7 +104,7 @@ struct GuardReply {
 
   // A read-only client gets the answer EMPTY from a node that is not set up. If an operator has
   // ordered a quarantine, this field of the answer says so.
-  static constexpr std::size_t kEmptyCause = 1;
+  static constexpr std::size_t kCauseInEmptyAnswer = 1;
 };
 
 // Why admit.lua last put a node into quarantine.
@@ -156,7 +156,7 @@ struct GuardState {
   // For messages: how the server of a cluster slot has changed. Cleared when the slot votes again.
   std::string server_change;
   // The node has had Holdfast's metadata before, so if that is missing, the node has lost data.
-  bool had_guard = false;
+  bool had_metadata = false;
 
   // The largest fencing counter that the node is known to have written. admit.lua compares this
   // member and the next with the stored values, to detect data that was rolled back.
@@ -223,7 +223,7 @@ struct GuardState {
   // fencing counters that it may have lost. The scripts call such a node `young`.
   bool may_lack_counters = false;
   // Scripts on the node cannot call INFO, or see another run_id in it than the handshake did.
-  bool is_info_hidden = false;
+  bool is_info_hidden_from_scripts = false;
   // The node stores a proof that its server has had no lock since its start, so `holdfast init` can
   // shorten its quarantine (rule 14).
   bool is_proven_never_locked = false;

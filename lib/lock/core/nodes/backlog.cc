@@ -14,10 +14,10 @@ constexpr std::size_t kMinBacklogForDecidingNode = 96;
 }  // namespace
 
 bool Backlogs::IsLeftBehind(int node, NodeSet others, int quorum) const {
-  if (!per_node_[node].IsStalled(any_answered_at_)) return false;
+  if (!per_node_[node].IsStalled(last_answer_at_)) return false;
   int responsive_nodes = 0;
   for (int other = 0; other < static_cast<int>(per_node_.size()); ++other) {
-    if (others.test(other) && !per_node_[other].IsStalled(any_answered_at_)) ++responsive_nodes;
+    if (others.test(other) && !per_node_[other].IsStalled(last_answer_at_)) ++responsive_nodes;
   }
   return responsive_nodes >= quorum;
 }

@@ -17,13 +17,13 @@ namespace holdfast::core {
 class Backlog {
  public:
   void OnSent(std::size_t requests, TimePoint now) {
-    if (request_count_ == 0) progressed_at_ = now;
+    if (request_count_ == 0) last_progress_at_ = now;
     request_count_ += requests;
   }
   // Removes one request, which was answered or is known to get no answer.
   void OnAnswer(TimePoint now) {
     --request_count_;
-    progressed_at_ = now;
+    last_progress_at_ = now;
   }
 
   std::size_t request_count() const { return request_count_; }
@@ -33,7 +33,7 @@ class Backlog {
   // have read its sockets since then.
   bool IsStalled(TimePoint last_answer_at) const {
     return request_count_ >= kMinStalledRequests &&
-           last_answer_at - progressed_at_ >= kMinStalledSilence;
+           last_answer_at - last_progress_at_ >= kMinStalledSilence;
   }
 
   // A node with fewer unanswered requests than this never counts as stalled.
@@ -44,7 +44,8 @@ class Backlog {
 
  private:
   std::size_t request_count_ = 0;
-  TimePoint progressed_at_ = kLongAgo;  // The time of the latest answer, or of the backlog's start.
+  TimePoint last_progress_at_ =
+      kLongAgo;  // The time of the latest answer, or of the backlog's start.
 };
 
 // The backlogs of all nodes.
@@ -59,7 +60,7 @@ class Backlogs {
   }
   void OnAnswer(int node, TimePoint now) {
     per_node_[node].OnAnswer(now);
-    any_answered_at_ = now;
+    last_answer_at_ = now;
   }
   // Removes a request that is known to get no answer.
   void OnNoAnswer(int node, TimePoint now) { per_node_[node].OnAnswer(now); }
@@ -75,7 +76,7 @@ class Backlogs {
 
  private:
   std::vector<Backlog> per_node_;
-  TimePoint any_answered_at_ = kLongAgo;  // When any node last answered.
+  TimePoint last_answer_at_ = kLongAgo;  // When any node last answered.
 };
 
 }  // namespace holdfast::core

@@ -17,7 +17,7 @@ namespace {
 constexpr std::int64_t kMaxUnixSeconds = 100'000'000'000;
 
 // Durations in a server's settings are capped at this value, about 11 days, to avoid overflows.
-constexpr std::int64_t kLongestNodeTimeoutMs = 1'000'000'000;
+constexpr std::int64_t kMaxSettingDurationMs = 1'000'000'000;
 
 // The default min-replicas-max-lag of Redis, for servers that do not report theirs.
 constexpr std::chrono::seconds kDefaultMaxReplicaLag{10};
@@ -105,7 +105,7 @@ void Handshake::Start(const Endpoint& endpoint, std::string_view client_name, bo
                       Pipeline& pipeline, TimePoint now, TimePoint deadline) {
   started_at_ = now;
   deadline_ = deadline;
-  has_only_user_ = HasOnlyUser(endpoint);
+  has_user_without_password_ = HasOnlyUser(endpoint);
   PushAuth(pipeline, HandshakeStep::kAuth, endpoint, deadline);
   PushName(pipeline, HandshakeStep::kSetClientName, client_name, deadline);
   PushSelect(pipeline, HandshakeStep::kSelect, endpoint, deadline);
@@ -154,8 +154,9 @@ Handshake::State Handshake::OnReply(Tag tag, ReplyView reply, Pipeline& pipeline
 }
 
 NodeProblem Handshake::ProblemOfStep(Tag tag, std::string_view error) const {
-  NodeProblem problem =
-      tag == HandshakeStep::kAuth ? AuthProblemOf(error, has_only_user_) : ProblemOf(error);
+  NodeProblem problem = tag == HandshakeStep::kAuth
+                            ? AuthProblemOf(error, has_user_without_password_)
+                            : ProblemOf(error);
   if (problem.vote != Vote::kError) return problem;
   if (tag == HandshakeStep::kAuth) {
     if (IsLoginUnsupported(error)) problem.vote = Vote::kRefused;
@@ -209,7 +210,7 @@ void Handshake::ReadMinReplicas(ReplyView reply) {
   result_.min_replicas = ParseNumber<int>(ConfigValue(reply, "min-replicas-to-write"));
   const int lag_s = ParseNumber<int>(ConfigValue(reply, "min-replicas-max-lag")).value_or(0);
   const milliseconds lag = lag_s > 0 ? std::chrono::seconds(lag_s) : kDefaultMaxReplicaLag;
-  result_.overlap = std::min(lag, milliseconds(kLongestNodeTimeoutMs)) + kLagCheckDelay;
+  result_.overlap = std::min(lag, milliseconds(kMaxSettingDurationMs)) + kLagCheckDelay;
 }
 
 // If CONFIG GET does not show io-threads, the value from INFO stays.
@@ -225,7 +226,7 @@ void Handshake::ReadNodeTimeout(ReplyView reply) {
   constexpr std::size_t kValueField = 1;  // CONFIG GET answers with the name and the value.
   const auto timeout_ms = ParseNumber<std::int64_t>(reply.at(kValueField).text()).value_or(0);
   result_.cluster_node_timeout =
-      milliseconds(std::clamp<std::int64_t>(timeout_ms, 0, kLongestNodeTimeoutMs));
+      milliseconds(std::clamp<std::int64_t>(timeout_ms, 0, kMaxSettingDurationMs));
 }
 
 void Handshake::ReadInfo(ReplyView reply) {

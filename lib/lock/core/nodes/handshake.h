@@ -117,8 +117,8 @@ class Handshake {
   State state_ = State::kUnderWay;
   TimePoint started_at_;
   TimePoint deadline_;
-  bool has_scripts_ = false;    // The server's cache already has the kHandshakeScripts.
-  bool has_only_user_ = false;  // The login has a user name, but no password.
+  bool has_scripts_ = false;                // The server's cache already has the kHandshakeScripts.
+  bool has_user_without_password_ = false;  // The login has a user name, but no password.
   HandshakeResult result_;
   NodeProblem problem_;
   // The first error reply. If a Sentinel could have given it, the failure is deferred until INFO

@@ -26,7 +26,7 @@ constexpr Tag kOldClientsCheckTag = kLinkTag - 1;
 // After a connection that lasted for this time, the next one may be made at once.
 constexpr milliseconds kMinStableConnectionAge{1'000};
 // The longest pause between two attempts while a caller waits.
-constexpr milliseconds kShortBackoff{50};
+constexpr milliseconds kMaxBackoffWhileCallerWaits{50};
 
 // The limits of the heartbeat's interval. More frequent heartbeats would burden the server, and
 // rarer ones would say too little about it.
@@ -48,7 +48,7 @@ constexpr std::string_view kFindOldScriptsCommand[] = {"SCRIPT",
 // The shortest time between two checks for those scripts.
 constexpr milliseconds kOldClientsCheckInterval{1'000};
 // If the ACL denies SCRIPT EXISTS, the next check waits this long, as the server logs each denial.
-constexpr milliseconds kPauseAfterDenial{60'000};
+constexpr milliseconds kCheckIntervalAfterAclDenial{60'000};
 
 // Whether a cluster's error says that the slot is on another server, or cannot be served at
 // present. A slot that is being migrated (ASK, TRYAGAIN) is still on this server.
@@ -452,7 +452,8 @@ void NodeConnection::CheckForOldClients(TimePoint now) {
 }
 
 void NodeConnection::OnOldClientsReply(ReplyView reply) {
-  if (reply.is_error() && IsDenial(reply.text())) next_old_clients_check_at_ += kPauseAfterDenial;
+  if (reply.is_error() && IsDenial(reply.text()))
+    next_old_clients_check_at_ += kCheckIntervalAfterAclDenial;
   // An error reply has no elements. Older clients are then assumed, because they cannot be ruled
   // out.
   bool found = reply.size() == 0;
@@ -530,13 +531,15 @@ void NodeConnection::ScheduleRetry() {
   should_retry_at_once_ = false;
   nanoseconds pause(0);
   if (!skips_backoff) pause = ReconnectPause(consecutive_failures_, listener_.Random());
-  if (Now() < short_backoff_until_) pause = std::min<nanoseconds>(pause, kShortBackoff);
+  if (Now() < short_backoff_until_)
+    pause = std::min<nanoseconds>(pause, kMaxBackoffWhileCallerWaits);
   io_.alarm->Set(pause, [self = shared_from_this()] { self->EndBackoff(); });
 }
 
 void NodeConnection::ShortenBackoff(TimePoint until) {
   short_backoff_until_ = std::max(short_backoff_until_, until);
-  if (state_ == State::kWaiting && io_.alarm->remaining() > kShortBackoff) ScheduleRetry();
+  if (state_ == State::kWaiting && io_.alarm->remaining() > kMaxBackoffWhileCallerWaits)
+    ScheduleRetry();
 }
 
 void NodeConnection::EndBackoff() {

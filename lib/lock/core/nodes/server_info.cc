@@ -23,7 +23,7 @@ bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsHexDigit(char c) { return IsDigit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F'); }
 
 // Whether `c` may occur in the name of a field of INFO.
-bool IsKeyCharacter(char c) {
+bool IsFieldNameCharacter(char c) {
   return IsDigit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-' ||
          c == '|' || c == '.';
 }
@@ -38,7 +38,7 @@ Line ParseLine(std::string_view line) {
   const std::size_t colon = line.find(':');
   if (colon == std::string_view::npos) return {};
   const std::string_view key = line.substr(0, colon);
-  if (!std::all_of(key.begin(), key.end(), IsKeyCharacter)) return {};
+  if (!std::all_of(key.begin(), key.end(), IsFieldNameCharacter)) return {};
   return {.key = key, .value = line.substr(colon + 1)};
 }
 

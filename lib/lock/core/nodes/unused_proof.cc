@@ -66,7 +66,7 @@ void NeverLockedProof::OnReply(int index, const holdfast::Reply& reply) {
   Server& server = servers_[index];
   server.awaits_reply = false;
   if (server.step != Step::kFindMarker) {
-    ReadExamination(server, reply);
+    ReadExamineReply(server, reply);
     return;
   }
   // A cached marker script usually means that the server may have had locks. But a health check may
@@ -74,7 +74,7 @@ void NeverLockedProof::OnReply(int index, const holdfast::Reply& reply) {
   server.step = ShowsNoMarker(reply) ? Step::kStoreProof : Step::kFindStoredProof;
 }
 
-void NeverLockedProof::ReadExamination(Server& server, const holdfast::Reply& reply) {
+void NeverLockedProof::ReadExamineReply(Server& server, const holdfast::Reply& reply) {
   const holdfast::Reply result = reply[0];
   const holdfast::Reply detail = reply[1];
   if (result.text() == "PROVEN") {

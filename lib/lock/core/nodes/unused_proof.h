@@ -86,7 +86,7 @@ class NeverLockedProof {
   // Whether the proof may be stored on the servers.
   bool MayStoreProof() const;
   // Handles a reply of examine.lua, and moves the server to its next step.
-  void ReadExamination(Server& server, const holdfast::Reply& reply);
+  void ReadExamineReply(Server& server, const holdfast::Reply& reply);
   // Ends the attempt, because `server` may have had a lock.
   void FailProof(const Server& server, const std::string& why);
 

@@ -69,7 +69,7 @@ class LockGroup final : public core::Transport,
   // ends the client: all its locks are lost, and its connections are closed.
   template <class Call>
   void Enter(Call&& call) {
-    const std::uint64_t callbacks_before = engine_->callback_count();
+    const std::uint64_t callbacks_before = engine_->completed_operation_count();
     // The user's observer may have run for long, so the time that the loop has cached may be old.
     if (options_.observer != nullptr) poll_set_.ForgetCachedTime();
     try {
@@ -82,7 +82,7 @@ class LockGroup final : public core::Transport,
       throw;
     }
     // The handlers of completed operations may make further requests, which can share one write.
-    const bool has_completed_operations = engine_->callback_count() != callbacks_before;
+    const bool has_completed_operations = engine_->completed_operation_count() != callbacks_before;
     if (has_completed_operations) poll_set_.AwaitHandlers();
     owner_.AfterCall(*this);
   }

@@ -179,7 +179,7 @@ class Engine {
   // must not be called again.
   void Abandon();
   // The number of acquisitions, extensions and releases that have ended.
-  std::uint64_t callback_count() const { return context_.completed_operations; }
+  std::uint64_t completed_operation_count() const { return context_.completed_operations; }
   // For a client that is closing: what its unconfirmed releases may have left on the nodes.
   Leftover leftover() const { return rounds_.leftover(); }
   // For a client that is closing: when a release must be repeated for the last time, because an

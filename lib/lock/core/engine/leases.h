@@ -33,19 +33,19 @@ class RecentNonces {
   explicit RecentNonces(std::size_t capacity) : capacity_(capacity) {}
 
   void Add(std::string_view nonce) {
-    const bool is_new = all_.emplace(nonce).second;
+    const bool is_new = nonces_.emplace(nonce).second;
     if (!is_new) return;
-    order_.emplace_back(nonce);
-    if (order_.size() <= capacity_) return;
-    all_.erase(order_.front());
-    order_.pop_front();
+    oldest_first_.emplace_back(nonce);
+    if (oldest_first_.size() <= capacity_) return;
+    nonces_.erase(oldest_first_.front());
+    oldest_first_.pop_front();
   }
-  bool Has(std::string_view nonce) const { return all_.contains(ToAbsl(nonce)); }
+  bool Has(std::string_view nonce) const { return nonces_.contains(ToAbsl(nonce)); }
 
  private:
   std::size_t capacity_;
-  std::deque<std::string> order_;
-  absl::flat_hash_set<std::string> all_;
+  std::deque<std::string> oldest_first_;
+  absl::flat_hash_set<std::string> nonces_;
 };
 
 // Keeps all leases. A lease is one attempt at a lock and, if that succeeds, the held lock.

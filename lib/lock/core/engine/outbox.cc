@@ -12,7 +12,7 @@ void Outbox::Add(Round& round, NodeSet nodes, bool with_text) {
         .with_text = with_text,
         .nodes = nodes,
         .writer = &ScriptWriterOf(round),
-        .names = round.lease().keys.size(),
+        .name_count = round.lease().keys.size(),
         .ttl = sends_ttl ? round.ttl : milliseconds(0),
         .deadline_ms = sends_ttl ? FloorMs(round.deadline) : 0}});
 }
@@ -39,7 +39,7 @@ bool Outbox::SelectNextCall() {
     next_ = 0;
     return false;
   }
-  properties_ = entries_[next_].properties;
+  call_properties_ = entries_[next_].properties;
   for (std::size_t count = CountJoinableRequests(); count > 0; --count) {
     Round* const round = entries_[next_].round;
     ++next_;
@@ -50,18 +50,18 @@ bool Outbox::SelectNextCall() {
 }
 
 std::size_t Outbox::CountJoinableRequests() const {
-  if (!properties_.is_joinable) return 1;
+  if (!call_properties_.is_joinable) return 1;
   // Each name has the key of its lock and that of its fencing counter.
-  const std::size_t keys_per_request = 2 * properties_.names;
+  const std::size_t keys_per_request = 2 * call_properties_.name_count;
   const std::size_t most =
       std::min({entries_.size() - next_, kMostJoinedCalls, kMostJoinedKeys / keys_per_request});
   std::size_t count = 1;
-  while (count < most && entries_[next_ + count].properties == properties_) ++count;
+  while (count < most && entries_[next_ + count].properties == call_properties_) ++count;
   return count;
 }
 
 const ScriptCall& Outbox::CallFor(const Recipient& to) {
-  const ScriptWriter& writer = *properties_.writer;
+  const ScriptWriter& writer = *call_properties_.writer;
   const Round& first = *rounds_.front();
   const bool has_same_keys = !has_seats_ && in_one_slot_ == to.needs_one_slot;
   if (writer.is_same_for_all_nodes && !call_.empty() && has_same_keys) {
@@ -70,7 +70,7 @@ const ScriptCall& Outbox::CallFor(const Recipient& to) {
   }
   in_one_slot_ = to.needs_one_slot;
   const Script& script = writer.script != nullptr ? *writer.script : *first.query->query.script;
-  call_.Clear(script, properties_.with_text);
+  call_.Clear(script, call_properties_.with_text);
   writer.write(rounds_, to, call_);
   return call_;
 }

@@ -41,7 +41,7 @@ class Outbox {
   // that get the call.
   std::span<Round* const> rounds() const { return rounds_; }
   std::span<const Tag> tags() const { return tags_; }
-  NodeSet nodes() const { return properties_.nodes; }
+  NodeSet nodes() const { return call_properties_.nodes; }
   // Returns the current call for one of these nodes. The result is valid until the next CallFor().
   const ScriptCall& CallFor(const Recipient& to);
 
@@ -54,7 +54,7 @@ class Outbox {
     // The script, and how its arguments are written. Add() chooses it, because the state of the
     // lock may change before the request is sent.
     const ScriptWriter* writer = nullptr;
-    std::size_t names = 0;  // The number of lock names in each request.
+    std::size_t name_count = 0;  // The number of lock names in each request.
     milliseconds ttl{0};
     std::int64_t deadline_ms = 0;
 
@@ -81,7 +81,7 @@ class Outbox {
   std::size_t next_ = 0;  // The index of the next entry to send.
 
   // The current call, which SelectNextCall() has selected.
-  CallProperties properties_;
+  CallProperties call_properties_;
   std::vector<Round*> rounds_;
   std::vector<Tag> tags_;
   ScriptCall call_{kAcquireScript, false};

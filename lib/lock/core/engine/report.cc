@@ -50,7 +50,7 @@ void EventReporter::OnAcquired(Lease& lease, const Acquisition& acquisition, Tim
   const nanoseconds took = now - acquisition.started_at;
   ++counters_.acquired;
   acquire_times_.Record(took);
-  if (acquisition.waiting.position > 0) queue_times_.Record(took);
+  if (acquisition.waiting.position > 0) queue_wait_times_.Record(took);
   lease.times = {
       .stats = &labels_->Of(acquisition.names.front()), .held_since = now, .waited = took};
   RecordDuration(took, lease.times.stats->wait);
@@ -186,18 +186,18 @@ void StatsSum::Add(const Stats& counters, const Histogram& acquire, const Histog
   }
   std::ranges::copy(counters.per_node, std::back_inserter(counters_.per_node));
   counters_.per_label = counters.per_label;
-  acquire_.Add(acquire);
-  extend_.Add(extend);
-  release_.Add(release);
-  queue_wait_.Add(queue_wait);
+  acquire_times_.Add(acquire);
+  extend_times_.Add(extend);
+  release_times_.Add(release);
+  queue_wait_times_.Add(queue_wait);
 }
 
 Stats StatsSum::Total() const {
   Stats total = counters_;
-  total.acquire = acquire_.Summary();
-  total.extend = extend_.Summary();
-  total.release = release_.Summary();
-  total.queue_wait = queue_wait_.Summary();
+  total.acquire = acquire_times_.Summary();
+  total.extend = extend_times_.Summary();
+  total.release = release_times_.Summary();
+  total.queue_wait = queue_wait_times_.Summary();
   return total;
 }
 

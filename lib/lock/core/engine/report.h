@@ -31,10 +31,10 @@ class StatsSum {
 
  private:
   Stats counters_;
-  Histogram acquire_;
-  Histogram extend_;
-  Histogram release_;
-  Histogram queue_wait_;
+  Histogram acquire_times_;
+  Histogram extend_times_;
+  Histogram release_times_;
+  Histogram queue_wait_times_;
 };
 
 // Counts the events of one engine, and passes them to the observer. Without an observer, it builds
@@ -73,7 +73,7 @@ class EventReporter {
   // Adds `counters`, and this engine's latencies and statistics per label, to `sum`.
   void AddTo(StatsSum& sum, Stats counters) const {
     counters.per_label = labels_->Snapshot();
-    sum.Add(counters, acquire_times_, extend_times_, release_times_, queue_times_);
+    sum.Add(counters, acquire_times_, extend_times_, release_times_, queue_wait_times_);
   }
 
  private:
@@ -83,7 +83,7 @@ class EventReporter {
   Histogram acquire_times_;
   Histogram extend_times_;
   Histogram release_times_;
-  Histogram queue_times_;
+  Histogram queue_wait_times_;
 };
 
 }  // namespace holdfast::core

@@ -45,21 +45,21 @@ void Validity::Confirm(int node, TimePoint until, std::uint32_t incarnation,
 }
 
 void Validity::KeepAsPrevious(int node) {
-  if (!has_previous_) std::fill(confirmed_.begin() + nodes(), confirmed_.end(), Confirmed());
+  if (!has_previous_) std::fill(confirmed_.begin() + node_count(), confirmed_.end(), Confirmed());
   has_previous_ = true;
-  confirmed_[nodes() + node] = confirmed_[node];
+  confirmed_[node_count() + node] = confirmed_[node];
 }
 
 void Validity::RemoveConfirmation(int node) {
   confirmed_[node] = {};
-  if (has_previous_) confirmed_[nodes() + node] = {};
+  if (has_previous_) confirmed_[node_count() + node] = {};
 }
 
 // Confirmations form a quorum only if their server processes all ran at the same moment. If they
 // did, they all ran when the newest of them was first seen, so only such moments are checked.
 TimePoint Validity::ValidUntil(int quorum) const {
   const TimePoint last = LatestExpiry();
-  if (IsConfirmedBy(quorum, last)) return last;
+  if (HasQuorumConfirmedExactly(quorum, last)) return last;
   TimePoint until = kLongAgo;
   for (const Confirmed& latest : All()) {
     if (latest.until <= until) continue;
@@ -70,7 +70,7 @@ TimePoint Validity::ValidUntil(int quorum) const {
 
 NodeSet Validity::ConfirmedBeyond(TimePoint time) const {
   NodeSet found;
-  for (std::size_t node = 0; node < nodes(); ++node) {
+  for (std::size_t node = 0; node < node_count(); ++node) {
     if (confirmed_[node].until > time) found.set(static_cast<int>(node));
   }
   return found;
@@ -82,7 +82,7 @@ TimePoint Validity::LatestExpiry() const {
   return last;
 }
 
-bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
+bool Validity::HasQuorumConfirmedExactly(int quorum, TimePoint until) const {
   // All server processes that are counted were running from the first to the last of these moments.
   std::uint32_t first_moment = 0;
   std::uint32_t last_moment = std::numeric_limits<std::uint32_t>::max();
@@ -103,7 +103,7 @@ bool Validity::IsConfirmedBy(int quorum, TimePoint until) const {
 TimePoint Validity::ValidUntilForServersAt(std::uint32_t moment, int quorum) const {
   std::array<Confirmed, kMaxNodes> votes;
   auto end = votes.begin();
-  for (std::size_t node = 0; node < nodes(); ++node) {
+  for (std::size_t node = 0; node < node_count(); ++node) {
     const Confirmed vote = ConfirmationOfServerAt(moment, node);
     if (vote.until == kLongAgo) continue;
     const auto same = std::find_if(votes.begin(), end, [&](const Confirmed& other) {
@@ -125,7 +125,7 @@ TimePoint Validity::ValidUntilForServersAt(std::uint32_t moment, int quorum) con
 
 Validity::Confirmed Validity::ConfirmationOfServerAt(std::uint32_t moment, std::size_t node) const {
   Confirmed latest;
-  for (std::size_t i = node; i < All().size(); i += nodes()) {
+  for (std::size_t i = node; i < All().size(); i += node_count()) {
     const Confirmed& confirmed = confirmed_[i];
     const bool was_running =
         confirmed.incarnation <= moment && moment <= confirmed.incarnations_seen;

@@ -59,12 +59,12 @@ class Validity {
     std::uint32_t incarnations_seen = 0;  // How many processes the client had seen when it asked.
   };
 
-  std::size_t nodes() const { return confirmed_.size() / 2; }
+  std::size_t node_count() const { return confirmed_.size() / 2; }
   // Each node's latest confirmation.
-  std::span<const Confirmed> Current() const { return {confirmed_.data(), nodes()}; }
+  std::span<const Confirmed> Current() const { return {confirmed_.data(), node_count()}; }
   // The latest confirmations, followed by those of the nodes' previous server processes, if any.
   std::span<const Confirmed> All() const {
-    return {confirmed_.data(), has_previous_ ? confirmed_.size() : nodes()};
+    return {confirmed_.data(), has_previous_ ? confirmed_.size() : node_count()};
   }
   // Copies the node's confirmation to the second half of `confirmed_`, before that of a new server
   // process replaces it.
@@ -73,7 +73,7 @@ class Validity {
   TimePoint LatestExpiry() const;
   // A fast check for the usual case, in which a quorum has confirmed exactly `until`. False can
   // also mean that a full check is needed.
-  bool IsConfirmedBy(int quorum, TimePoint until) const;
+  bool HasQuorumConfirmedExactly(int quorum, TimePoint until) const;
   // Returns the end of the validity, counting only the server processes that were running at
   // `moment`. Each node has one vote, and so does each server, even if two nodes lead to it.
   TimePoint ValidUntilForServersAt(std::uint32_t moment, int quorum) const;

@@ -82,7 +82,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.started_at = now;
   call.deadline = options.wait.count() > 0 ? now + options.wait : context_.Deadline(now);
   call.waiting = {.name_index = names.size() == 1 ? 0 : -1};
-  call.slot = {};
+  call.shared_lock = {};
   call.job.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
@@ -351,8 +351,8 @@ bool Acquirer::AllowExtraAttempt(Acquisition& call, const NextAction& failure,
                                  TimePoint now) const {
   if (!LacksAnswers(failure.kind) || failure.is_final || now >= call.deadline) return false;
   const NodeSet broken = call.round->lease().on_nodes.lost_answer & nodes_.reconnecting();
-  if ((broken - call.gave_extra_attempt).none()) return false;
-  call.gave_extra_attempt |= broken;
+  if ((broken - call.extra_attempt_nodes).none()) return false;
+  call.extra_attempt_nodes |= broken;
   return true;
 }
 

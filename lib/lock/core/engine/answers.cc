@@ -222,7 +222,7 @@ std::optional<Notification> ParseNotification(std::string_view text) {
   if (expires_in_ms) event = Event::kExpiry;
   return Notification{.nonce = ToStd(fields[kNonce]),
                       .event = event,
-                      .grant = word,
+                      .event_text = word,
                       .pass = ToStd(fields[kPass]),
                       .key = ToStd(fields[kKey]),
                       .expires_in = milliseconds(expires_in_ms.value_or(0))};

@@ -119,7 +119,7 @@ struct Notification {
 
   std::string_view nonce;  // The random ID of the attempt.
   Event event;
-  std::string_view grant;  // The unparsed <event>. For kGrant, ParseGrant() parses it.
+  std::string_view event_text;  // The unparsed <event>. For kGrant, ParseGrant() parses it.
   // Identifies the server that has queued the attempt: the token that it had issued to this client.
   std::string_view pass;
   std::string_view key;     // The Redis key of the lock.

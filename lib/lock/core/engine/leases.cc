@@ -74,7 +74,7 @@ LeaseId Leases::Attach(std::span<const std::string> names, std::string_view toke
 LeaseId Leases::GiveToCaller(Lease& lease) {
   Assert(lease.phase() == Lease::Phase::kAcquiring, "a lease is granted once, before its end");
   lease.state_.phase = Lease::Phase::kHeld;
-  lease.state_.is_open = true;
+  lease.state_.has_caller = true;
   ++caller_lease_count_;
   ++context_.counters.held;
   return {lease.number, lease.generation_};
@@ -95,9 +95,9 @@ void Leases::End(Lease& lease) {
 }
 
 void Leases::Close(Lease& lease) {
-  Assert(lease.state_.is_open && lease.phase() == Lease::Phase::kEnded,
+  Assert(lease.state_.has_caller && lease.phase() == Lease::Phase::kEnded,
          "a lease is closed once ended");
-  lease.state_.is_open = false;
+  lease.state_.has_caller = false;
   --caller_lease_count_;
   FreeIfUnused(lease);
 }
@@ -109,7 +109,7 @@ void Leases::OnRoundFreed(Lease& lease, bool is_released) {
 }
 
 void Leases::FreeIfUnused(Lease& lease) {
-  if (lease.state_.is_open || lease.on_nodes.round_count > 0) return;
+  if (lease.state_.has_caller || lease.on_nodes.round_count > 0) return;
   Assert(lease.extension.pending_count == 0 && !lease.queue.waiting_round,
          "a freed lease has no active round");
   if (lease.uses_queue()) queued_.erase(ToAbsl(lease.nonce()));
@@ -119,7 +119,7 @@ void Leases::FreeIfUnused(Lease& lease) {
 Lease* Leases::FindById(LeaseId id) const {
   if (!pool_.InUse(id.slot)) return nullptr;
   Lease& lease = pool_[id.slot];
-  const bool is_open = lease.state_.is_open && lease.generation_ == id.generation;
+  const bool is_open = lease.state_.has_caller && lease.generation_ == id.generation;
   return is_open ? &lease : nullptr;
 }
 

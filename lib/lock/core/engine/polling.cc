@@ -77,7 +77,8 @@ bool IsSplitVote(const Round& round) {
 
 // Too few nodes have granted the lock. If the others have given it to another client, both clients
 // repeat their attempts, and the one that has waited longer gets all nodes.
-TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names, TimePoint now) {
+TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_name_count,
+                                  TimePoint now) {
   const Votes& votes = call.round->votes;
   nanoseconds delay = SplitVoteDelay(votes, call.waiting.split_count);
   ++call.waiting.split_count;
@@ -86,11 +87,13 @@ TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names,
     const nanoseconds shortest = SplitVoteDelay(votes, /*earlier_splits=*/0);
     delay = std::clamp<nanoseconds>(*free_in + kExpiryMargin, shortest, delay);
   }
-  const nanoseconds lag = std::min<nanoseconds>(kGrantLagPerName * awaited_names, kMaxGrantLag);
+  const nanoseconds lag =
+      std::min<nanoseconds>(kGrantLagPerName * awaited_name_count, kMaxGrantLag);
   return now + std::max(delay, lag);
 }
 
-TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& context, TimePoint now) {
+TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& context,
+                   TimePoint now) {
   const Votes& votes = call.round->votes;
   RecordPosition(votes, call.waiting);
   const int position = std::clamp(votes.queue_position, 1, kLargestPosition);
@@ -110,7 +113,8 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& conte
   TimePoint& poll_at = call.waiting.poll_at;
   if (poll_at == kNever || (has_grant && poll_at > now + longest)) {
     const nanoseconds delay = std::min(std::max(delay_by_position, delay_by_age), longest);
-    const nanoseconds load_interval = std::min(kPollDelayPerName * awaited_names, kMaxPollDelay);
+    const nanoseconds load_interval =
+        std::min(kPollDelayPerName * awaited_name_count, kMaxPollDelay);
     const nanoseconds delay_by_load = load_interval - context.RandomTime(load_interval / 2);
     poll_at = now + std::max(delay, delay_by_load);
   }

@@ -1,6 +1,6 @@
 // Computes when a queued call polls: it repeats its attempt although no node has notified it,
 // because a holder may have died or released without a handover (docs/internals/locks.md, Queues).
-// `awaited_names` is the number of lock names for which the whole client waits.
+// `awaited_name_count` is the number of lock names for which the whole client waits.
 // Owns: the times in each acquisition's WaitProgress. WaitQueue sets the timers.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_
 #define HOLDFAST_LOCK_CORE_ENGINE_POLLING_H_
@@ -17,10 +17,12 @@ bool IsSplitVote(const Round& round);
 
 // Returns when to repeat an attempt that only a minority of nodes has granted, and counts that
 // split vote in `call`.
-TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_names, TimePoint now);
+TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_name_count,
+                                  TimePoint now);
 
 // Returns when a refused attempt is repeated, and records the call's position in the queue.
-TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_names, Context& context, TimePoint now);
+TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& context,
+                   TimePoint now);
 
 // Moves the next poll after a notification that the lock will soon be free, but will not be handed
 // to a waiter. Returns whether it has set `waiting.poll_at`.

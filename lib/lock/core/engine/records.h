@@ -253,7 +253,7 @@ class Lease {
   friend class Leases;
   struct State {
     Phase phase = Phase::kAcquiring;
-    bool is_open = false;  // Whether a caller has the LeaseId, even if the lock is lost.
+    bool has_caller = false;  // Whether a caller has the LeaseId, even if the lock is lost.
     // The accessors of the same names explain the next four members.
     bool is_attached_by_token = false;
     bool is_unconfirmed = false;
@@ -292,7 +292,7 @@ struct RoundRequest {
   std::int64_t proposed_fence = 0;
   // Once in each period of kPausePeriodUs, the queue may pause for polling clients. For a release
   // that may cause this, the start of the current period, in µs by the nodes' clocks; otherwise 0.
-  std::int64_t pause_period_us = 0;
+  std::int64_t pause_period_start_us = 0;
   // Whether this client assumes that others poll for the lock without setting the nodes' flag that
   // announces pollers. An attempt then sets the flag for them, and a release acts as if it were set
   // (Q3).
@@ -437,7 +437,7 @@ struct WaitProgress {
   int last_granted_name_index = -1;
   // The number of attempts in a row in which no single name was held on enough nodes to prevent a
   // quorum.
-  int minority_refusals = 0;
+  int minority_refusal_count = 0;
   // The number of attempts in a row that some nodes granted, but fewer than a quorum.
   int split_count = 0;
   // Whether only some nodes have granted the current attempt, and a timer will replace it.
@@ -461,7 +461,7 @@ struct WaitProgress {
   // When the attempt is repeated if no grant comes.
   TimePoint poll_at = kNever;
   // Until this time, the call polls instead of queuing, because nodes have denied it the queue.
-  TimePoint polls_until = kLongAgo;
+  TimePoint avoids_queue_until = kLongAgo;
   // The queue entry of the call's latest attempt that queued.
   std::optional<QueueEntryId> latest_entry = {};
 };
@@ -480,7 +480,7 @@ struct SharedLockProgress {
 
 // How an Acquire call for a scheduled run finds out whether the run was already started. Written by
 // RunRecords.
-struct RunCheck {
+struct RunCheckProgress {
   SlotPtr<Round> round;  // The round that checks whether the job has run; null if none is active.
   // The nonces of the call's attempts that may have left run records on the nodes.
   std::vector<std::string> recorded_nonces;
@@ -506,7 +506,7 @@ struct AcquireProgress {
 
   Stage stage = Stage::kBetweenAttempts;
   // Nodes whose broken connection has already earned the call an extra attempt (rule 13).
-  NodeSet gave_extra_attempt;
+  NodeSet extra_attempt_nodes;
   int attempts = 0;           // The number of attempts that count towards max_attempts.
   SlotPtr<Round> round;       // The round of the current stage.
   std::uint64_t call_id = 0;  // For Engine::Cancel(); 0 if the call cannot be cancelled.
@@ -526,9 +526,9 @@ struct Acquisition : AcquireProgress {
   AcquisitionNumber number = {};
   AcquireDone done;
   WaitProgress waiting;
-  SharedLockProgress slot;
-  RunCheck job;  // Only for the lock of a scheduled run.
-  Votes votes;   // The votes of the latest attempt that failed.
+  SharedLockProgress shared_lock;
+  RunCheckProgress job;  // Only for the lock of a scheduled run.
+  Votes votes;           // The votes of the latest attempt that failed.
 };
 
 // What an Acquire call must do next. WaitQueue, Permits and RunRecords may not call Acquirer, so

@@ -120,7 +120,7 @@ void Releases::PlanHandOver(Round& release, TimePoint now) {
   // the holder may have requested the lock before the current period began. That saves the nodes
   // work in most releases.
   if (entry.wanted_since == kNever || nodes_.ToNodeMicros(entry.wanted_since) < period_start_us) {
-    release.pause_period_us = period_start_us;
+    release.pause_period_start_us = period_start_us;
   }
 }
 

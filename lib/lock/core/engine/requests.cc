@@ -89,7 +89,7 @@ std::string PreviousEntryText(const Lease& lease, const Recipient& to) {
 
 // Writes the key of the node's metadata, and then the key of each lock. With `with_counters`, each
 // lock is followed by the key of its fencing counter.
-void WriteKeys(CallRounds rounds, const Recipient& to, ScriptCall& call,
+void WriteKeys(RoundsInCall rounds, const Recipient& to, ScriptCall& call,
                bool with_counters = true) {
   call.Key(to.guard_key);
   for (const Round* round : rounds) {
@@ -140,7 +140,7 @@ void WriteFences(const Lease& lease, ScriptCall& call) {
 }
 
 // For acquire.lua and acquire_all.lua.
-void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteAcquire(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
   call.Argument(first.lease().nonce());
@@ -156,7 +156,7 @@ void WriteAcquire(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // For wait.lua, which grants the lock or puts the attempt into its queue.
-void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteWait(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteAcquire(rounds, to, call);
@@ -169,7 +169,7 @@ void WriteWait(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   if (round.expects_pollers) call.Argument(kOthersPoll);
 }
 
-void WriteExtend(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteExtend(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call, /*with_counters=*/false);
   call.Argument(first.lease().nonce());
@@ -179,7 +179,7 @@ void WriteExtend(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // Writes the keys and the first two arguments of finalise.lua, release.lua and leave.lua.
-void WriteCommonArguments(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteCommonArguments(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   WriteKeys(rounds, to, call);
   call.Argument(first.lease().nonce());
@@ -187,7 +187,7 @@ void WriteCommonArguments(CallRounds rounds, const Recipient& to, ScriptCall& ca
 }
 
 // For finalise.lua, which raises the node's fencing counters to the holder's fencing tokens.
-void WriteFinalise(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteFinalise(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteCommonArguments(rounds, to, call);
@@ -205,7 +205,7 @@ bool UsesTombstone(const Round* release) {
   return release->lease().is_attached_by_token() || release->has_lost_an_answer();
 }
 
-void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteRelease(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteCommonArguments(rounds, to, call);
   for (const Round* round : rounds) {
     const Lease& lease = round->lease();
@@ -227,12 +227,12 @@ void WriteRelease(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 // client that polls.
 std::string PauseText(const Round& release) {
   const bool has_waited = release.lease().queue.wanted_since != kNever;
-  return absl::StrCat(kPollerPause.count(), ":", release.pause_period_us, has_waited ? ":1" : ":0",
-                      release.expects_pollers ? "" : ":if-polled");
+  return absl::StrCat(kPollerPause.count(), ":", release.pause_period_start_us,
+                      has_waited ? ":1" : ":0", release.expects_pollers ? "" : ":if-polled");
 }
 
 // For leave.lua, which removes the lease's queue entry and hands the lock to the next waiter.
-void WriteLeaveQueue(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteCommonArguments(rounds, to, call);
@@ -248,7 +248,7 @@ void WriteLeaveQueue(CallRounds rounds, const Recipient& to, ScriptCall& call) {
     call.Argument(kKeepLock);
     return;
   }
-  if (round.pause_period_us == 0) {
+  if (round.pause_period_start_us == 0) {
     call.Argument(kNoPause);
   } else {
     call.Argument(PauseText(round));
@@ -257,14 +257,14 @@ void WriteLeaveQueue(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // For present.lua, which shows the node that this waiting client is still alive.
-void WritePresenceRefresh(CallRounds, const Recipient& to, ScriptCall& call) {
+void WritePresenceRefresh(RoundsInCall, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Argument(SubscriberText(to.subscriber));
   call.Argument(to.owner);
 }
 
 // For want.lua, which blocks new readers and permits while a writer waits.
-void WriteReaderBlock(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteReaderBlock(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const milliseconds block_for = rounds.front()->ttl;
   WriteKeys(rounds, to, call);
   call.Argument(block_for.count());
@@ -279,7 +279,7 @@ void WriteCommonJobArguments(const Lease& lease, const Recipient& to, ScriptCall
 }
 
 // For fire.lua, which checks or writes a run record.
-void WriteRunRecord(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteRunRecord(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   const Firing& run = lease.job->scheduled_run;
@@ -303,13 +303,13 @@ void WriteRunRecord(CallRounds rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // For withdraw.lua, which removes the run record of a job that did not start.
-void WriteRunWithdrawal(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteRunWithdrawal(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteCommonJobArguments(rounds.front()->lease(), to, call);
   call.Argument(kRunRecordRetention.count());
 }
 
 // For ended.lua, which records how a run ended. Its arguments begin with those of withdraw.lua.
-void WriteRunOutcome(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteRunOutcome(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteRunWithdrawal(rounds, to, call);
   const Round& outcome = *rounds.front();
   const milliseconds ended_ago = std::chrono::floor<milliseconds>(to.now - outcome.sent_at());
@@ -343,7 +343,7 @@ std::int64_t SlotArgumentOf(const Share& share, bool is_attempt) {
 }
 
 // For repair.lua and all share_*.lua scripts, which take the same keys and arguments.
-void WriteSharedLockArguments(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteSharedLockArguments(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& first = *rounds.front();
   const bool is_attempt = TraitsOf(first).keys == RequestTraits::kCreates;
   const auto names_per_lease = static_cast<std::int64_t>(first.lease().keys.size());
@@ -375,7 +375,7 @@ void WriteSharedLockArguments(CallRounds rounds, const Recipient& to, ScriptCall
   }
 }
 
-void WriteRepair(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteRepair(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteSharedLockArguments(rounds, to, call);
   for (const Round* round : rounds) {
     DeclareTombstone(round->lease(), to, call);
@@ -383,7 +383,7 @@ void WriteRepair(CallRounds rounds, const Recipient& to, ScriptCall& call) {
   }
 }
 
-void WriteQuery(CallRounds rounds, const Recipient& to, ScriptCall& call) {
+void WriteQuery(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Query& query = rounds.front()->query->query;
   // The key of the node's metadata begins with the node's hash tag.
   const std::string_view tag = to.guard_key.substr(0, to.guard_key.size() - kGuardKey.size());

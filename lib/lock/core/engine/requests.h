@@ -40,12 +40,12 @@ inline constexpr milliseconds kPollerPause{300};
 inline constexpr std::int64_t kPausePeriodUs = 9'000'000;
 
 // The requests that are sent together in one script call.
-using CallRounds = std::span<const Round* const>;
+using RoundsInCall = std::span<const Round* const>;
 
 // How a request is sent: its script, and the function that writes its keys and arguments.
 struct ScriptWriter {
   const Script* script;  // Null for a query, which brings its own script.
-  void (*write)(CallRounds rounds, const Recipient& to, ScriptCall& call);
+  void (*write)(RoundsInCall rounds, const Recipient& to, ScriptCall& call);
   // Whether the call can be written once for all nodes, apart from the arguments that
   // WriteNodeArguments() sets for each.
   bool is_same_for_all_nodes = false;

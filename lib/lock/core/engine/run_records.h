@@ -2,7 +2,7 @@
 // (docs/internals/jobs.md). After an attempt has got the job's lock, it must write a run record on
 // a quorum. A run record is a node's vote for that attempt, and each node votes only once for a
 // scheduled time.
-// Owns: each acquisition's RunCheck, each lease's LeaseJob, each round's JobVotes.
+// Owns: each acquisition's RunCheckProgress, each lease's LeaseJob, each round's JobVotes.
 // Calls: Releases, Leases, Rounds.
 // Invariant: the release of an attempt withdraws its run records, unless the job was started.
 #ifndef HOLDFAST_LOCK_CORE_ENGINE_RUN_RECORDS_H_

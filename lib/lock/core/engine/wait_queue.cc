@@ -61,13 +61,13 @@ WaitQueue::WaitQueue(Context& context, EventReporter& report, NodeTable& nodes, 
 bool WaitQueue::MayQueue(const Acquisition& call) const {
   const AcquireOptions& options = *call.options;
   return options.fair && options.wait.count() > 0 && options.max_attempts == 0 && !options.firing &&
-         !nodes_.any_needs_one_slot() && call.waiting.polls_until == kLongAgo;
+         !nodes_.any_needs_one_slot() && call.waiting.avoids_queue_until == kLongAgo;
 }
 
 // A client's first call does not jump the queue, although it has no subscription for notifications
 // yet. Otherwise short-lived programs that take one lock and exit would starve the queued callers.
 bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
-  if (now >= call.waiting.polls_until) call.waiting.polls_until = kLongAgo;
+  if (now >= call.waiting.avoids_queue_until) call.waiting.avoids_queue_until = kLongAgo;
   const bool is_first_of_client = !has_attempted_;
   has_attempted_ = true;
   const bool is_subscribing = call.failure_kind == Failure::Kind::kHeld && call.names.size() == 1 &&
@@ -145,10 +145,10 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   }
   // A name that only a minority refuses may be granted at once. If the names stay held on
   // different minorities, the caller would spin without a delay.
-  waiting.minority_refusals =
-      call.votes.PreventsQuorum(most_refusals) ? 0 : waiting.minority_refusals + 1;
-  return most_refusals > 0 && waiting.minority_refusals <= kMostMinorityRefusals && !was_queued &&
-         IsListening();
+  waiting.minority_refusal_count =
+      call.votes.PreventsQuorum(most_refusals) ? 0 : waiting.minority_refusal_count + 1;
+  return most_refusals > 0 && waiting.minority_refusal_count <= kMostMinorityRefusals &&
+         !was_queued && IsListening();
 }
 
 void WaitQueue::RemoveWaiter(Acquisition& call) {
@@ -202,7 +202,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     if (round.queue.denied.none() || is_contended) return NextAction::Fail(kind);
     // Some nodes do not permit queuing. That may concern only one lock, or end soon, so only this
     // call polls (rule 12).
-    call.waiting.polls_until = now + kPollTimeAfterDenial;
+    call.waiting.avoids_queue_until = now + kPollTimeAfterDenial;
     return {NextAction::Step::kRequeue};
   }
   if (round.lease().share.needs_preferred_slot) {
@@ -210,8 +210,8 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     // free. So the call soon makes a new attempt instead.
     if (call.waiting.has_split_vote) return {};
     call.waiting.has_split_vote = true;
-    WakeAt(call, now + SplitVoteDelay(votes, call.slot.slot_mismatch_count));
-    ++call.slot.slot_mismatch_count;
+    WakeAt(call, now + SplitVoteDelay(votes, call.shared_lock.slot_mismatch_count));
+    ++call.shared_lock.slot_mismatch_count;
     return {};
   }
 
@@ -257,7 +257,7 @@ NextAction WaitQueue::DecideGrants(Acquisition& call, TimePoint now) {
     AwaitOtherNodes(call, now);
     return {};
   }
-  call.slot.next_permit_slot = 0;
+  call.shared_lock.next_permit_slot = 0;
   // The validity counts from the request, so little is left of a late grant. A new attempt takes
   // the lock over from this one, with a full ttl.
   const bool is_late = now > round.sent_at() + round.ttl / 4;
@@ -333,7 +333,7 @@ WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_vi
   if (!announces_free_lock) {
     lease->on_nodes.keys_expire_by = std::max(lease->on_nodes.keys_expire_by, now + lease->ttl());
   }
-  const std::optional<Grant> grant = ParseGrant(notification->grant, lease->share.limit);
+  const std::optional<Grant> grant = ParseGrant(notification->event_text, lease->share.limit);
   if (grant && permits_.MovePermitIfWrongSlot(*lease, node, *grant, now)) return {};
   // The attempt is not waiting. If it has failed, its release also covers this grant. If it has
   // won, one more node makes the lock safer.
@@ -379,7 +379,7 @@ void WaitQueue::ReleaseStrayGrant(int node, const Notification& notification, Ti
   const std::string name(notification.key.substr(name_start));
   // The grant of a reader or a permit lists slot numbers. Its release works with any number, so 0
   // will do.
-  const bool is_shared = notification.grant.find(',') != std::string_view::npos;
+  const bool is_shared = notification.event_text.find(',') != std::string_view::npos;
   const std::string token = std::string(notification.nonce) + (is_shared ? TokenSuffix(0) : "");
   Lease& stray = leases_.NewFromToken(std::span(&name, 1), token, now);
   // The release goes only to this node, and is not repeated on a later connection. Only the present

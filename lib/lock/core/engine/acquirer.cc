@@ -130,7 +130,7 @@ void Acquirer::StartAttempt(Acquisition& call, TimePoint now) {
   rounds_.Start(round, now);
 }
 
-void Acquirer::CountBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now) {
+void Acquirer::RecordLockBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now) {
   NodeView& view = round.votes.ViewOf(node);
   view.ttl = busy.ttl;
   view.holder = busy.holder;
@@ -143,12 +143,12 @@ void Acquirer::CountBusy(Round& round, int node, const answer::LockBusy& busy, T
   }
   const bool is_asking =
       round.acquisition && round.acquisition->stage == Stage::kAskingWithoutQueue;
-  if (is_asking && rounds_.HasOvertaken(*round.acquisition, node)) {
+  if (is_asking && rounds_.MayHaveOvertakenRelease(*round.acquisition, node)) {
     round.lease().on_nodes.has_overtaken_release = true;
   }
   nodes_.ObserveFencingCounter(busy.counter);
   nodes_.OnVoted(node, round.sent_at());
-  Permits::CountHolders(round, node, busy);
+  Permits::RecordSharedHolders(round, node, busy);
   queue_.RecordQueuePosition(round, node, busy, now);
   round.votes.Cast(node, Vote::kHeld);
 }
@@ -300,7 +300,7 @@ void Acquirer::CompleteWithLock(Acquisition& call, TimePoint now) {
     return;
   }
   const AcquireOptions& options = *call.options;
-  const LeaseId id = leases_.Open(lease);
+  const LeaseId id = leases_.MarkAcquired(lease);
   lease.queue.may_pause_queue = options.gives_way;
   lease.queue.wanted_since = call.started_at;
   const bool keeps_lock = !options.firing || options.firing->overlap != Overlap::kAllow;
@@ -494,7 +494,7 @@ void Acquirer::Abandon(const absl::Status& status) {
   });
 }
 
-void Acquirer::CountWaiting(Stats& stats) const {
+void Acquirer::FillWaiterStats(Stats& stats) const {
   stats.waiting = pool_.in_use();
   pool_.ForEach([&stats](AcquisitionNumber, const Acquisition& call) {
     if (!call.waiting.is_listed_as_waiter || call.waiting.position == 0) return;

@@ -40,7 +40,7 @@ class Acquirer {
   void Abandon(const absl::Status& status);
 
   // Records that a node has refused an attempt because the lock is held.
-  void CountBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
+  void RecordLockBusy(Round& round, int node, const answer::LockBusy& busy, TimePoint now);
   // Advances the call that waits for `round`, if the votes so far allow it.
   void Decide(Round& round, TimePoint now);
   // Starts the call's next attempt, or lets a queued call poll or time out.
@@ -51,7 +51,7 @@ class Acquirer {
   // thereby joins the queue, and a queued call requests its entries again.
   void WakeWaiters(TimePoint now);
   // Sets the members of `stats` that describe waiting calls.
-  void CountWaiting(Stats& stats) const;
+  void FillWaiterStats(Stats& stats) const;
 
  private:
   using Stage = Acquisition::Stage;

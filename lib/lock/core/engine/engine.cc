@@ -35,7 +35,7 @@ void Engine::OnNodeReady(int node, const HandshakeResult& handshake, TimePoint n
 }
 
 void Engine::OnVotersChanged(TimePoint now) {
-  rounds_.StartAwaitingRounds(now);
+  rounds_.RetryDelayedStarts(now);
   repairs_.OnVotersChanged(now);
 }
 
@@ -91,7 +91,7 @@ void Engine::CountAnswer(Round& round, int node, const Answer& answer, TimePoint
         if (!has_wrong_slot) permits_.CountGrant(round, node, grant);
       },
       [&](answer::LimitMismatch other) { Permits::CountLimitMismatch(round, node, other); },
-      [&](const answer::LockBusy& busy) { acquirer_.CountBusy(round, node, busy, now); },
+      [&](const answer::LockBusy& busy) { acquirer_.RecordLockBusy(round, node, busy, now); },
       [&](answer::Extended extended) { repairs_.CountExtension(round, node, extended, now); },
       [&](answer::Confirmation confirmation) {
         releases_.CountConfirmation(round, node, confirmation, now);
@@ -191,11 +191,11 @@ void Engine::DispatchTimer(Timer timer, std::uint32_t number, TimePoint now) {
   switch (timer) {
     case Timer::kStartupGate:
       nodes_.OnStartupGateTimer(now);
-      rounds_.StartAwaitingRounds(now);
+      rounds_.RetryDelayedStarts(now);
       break;
     case Timer::kReconnectTimeout:
       nodes_.OnReconnectTimer(static_cast<int>(number), now);
-      rounds_.StartAwaitingRounds(now);
+      rounds_.RetryDelayedStarts(now);
       break;
     case Timer::kAdmission:
       nodes_.SendGuardRequests(now);
@@ -237,7 +237,7 @@ Stats Engine::GetStats(TimePoint now) const {
 void Engine::AddTo(StatsSum& sum, TimePoint now) const {
   Stats stats = context_.counters;
   nodes_.FillNodeStats(stats, now);
-  acquirer_.CountWaiting(stats);
+  acquirer_.FillWaiterStats(stats);
   stats.held_without_spare = repairs_.CountLocksWithoutSpareNode();
   leases_.ForEach([now](Lease& lease) {
     if (lease.is_held()) EventReporter::CountIfNearMaxHold(lease, now);
@@ -248,7 +248,7 @@ void Engine::AddTo(StatsSum& sum, TimePoint now) const {
 void Engine::CancelAll(TimePoint now) {
   acquirer_.CancelAll(now);
   nodes_.CancelAll(now);
-  rounds_.StartAwaitingRounds(now);
+  rounds_.RetryDelayedStarts(now);
 }
 
 bool Engine::is_in_use() const {

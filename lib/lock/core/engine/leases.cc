@@ -55,7 +55,7 @@ Lease& Leases::NewFromToken(std::span<const std::string> names, std::string_view
   return lease;
 }
 
-LeaseId Leases::Open(Lease& lease) {
+LeaseId Leases::MarkAcquired(Lease& lease) {
   lease.state_.valid_until = lease.validity_.ValidUntil(context_.quorum());
   OnValidityChanged(lease);
   return GiveToCaller(lease);
@@ -94,7 +94,7 @@ void Leases::End(Lease& lease) {
   context_.ClearTimer(Timer::kAutoExtend, lease.number);
 }
 
-void Leases::Close(Lease& lease) {
+void Leases::InvalidateId(Lease& lease) {
   Assert(lease.state_.has_caller && lease.phase() == Lease::Phase::kEnded,
          "a lease is closed once ended");
   lease.state_.has_caller = false;
@@ -266,14 +266,14 @@ void Leases::SetUsesQueue(Lease& lease) {
   queued_[std::string(lease.nonce())] = &lease;
 }
 
-Lease* Leases::FindQueued(std::string_view nonce) const {
+Lease* Leases::FindQueuedByNonce(std::string_view nonce) const {
   const auto found = queued_.find(ToAbsl(nonce));
   return found == queued_.end() ? nullptr : found->second;
 }
 
 // Chooses the lease with the smallest number, so that the result does not depend on the order of
 // the hash map, which differs from process to process.
-Lease* Leases::FindWaiting() const {
+Lease* Leases::FindAnyWaiting() const {
   Lease* first = nullptr;
   for (const auto& [nonce, lease] : queued_) {
     if (!lease->queue.waiting_round) continue;

@@ -60,7 +60,7 @@ class Leases {
   // keys.
   Lease& NewFromToken(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Makes the lease of a successful attempt a held lock, and returns its ID for the caller.
-  LeaseId Open(Lease& lease);
+  LeaseId MarkAcquired(Lease& lease);
   // Takes over a lock that was acquired elsewhere, given its release token, and returns its ID.
   LeaseId Attach(std::span<const std::string> names, std::string_view token, TimePoint now);
   // Notes that the job keeps running without its lock. The lease stays valid until `until`.
@@ -68,7 +68,7 @@ class Leases {
   // Notes that the lease is released, forgotten or failed, and stops its timers.
   void End(Lease& lease);
   // Invalidates the LeaseId of a lease that has ended. This may free the lease.
-  void Close(Lease& lease);
+  void InvalidateId(Lease& lease);
   // Called when a request for the lease has been freed. Frees the lease if nothing else refers to
   // it. `is_released`: the request was a release that all nodes have confirmed.
   void OnRoundFreed(Lease& lease, bool is_released);
@@ -112,8 +112,8 @@ class Leases {
   // with its nonce.
   void SetUsesQueue(Lease& lease);
   // Returns the lease with this nonce if it uses a queue, or else null.
-  Lease* FindQueued(std::string_view nonce) const;
-  Lease* FindWaiting() const;  // Any lease that waits in a queue, or null.
+  Lease* FindQueuedByNonce(std::string_view nonce) const;
+  Lease* FindAnyWaiting() const;  // Any lease that waits in a queue, or null.
   // Notes that the caller has given up the lease without a release, so another process may use it.
   void OnDetached(const Lease& lease) { detached_.Add(lease.nonce()); }
   // Whether the lock with this nonce needs no release, or may belong to another process by now.

@@ -125,7 +125,7 @@ void Permits::CountLimitMismatch(Round& round, int node, answer::LimitMismatch o
   round.votes.Cast(node, Vote::kRefused, absl::StrCat("its number of permits is ", other.limit));
 }
 
-void Permits::CountHolders(Round& round, int node, const answer::LockBusy& busy) {
+void Permits::RecordSharedHolders(Round& round, int node, const answer::LockBusy& busy) {
   if (!busy.holders) return;
   Votes& votes = round.votes;
   std::string& holder = votes.ViewOf(node).holder;

@@ -52,7 +52,7 @@ class Permits {
   // Records that the node refuses because the semaphore has another number of permits.
   static void CountLimitMismatch(Round& round, int node, answer::LimitMismatch other);
   // If readers or permits hold a busy lock, records their number and describes them for messages.
-  static void CountHolders(Round& round, int node, const answer::LockBusy& busy);
+  static void RecordSharedHolders(Round& round, int node, const answer::LockBusy& busy);
 
   // After a writer's attempt has failed, asks the nodes to block new readers and permits, which
   // would otherwise starve it. `will_queue`: the writer's next attempt waits in a queue (S3).

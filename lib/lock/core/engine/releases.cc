@@ -50,7 +50,7 @@ void Releases::Release(LeaseId id, StatusDone done, TimePoint now) {
     // The release of a lost lock does not wait for any node (rule 7).
     Start(lease, nullptr, now);
   }
-  leases_.Close(lease);
+  leases_.InvalidateId(lease);
   if (done) done(std::move(status));
 }
 
@@ -65,7 +65,7 @@ void Releases::Forget(LeaseId id, TimePoint now) {
     rounds_.StartInBackground(drop, lease->queue.queued_on, now);
   }
   leases_.End(*lease);
-  leases_.Close(*lease);
+  leases_.InvalidateId(*lease);
 }
 
 // A failed attempt is released on all nodes that were sent it, even if they refused or did not

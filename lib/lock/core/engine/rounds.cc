@@ -153,7 +153,7 @@ void Rounds::StopAwaitingConnections(Round& round) {
   round.state_.connection_wait_index = -1;
 }
 
-void Rounds::StartAwaitingRounds(TimePoint now) {
+void Rounds::RetryDelayedStarts(TimePoint now) {
   if (!nodes_.TakeShouldRecheckWaiting()) return;
   // Start() may put a round back into `awaiting_connections_`.
   const std::vector<Round*> waiting = std::exchange(awaiting_connections_, {});
@@ -189,7 +189,7 @@ void Rounds::LaunchRequest(Round& round, TimePoint now) {
   for (const int node : wanted - reached) {
     if (!needed.test(node)) {
       round.votes.Cast(node, Vote::kAbsent);
-    } else if (!AwaitsReconnect(round, node)) {
+    } else if (!ShouldAwaitReconnect(round, node)) {
       CastUnavailableVote(round, node, now);
     }
   }
@@ -260,7 +260,7 @@ void Rounds::SetRepeatedRelease(const Round& release, bool is_repeated) {
   }
 }
 
-bool Rounds::HasOvertaken(const Acquisition& call, int node) const {
+bool Rounds::MayHaveOvertakenRelease(const Acquisition& call, int node) const {
   for (const std::string_view name : call.names) {
     auto entry = repeated_releases_.lower_bound({name, 0});
     for (; entry != repeated_releases_.end() && entry->first == name; ++entry) {
@@ -358,7 +358,7 @@ Round& Rounds::OnNoReply(int node, Tag tag, TimePoint now) {
   LeaseOnNodes& on_nodes = round.lease().on_nodes;
   on_nodes.lost_answer.set(node);
   if (CreatesKeys(round)) on_nodes.may_create_keys_late.set(node);
-  if (AwaitsReconnect(round, node)) {
+  if (ShouldAwaitReconnect(round, node)) {
     AwaitReconnect(round, now);
   } else {
     const NodeProblem& problem = nodes_.last_problem(node);
@@ -471,7 +471,7 @@ void Rounds::OnError(Round& round, int node, std::string_view error, TimePoint n
   if (traits.needs_confirmation()) OnConfirmationRefused(round, node, now);
   // An error from a replica does not count as a vote yet: the client reconnects, perhaps to the
   // master with the lock.
-  if (AwaitsReconnect(round, node) && ShowsReplica(error)) return;
+  if (ShouldAwaitReconnect(round, node) && ShowsReplica(error)) return;
   round.votes.Cast(node, problem.vote, std::move(problem.reason), problem.cause);
 }
 
@@ -580,7 +580,7 @@ void Rounds::ResendUnconfirmed(Round& round, TimePoint now) {
   if (due.any()) AddRequest(round, due, /*with_text=*/false, now);
 }
 
-bool Rounds::AwaitsReconnect(const Round& round, int node) const {
+bool Rounds::ShouldAwaitReconnect(const Round& round, int node) const {
   return round.is_active() &&
          (round.confirmations_.outstanding & nodes_.expected_back()).test(node);
 }
@@ -608,7 +608,7 @@ Leftover Rounds::leftover() const {
   return worst;
 }
 
-bool Rounds::NeedsLastRelease(const Round& round) const {
+bool Rounds::MustRepeatRelease(const Round& round) const {
   // A node that has confirmed once, and is reconnecting again, does not count as down yet
   // (rule 13).
   const NodeSet reachable =
@@ -631,7 +631,7 @@ bool Rounds::IsAcquireUnderWay(const Round& round) const {
 TimePoint Rounds::last_release_repeat_at() const {
   TimePoint last = kLongAgo;
   pool_.ForEach([&](Tag, const Round& round) {
-    if (!NeedsLastRelease(round) && !IsAcquireUnderWay(round)) return;
+    if (!MustRepeatRelease(round) && !IsAcquireUnderWay(round)) return;
     last = std::max(last, round.lease().on_nodes.may_create_keys_until);
   });
   return last;

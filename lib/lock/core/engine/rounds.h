@@ -50,7 +50,7 @@ class Rounds {
   // Sends the request to `nodes` at once. Nobody waits for its outcome.
   void StartInBackground(Round& round, NodeSet nodes, TimePoint now);
   // Retries Start() for the requests that wait for connections, if any connection has changed.
-  void StartAwaitingRounds(TimePoint now);
+  void RetryDelayedStarts(TimePoint now);
   // Stops waiting for answers at `time`, if that is before the round's deadline.
   void StopWaitingAt(Round& round, TimePoint time);
   // Makes the round inactive, because it is decided or no longer needed.
@@ -94,7 +94,7 @@ class Rounds {
   // Whether the call's attempt may have reached `node` before this client's own release of the same
   // lock, because the node has yet to answer a repetition of that release. A release counts only if
   // it began before the call, or undoes an attempt that was replaced for this reason (rule 16).
-  bool HasOvertaken(const Acquisition& call, int node) const;
+  bool MayHaveOvertakenRelease(const Acquisition& call, int node) const;
   // Casts a vote for each node that has not answered: kNoAnswer, or the reason why it cannot vote.
   void CastMissingVotes(Round& round, TimePoint now);
   // Returns the nodes that may be sent the round's request now.
@@ -148,12 +148,12 @@ class Rounds {
   // Whether the caller waits for the node to reconnect and confirm the request. A broken connection
   // is usually restored soon, and gives the real result. A node that was never connected is not
   // waited for (rule 4).
-  bool AwaitsReconnect(const Round& round, int node) const;
+  bool ShouldAwaitReconnect(const Round& round, int node) const;
   // Limits the wait for disconnected nodes. If the quorum needs them, speeds up their reconnects.
   void AwaitReconnect(Round& round, TimePoint now);
   // Whether the round is a release that must be repeated on a reachable node, because a request
   // from a broken connection may still create the keys there.
-  bool NeedsLastRelease(const Round& round) const;
+  bool MustRepeatRelease(const Round& round) const;
   // Whether the round is an acquire that is unanswered on so many nodes that it could keep other
   // clients out. Its release is sent after it, but a proxy may drop the release when the client
   // disconnects.
@@ -175,7 +175,8 @@ class Rounds {
   TimePoint joined_call_split_at_ = kLongAgo;
   // The rounds that wait for connections. An entry is null if its round has started or ended.
   std::vector<Round*> awaiting_connections_;
-  // The lock names and tags of releases that have been sent more than once, for HasOvertaken().
+  // The lock names and tags of releases that have been sent more than once, for
+  // MayHaveOvertakenRelease().
   std::set<std::pair<std::string_view, Tag>> repeated_releases_;
   std::vector<Round*> to_decide_;  // The rounds that DecideLater() has listed.
   std::size_t decided_count_ = 0;  // The number of entries of `to_decide_` that are done.

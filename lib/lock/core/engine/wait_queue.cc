@@ -33,7 +33,7 @@ constexpr milliseconds kPresenceInterval{2'000};
 constexpr milliseconds kPresenceStaleAfter{4'500};
 
 // Returns how many nodes have refused an attempt at several locks because the lock `name` is held.
-// For such an attempt, Acquirer::CountBusy() stores the held name as the node's reason.
+// For such an attempt, Acquirer::RecordLockBusy() stores the held name as the node's reason.
 int RefusalsOf(const Votes& votes, const std::string& name) {
   int refusals = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
@@ -103,7 +103,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
   waiting.latest_entry = QueueEntryId{.nonce = {}, .preferred_slot = lease.share.slot_argument()};
   lease.nonce().copy(waiting.latest_entry->nonce.data(), kNonceDigits);
   if (previous) {
-    const Lease* const old = leases_.FindQueued({previous->nonce.data(), kNonceDigits});
+    const Lease* const old = leases_.FindQueuedByNonce({previous->nonce.data(), kNonceDigits});
     if (old != nullptr) previous->subscribers = old->queue.subscribers;
   }
 
@@ -163,7 +163,7 @@ void WaitQueue::RemoveWaiter(Acquisition& call) {
   if (waiters.empty()) waiters_.erase(found);
 }
 
-bool WaitQueue::IsClientsFirstWaiter(const Acquisition& call) const {
+bool WaitQueue::IsOldestLocalWaiter(const Acquisition& call) const {
   return waiters_.at(AwaitedName(call)).begin()->second == &call;
 }
 
@@ -233,7 +233,7 @@ NextAction WaitQueue::Decide(Acquisition& call, TimePoint now) {
     SchedulePoll(call, now);
     if (event_reporter_.has_observer())
       event_reporter_.OnAttemptFailed(call.names, leases_.FailureOf(round));
-  } else if (queued >= votes.quorum() && IsClientsFirstWaiter(call)) {
+  } else if (queued >= votes.quorum() && IsOldestLocalWaiter(call)) {
     SchedulePoll(call, now);  // A silent node must not keep the client from polling.
   }
   return {};
@@ -300,7 +300,7 @@ NextAction WaitQueue::OnTimer(Acquisition& call, TimePoint now) {
   const NodeSet listening = nodes_.listening();
   const bool is_queued_everywhere =
       (round.queue.queued & listening) == (rounds_.RecipientsOf(round, now) & listening);
-  if (is_queued_everywhere && !IsClientsFirstWaiter(call)) {
+  if (is_queued_everywhere && !IsOldestLocalWaiter(call)) {
     WakeAt(call, now + kFirstWaiterCheckInterval);
     return {};
   }
@@ -321,7 +321,7 @@ WaitQueue::NotificationResult WaitQueue::OnNotification(int node, std::string_vi
   using Event = Notification::Event;
   const std::optional<Notification> notification = ParseNotification(text);
   if (!notification) return {};
-  Lease* const lease = leases_.FindQueued(notification->nonce);
+  Lease* const lease = leases_.FindQueuedByNonce(notification->nonce);
   // The attempt has ended, or this client has only its release token. A release with that token
   // does not remove queue entries, so nodes may still grant the lock to them afterwards.
   if (lease == nullptr || lease->is_unconfirmed()) {
@@ -419,7 +419,7 @@ void WaitQueue::OnPresenceTimer(TimePoint now) {
     return;
   }
   presence_refreshed_at_ = kLongAgo;
-  Lease* const waiting = leases_.FindWaiting();
+  Lease* const waiting = leases_.FindAnyWaiting();
   if (waiting == nullptr) return;
   presence_refreshed_at_ = now;
   context_.SetTimer(Timer::kQueuePresence, 0, now + kPresenceInterval);

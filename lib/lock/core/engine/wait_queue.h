@@ -80,7 +80,7 @@ class WaitQueue {
   using Waiters = std::map<std::pair<std::int64_t, AcquisitionNumber>, Acquisition*>;
 
   // Whether the call has waited longest among this client's waiters for its lock.
-  bool IsClientsFirstWaiter(const Acquisition& call) const;
+  bool IsOldestLocalWaiter(const Acquisition& call) const;
   // Sets the call's timer to `time`, or to its deadline if that is earlier.
   void WakeAt(const Acquisition& call, TimePoint time);
   // Returns what the call must do next, after a quorum has granted its queued attempt.

@@ -26,26 +26,26 @@ constexpr std::int64_t kOthersWait = -2;             // The caller still owned a
 constexpr std::int64_t kOthersWaitKeysMissing = -3;  // Some keys were gone, or had another owner.
 
 // An array reply begins with a word such as BUSY. The other fields depend on that word.
-constexpr std::size_t kWordField = 0;
+constexpr std::size_t kReplyKindField = 0;
 constexpr std::size_t kLateNodeTimeField = 1;  // In a LATE reply: the node's Unix time in ms.
 constexpr std::size_t kSlotGrantField = 1;     // In a SLOT reply: the permit that was granted.
-constexpr std::size_t kLimitPermitsField = 1;  // In a LIMIT reply: the number of permits.
+constexpr std::size_t kPermitLimitField = 1;   // In a LIMIT reply: the number of permits.
 // In a FORGOT reply: the scheduled time up to which the node may have forgotten a job's runs.
 constexpr std::size_t kForgotUpToField = 1;
-constexpr std::size_t kRunOwnerField = 1;   // In a DONE or RUNS reply: who started the run.
-constexpr std::size_t kDoneHowField = 2;    // In a DONE reply: how the run ended.
-constexpr std::size_t kRunsSinceField = 2;  // In a RUNS reply: when the current run began.
+constexpr std::size_t kRunOwnerField = 1;    // In a DONE or RUNS reply: who started the run.
+constexpr std::size_t kRunOutcomeField = 2;  // In a DONE reply: how the run ended.
+constexpr std::size_t kRunStartField = 2;    // In a RUNS reply: when the current run began.
 
 // The fields of a BUSY reply. A script may omit those after the name, which then read as 0.
 enum BusyField : std::uint8_t {
   kBusyTtlMs = 1,
   kBusyOwner,
-  kBusyCounter,
-  kBusyName,  // Which of the requested locks is held, counted from 1.
-  kBusyPosition,
+  kBusyFencingCounter,
+  kBusyLockNumber,  // Which of the requested locks is held, counted from 1.
+  kBusyQueuePosition,
   kBusyQueueLength,
-  kBusyHolders,  // The number of readers or permit holders; negative for other locks.
-  kBusyLimit,
+  kBusyHolderCount,  // The number of readers or permit holders; negative for other locks.
+  kBusyPermitLimit,
   kBusyNodeTimeUs,
 };
 
@@ -58,7 +58,7 @@ int ParseCount(ReplyView number) {
 // Parses the refusals that several scripts have in common: SHUT if the node may not vote, and LATE
 // if the request has missed its deadline.
 Answer ParseRefusal(ReplyView reply) {
-  const std::string_view word = reply.at(kWordField).text();
+  const std::string_view word = reply.at(kReplyKindField).text();
   if (word == "SHUT") return answer::MayNotVote{};
   if (word != "LATE") return kUnparsableReply;
   const std::int64_t node_ms = reply.at(kLateNodeTimeField).integer();
@@ -85,19 +85,21 @@ Answer ParseCounters(std::size_t name_count, bool has_fencing, ReplyView reply) 
 
 answer::LockBusy ParseBusy(std::size_t name_count, ReplyView reply) {
   const milliseconds ttl(reply.at(kBusyTtlMs).integer());
-  const int name_from_one = ParseCount(reply.at(kBusyName));
-  const bool is_shared = reply.size() > kBusyLimit && reply.at(kBusyHolders).integer() >= 0;
+  const int name_from_one = ParseCount(reply.at(kBusyLockNumber));
+  const bool is_shared =
+      reply.size() > kBusyPermitLimit && reply.at(kBusyHolderCount).integer() >= 0;
   const std::int64_t node_us = reply.at(kBusyNodeTimeUs).integer();
   const bool is_time_valid = node_us > 0 && node_us / 1'000 <= kMaxUnixMs;
-  return {.ttl = ttl.count() < 0 ? std::nullopt : std::optional(std::min(ttl, kMaxReportedTtl)),
-          .holder = reply.at(kBusyOwner).text(),
-          .counter = std::max<std::int64_t>(reply.at(kBusyCounter).integer(), 0),
-          .name_index = std::cmp_less_equal(name_from_one, name_count) ? name_from_one - 1 : -1,
-          .position = ParseCount(reply.at(kBusyPosition)),
-          .queue_length = ParseCount(reply.at(kBusyQueueLength)),
-          .holders = is_shared ? std::optional(ParseCount(reply.at(kBusyHolders))) : std::nullopt,
-          .limit = ParseCount(reply.at(kBusyLimit)),
-          .node_us = is_time_valid ? node_us : 0};
+  return {
+      .ttl = ttl.count() < 0 ? std::nullopt : std::optional(std::min(ttl, kMaxReportedTtl)),
+      .holder = reply.at(kBusyOwner).text(),
+      .counter = std::max<std::int64_t>(reply.at(kBusyFencingCounter).integer(), 0),
+      .name_index = std::cmp_less_equal(name_from_one, name_count) ? name_from_one - 1 : -1,
+      .position = ParseCount(reply.at(kBusyQueuePosition)),
+      .queue_length = ParseCount(reply.at(kBusyQueueLength)),
+      .holders = is_shared ? std::optional(ParseCount(reply.at(kBusyHolderCount))) : std::nullopt,
+      .limit = ParseCount(reply.at(kBusyPermitLimit)),
+      .node_us = is_time_valid ? node_us : 0};
 }
 
 // Parses the field of a run record that says how the run ended. Some records stand for no run, and
@@ -121,7 +123,7 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
   if (permits == 0 && reply.type() == ReplyType::kInteger) {
     return ParseCounters(name_count, has_fencing, reply);
   }
-  const std::string_view word = reply.at(kWordField).text();
+  const std::string_view word = reply.at(kReplyKindField).text();
   if (permits == 0 && (word == "OK" || word == "OWN")) {
     return ParseCounters(name_count, has_fencing, reply);
   }
@@ -131,7 +133,7 @@ Answer ParseAcquire(const Round& round, ReplyView reply) {
     return *std::move(grant);
   }
   if (permits > 0 && word == "LIMIT") {
-    const int limit = ParseCount(reply.at(kLimitPermitsField));
+    const int limit = ParseCount(reply.at(kPermitLimitField));
     if (limit < 1 || limit > kMaxPermits) return kUnparsableReply;
     return answer::LimitMismatch{limit};
   }
@@ -147,7 +149,7 @@ Answer ParseFinalise(const Round&, ReplyView reply) {
 
 Answer ParseRun(const Round&, ReplyView reply) {
   using State = answer::EarlierRun::State;
-  const std::string_view word = reply.size() > 0 ? reply.at(kWordField).text() : reply.text();
+  const std::string_view word = reply.size() > 0 ? reply.at(kReplyKindField).text() : reply.text();
   if (word == "FIRED" || word == "FREE") return answer::PlainVote{Vote::kGranted};
   if (word == "UNSURE") return answer::EarlierRun{.state = State::kUnsure};
   if (word == "GONE") return answer::PlainVote{Vote::kAbsent};
@@ -160,14 +162,14 @@ Answer ParseRun(const Round&, ReplyView reply) {
                               .refused_up_to = ParseUnixMs(reply.at(kForgotUpToField))};
   }
   if (word == "DONE") {
-    const std::string_view how_ended = reply.at(kDoneHowField).text();
+    const std::string_view how_ended = reply.at(kRunOutcomeField).text();
     return answer::EarlierRun{.state = State::kDone,
                               .owner = reply.at(kRunOwnerField).text(),
                               .detail = std::string(how_ended),
                               .refusal = ParseRunRefusal(how_ended)};
   }
   if (word == "RUNS") {
-    const Firing::Time since = ParseUnixMs(reply.at(kRunsSinceField));
+    const Firing::Time since = ParseUnixMs(reply.at(kRunStartField));
     return answer::EarlierRun{.state = State::kRunning,
                               .owner = reply.at(kRunOwnerField).text(),
                               .detail = "since " + FormatUtc(since)};

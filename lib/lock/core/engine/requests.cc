@@ -156,7 +156,7 @@ void WriteAcquire(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
 }
 
 // For wait.lua, which grants the lock or puts the attempt into its queue.
-void WriteWait(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+void WriteAcquireOrQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteAcquire(rounds, to, call);
@@ -187,7 +187,7 @@ void WriteCommonArguments(RoundsInCall rounds, const Recipient& to, ScriptCall& 
 }
 
 // For finalise.lua, which raises the node's fencing counters to the holder's fencing tokens.
-void WriteFinalise(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+void WriteFinaliseFence(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   const Round& round = *rounds.front();
   const Lease& lease = round.lease();
   WriteCommonArguments(rounds, to, call);
@@ -257,7 +257,7 @@ void WriteLeaveQueue(RoundsInCall rounds, const Recipient& to, ScriptCall& call)
 }
 
 // For present.lua, which shows the node that this waiting client is still alive.
-void WritePresenceRefresh(RoundsInCall, const Recipient& to, ScriptCall& call) {
+void WriteClientKeepAlive(RoundsInCall, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key);
   call.Argument(SubscriberText(to.subscriber));
   call.Argument(to.owner);
@@ -303,14 +303,14 @@ void WriteRunRecord(RoundsInCall rounds, const Recipient& to, ScriptCall& call) 
 }
 
 // For withdraw.lua, which removes the run record of a job that did not start.
-void WriteRunWithdrawal(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
+void WriteRunRecordRemoval(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
   WriteCommonJobArguments(rounds.front()->lease(), to, call);
   call.Argument(kRunRecordRetention.count());
 }
 
 // For ended.lua, which records how a run ended. Its arguments begin with those of withdraw.lua.
 void WriteRunOutcome(RoundsInCall rounds, const Recipient& to, ScriptCall& call) {
-  WriteRunWithdrawal(rounds, to, call);
+  WriteRunRecordRemoval(rounds, to, call);
   const Round& outcome = *rounds.front();
   const milliseconds ended_ago = std::chrono::floor<milliseconds>(to.now - outcome.sent_at());
   call.Argument(outcome.lease().job->how_ended);
@@ -401,23 +401,27 @@ constexpr ScriptWriter kExtendWriter = {
     .script = &kExtendScript, .write = WriteExtend, .is_same_for_all_nodes = true};
 constexpr ScriptWriter kReleaseWriter = {
     .script = &kReleaseScript, .write = WriteRelease, .is_same_for_all_nodes = true};
-constexpr ScriptWriter kWaitWriter = {.script = &kWaitScript, .write = WriteWait};
-constexpr ScriptWriter kFinaliseWriter = {.script = &kFinaliseScript, .write = WriteFinalise};
-constexpr ScriptWriter kLeaveWriter = {.script = &kLeaveScript, .write = WriteLeaveQueue};
-constexpr ScriptWriter kPresenceWriter = {.script = &kPresentScript, .write = WritePresenceRefresh};
+constexpr ScriptWriter kAcquireOrQueueWriter = {.script = &kWaitScript,
+                                                .write = WriteAcquireOrQueue};
+constexpr ScriptWriter kFinaliseFenceWriter = {.script = &kFinaliseScript,
+                                               .write = WriteFinaliseFence};
+constexpr ScriptWriter kLeaveQueueWriter = {.script = &kLeaveScript, .write = WriteLeaveQueue};
+constexpr ScriptWriter kClientKeepAliveWriter = {.script = &kPresentScript,
+                                                 .write = WriteClientKeepAlive};
 constexpr ScriptWriter kReaderBlockWriter = {.script = &kWantScript, .write = WriteReaderBlock};
-constexpr ScriptWriter kRunWriter = {.script = &kFireScript, .write = WriteRunRecord};
-constexpr ScriptWriter kWithdrawWriter = {.script = &kWithdrawScript, .write = WriteRunWithdrawal};
+constexpr ScriptWriter kRunRecordWriter = {.script = &kFireScript, .write = WriteRunRecord};
+constexpr ScriptWriter kRunRecordRemovalWriter = {.script = &kWithdrawScript,
+                                                  .write = WriteRunRecordRemoval};
 constexpr ScriptWriter kRunOutcomeWriter = {.script = &kEndedScript, .write = WriteRunOutcome};
-constexpr ScriptWriter kShareAcquireWriter = {.script = &kShareAcquireScript,
-                                              .write = WriteSharedLockArguments};
-constexpr ScriptWriter kShareExtendWriter = {.script = &kShareExtendScript,
-                                             .write = WriteSharedLockArguments};
-constexpr ScriptWriter kShareReleaseWriter = {.script = &kShareReleaseScript,
-                                              .write = WriteSharedLockArguments};
+constexpr ScriptWriter kSharedLockAcquireWriter = {.script = &kShareAcquireScript,
+                                                   .write = WriteSharedLockArguments};
+constexpr ScriptWriter kSharedLockExtendWriter = {.script = &kShareExtendScript,
+                                                  .write = WriteSharedLockArguments};
+constexpr ScriptWriter kSharedLockReleaseWriter = {.script = &kShareReleaseScript,
+                                                   .write = WriteSharedLockArguments};
 constexpr ScriptWriter kRepairWriter = {.script = &kRepairScript, .write = WriteRepair};
-constexpr ScriptWriter kResizeWriter = {.script = &kShareResizeScript,
-                                        .write = WriteSharedLockArguments};
+constexpr ScriptWriter kSemaphoreResizeWriter = {.script = &kShareResizeScript,
+                                                 .write = WriteSharedLockArguments};
 constexpr ScriptWriter kQueryWriter = {.script = nullptr, .write = WriteQuery};
 
 }  // namespace
@@ -427,7 +431,7 @@ constexpr RequestTraits kRequestTraits[] = {
     {
         .kind = RequestKind::kAcquire,
         .writer = kAcquireWriter,
-        .shared_writer = kShareAcquireWriter,
+        .shared_writer = kSharedLockAcquireWriter,
         .parse = ParseAcquire,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -437,8 +441,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kWait,
-        .writer = kWaitWriter,
-        .shared_writer = kShareAcquireWriter,
+        .writer = kAcquireOrQueueWriter,
+        .shared_writer = kSharedLockAcquireWriter,
         .parse = ParseAcquire,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -447,8 +451,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kFinalise,
-        .writer = kFinaliseWriter,
-        .shared_writer = kFinaliseWriter,
+        .writer = kFinaliseFenceWriter,
+        .shared_writer = kFinaliseFenceWriter,
         .parse = ParseFinalise,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -456,8 +460,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kCheckRun,
-        .writer = kRunWriter,
-        .shared_writer = kRunWriter,
+        .writer = kRunRecordWriter,
+        .shared_writer = kRunRecordWriter,
         .parse = ParseRun,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kConnected,
@@ -465,8 +469,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRecordRun,
-        .writer = kRunWriter,
-        .shared_writer = kRunWriter,
+        .writer = kRunRecordWriter,
+        .shared_writer = kRunRecordWriter,
         .parse = ParseRun,
         .decider = RequestTraits::kAcquirer,
         .recipients = RequestTraits::kVoters,
@@ -483,8 +487,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kMovePermit,
-        .writer = kShareExtendWriter,
-        .shared_writer = kShareExtendWriter,
+        .writer = kSharedLockExtendWriter,
+        .shared_writer = kSharedLockExtendWriter,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kVoters,
@@ -501,8 +505,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kRefreshPresence,
-        .writer = kPresenceWriter,
-        .shared_writer = kPresenceWriter,
+        .writer = kClientKeepAliveWriter,
+        .shared_writer = kClientKeepAliveWriter,
         .parse = IgnoreReply,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,
@@ -511,7 +515,7 @@ constexpr RequestTraits kRequestTraits[] = {
     {
         .kind = RequestKind::kExtend,
         .writer = kExtendWriter,
-        .shared_writer = kShareExtendWriter,
+        .shared_writer = kSharedLockExtendWriter,
         .parse = ParseExtend,
         .decider = RequestTraits::kExtensions,
         .recipients = RequestTraits::kExtenders,
@@ -533,7 +537,7 @@ constexpr RequestTraits kRequestTraits[] = {
     {
         .kind = RequestKind::kRelease,
         .writer = kReleaseWriter,
-        .shared_writer = kShareReleaseWriter,
+        .shared_writer = kSharedLockReleaseWriter,
         .parse = ParseRelease,
         .decider = RequestTraits::kReleases,
         .recipients = RequestTraits::kConnected,
@@ -543,8 +547,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kDequeue,
-        .writer = kLeaveWriter,
-        .shared_writer = kLeaveWriter,
+        .writer = kLeaveQueueWriter,
+        .shared_writer = kLeaveQueueWriter,
         .parse = ParseConfirmation,
         .decider = RequestTraits::kNobody,
         .recipients = RequestTraits::kConnected,
@@ -553,8 +557,8 @@ constexpr RequestTraits kRequestTraits[] = {
     },
     {
         .kind = RequestKind::kResize,
-        .writer = kResizeWriter,
-        .shared_writer = kResizeWriter,
+        .writer = kSemaphoreResizeWriter,
+        .shared_writer = kSemaphoreResizeWriter,
         .parse = ParseResize,
         .decider = RequestTraits::kQueries,
         .recipients = RequestTraits::kExtenders,
@@ -577,8 +581,9 @@ const ScriptWriter& ScriptWriterOf(const Round& round) {
   const Lease& lease = round.lease();
   if (lease.share.is_shared) return traits.shared_writer;
   if (traits.kind == RequestKind::kAcquire && lease.keys.size() > 1) return kAcquireAllWriter;
-  if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run()) return kWithdrawWriter;
-  if (traits.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveWriter;
+  if (traits.kind == RequestKind::kRelease && lease.must_withdraw_run())
+    return kRunRecordRemovalWriter;
+  if (traits.kind == RequestKind::kRelease && lease.uses_queue()) return kLeaveQueueWriter;
   return traits.writer;
 }
 

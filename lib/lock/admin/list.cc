@@ -21,7 +21,7 @@ namespace {
 // empty key prefix, a scan for locks finds these keys too.
 bool IsProtocolKey(std::string_view key) {
   return key == core::kGuardKey || key == core::kRecentWaitersKey ||
-         key.starts_with(core::kRevokedPrefix) || key.starts_with(core::kCounterPrefix) ||
+         key.starts_with(core::kTombstonePrefix) || key.starts_with(core::kCounterPrefix) ||
          key.starts_with(core::kRunRecordsPrefix) || key.starts_with(core::kJobPrefix) ||
          key.starts_with(core::kQueuePrefix) || key.starts_with(core::kClientKeyPrefix) ||
          key.starts_with(core::kPausePrefix) || key.starts_with(core::kPermitLimitPrefix) ||

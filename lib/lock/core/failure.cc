@@ -122,7 +122,7 @@ std::optional<Failure> Decode(std::string_view bytes) {
   return failure;
 }
 
-bool IsKind(const absl::Status& status, Failure::Kind kind) {
+bool HasFailureKind(const absl::Status& status, Failure::Kind kind) {
   const std::optional<Failure> failure = GetFailure(status);
   return failure && failure->kind == kind;
 }
@@ -198,14 +198,22 @@ std::optional<Failure> GetFailure(const absl::Status& status) {
   return Decode(std::string(*payload));
 }
 
-bool IsHeldByOther(const absl::Status& status) { return IsKind(status, Failure::Kind::kHeld); }
-bool IsUndecided(const absl::Status& status) { return IsKind(status, Failure::Kind::kUndecided); }
-bool IsNoQuorum(const absl::Status& status) { return IsKind(status, Failure::Kind::kNoQuorum); }
-bool IsLost(const absl::Status& status) { return IsKind(status, Failure::Kind::kLost); }
-bool IsMisconfigured(const absl::Status& status) {
-  return IsKind(status, Failure::Kind::kMisconfigured);
+bool IsHeldByOther(const absl::Status& status) {
+  return HasFailureKind(status, Failure::Kind::kHeld);
 }
-bool IsAlreadyRun(const absl::Status& status) { return IsKind(status, Failure::Kind::kAlreadyRun); }
+bool IsUndecided(const absl::Status& status) {
+  return HasFailureKind(status, Failure::Kind::kUndecided);
+}
+bool IsNoQuorum(const absl::Status& status) {
+  return HasFailureKind(status, Failure::Kind::kNoQuorum);
+}
+bool IsLost(const absl::Status& status) { return HasFailureKind(status, Failure::Kind::kLost); }
+bool IsMisconfigured(const absl::Status& status) {
+  return HasFailureKind(status, Failure::Kind::kMisconfigured);
+}
+bool IsAlreadyRun(const absl::Status& status) {
+  return HasFailureKind(status, Failure::Kind::kAlreadyRun);
+}
 
 absl::Status HeldByOtherError(std::string_view name, std::string_view holder) {
   return MakeError(name, {.kind = Failure::Kind::kHeld,

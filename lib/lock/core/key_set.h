@@ -37,7 +37,7 @@ inline constexpr std::string_view kRecentWaitersKey = "holdfast:guard:waits";
 
 // Another process can release a lock if it has the lock's release token. It then leaves a key with
 // this prefix, the tombstone, so that the original holder cannot restore the lock's keys (R9).
-inline constexpr std::string_view kRevokedPrefix = "holdfast:guard:revoked:";
+inline constexpr std::string_view kTombstonePrefix = "holdfast:guard:revoked:";
 
 // The keys that the scripts create for a semaphore's number of permits, and for a waiting writer's
 // block on new readers (docs/internals/locks.md, Several holders).

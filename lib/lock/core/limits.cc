@@ -41,7 +41,7 @@ absl::Status CheckScheduledRun(const Firing& firing) {
 }
 
 // Checks the options of a read lock or a semaphore's permit.
-absl::Status CheckSharing(const AcquireOptions& options) {
+absl::Status CheckSharedLockOptions(const AcquireOptions& options) {
   if (options.firing) {
     return InvalidArgument(
         "a job runs once for each firing, so its lock cannot be shared or have max_holders");
@@ -198,7 +198,7 @@ absl::Status CheckAcquire(const AcquireOptions& options, milliseconds max_ttl, S
                            " is negative");
   }
   if (options.shared || options.max_holders != 0) {
-    RETURN_IF_ERROR(CheckSharing(options));
+    RETURN_IF_ERROR(CheckSharedLockOptions(options));
   }
   if (options.firing) {
     RETURN_IF_ERROR(CheckScheduledRun(*options.firing));

@@ -17,13 +17,13 @@ constexpr std::chrono::seconds kLongestFailover{30};
 // A waiting call starts its last attempt this long before its deadline.
 constexpr milliseconds kLastAttemptLeadTime{20};
 
-Failure Cancellation(const char* summary = "the client was closed") {
+Failure CancelledFailure(const char* summary = "the client was closed") {
   return {.kind = Failure::Kind::kCancelled, .summary = summary};
 }
 
 // Sets the fencing token of each name to the largest counter among the nodes that granted the lock.
 // Returns whether all these nodes have returned the same counters (rule 3).
-bool SetFences(const Round& round) {
+bool SetFencingTokens(const Round& round) {
   absl::InlinedVector<std::int64_t, 1>& fences = round.lease().fences;
   bool agreed = true;
   for (const int node : round.votes.nodes_with(Vote::kGranted)) {
@@ -86,7 +86,7 @@ void Acquirer::Acquire(std::uint64_t call_id, std::span<const std::string> names
   call.job.recorded_nonces.clear();
   if (call_id != 0) cancellable_[call_id] = &call;
   if (is_closed_) {
-    AbortCall(call, Cancellation(), now);
+    AbortCall(call, CancelledFailure(), now);
   } else {
     StartAttempt(call, now);
   }
@@ -249,7 +249,7 @@ void Acquirer::ProceedAfterStage(Acquisition& call, TimePoint now) {
   if (call.stage == Stage::kAskingWithoutQueue || call.stage == Stage::kQueued) {
     permits_.KeepAgreedPermitSlot(round, now);
     if (context_.options.fencing) {
-      const bool counters_agree = SetFences(round);
+      const bool counters_agree = SetFencingTokens(round);
       if (!counters_agree) {
         StartStage(call, Stage::kFinalisingFence, NewFenceRound(round), now);
         return;
@@ -455,13 +455,13 @@ bool Acquirer::ScheduleRetry(Acquisition& call, TimePoint now) {
 
 void Acquirer::Cancel(std::uint64_t call_id, TimePoint now) {
   const auto found = cancellable_.find(call_id);
-  if (found != cancellable_.end()) AbortCall(*found->second, Cancellation("cancelled"), now);
+  if (found != cancellable_.end()) AbortCall(*found->second, CancelledFailure("cancelled"), now);
 }
 
 void Acquirer::CancelAll(TimePoint now) {
   is_closed_ = true;
   pool_.ForEach(
-      [&](AcquisitionNumber, Acquisition& call) { AbortCall(call, Cancellation(), now); });
+      [&](AcquisitionNumber, Acquisition& call) { AbortCall(call, CancelledFailure(), now); });
 }
 
 void Acquirer::AbortCall(Acquisition& call, const Failure& failure, TimePoint now) {

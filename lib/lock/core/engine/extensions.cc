@@ -11,15 +11,15 @@ constexpr int kExtensionsPerTtl = 3;
 
 // The times of automatic extensions are rounded down to a multiple of ttl/200, so that many
 // extensions go to each node in one write. That step stays within the two bounds below.
-constexpr int kStepsPerTtl = 200;
-constexpr milliseconds kShortestStep{1};
-constexpr milliseconds kLongestStep{50};
+constexpr int kRoundingStepsPerTtl = 200;
+constexpr milliseconds kMinRoundingStep{1};
+constexpr milliseconds kMaxRoundingStep{50};
 
 // An extension that retries a failure, or looks for missing keys, is delayed by ttl/20, within the
 // two bounds below.
-constexpr int kDelaysPerTtl = 20;
-constexpr milliseconds kShortestDelay{5};
-constexpr milliseconds kLongestDelay{500};
+constexpr int kTtlToDelayRatio = 20;
+constexpr milliseconds kMinExtensionDelay{5};
+constexpr milliseconds kMaxExtensionDelay{500};
 
 // A downgrade to a read lock is sent as an extension with ttl 0.
 bool IsDowngrade(const Round& round) { return round.ttl.count() <= 0; }
@@ -71,15 +71,15 @@ void Extensions::StartAutoExtend(Lease& lease, milliseconds max_hold, TimePoint 
 void Extensions::ExtendNoLaterThan(Lease& lease, TimePoint when) {
   if (when >= lease.extension.next_at) return;
   lease.extension.next_at = when;
-  const nanoseconds step =
-      std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kStepsPerTtl, kShortestStep, kLongestStep);
+  const nanoseconds step = std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kRoundingStepsPerTtl,
+                                                   kMinRoundingStep, kMaxRoundingStep);
   const TimePoint rounded_down(when.time_since_epoch() / step * step);
   context_.SetTimer(Timer::kAutoExtend, lease.number, rounded_down);
 }
 
 void Extensions::ExtendAfterDelay(Lease& lease, TimePoint now) {
-  const nanoseconds delay = std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kDelaysPerTtl,
-                                                    kShortestDelay, kLongestDelay);
+  const nanoseconds delay = std::clamp<nanoseconds>(nanoseconds(lease.ttl()) / kTtlToDelayRatio,
+                                                    kMinExtensionDelay, kMaxExtensionDelay);
   ExtendNoLaterThan(lease, now + delay);
 }
 

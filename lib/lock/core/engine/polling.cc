@@ -21,16 +21,16 @@ constexpr milliseconds kMaxPollDelay{10'000};  // The scripts rely on this bound
 constexpr int kLargestPosition = 1'000;        // Later positions poll like this one.
 
 // A client that waits for many locks polls more rarely, or its polls would overload the nodes.
-constexpr milliseconds kPollDelayPerName{1};
+constexpr milliseconds kPollDelayPerAwaitedLock{1};
 
 // If only some nodes have granted a lock, the client waits for the others. It waits longer for each
 // lock that it is queued for, because some nodes lag when many locks change hands at once.
-constexpr std::chrono::microseconds kGrantLagPerName{100};
-constexpr milliseconds kMaxGrantLag{1'000};
+constexpr std::chrono::microseconds kGrantWaitPerAwaitedLock{100};
+constexpr milliseconds kMaxGrantWait{1'000};
 
 // A queue sometimes pauses to give polling clients a chance. Its first waiter retries when the
 // pause ends. The other waiters retry this much later, in case the first is gone.
-constexpr milliseconds kDelayBehindFirst{30};
+constexpr milliseconds kLaterWaiterDelay{30};
 
 // Whether a client of another lock library holds the lock. Such a lock has no fencing counter.
 bool IsHeldByOtherLibrary(const Votes& votes) {
@@ -88,7 +88,7 @@ TimePoint PlanRetryAfterSplitVote(Acquisition& call, std::int64_t awaited_name_c
     delay = std::clamp<nanoseconds>(*free_in + kExpiryMargin, shortest, delay);
   }
   const nanoseconds lag =
-      std::min<nanoseconds>(kGrantLagPerName * awaited_name_count, kMaxGrantLag);
+      std::min<nanoseconds>(kGrantWaitPerAwaitedLock * awaited_name_count, kMaxGrantWait);
   return now + std::max(delay, lag);
 }
 
@@ -114,7 +114,7 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& 
   if (poll_at == kNever || (has_grant && poll_at > now + longest)) {
     const nanoseconds delay = std::min(std::max(delay_by_position, delay_by_age), longest);
     const nanoseconds load_interval =
-        std::min(kPollDelayPerName * awaited_name_count, kMaxPollDelay);
+        std::min(kPollDelayPerAwaitedLock * awaited_name_count, kMaxPollDelay);
     const nanoseconds delay_by_load = load_interval - context.RandomTime(load_interval / 2);
     poll_at = now + std::max(delay, delay_by_load);
   }
@@ -130,7 +130,7 @@ TimePoint PlanPoll(Acquisition& call, std::int64_t awaited_name_count, Context& 
 bool ReschedulePoll(WaitProgress& waiting, const Notification& notification, TimePoint now) {
   using Event = Notification::Event;
   TimePoint poll_at = now + kPollerPause;
-  if (notification.event == Event::kPauseBehindFirst) poll_at += kDelayBehindFirst;
+  if (notification.event == Event::kPauseBehindFirst) poll_at += kLaterWaiterDelay;
   if (notification.event == Event::kExpiry) {
     poll_at = now + notification.expires_in + kExpiryMargin;
     if (waiting.has_split_vote || poll_at >= waiting.poll_at) return false;

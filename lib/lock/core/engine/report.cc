@@ -29,7 +29,7 @@ void RecordDuration(std::chrono::duration<double> duration, DurationHistogram& h
 }
 
 // Returns the member of `stats` that counts failures of this kind.
-std::uint64_t& CounterOf(Failure::Kind kind, Stats& stats) {
+std::uint64_t& FailureCounterOf(Failure::Kind kind, Stats& stats) {
   switch (kind) {
     case Failure::Kind::kCancelled:
       return stats.cancelled;
@@ -79,7 +79,7 @@ void EventReporter::OnAcquireFailed(const Acquisition& call, Failure::Kind kind,
                                     const absl::Status& status, TimePoint now) {
   const nanoseconds waited = now - call.started_at;
   RecordDuration(waited, labels_->Of(call.names.front()).wait);
-  ++CounterOf(kind, counters_);
+  ++FailureCounterOf(kind, counters_);
   if (kind == Failure::Kind::kAlreadyRun) ++counters_.already_run;
   if (observer_ != nullptr) {
     observer_->OnRefused({.name = Joined(call.names), .waited = waited}, status);
@@ -166,10 +166,10 @@ constexpr std::uint64_t Stats::*kCounters[] = {
 // The members for which the largest value of any engine counts.
 constexpr std::uint64_t Stats::*kMaxima[] = {&Stats::queue_position, &Stats::queue_length};
 // The members that are taken from the engine with the fewest voting nodes.
-constexpr std::uint64_t Stats::*kOfWorstGroup[] = {&Stats::nodes, &Stats::nodes_voting,
-                                                   &Stats::quorum};
+constexpr std::uint64_t Stats::*kNodeCountMembers[] = {&Stats::nodes, &Stats::nodes_voting,
+                                                       &Stats::quorum};
 static_assert(sizeof(Stats) ==
-                  (std::size(kCounters) + std::size(kMaxima) + std::size(kOfWorstGroup)) *
+                  (std::size(kCounters) + std::size(kMaxima) + std::size(kNodeCountMembers)) *
                           sizeof(std::uint64_t) +
                       4 * sizeof(LatencySummary) + sizeof(std::vector<NodeStats>) +
                       sizeof(std::vector<LabelStats>),
@@ -182,7 +182,7 @@ void StatsSum::Add(const Stats& counters, const Histogram& acquire, const Histog
   for (const auto counter : kCounters) counters_.*counter += counters.*counter;
   for (const auto gauge : kMaxima) counters_.*gauge = std::max(counters_.*gauge, counters.*gauge);
   if (counters_.nodes == 0 || counters.nodes_voting < counters_.nodes_voting) {
-    for (const auto gauge : kOfWorstGroup) counters_.*gauge = counters.*gauge;
+    for (const auto gauge : kNodeCountMembers) counters_.*gauge = counters.*gauge;
   }
   std::ranges::copy(counters.per_node, std::back_inserter(counters_.per_node));
   counters_.per_label = counters.per_label;

@@ -110,7 +110,7 @@ void WriteKeys(RoundsInCall rounds, const Recipient& to, ScriptCall& call,
 // as released by another process.
 void DeclareTombstone(const Lease& lease, const Recipient& to, ScriptCall& call) {
   call.Key(to.guard_key,
-           absl::StrCat(ToAbsl(kRevokedPrefix.substr(kGuardKey.size())), ToAbsl(lease.nonce())));
+           absl::StrCat(ToAbsl(kTombstonePrefix.substr(kGuardKey.size())), ToAbsl(lease.nonce())));
 }
 
 void DeclareQueues(const Lease& lease, const Recipient& to, ScriptCall& call) {

@@ -11,7 +11,7 @@ namespace {
 
 // How long a call waits for its client's Pub/Sub subscriptions, without jumping the queue. If they
 // are still missing then, the call polls.
-constexpr milliseconds kSubscribeTime{1'000};
+constexpr milliseconds kMaxSubscribeWait{1'000};
 
 // If the nodes do not permit a call to queue, the call polls for this long, and then tries the
 // queue again.
@@ -20,7 +20,7 @@ constexpr milliseconds kPollTimeAfterDenial{3'000};
 // If a call wants several locks and one is held, the call joins its queue without a retry delay. If
 // only a minority of the nodes reports the lock as held, the delay is skipped at most this many
 // times in a row.
-constexpr int kMostMinorityRefusals = 3;
+constexpr int kMaxUndelayedRetries = 3;
 
 // How often a call checks whether it has become this client's first waiter for its lock.
 constexpr milliseconds kFirstWaiterCheckInterval{1'000};
@@ -34,7 +34,7 @@ constexpr milliseconds kPresenceStaleAfter{4'500};
 
 // Returns how many nodes have refused an attempt at several locks because the lock `name` is held.
 // For such an attempt, Acquirer::RecordLockBusy() stores the held name as the node's reason.
-int RefusalsOf(const Votes& votes, const std::string& name) {
+int CountRefusalsFor(const Votes& votes, const std::string& name) {
   int refusals = 0;
   for (const int node : votes.nodes_with(Vote::kHeld)) {
     if (votes.views[node].reason == name) ++refusals;
@@ -71,7 +71,7 @@ bool WaitQueue::NextAttemptQueues(Acquisition& call, TimePoint now) {
   const bool is_first_of_client = !has_attempted_;
   has_attempted_ = true;
   const bool is_subscribing = call.failure_kind == Failure::Kind::kHeld && call.names.size() == 1 &&
-                              now < call.started_at + kSubscribeTime;
+                              now < call.started_at + kMaxSubscribeWait;
   if (!MayQueue(call) || call.waiting.name_index < 0) return false;
   return is_first_of_client || is_subscribing || IsListening();
 }
@@ -116,7 +116,7 @@ void WaitQueue::Enqueue(Acquisition& call, TimePoint now) {
 }
 
 bool WaitQueue::IsPolling(const Acquisition& call, TimePoint now) const {
-  return !MayQueue(call) || (!IsListening() && now >= call.started_at + kSubscribeTime);
+  return !MayQueue(call) || (!IsListening() && now >= call.started_at + kMaxSubscribeWait);
 }
 
 std::int64_t WaitQueue::TicketOf(const Acquisition& call, TimePoint now) const {
@@ -136,7 +136,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   if (call.failure_kind != Failure::Kind::kHeld || !MayQueue(call)) return false;
   int most_refusals = 0;
   for (int index = 0; index < std::ssize(call.names); ++index) {
-    const int refusals = RefusalsOf(call.votes, call.names[index]);
+    const int refusals = CountRefusalsFor(call.votes, call.names[index]);
     // In a tie, prefer another name than the one that the call was last granted from a queue.
     const bool wins_tie = refusals == most_refusals && most_refusals > 0 &&
                           waiting.name_index == waiting.last_granted_name_index;
@@ -147,7 +147,7 @@ bool WaitQueue::ChooseNameToWaitFor(Acquisition& call) {
   // different minorities, the caller would spin without a delay.
   waiting.minority_refusal_count =
       call.votes.PreventsQuorum(most_refusals) ? 0 : waiting.minority_refusal_count + 1;
-  return most_refusals > 0 && waiting.minority_refusal_count <= kMostMinorityRefusals &&
+  return most_refusals > 0 && waiting.minority_refusal_count <= kMaxUndelayedRetries &&
          !was_queued && IsListening();
 }
 

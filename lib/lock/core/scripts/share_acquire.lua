@@ -28,47 +28,34 @@ local NO_ENTRY = '0'
 --   brings: enqueue(), busy_answer()
 
 -- When permits are scarce, most calls only join the queue. This shortcut saves them a third of their time. It applies
--- if other callers have all permits, none has expired, and the server knows no other limit.
--- Returns the answer, or nil if it does not apply and has changed nothing.
-local function queue_for_permit(lease)
-  local LOCK_POSITION = 1  -- A permit has one lock.
-  local previous_entry = lease.fences[1]
+-- if other callers have all permits, none has expired, and the server knows no other number of permits.
+-- It defines no function, because Redis pays for each definition in each call.
+local first_lease = leases[1]  -- A lease with a queue entry is always the only one of its call.
+local waits_for_permit = first_lease.entry and first_lease.limit ~= 0
+if waits_for_permit and is_open and now_ms <= deadline_ms then
+  local nonce, entry, limit = first_lease.nonce, first_lease.entry, first_lease.limit
+  local previous_entry = first_lease.fences[1]
   local previous_nonce = string.sub(previous_entry, 1, NONCE_LENGTH)
-  local found = redis.pcall('HMGET', lock_key, 'holders', lease.nonce, previous_nonce)
-  local summary, own_holder, previous_holder = found[1], found[2], found[3]
-  if not summary or own_holder or previous_holder then
-    return nil
-  end
+  local found = redis.pcall('HMGET', lock_key, 'holders', nonce, previous_nonce)
+  local summary = found[1] or ''  -- parts/holders.lua explains its fields.
+  local caller_has_permit = found[2] or found[3]
 
-  local count_text, limit_text, soonest_ms = string.match(summary, '^(%d+):(%d+):(%d+)')  -- See parts/holders.lua.
-  local is_full = count_text and count_text == limit_text and limit_text + 0 == lease.limit
-  if not is_full then
-    return nil
-  end
-  local left_ms = soonest_ms - now_ms
-  if left_ms < 0 then
-    return nil
-  end
-  local limit_record = redis.call('GET', tag .. 'holdfast:limit:' .. lock_name)
-  if limit_record and string.match(limit_record, '^%d+') ~= limit_text then
-    return nil
-  end
-
-  local ticket, client = lease.time, string.match(lease.entry, '^:(%x+):', #lease.nonce + 1)
-  enqueue(lease.entry, ticket, client, owner, left_ms)
-  if previous_entry ~= NO_ENTRY then
-    redis.call('ZREM', queue_key, previous_entry)
-  end
-  local holder = {owner = '', fence = 0, count = lease.limit, limit = lease.limit}
-  return busy_answer(LOCK_POSITION, left_ms, holder, lease.entry)
-end
-
--- A lease with an entry always comes alone.
-local first_lease = leases[1]
-if first_lease.entry and first_lease.limit ~= 0 and is_open and now_ms <= deadline_ms then
-  local answer = queue_for_permit(first_lease)
-  if answer then
-    return answer
+  local count_text, limit_text, soonest_ms = string.match(summary, '^(%d+):(%d+):(%d+)')
+  local is_full = count_text and count_text == limit_text and limit_text + 0 == limit
+  local left_ms = is_full and soonest_ms - now_ms  -- Until the first permit expires.
+  if is_full and left_ms >= 0 and not caller_has_permit then
+    local limit_record = redis.call('GET', tag .. 'holdfast:limit:' .. lock_name)
+    local knows_other_limit = limit_record and string.match(limit_record, '^%d+') ~= limit_text
+    if not knows_other_limit then
+      local ticket, client = first_lease.time, string.match(entry, '^:(%x+):', #nonce + 1)
+      enqueue(entry, ticket, client, owner, left_ms)
+      if previous_entry ~= NO_ENTRY then
+        redis.call('ZREM', queue_key, previous_entry)
+      end
+      local LOCK_POSITION = 1  -- A permit has one lock.
+      local holder = {owner = '', fence = 0, count = limit, limit = limit}
+      return busy_answer(LOCK_POSITION, left_ms, holder, entry)
+    end
   end
 end
 
